@@ -176,10 +176,22 @@ test('other messages stay as they are', () => {
     'update "orders" failed - try again',
     'UPDATE t SET a = a - fee WHERE id = 1',
     `user 'ann' has no "gold" card 4111`,
+    'failed to update order set to PAID - retry later',
+    'please select an item from cart where possible - the order stays open',
   ]) {
     assert.equal(describeError(errorOf(text, { code: '40001', query: 'ann' })), text)
   }
   assert.equal(describeError(errorOf('declined', { cause: { iban } })), 'declined')
+})
+
+test("a user's long text in a message is not searched for statements to its end", () => {
+  const text = ` - ${'select '.repeat(600_000)}${'Key ('.repeat(1_000_000)}`
+  const before = process.threadCpuUsage()
+  assert.ok(messageOf(errorOf(text)) === text)
+  // A search of the whole text takes about four seconds.
+  assert.ok(process.threadCpuUsage(before).user < 500_000)
+  const long = `${knexSql}, "c" = '${'a'.repeat(100_000)}' - the pool is closed`
+  assert.equal(messageOf(errorOf(long)), 'the pool is closed')
 })
 
 test('the root cause survives long chains, cycles and long messages', () => {

@@ -7,11 +7,15 @@ export const queryFailedText = 'a query has failed'
 
 /** A database's message is cut here, which bounds the time that the patterns need. */
 const maxMessageLength = 2000
+/** A statement is looked for only in this part of a text, which is more than any log or incident shows. */
+const maxSearchedLength = 16_384
 
 const statementStart =
   /^[\s(]*(?:\/\*|--|(?:select|insert|update|delete|replace|merge|with|call|do|set|create|alter)\s)/i
 const statementInText =
   /\b(?:(?:insert|replace|merge) (?:ignore )?into \S+ ?(?:\(|values)|update \S+ set |delete from \S+ where |select [^]{1,999}? from \S+ (?:where|as|\w+ join) )/i
+/** Prose that merely has the words of a statement lacks these. */
+const valueSign = /[\d=<>('"`?]/
 const sqlString = /'[^'\\]*(?:\\.[^'\\]*)*'?/gs
 /** Distinguishes a message from the rest of a subtraction. */
 const proseStart = /^[a-z_]+:? (?!(?:where|from|as|and|or)\b)[a-z'"]/i
@@ -67,10 +71,10 @@ export function hideValues(
   text = removeKnexStatement(text, isOfDatabase)
   if (isQuoted(query, text) || isQuoted(sql, text)) return causeText
   // TypeORM's EntityNotFoundError, and PostgreSQL's details.
-  text = text.replace(
-    /(entity of type "\w+" matching: |Key \(.{1,200}?\)=|Failing row contains ).*/s,
-    '$1***',
+  const detail = /entity of type "\w+" matching: |Key \(.{1,200}?\)=|Failing row contains /s.exec(
+    text.slice(0, maxSearchedLength),
   )
+  if (detail !== null) text = `${text.slice(0, detail.index)}${detail[0]}***`
   const start = isOfDatabase ? 0 : text.search(knownMessage)
   if (start < 0) return text
   const masked = text
@@ -92,11 +96,12 @@ function isQuoted(statement: unknown, text: unknown): boolean {
 function removeKnexStatement(text: string, isOfDatabase: boolean): string {
   if (!text.includes(' - ')) return text
   const isCertain = isOfDatabase && statementStart.test(text)
-  const start = isCertain ? 0 : text.search(statementInText)
+  const start = isCertain ? 0 : text.slice(0, maxSearchedLength).search(statementInText)
   if (start < 0) return text
   const code = text.slice(start).replaceAll(sqlString, (value) => '?'.repeat(value.length))
   // The message has its values after a colon, or after these words.
   const separator = code.split(/: |Duplicate entry/, 1)[0]!.lastIndexOf(' - ')
   const rest = text.slice((separator < 0 ? text.lastIndexOf(' - ') : start + separator) + 3)
-  return isCertain || proseStart.test(rest) ? text.slice(0, start) + rest : text
+  const isStatement = proseStart.test(rest) && valueSign.test(text.slice(start, -rest.length))
+  return isCertain || isStatement ? text.slice(0, start) + rest : text
 }
