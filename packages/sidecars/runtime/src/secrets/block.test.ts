@@ -39,6 +39,13 @@ test('a file gives flat or multi-valued secrets, and numbers keep their digits',
   })
 })
 
+test('as in Dapr, the last value of a repeated key counts', () => {
+  assert.deepEqual(openFile('{"//": "old", "db": {"pin": 1, "pin": 1.10}, "//": "new"}'), {
+    '//': { '//': 'new' },
+    'db:pin': { 'db:pin': '1.10' },
+  })
+})
+
 test('an invalid file is refused without quoting its values', () => {
   for (const content of ['{"a": hunter2}', '["hunter2"]', '{"a:b": "hunter2", "a": {"b": 1}}']) {
     assert.throws(

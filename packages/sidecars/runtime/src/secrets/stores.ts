@@ -9,6 +9,7 @@ import {
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { badOption } from '../errors.ts'
+import { asJsonText } from '../protocol/json.ts'
 
 /** The values of one secret, by key. A single value has the secret's name as its key. */
 export type SecretValues = Readonly<Record<string, string>>
@@ -49,7 +50,7 @@ function readSecretsFile(component: Component): SecretStore {
     refuse('the metadata "multiValued" must be true or false')
   let fields: ReadonlyMap<string, unknown>
   try {
-    fields = membersOf(parseDataFile(readTextFile(path), path, 'json').fields)!
+    fields = membersOf(parseSecrets(readTextFile(path), path))!
   } catch (error) {
     return refuse(messageOf(error))
   }
@@ -68,6 +69,15 @@ function readSecretsFile(component: Component): SecretStore {
       name,
       Object.fromEntries(flatten(membersOf(value) ?? new Map([[name, value]]))),
     ]),
+  )
+}
+
+/** Dapr takes any standard JSON, in which the last value of a repeated key counts. */
+function parseSecrets(text: string, path: string): unknown {
+  const isStandard = text.trimStart().startsWith('{') && asJsonText(Buffer.from(text)) !== undefined
+  if (!isStandard) return parseDataFile(text, path, 'json').fields
+  return JSON.parse(text, (_, value: unknown, context?: { source?: string }) =>
+    typeof value === 'number' ? context!.source : value,
   )
 }
 
