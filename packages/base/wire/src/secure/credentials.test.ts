@@ -44,7 +44,7 @@ async function open(t: TestContext, contents: Contents) {
   return {
     admission,
     write,
-    async listen(name = 'rpc'): Promise<number> {
+    async listen(this: void, name = 'rpc'): Promise<number> {
       const server = createServer((socket) => socket.end('served'))
       admission.guard(server, name, '127.0.0.1')
       t.after(() => void server.close())

@@ -43,7 +43,7 @@ export async function tryTlsFiles(
 }
 
 /** Returns why a peer would refuse the certificate in this role; undefined if it would not. */
-export async function findRoleProblem(files: TlsFiles, role: TlsRole): Promise<string | undefined> {
+async function findRoleProblem(files: TlsFiles, role: TlsRole): Promise<string | undefined> {
   const { cert, key } = files
   if (cert === undefined) return undefined
   let failure: string | undefined

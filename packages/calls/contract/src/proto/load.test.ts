@@ -195,6 +195,11 @@ test('files that protoc compiles are read, although protobufjs alone refuses the
     assert.equal(contract!.serviceName, 'shop.Stock:1.0')
     const { request } = findProtoSignature(contract!.methods['get']!)!
     const value = request.decode(Buffer.from('0a01611201621a0163', 'hex'))
-    assert.deepEqual(Object.values(value as object).toSorted(), ['a', 'b', 'c'])
+    assert.deepEqual(
+      Object.values(value as object)
+        .map(String)
+        .toSorted(),
+      ['a', 'b', 'c'],
+    )
   }
 })

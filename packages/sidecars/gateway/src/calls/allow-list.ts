@@ -58,7 +58,7 @@ const removeKey: Rule = (value, call) => {
   return undefined
 }
 
-export const noRules: Rules = new Map()
+const noRules: Rules = new Map()
 
 export function passAll(names: string): [string, Rule][] {
   return names.split(' ').map((name) => [name, true])

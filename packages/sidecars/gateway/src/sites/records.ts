@@ -126,6 +126,6 @@ function unite(...lists: readonly (readonly string[] | undefined)[]): string[] {
   return [...new Set(lists.flatMap((list) => list ?? []))]
 }
 
-export function overlaps(one: readonly string[], other: readonly string[]): boolean {
+function overlaps(one: readonly string[], other: readonly string[]): boolean {
   return one.some((item) => other.includes(item))
 }

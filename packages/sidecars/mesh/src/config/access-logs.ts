@@ -53,7 +53,7 @@ function readAccessLog(field: Field, files: Files): AccessLogConfig {
   }
 }
 
-export function readLogDestination(field: Field, files: Files): string {
+function readLogDestination(field: Field, files: Files): string {
   if (/^(true|false|on|off|yes|no|none|json|text)$/i.test(field.nonEmptyText()))
     field.expect('stdout, stderr, a path such as ./access.log, or a mapping with "to"')
   const stream = /^(?:\/dev\/)?(stdout|stderr)$/.exec(field.text())?.[1]

@@ -95,7 +95,7 @@ export async function assertTransparent<Scenario>(
   }
 }
 
-export function describeDifference(difference: Difference): string {
+function describeDifference(difference: Difference): string {
   const { seed, path, place, direct, proxied, scenario } = difference
   const show = (value: unknown): string =>
     inspect(value, { depth: 8, maxStringLength: 300, breakLength: 160 })

@@ -164,7 +164,11 @@ function generateResponse(
   // After a refusal that closes, the rest of the body is not forwarded.
   const mayEnd = mayClose && (timing === 'usual' || lines.length === 0)
   const mayStream = mayEnd && timing !== 'early'
-  const framing = dice.pick(['length', isOld ? 'length' : 'chunks', mayStream ? 'none' : 'length'])
+  const framing = dice.pick([
+    'length',
+    isOld ? 'length' : 'chunks',
+    mayStream ? 'none' : 'length',
+  ] as const)
   const isIrregular = dice.chance(0.2)
   const isEmpty = !hasBody(Number.parseInt(status!), method)
   const body = status!.startsWith('204')
