@@ -69,7 +69,7 @@ test('a site needs both its own authority and its certificate name', async () =>
     assert.match(lastRefusal(bank), reason)
   }
   const asOther = { servername: serverNameOf('other') }
-  assert.match((await greet(bank, other.certificate, hello, asOther)).refusal, /hello is from/)
+  assert.match((await greet(bank, other.certificate, hello, asOther)).refusal, /names the sites/)
   const asStranger = { servername: serverNameOf('stranger') }
   assert.match((await greet(bank, shop.certificate, hello, asStranger)).refusal, /its log has/)
   await assert.rejects(greet(bank, shop.certificate, hello, { maxVersion: 'TLSv1.2' }))
@@ -111,7 +111,10 @@ test('the dialer verifies the listener too, and reports why there is no link', a
   const cases: [object, RegExp][] = [
     [{ bank: bank.site.entry({ dial, ca: shop.site.authority.cert }) }, /not valid under/],
     [{ bank: bank.site.entry({ dial, certificateName: 'x' }) }, /names "gateway.bank"/],
-    [{ bnak: bank.site.entry({ dial }) }, /refuses: the hello is from site "shop" to "bnak"/],
+    [
+      { bnak: bank.site.entry({ dial }) },
+      /refuses: .* "shop" and "bnak", but .* "shop" and "bank"/,
+    ],
   ]
   for (const [sites, reason] of cases) {
     await shop.update({ sites })
@@ -126,7 +129,7 @@ test('an invalid hello is refused with its reason', async () => {
   const { shop, bank } = await startLinkedSites(stack)
   const cases: [object, RegExp][] = [
     [{ ...hello, version: 2 }, /versions 1 and 2/],
-    [{ ...hello, to: '\u001b[2J' }, /to "\\u001b\[2J"/],
+    [{ ...hello, to: '\u001b[2J' }, /and "\\u001b\[2J"/],
     [{ ...hello, offer: null }, /offer is missing/],
     [{ ...hello, offer: { ...offer, topics: ['a b'] } }, /invalid topic name/],
     [{ ...hello, offer: { ...offer, topics: Array(2001).fill('a') } }, /more than 2000/],

@@ -78,7 +78,7 @@ export class Site {
     this.#checkAgain(peer)
     if (hello['from'] !== this.name || hello['to'] !== ownSite) {
       throw linkRefused(
-        `the hello is from site "${foreignText(hello['from'])}" to "${foreignText(hello['to'])}", but the connection is from "${this.name}" to "${ownSite}"; correct the name or the address of the site`,
+        `the file of the dialing gateway names the sites "${foreignText(hello['from'])}" and "${foreignText(hello['to'])}", but that of the listening one "${this.name}" and "${ownSite}"; use the same names in both files, or correct "dial"`,
       )
     }
     const accepted = this.links.filter(({ options }) => options.dial === undefined)
