@@ -36,6 +36,8 @@ export type LinkStatus = ShownBy<typeof LinkStatus>
 
 export const SiteStatus = v.object({
   name: text,
+  /** The id, which a rename does not change. It is absent until the site is identified. */
+  id: v.optional(text),
   /** The number of open links. */
   linkCount: count,
   /** When the site got its first link or lost its last one. */

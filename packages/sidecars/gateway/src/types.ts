@@ -125,6 +125,8 @@ export interface GatewayComponent {
   close(): Promise<void>
   incidents?(): readonly Omit<Incident, 'module'>[]
   topicStatus?(): readonly TopicStatus[]
+  /** Returns the id of the site that the file lists under this name. */
+  findSiteId?(name: string): string | undefined
 }
 
 /** The header or attachment that carries the key of a TCC action to its try, confirm and cancel. @format */

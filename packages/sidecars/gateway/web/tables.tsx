@@ -3,7 +3,7 @@ import { Label, Panel, RecordTable, useMessages, useServerNow } from '@settee/co
 import type { Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GatewayReport } from '../src/api.ts'
-import { listLinks, subjectOf } from '../src/status/rows.ts'
+import { labelSite, listLinks, subjectOf } from '../src/status/rows.ts'
 import { pageMessages } from './page-messages.ts'
 
 type Key = keyof typeof pageMessages.en
@@ -30,7 +30,7 @@ export function ReportTables({ report }: { readonly report: GatewayReport }): Re
   const direction = (row: { direction: 'in' | 'out' }) => t(`direction.${row.direction}`)
   return [
     renderTable('links', listLinks(report), {
-      site,
+      site: (row) => labelSite(report.sites, row.site),
       state: renderState,
       direction,
       address: (row) => wrap(row.address),

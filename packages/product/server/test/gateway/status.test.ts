@@ -53,3 +53,13 @@ test("the control plane shows a gateway's links, imports, refusals and incidents
     return gateway.incidents().some(({ kind }) => kind === 'gatewayImportNotOffered')
   })
 })
+
+test('the control plane shows the id of a site, which need not be its name', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop } = await startSites(stack, { shop: { otherSite: { id: 'fund' } }, bank: {} })
+  await until(async () => {
+    const response = await ask(shop.url, '/api/v1/gateway/gateways')
+    const { gateways } = await response.json<{ gateways: GatewayRow[] }>()
+    return gateways[0]?.report?.sites.some(({ name, id }) => name === 'bank' && id === 'fund')
+  })
+})

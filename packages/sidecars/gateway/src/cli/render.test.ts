@@ -30,4 +30,7 @@ test("list and show name a site that has not dialed, and escape another site's t
   assert.match(shown, /└ X: a.*forged/)
   assert.doesNotMatch(shown, /^forged/m)
   assert.ok(!shown.includes('\u001b'))
+  const sites = status.report.sites.map((one) => ({ ...one, id: 'store' }))
+  const gateways = [{ ...identity, ...status, report: { ...status.report, sites } }]
+  assert.match(renderGateways({ ...answer, gateways }), /shop \(id store\) +down/)
 })

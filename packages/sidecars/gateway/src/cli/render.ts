@@ -8,7 +8,7 @@ import {
   section,
 } from '@settee/boot/internal/cli'
 import type { GatewayReport, GatewayRow, GatewayView } from '../api.ts'
-import { listLinks, nameOf, subjectOf } from '../status/rows.ts'
+import { labelSite, listLinks, nameOf, subjectOf } from '../status/rows.ts'
 
 interface Listed<Row> {
   readonly gateways: readonly Row[]
@@ -83,7 +83,7 @@ function renderSites(report: GatewayReport): Record<string, string> {
   return {
     Links: renderTable(listLinks({ links, sites }), {
       columns: {
-        site: (one) => one.site,
+        site: (one) => labelSite(sites, one.site),
         state: (one) => one.state,
         direction: (one) => one.direction,
         address: (one) => one.address,

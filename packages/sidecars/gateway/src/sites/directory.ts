@@ -71,6 +71,10 @@ export class SiteDirectory implements GatewayComponent {
     return site && this.#knownOf(site)?.record
   }
 
+  findSiteId(name: string): string | undefined {
+    return this.find(name)?.id
+  }
+
   /** Like `find`, but asks the control plane if necessary. @throws SETTEE_GATEWAY_UNAVAILABLE. */
   async require(name: string): Promise<SiteRecord> {
     if (this.find(name) === undefined) await this.#refresh()

@@ -42,6 +42,7 @@ export function buildReport(state: GatewayState): GatewayReport {
     auditProblem: audit.problem ?? '',
     sites: sites.map(({ name, links: open, since, lastError, trust }) => ({
       name,
+      id: state.components.flatMap((one) => one.findSiteId?.(name) ?? [])[0],
       linkCount: open.length,
       since,
       lastError: open.length === 0 ? lastError : '',

@@ -5,6 +5,12 @@ export function nameOf({ name, namespace }: Pick<GatewayRow, 'name' | 'namespace
   return namespace === 'default' ? name : `${name} (${namespace})`
 }
 
+/** Adds the id where it differs from the name, as in `fund (id bank)`. Groups of topics have the id. */
+export function labelSite(sites: GatewayReport['sites'], site: string): string {
+  const id = sites.find(({ name }) => name === site)?.id ?? site
+  return id === site ? site : `${site} (id ${id})`
+}
+
 /** Such as `com.bank.Account.charge`. An event of a link has only a method, such as `open`. */
 export function subjectOf({ resource, method }: { resource: string; method: string }): string {
   return [resource, method].filter(Boolean).join('.')
