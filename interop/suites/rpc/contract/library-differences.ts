@@ -69,6 +69,6 @@ export const expectedRemarks: readonly RegExp[] = [
   /replaces the object.*:\n {2}\S+Values\.token /,
   /lower bound.*:\n {2}\S+Values\.lowerBound\n/,
   /type arguments of their base class:(\n {2}.*)*\n {2}\S+Batch \(as \S+Outcome\)/,
-  /below a millisecond.*:(\n {2}.*)*\n {2}\S+Values\.timestamp\n/,
+  /keep only milliseconds.*:(\n {2}.*)*\n {2}\S+Values\.timestamp\n/,
   /plain objects.*:\n {2}\S+Fields\.map\n/,
 ]
