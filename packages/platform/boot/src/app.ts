@@ -28,7 +28,6 @@ import { processSettings, type ProcessConfig } from './base-settings.ts'
 import { badOption, bootError } from './errors.ts'
 import type { Module } from './module.ts'
 import { openAdmission } from './open-admission.ts'
-import { RejoiningApp } from './rejoining-app.ts'
 import { RunningProcess } from './running-process.ts'
 import { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 import { StartupRecorder } from './startup/recorder.ts'
@@ -166,7 +165,8 @@ async function start(
   const journals = isClusterNode
     ? await modules.find((one) => one.loadMembership)!.loadMembership!(config['journal'] as Secret)
     : await openJournals(config['data'], modules, { clock, random, onMigrated })
-  const running = new (isClusterNode ? RejoiningApp : RunningProcess)({
+  const Running = isClusterNode ? (await import('./rejoining-app.ts')).RejoiningApp : RunningProcess
+  const running = new Running({
     identity: identityOf(options, config),
     modules: [...modules, ...admissionModules],
     config: { ...config, url },

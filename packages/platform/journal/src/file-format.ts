@@ -3,15 +3,9 @@
  * keep these bytes and the checksum that covers them in place, so that an older release can
  * distinguish a newer file from a damaged one.
  */
-import {
-  isSetteeError,
-  messageOf,
-  refuseNewerMarker,
-  refuseNewerVersion,
-  type FormatErrorFactory,
-  type SetteeError,
-} from '@settee/kit/internal'
+import { isSetteeError, refuseNewerVersion, type SetteeError } from '@settee/kit/internal'
 import { journalError } from './errors.ts'
+import { formatError } from './unreadable.ts'
 
 export const segmentMagic = 0x53_54_53_47 // STSG
 export const snapshotMagic = 0x53_54_53_4e // STSN
@@ -50,30 +44,6 @@ export function checkFormat(file: string, view: DataView, magic: number): void {
     formatError(message, { details: { file, ...details } }),
   )
   if (version !== formatVersion) throw corrupt(file, 4, `there is no format version ${version}`)
-}
-
-export const formatError: FormatErrorFactory = (message, options) =>
-  journalError('SETTEE_JOURNAL_FORMAT', message, options)
-
-/**
- * Throws the error for a record or snapshot that its state machine could not decode. The journal's
- * checksums were correct, so the bytes are not damaged. The version marker is checked only after
- * such a failure, so that the check costs nothing for valid records.
- * @throws SETTEE_JOURNAL_FORMAT.
- */
-export function refuseUnreadable(description: string, bytes: Uint8Array, cause: unknown): never {
-  refuseNewerMarker(description, bytes, formatError)
-  const { details = {} } = isSetteeError(cause) ? cause : {}
-  // The format errors of kit already include advice.
-  const advice =
-    'readVersion' in details || isSetteeError(cause, 'SETTEE_FORMAT_NEWER')
-      ? ''
-      : '; it is not damaged, but a newer release or another program wrote it: start that one, or ' +
-        'restore the directory from an older backup'
-  throw formatError(`${description} cannot be read: ${messageOf(cause)}${advice}`, {
-    cause,
-    details,
-  })
 }
 
 /** Whether {@link checkFormat} has refused a file because release 0157875 wrote it. */

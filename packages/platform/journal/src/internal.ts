@@ -1,7 +1,7 @@
 export { lockDir } from './dir-lock.ts'
 export { JournalCut, unpack } from './cut.ts'
 export { journalError, journalErrors } from './errors.ts'
-export { refuseUnreadable } from './file-format.ts'
+export { refuseUnreadable } from './unreadable.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'
 export type { FileJournalOptions } from './file-journal-options.ts'

@@ -28,7 +28,7 @@ import {
 } from '@settee/kit/internal'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { badOption, journalError } from './errors.ts'
-import { refuseUnreadable } from './file-format.ts'
+import { refuseUnreadable } from './unreadable.ts'
 import { isNoSpace } from './files.ts'
 import type {
   AppendOptions,

@@ -14,7 +14,7 @@
 import { refuseNewerVersion, type SetteeError } from '@settee/kit/internal'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { journalError } from './errors.ts'
-import { formatError } from './file-format.ts'
+import { formatError } from './unreadable.ts'
 
 const headerPrefix = 'settee journal group '
 const firstLine = `${headerPrefix}1`

@@ -2,7 +2,12 @@
 import { defineModule, type AppContext, type Module } from '@settee/boot/internal'
 import { longestTimerMs, type Identity, type Meter } from '@settee/kit/internal'
 import { controlPlaneStore, type Collector } from './export/collectors.ts'
-import { exportSettings, planExport, type ExportPlan } from './export/export-plan.ts'
+import {
+  exportSettings,
+  loadCollectorTls,
+  planExport,
+  type ExportPlan,
+} from './export/export-plan.ts'
 import { Exporter } from './export/exporter.ts'
 import { writeOtlpLog } from './export/otlp-logs.ts'
 import { writeOtlpMetric } from './export/otlp-metrics.ts'
@@ -48,6 +53,7 @@ function defineObserve(hasControlPlane: boolean): Module {
           '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
         },
         async start() {
+          await loadCollectorTls(plan)
           reportVariables(ctx, plan)
           stopMeasuring = measureNode(metrics)
           for (const exporter of allExporters) exporter.start()

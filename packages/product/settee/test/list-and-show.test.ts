@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createFileOwner, onCleanUp } from '@settee/test-support/owner'
-import { anyPorts, start, startSettee } from './process.ts'
+import { anyPorts, start } from './process.ts'
 import { addSampleData } from './support/sample-data.ts'
 
 const owner = createFileOwner()
@@ -149,7 +149,8 @@ test('settee dev loads the commands of no service, and none of the proxy or the 
     import { registerHooks } from 'node:module'
     registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) })`
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` }
-  const dev = startSettee(['dev', ...anyPorts, '--data='], { env })
+  const sources = ['--conditions=@settee/source', join(import.meta.dirname, '../bin/settee.js')]
+  const dev = start(process.execPath, [...sources, 'dev', ...anyPorts, '--data='], { env })
   await dev.waitFor(/is ready/)
   dev.child.kill()
   const loaded = (await dev.ended).stderr.split('\n')

@@ -13,13 +13,8 @@ import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { refuseNewerMarker } from '@settee/kit/internal'
 import { journalError } from '../errors.ts'
-import {
-  corrupt,
-  formatError,
-  legacySegmentMagic,
-  legacySnapshotMagic,
-  segmentMagic,
-} from '../file-format.ts'
+import { corrupt, legacySegmentMagic, legacySnapshotMagic, segmentMagic } from '../file-format.ts'
+import { formatError } from '../unreadable.ts'
 import { readFully, writeFully, type JournalFiles } from '../files.ts'
 import { parseSegmentName } from '../segment.ts'
 import { parseSnapshotName, snapshotPath } from '../snapshot-file.ts'

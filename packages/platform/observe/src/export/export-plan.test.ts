@@ -20,7 +20,7 @@ import { observe } from '../module.ts'
 import { SpanRecorder, untracedSpan } from '../trace/recorder.ts'
 import { readRetryInfo } from './answers.ts'
 import { urlOf } from './collectors.ts'
-import { exportSettings, planExport } from './export-plan.ts'
+import { exportSettings, loadCollectorTls, planExport } from './export-plan.ts'
 import { GrpcTransport } from './grpc-transport.ts'
 
 const identity = { name: 'shop', namespace: 'default', version: '', zone: '', labels: {} }
@@ -58,7 +58,7 @@ test('a variable for one signal wins over the general one, and a setting over bo
   assert.equal(plan(disabled, '--otlp=http://own.test').isDisabled, false)
 })
 
-test('a value that cannot be used is reported by the name of its variable, without secrets', () => {
+test('a value that cannot be used is reported by the name of its variable, without secrets', async () => {
   const bad = {
     OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
     OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: 'me:s3cret@collector',
@@ -71,7 +71,9 @@ test('a value that cannot be used is reported by the name of its variable, witho
     OTEL_TRACES_SAMPLER: 'xray',
     OTEL_SDK_DISABLED: '1',
   }
-  const { problems, unusedNames } = plan({ ...endpoint, ...bad, OTEL_PROPAGATORS: 'b3' }).variables
+  const planned = plan({ ...endpoint, ...bad, OTEL_PROPAGATORS: 'b3' })
+  await loadCollectorTls(planned)
+  const { problems, unusedNames } = planned.variables
   const names = Array.from(problems, (problem) => problem.split(' ')[0]!)
   assert.deepEqual(names.toSorted(), Object.keys(bad).toSorted())
   assert.doesNotMatch([...problems].join(), /s3cret/)

@@ -10,7 +10,6 @@ import {
   type ConfigSchema,
   type Identity,
 } from '@settee/kit/internal'
-import { createTrustOptions, parsePrivateKey, readPemFile } from '@settee/kit/internal/pem'
 import type { Environment } from '@settee/wire/internal'
 import { readSampler, type Sampler } from '../trace/sampler.ts'
 import { collectorAt, type Collector } from './collectors.ts'
@@ -180,13 +179,7 @@ function findOtlp(signal: SignalName, sources: Sources): Collector | undefined {
     ...endpointOptions,
     ...(timeoutMs !== undefined && { timeoutMs: timeoutMs || longestTimerMs }),
     isGzip: variables.choice(variableNameOf('COMPRESSION'), ['gzip', 'none']) === 'gzip',
-    tls: {
-      ...variables.parsed(variableNameOf('CERTIFICATE'), (path) =>
-        createTrustOptions(readPemFile(path)),
-      ),
-      cert: variables.parsed(variableNameOf('CLIENT_CERTIFICATE'), readPemFile),
-      key: variables.parsed(variableNameOf('CLIENT_KEY'), readKeyFile),
-    },
+    tls: {},
     ...settingOptions,
     headers: {
       ...variables.parsed(variableNameOf('HEADERS'), parseHeaders),
@@ -195,10 +188,13 @@ function findOtlp(signal: SignalName, sources: Sources): Collector | undefined {
   })
 }
 
-function readKeyFile(path: string): string {
-  const pem = readPemFile(path)
-  parsePrivateKey(pem)
-  return pem
+/** Fills in the TLS options of the plan's OTLP collectors. Call it before the first export. */
+export async function loadCollectorTls({ collectors, variables }: ExportPlan): Promise<void> {
+  for (const [signal, collector] of Object.entries(collectors)) {
+    if (collector?.tls === undefined) continue
+    const { readCollectorTls } = await import('./collector-tls.ts')
+    Object.assign(collector.tls, readCollectorTls(signal, variables))
+  }
 }
 
 function readEndpoint(

@@ -1,3 +1,4 @@
+// Needs its own process: no other test may have loaded the protocols.
 /** Code that is loaded late can be unreadable for a while, for example without free descriptors. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
