@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { Socket } from 'node:net'
 import { test } from 'node:test'
+// Node breaks this module if `toLegacyObject` runs before it has been loaded.
+import 'node:tls'
 import { openAccess, Secret, serviceTokenPrefix, type Access } from '@settee/kit'
 import { setOrigin } from './admission.ts'
 import { authenticate, callerOfCertificate, describeCertificate } from './caller.ts'

@@ -30,7 +30,10 @@ test('every status and timeline kind has a message in both languages', () => {
 
 test('every message of the catalog is still produced by some source file', () => {
   const packages = fileURLToPath(new URL('../../..', import.meta.url))
-  const sources = globSync('*/{tx,at,xa,drivers}/src/**/*.ts', { cwd: packages })
+  const sources = globSync(
+    ['*/{tx,at,xa,drivers}/src/**/*.ts', 'base/kit/src/text/statement-values.ts'],
+    { cwd: packages },
+  )
     .filter((file) => !/(message-catalog|\.test)\.ts$/.test(file))
     .map((file) => readFileSync(`${packages}/${file}`, 'utf8'))
     .join('')
