@@ -1,8 +1,8 @@
 /**
  * Simulates three nodes, any of which may become leader. Every node that believes it leads is sent
  * messages. Each leader must have every message that any leader has confirmed, and in the end all
- * three replicas must be in sync and identical. Bits flip on one node, in bytes that another member
- * also has.
+ * three replicas must be in sync and identical. Bits flip on one node, in records that another
+ * member also has.
  */
 import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -14,6 +14,7 @@ import { includes } from '../../src/core/in-sync-set.ts'
 import { blankEnvelope } from '../../src/protocol/message.ts'
 import type { Broker } from '../../src/server/broker.ts'
 import { Node } from './node.ts'
+import { hasSecondCopy } from './second-copy.ts'
 import { World } from './world.ts'
 
 export function simulateSeed(seed: number): Promise<SeedResult> {
@@ -49,7 +50,7 @@ class Nodes {
       await world.pause(world.isCalm ? 500 : 60)
     ) {
       this.#elect()
-      this.#strike(world.chance.pick(this.#all))
+      await this.#strike(world.chance.pick(this.#all))
       for (const { broker } of world.isCalm ? [] : this.#all) {
         if (broker !== undefined) this.#send(broker).catch(() => world.count('refusals'))
       }
@@ -78,7 +79,7 @@ class Nodes {
     if (node.mayLead) world.spawn(node.replication().then(() => this.#auditLeader(node)))
   }
 
-  #strike(node: Node): void {
+  async #strike(node: Node): Promise<void> {
     const world = this.#world
     for (const how of ['kills', 'power losses'] as const) {
       if (world.strikes(how, 0.015)) node.crash(how)
@@ -91,10 +92,11 @@ class Nodes {
     // After a bit flip, the other disks may have the only intact bytes.
     const mayGo = isSpare && (this.#flipped.size === 0 || node === this.#flipping)
     if (mayGo && world.strikes('lost disks', 0.01)) node.crash('lost disks')
-    if (world.faults.has('bit flips') && node === (this.#flipping ??= node)) this.#flipBit(node)
+    if (world.faults.has('bit flips') && node === (this.#flipping ??= node))
+      await this.#flipBit(node)
   }
 
-  #flipBit(node: Node): void {
+  async #flipBit(node: Node): Promise<void> {
     const world = this.#world
     const names = this.#logFilesOf(node)
     if (names.length === 0 || !world.strikes('bit flips', 0.12)) return
@@ -104,14 +106,17 @@ class Nodes {
     const end = name.endsWith('.log') && start === 0 ? 32 : bytes.findLastIndex(Boolean) + 1
     if (end <= start) return
     const at = world.chance.integer(start, end - 1)
-    const hasSound = (other: Node): boolean =>
-      other !== node &&
-      this.#isMember(other) &&
-      other.files.names.includes(name) &&
-      other.files.content(name)[at] === bytes[at]
-    if (this.#flipped.get(name)?.includes(at) || !this.#all.some(hasSound)) return
+    const flippedOffsets = this.#flipped.get(name) ?? []
+    if (flippedOffsets.includes(at)) return
+    const otherFiles = this.#all
+      .filter(
+        (other) => other !== node && this.#isMember(other) && other.files.names.includes(name),
+      )
+      .map((other) => other.files.content(name))
+    const flip = { name: path.basename(name), bytes, at, flippedOffsets }
+    if (!(await hasSecondCopy(flip, otherFiles))) return
     node.files.flipBit(name, at, world.chance.integer(0, 7))
-    this.#flipped.set(name, [...(this.#flipped.get(name) ?? []), at])
+    this.#flipped.set(name, [...flippedOffsets, at])
     world.trace.add('', `a bit flips on ${node.self.id} in ${name} at ${at}`)
     for (const one of this.#all) one.expectDamage()
   }
