@@ -45,7 +45,9 @@ export interface ReasonDialogProps {
 }
 
 export function ReasonDialog(props: ReasonDialogProps): ReactNode {
-  const [isOpen, setOpen] = useState(false)
+  // The browser reports a close late, so the button may have opened the next dialog by then.
+  const [openCount, setOpenCount] = useState(0)
+  const [closedCount, setClosedCount] = useState(0)
   return (
     <>
       <Button
@@ -54,12 +56,14 @@ export function ReasonDialog(props: ReasonDialogProps): ReactNode {
         aria-haspopup="dialog"
         onClick={() => {
           props.onOpen?.()
-          setOpen(true)
+          setOpenCount(openCount + 1)
         }}
       >
         {props.action}
       </Button>
-      {isOpen ? <OpenDialog {...props} onClosed={() => setOpen(false)} /> : null}
+      {openCount > closedCount ? (
+        <OpenDialog key={openCount} {...props} onClosed={() => setClosedCount(openCount)} />
+      ) : null}
     </>
   )
 }

@@ -198,6 +198,13 @@ describe('the console in Chromium', () => {
     // The focus has not moved.
     await page.keyboard.press('Enter')
     await dialog.waitFor()
+    // The button also works before the browser has reported the close.
+    await dialog.evaluate((element: HTMLDialogElement) => {
+      element.close()
+      ;(document.activeElement as HTMLElement).click()
+      return new Promise((resolve) => element.addEventListener('close', resolve))
+    })
+    await dialog.waitFor()
     await page.keyboard.type('Ann')
     await page.keyboard.press('Tab')
     await page.keyboard.type('the script was wrong')
