@@ -16,7 +16,7 @@ import type { Readable, Writable } from 'node:stream'
 import { promisify } from 'node:util'
 import { quickStart, type JavaBuild } from './harness-maven.ts'
 
-export { buildJava, quickStart, type JavaBuild } from './harness-maven.ts'
+export { buildJava, quickStart, unverifiedStart, type JavaBuild } from './harness-maven.ts'
 
 /** A first start shares the machine with the builds of all other test sets. */
 const startTimeoutMs = 180_000

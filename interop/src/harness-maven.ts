@@ -25,12 +25,14 @@ const rootDirectory = join(import.meta.dirname, '../..')
 const buildTimeoutMs = 10 * 60_000
 
 /**
- * Options for a JVM that runs too briefly for the optimizing compiler, a parallel collector and the
- * verification of classes to pay off. A benchmark must not use them.
+ * Options for a JVM that runs too briefly for the optimizing compiler and a parallel collector to pay
+ * off. A benchmark must not use them.
  */
-export const quickStart: readonly string[] = [
-  '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
+export const quickStart: readonly string[] = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+
+/** Also skips the verification of classes. Dubbo does not start with it. */
+export const unverifiedStart: readonly string[] = [
+  ...quickStart,
   '-XX:+UnlockDiagnosticVMOptions',
   '-XX:-BytecodeVerificationRemote',
 ]
@@ -73,7 +75,7 @@ export function buildJava(folder: string, profile: string): JavaBuild {
 }
 
 function runMaven(folder: string, profile: string): void {
-  const options = [...quickStart, process.env['MAVEN_OPTS'] ?? ''].join(' ')
+  const options = [...unverifiedStart, process.env['MAVEN_OPTS'] ?? ''].join(' ')
   const maven = spawnSync('mvn', ['-B', '-q', '-P', profile, 'compile'], {
     cwd: folder,
     env: { ...process.env, MAVEN_OPTS: options },

@@ -4,7 +4,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { quickStart, type JavaBuild, buildJava } from '@settee/interop/java'
+import { unverifiedStart, type JavaBuild, buildJava } from '@settee/interop/java'
 import { eventually, type Report } from '@settee/interop/report'
 import { startServer } from '@settee/interop/server'
 import { createControlPlane } from '@settee/server'
@@ -107,7 +107,7 @@ async function startDashboard(stack: AsyncDisposableStack): Promise<string> {
   const url = `http://127.0.0.1:${port}`
   await startServer(stack, `${url}/app/names.json`, 'java', [
     '-Xmx256m',
-    ...quickStart,
+    ...unverifiedStart,
     '--add-opens=java.base/java.lang=ALL-UNNAMED',
     `-Duser.home=${home.path}`,
     `-Djava.io.tmpdir=${home.path}`,

@@ -1,7 +1,7 @@
 /** Runs the real Zipkin and Jaeger servers as child processes, with in-memory storage. */
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { quickStart, type JavaBuild, buildJava } from '@settee/interop/java'
+import { unverifiedStart, type JavaBuild, buildJava } from '@settee/interop/java'
 import { startServer } from '@settee/interop/server'
 
 export const zipkinVersion = '3.6.1'
@@ -19,7 +19,7 @@ export async function startZipkin(stack: AsyncDisposableStack): Promise<string> 
   const url = `http://127.0.0.1:${port}`
   await startServer(stack, `${url}/health`, 'java', [
     '-Xmx256m',
-    ...quickStart,
+    ...unverifiedStart,
     '-Darmeria.ports[0].ip=127.0.0.1',
     `-Darmeria.ports[0].port=${port}`,
     '-Darmeria.ports[0].protocols[0]=http',

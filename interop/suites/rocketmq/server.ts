@@ -7,7 +7,7 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { quickStart, type JavaBuild, buildJava, startJava } from '@settee/interop/java'
+import { unverifiedStart, type JavaBuild, buildJava, startJava } from '@settee/interop/java'
 
 export const rocketMqVersion = '5.5.0'
 
@@ -35,7 +35,7 @@ export interface RocketMq {
   run(line: string): Promise<unknown>
 }
 
-const smallJvm = ['-Xmx1g', ...quickStart]
+const smallJvm = ['-Xmx1g', ...unverifiedStart]
 /** The time limit of each of its programs, which take a few seconds on an idle machine. */
 const startTimeoutMs = 240_000
 const cluster = 'DefaultCluster'

@@ -11,7 +11,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { quickStart, buildJava } from '@settee/interop/java'
+import { unverifiedStart, buildJava } from '@settee/interop/java'
 
 /** The newest server on Maven Central; each release is a profile of the pom. */
 export const seataServerVersion = '2.0.0'
@@ -38,7 +38,7 @@ export interface SeataServer {
   stop(): Promise<void>
 }
 
-const smallJvm = ['-Xmx512m', ...quickStart]
+const smallJvm = ['-Xmx512m', ...unverifiedStart]
 const startTimeoutMs = 240_000
 const project = join(import.meta.dirname, '../../java/seata-server')
 

@@ -7,6 +7,7 @@ import {
   buildJava,
   startJava,
   textIn,
+  unverifiedStart,
   type JavaBuild,
   type JavaProgram,
   type JsonObject,
@@ -126,7 +127,11 @@ export class JavaClient {
         ...options.settings,
       },
       logFile: join(logFolder, `${applicationId}.log`),
-      ...(options.jvmArguments !== undefined && { jvmArguments: options.jvmArguments }),
+      jvmArguments: options.jvmArguments ?? [
+        '-Xmx256m',
+        '-Dfile.encoding=UTF-8',
+        ...unverifiedStart,
+      ],
     })
     return new JavaClient(version, program)
   }

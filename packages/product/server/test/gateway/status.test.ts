@@ -59,7 +59,7 @@ test('the control plane shows the id of a site, which need not be its name', asy
   const { shop } = await startSites(stack, { shop: { otherSite: { id: 'fund' } }, bank: {} })
   await until(async () => {
     const response = await ask(shop.url, '/api/v1/gateway/gateways')
-    const { gateways } = await response.json<{ gateways: GatewayRow[] }>()
+    const { gateways } = response.json<{ gateways: GatewayRow[] }>()
     return gateways[0]?.report?.sites.some(({ name, id }) => name === 'bank' && id === 'fund')
   })
 })
