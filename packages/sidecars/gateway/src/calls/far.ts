@@ -7,13 +7,8 @@ import type { Dial, Exchange, Failure, FrameCall, Resolver } from '@settee/mesh/
 import { parseEndpoint } from '@settee/registry/internal'
 import { proofContractHeader, type Admission, type RequestHeaders } from '@settee/wire/internal'
 import type { ServiceExport, SiteConfig } from '../config/model.ts'
-import {
-  actionFlagsHeader,
-  actionKeyHeader,
-  actionTimeHeader,
-  type GatewayContext,
-  type SiteLink,
-} from '../types.ts'
+import { actionKeyHeader, type GatewayContext, type SiteLink } from '../types.ts'
+import { actionFlagsHeader, actionTimeHeader } from '../tcc/action-headers.ts'
 import { AllowList } from './allow-list.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'

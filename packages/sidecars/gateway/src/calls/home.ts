@@ -12,12 +12,8 @@ import {
   ProofWaiter,
 } from '@settee/wire/internal'
 import type { ConnectionCallers, RequestHeaders } from '@settee/wire/internal'
-import {
-  actionFlagsHeader,
-  actionKeyHeader,
-  actionTimeHeader,
-  type GatewayContext,
-} from '../types.ts'
+import { actionKeyHeader, type GatewayContext } from '../types.ts'
+import { actionFlagsHeader, actionTimeHeader } from '../tcc/action-headers.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'
 import type { Import, Imports } from './imports.ts'

@@ -7,7 +7,8 @@ import {
   type BarrierDriver,
 } from '@settee/tx/internal/resource'
 import { gatewayError } from '../errors.ts'
-import { actionFlagsHeader, actionKeyHeader, type ActionFlag } from '../types.ts'
+import { actionKeyHeader } from '../types.ts'
+import { actionFlagsHeader, type ActionFlag } from './action-headers.ts'
 import { siteOfKey } from './keys.ts'
 import { otherOwnerError } from './other-owner.ts'
 import { isSameRequest, PendingTable, type TriedAction } from './pending-table.ts'
