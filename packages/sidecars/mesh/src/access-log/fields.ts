@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { formatAddress } from '@settee/wire/internal'
 import type { AccessLogField, AccessLogFieldName, MosnLogFieldName } from '../config/model.ts'
-import { splitTarget } from '../core/answer.ts'
+import { splitTarget } from '../core/http-target.ts'
 import type { LogEntry } from './entry.ts'
 
 /** An empty text counts as absent. */

@@ -1,7 +1,7 @@
-/** The responses that a route gives by itself. They take the way of a filter's own answer. */
+/** The responses that a route gives by itself. They are sent like a filter's own response. */
 import type { FixedAnswer, Redirect, RouteAnswer, RouteConfig } from '../config/model.ts'
 import { createFailure, quote, type Failure } from './failure.ts'
-import { replacePrefix } from './http-target.ts'
+import { replacePrefix, splitTarget } from './http-target.ts'
 import type { MeshRequest } from './request.ts'
 
 /** @param target the HTTP path and query as the client has sent them. */
@@ -52,12 +52,6 @@ export function encodeFixedAnswer({ status, body }: FixedAnswer): Failure['respo
 /** Returns what a list of routes shows in place of the upstream. */
 export function describeAnswer({ kind, status }: Pick<RouteAnswer, 'kind' | 'status'>): string {
   return `${kind} ${status}`
-}
-
-/** Splits an HTTP target, also one in absolute form. The query keeps its question mark. */
-export function splitTarget(target: string): [path: string, query: string] {
-  const [, path = '', query = ''] = /^(?:[a-z]+:\/\/[^/?]*)?([^?]*)(.*)$/is.exec(target)!
-  return [path, query]
 }
 
 /** Returns undefined if the request would make the location unsafe. */

@@ -10,6 +10,12 @@ export function isAuthority(text: string): boolean {
   return authority.test(text)
 }
 
+/** Splits an HTTP target, also one in absolute form. The query keeps its question mark. */
+export function splitTarget(target: string): [path: string, query: string] {
+  const [, path = '', query = ''] = /^(?:[a-z]+:\/\/[^/?]*)?([^?]*)(.*)$/is.exec(target)!
+  return [path, query]
+}
+
 /** Returns the host in lower case, without the port and without a final dot. */
 export function hostOf(text: string): string {
   return text.toLowerCase().replace(/\.?(?::\d*)?$/, '')

@@ -2,8 +2,7 @@
  * A filter sees the lenient reading of a path, as routes do, so no spelling gets past its checks.
  * This file carries the filter's change over to the path that was sent.
  */
-import { splitTarget } from './answer.ts'
-import { normalizePath, readPathLeniently } from './http-target.ts'
+import { normalizePath, readPathLeniently, splitTarget } from './http-target.ts'
 
 /** A segment, or what lies between two segments. */
 interface Part {

@@ -1,5 +1,5 @@
 /**
- * The way of one HTTP exchange through the proxy-wasm filters, after the request's headers. It is
+ * Passes one HTTP exchange through the proxy-wasm filters, after the request's headers. It is
  * the same in HTTP/1.1 and HTTP/2. A head waits for the first part of its body, so that a body which
  * a filter refuses is never forwarded, and one that it has buffered gets its exact length.
  */
