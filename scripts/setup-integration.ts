@@ -2,7 +2,8 @@
  * `npm run setup:integration`: installs what integration tests and interop runs need beyond
  * `npm ci`, on Debian. It installs the Debian packages if it runs as root, and otherwise prints the
  * command. It also installs the ORMs, other releases of the database drivers, and MySQL 8.4, which
- * Debian lacks. Then it runs each `interop/suites/PROGRAM/install.ts`.
+ * Debian lacks. Then it installs Helm, kubectl and Compose, and runs each
+ * `interop/suites/PROGRAM/install.ts`.
  */
 import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
@@ -25,6 +26,7 @@ const debianPackages: Readonly<Record<string, string>> = {
   'postgresql-client': 'has psql, a client of the database proxy',
   'redis-server': 'is the store of BullMQ, a benchmark peer',
   sysbench: 'is the load of the benchmark of the database proxy',
+  systemd: 'has systemd-analyze, which verifies the unit in deploy/',
 }
 
 const installCommand = `apt-get update && apt-get install -y --no-install-recommends`
@@ -45,7 +47,7 @@ const statuses = [
   installDebianPackages(),
   ...projects.map(installProject),
   await installMysql(),
-  ...installInteropPeers(),
+  ...runInstallers(),
 ]
 process.exitCode = statuses.find((status) => status !== 0) ?? 0
 
@@ -124,9 +126,12 @@ async function installMysql(): Promise<number> {
   return 0
 }
 
-/** Runs the installer of each interop program that has one. They use micromamba. */
-function installInteropPeers(): number[] {
-  const installers = globSync('interop/suites/*/install.ts', { cwd: rootDirectory })
+/** Runs the installers of the deployment tools and of the interop programs. They use micromamba. */
+function runInstallers(): number[] {
+  const installers = globSync(
+    ['tools/test-support/src/deploy-tools.ts', 'interop/suites/*/install.ts'],
+    { cwd: rootDirectory },
+  )
   return installers.map((file) => {
     if (!canRun('micromamba')) {
       console.log(`missing: micromamba, which ${file} needs`)
