@@ -16,6 +16,15 @@ const Action = v.picklist([
   'run',
   'read',
   'readSecrets',
+  'readState',
+  'writeState',
+  'acquire',
+  'next',
+  'readKeys',
+  'writeKeys',
+  'consumeGroup',
+  'begin',
+  'register',
 ])
 const Outcome = v.picklist(['allowed', 'wouldRefuse', 'refused'])
 const nameForm = 'up to 100 letters, digits and . _ -, beginning with a letter or digit'

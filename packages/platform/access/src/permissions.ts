@@ -1,7 +1,10 @@
 /** Caches decisions for the hot path, and counts the attempts until they are collected. */
 import type { AccessAction, Caller, Permission, SetteeError } from '@settee/kit/internal'
-import { anonymous, maxNameLength } from './core/rule-file.ts'
-import { describeDecision, RuleSet, type Attempt, type Decision } from './core/rule-set.ts'
+import { describeDecision } from './core/describe.ts'
+import { KeyFamilies } from './core/key-families.ts'
+import { commonPrefixOf, rangeMember, type KeyRange } from './core/key-ranges.ts'
+import { anonymous, hasUnboundedNames, maxNameLength } from './core/rule-file.ts'
+import { RuleSet, type Attempt, type Decision } from './core/rule-set.ts'
 import type { Counts, TrafficBatch } from './core/traffic.ts'
 import { accessError } from './errors.ts'
 
@@ -15,6 +18,8 @@ interface CountedDecision extends Decision {
   count: number
 }
 
+const allowedRange: Decision = { outcome: 'allowed', rule: undefined }
+
 export class Permissions {
   rules = new RuleSet([])
   /** While it is set, every check fails with a retryable error that gives this reason. */
@@ -22,7 +27,8 @@ export class Permissions {
   /** Grows when the cached decisions become invalid. */
   generation = 0
   /** By action, member and resource. In that order, many jobs or topics share one map. */
-  readonly #cache = new Map<AccessAction, Map<string, Map<string, Permission>>>()
+  readonly #cache = new Map<AccessAction, Map<string, Map<string, CachingPermission>>>()
+  readonly #families = new Map<AccessAction, KeyFamilies>()
   readonly #collected: Counts = { allowed: 0, wouldRefuse: 0, refused: 0 }
   #permissionCount = 0
   #decisionCount = 0
@@ -35,14 +41,29 @@ export class Permissions {
   }
 
   get(action: AccessAction, resource: string, member = ''): Permission {
+    if (hasUnboundedNames(action)) return new KeyPermission(this, action, resource)
+    return this.getCached(action, resource, member)
+  }
+
+  getForRange(action: AccessAction, range: KeyRange): Permission {
+    return new RangePermission(this, action, range)
+  }
+
+  familyOf(action: AccessAction, name: string): string {
+    let families = this.#families.get(action)
+    if (families === undefined) this.#families.set(action, (families = new KeyFamilies(action)))
+    return families.familyOf(name, this.rules)
+  }
+
+  getCached(action: AccessAction, resource: string, member: string): CachingPermission {
     const cached = this.#cache.get(action)?.get(member)?.get(resource)
     if (cached !== undefined) return cached
     const permission = new CachingPermission(this, { action, resource, member })
     if (resource.length > maxNameLength || member.length > maxNameLength) return permission
     if (this.#permissionCount >= maxCachedCount) this.#clear()
     this.#permissionCount++
-    const byMember = this.#cache.get(action) ?? new Map<string, Map<string, Permission>>()
-    const byResource = byMember.get(member) ?? new Map<string, Permission>()
+    const byMember = this.#cache.get(action) ?? new Map<string, Map<string, CachingPermission>>()
+    const byResource = byMember.get(member) ?? new Map<string, CachingPermission>()
     this.#cache.set(action, byMember.set(member, byResource.set(resource, permission)))
     return permission
   }
@@ -56,7 +77,9 @@ export class Permissions {
 
   decide(attempt: Attempt): CountedDecision {
     if (++this.#decisionCount > maxCachedCount) this.#clear()
-    const { outcome, rule } = this.rules.decide(attempt)
+    // The row of a range only counts those that `RangePermission` has allowed.
+    const isRange = attempt.member === rangeMember && hasUnboundedNames(attempt.action)
+    const { outcome, rule } = isRange ? allowedRange : this.rules.decide(attempt)
     return { outcome, rule, attempt, count: 0 }
   }
 
@@ -117,6 +140,11 @@ class CachingPermission implements Permission {
   }
 
   check(caller: Caller | undefined): SetteeError | undefined {
+    return this.checkAs(caller, this.#target.resource)
+  }
+
+  /** @param resource the name for the error, which may be one of a family. */
+  checkAs(caller: Caller | undefined, resource: string): SetteeError | undefined {
     const owner = this.#owner
     if (owner.unknownReason !== undefined)
       return createError('SETTEE_ACCESS_RULES_UNKNOWN', owner.unknownReason, {})
@@ -128,7 +156,7 @@ class CachingPermission implements Permission {
     if (decision.count === 0) owner.countFirst(decision)
     else decision.count++
     if (decision.outcome !== 'refused') return undefined
-    const { attempt, rule } = decision
+    const [attempt, { rule }] = [{ ...decision.attempt, resource }, decision]
     const details = { ...attempt, rule: rule!.path, files: [...rule!.files] }
     return createError('SETTEE_ACCESS_DENIED', describeDecision(attempt, decision), details)
   }
@@ -142,6 +170,49 @@ class CachingPermission implements Permission {
     if (this.#firstDecision === undefined) this.#firstDecision = decision
     else (this.#otherDecisions ??= new Map()).set(caller, decision)
     return decision
+  }
+}
+
+/** Shares its decisions and counts with the other names of its family. */
+class KeyPermission implements Permission {
+  readonly #owner: Permissions
+  readonly #action: AccessAction
+  readonly #name: string
+
+  constructor(owner: Permissions, action: AccessAction, name: string) {
+    this.#owner = owner
+    this.#action = action
+    this.#name = name
+  }
+
+  check(caller: Caller | undefined): SetteeError | undefined {
+    const family = this.#owner.familyOf(this.#action, this.#name)
+    return this.#owner.getCached(this.#action, family, '').checkAs(caller, this.#name)
+  }
+}
+
+class RangePermission implements Permission {
+  readonly #owner: Permissions
+  readonly #action: AccessAction
+  readonly #range: KeyRange
+
+  constructor(owner: Permissions, action: AccessAction, range: KeyRange) {
+    this.#owner = owner
+    this.#action = action
+    this.#range = range
+  }
+
+  check(caller: Caller | undefined): SetteeError | undefined {
+    const [owner, action] = [this.#owner, this.#action]
+    const { outcome, key } = owner.rules.decideRange(caller?.name ?? anonymous, action, this.#range)
+    if (outcome !== 'allowed') {
+      const family = owner.familyOf(action, key)
+      return owner.getCached(action, family, '').checkAs(caller, family)
+    }
+    const family = owner.familyOf(action, commonPrefixOf(this.#range))
+    const isOneKey = this.#range.end === `${this.#range.start}\0`
+    const pattern = isOneKey || family.endsWith('*') ? family : `${family}*`
+    return owner.getCached(action, pattern, rangeMember).check(caller)
   }
 }
 

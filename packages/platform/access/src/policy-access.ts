@@ -57,6 +57,9 @@ export class PolicyAccess implements Access {
   readonly permission: Access['permission'] = (action, resource, member) =>
     this.permissions.get(action, resource, member)
 
+  readonly rangePermission: NonNullable<Access['rangePermission']> = (action, start, end) =>
+    this.permissions.getForRange(action, { start, end })
+
   readonly callerOfToken = (token: string): Caller | undefined => {
     const id = this.#idOf(token)
     return id === undefined ? undefined : this.verifier.callerOfId(id)

@@ -57,7 +57,9 @@ export class TestAccess {
     const problems = findProblems(rules)
     if (problems.length > 0) throw accessError('SETTEE_ACCESS_BAD_RULES', problems.join('; '))
     const others = this.#policy.rules.files.filter((file) => file.name !== name)
-    this.#update({ rules: { ...this.#policy.rules, files: [...others, { name, rules }] } })
+    this.#update({
+      rules: { ...this.#policy.rules, files: [...others, { name, rules, format: 2 }] },
+    })
   }
 
   createToken(service: string): TestToken {

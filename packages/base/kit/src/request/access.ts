@@ -8,7 +8,10 @@ import type { SetteeError } from '../errors.ts'
 /**
  * What a caller may do. The resource of `provide` and `call` is a contract; of `send` and `consume`
  * a topic; of `enqueue` and `run` a job; of `read` and `readSecrets` the application that owns the
- * settings. @format
+ * settings; of `readState` and `writeState` a key, of `acquire` a lock and of `next` a sequence, each
+ * as it is stored (`PREFIX||NAME`); of `readKeys` and `writeKeys` a key of the key-value store; of
+ * `consumeGroup` a consumer group; of `begin` the name of a transaction; of `register` the resource
+ * of a branch. @format
  */
 export type AccessAction =
   | 'provide'
@@ -19,6 +22,15 @@ export type AccessAction =
   | 'run'
   | 'read'
   | 'readSecrets'
+  | 'readState'
+  | 'writeState'
+  | 'acquire'
+  | 'next'
+  | 'readKeys'
+  | 'writeKeys'
+  | 'consumeGroup'
+  | 'begin'
+  | 'register'
 
 /** The right to do one action on one resource. It follows changes of the rules, so keep it. */
 export interface Permission {
@@ -38,6 +50,11 @@ export interface Access {
    * @param member the method of a contract, or the key of a setting.
    */
   permission(action: AccessAction, resource: string, member?: string): Permission
+  /**
+   * The right to all keys of the key-value store from `start` to before `end`. It is refused if any
+   * key that could lie there is. The bounds are UTF-8, with one character for each byte.
+   */
+  rangePermission?(action: 'readKeys' | 'writeKeys', start: string, end: string): Permission
   /** In the control plane: the service that owns this token, unless it is unknown or revoked. */
   callerOfToken(token: string): Caller | undefined
   /** In the control plane: whether it has created this token, and has revoked it since. */

@@ -1,6 +1,7 @@
 /** The incidents of `access`: recent refusals, and processes that do not follow the control plane. */
 import type { Incident } from '@settee/boot/internal'
-import { describeDecision, type RuleSet } from '../core/rule-set.ts'
+import { describeDecision } from '../core/describe.ts'
+import type { RuleSet } from '../core/rule-set.ts'
 import { refusalWindowMs } from '../core/traffic.ts'
 import type { Reports } from '../server/reports.ts'
 

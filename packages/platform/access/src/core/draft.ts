@@ -1,5 +1,5 @@
 /** Drafts a rule file that allows the traffic that was observed and not refused. */
-import { anonymous, findVersion, isLiteral, sectionOf } from './rule-file.ts'
+import { anonymous, findVersion, isLiteral, listKeyOf, sectionOf } from './rule-file.ts'
 import type { RuleSet } from './rule-set.ts'
 import type { TrafficRow, TrafficTable } from './traffic.ts'
 
@@ -28,7 +28,11 @@ export function draftRules(table: TrafficTable, rules: RuleSet, now: number): Dr
     if (!rows.every(isWritable)) unwritable.add(key)
     for (const row of unwritable.has(key) ? [] : rows) {
       const methodPath = methodRows.has(row) ? ['methods', row.member] : []
-      addCaller(tree, [sectionOf[row.action], row.resource, ...methodPath, row.action], row.caller)
+      addCaller(
+        tree,
+        [sectionOf[row.action], row.resource, ...methodPath, listKeyOf(row.action)],
+        row.caller,
+      )
     }
   }
   if (rules.proxies.length > 0) tree.set('proxies', new Set(rules.proxies))

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { warnOfLostProxies, warnOfTypos } from './mistakes.ts'
 import type { RuleFile } from './rule-file.ts'
-import { describeDecision, RuleSet, type Attempt } from './rule-set.ts'
+import { describeDecision } from './describe.ts'
+import { RuleSet, type Attempt } from './rule-set.ts'
 
 const call: Attempt = { caller: 'order', action: 'call', resource: 'Payment', member: 'refund' }
 const traffic: Attempt[] = [call, { ...call, action: 'send', resource: 'orders', member: '' }]

@@ -1,7 +1,7 @@
 /** The format of one file of access rules, and its validation. */
 import { Field, type AccessAction, type FieldOrigin } from '@settee/kit/internal'
 
-type Lists<Action extends AccessAction> = { readonly [Name in Action]?: readonly string[] }
+type Lists<Key extends string> = { readonly [Name in Key]?: readonly string[] }
 type Section<Rule> = Readonly<Record<string, Rule>>
 
 /** The content of `access/NAME.yaml`. A key of a section is a name, `prefix*` or `*`. @format */
@@ -14,6 +14,17 @@ export interface RuleFile {
   readonly topics?: Section<Lists<'send' | 'consume'>>
   readonly jobs?: Section<Lists<'enqueue' | 'run'>>
   readonly settings?: Section<Lists<'read' | 'readSecrets'>>
+  /** Here and in the next two, a name without `PREFIX||` applies to every key prefix. */
+  readonly state?: Section<Lists<'read' | 'write'>>
+  readonly locks?: Section<Lists<'acquire'>>
+  readonly sequences?: Section<Lists<'next'>>
+  /** The keys of the key-value store. */
+  readonly keys?: Section<Lists<'read' | 'write'>>
+  /** The consumer groups of the queue. */
+  readonly groups?: Section<Lists<'consume'>>
+  readonly transactions?: Section<Lists<'begin'>>
+  /** The resources of the branches of transactions. */
+  readonly resources?: Section<Lists<'register'>>
   /** The callers that may name callers at other sites. */
   readonly proxies?: readonly string[]
 }
@@ -35,9 +46,59 @@ export const sectionOf = {
   run: 'jobs',
   read: 'settings',
   readSecrets: 'settings',
+  readState: 'state',
+  writeState: 'state',
+  acquire: 'locks',
+  next: 'sequences',
+  readKeys: 'keys',
+  writeKeys: 'keys',
+  consumeGroup: 'groups',
+  begin: 'transactions',
+  register: 'resources',
 } as const satisfies Record<AccessAction, keyof RuleFile>
-const actions = Object.keys(sectionOf) as readonly AccessAction[]
-const sections = [...new Set(Object.values(sectionOf))]
+export const actions = Object.keys(sectionOf) as readonly AccessAction[]
+export const sections = [...new Set(Object.values(sectionOf))]
+
+const shortKeys: Partial<Record<AccessAction, string>> = {
+  readState: 'read',
+  writeState: 'write',
+  readKeys: 'read',
+  writeKeys: 'write',
+  consumeGroup: 'consume',
+}
+
+/** The key of an action's list in its section. */
+export function listKeyOf(action: AccessAction): string {
+  return shortKeys[action] ?? action
+}
+
+/** Whether the action's resources are stored as `PREFIX||NAME`. */
+export function hasKeyPrefix(action: AccessAction): boolean {
+  return (
+    action === 'readState' || action === 'writeState' || action === 'acquire' || action === 'next'
+  )
+}
+
+/** Whether programs put ids into the names of the action's resources, so that they have no limit. */
+export function hasUnboundedNames(action: AccessAction): boolean {
+  return (
+    hasKeyPrefix(action) || action === 'readKeys' || action === 'writeKeys' || action === 'begin'
+  )
+}
+
+/** Where the name begins after `PREFIX||`; 0 if it has no such prefix. */
+export function findKeyStart(action: AccessAction, name: string): number {
+  const separatorAt = hasKeyPrefix(action) ? name.indexOf('||') : -1
+  return separatorAt < 0 ? 0 : separatorAt + 2
+}
+
+/** Splits a list into the callers that it admits, and those that it denies with `!`. */
+export function splitCallers(entries: readonly string[]): Record<'admitted' | 'denied', string[]> {
+  return {
+    admitted: entries.filter((entry) => !entry.startsWith('!')),
+    denied: entries.filter((entry) => entry.startsWith('!')).map((entry) => entry.slice(1)),
+  }
+}
 
 /** The name of a client without a verified identity, in rules and in observed traffic. */
 export const anonymous = 'anonymous'
@@ -49,6 +110,7 @@ const callerPattern = /^(?!@|$)[^*@\p{Cc}]*\*?(?:@[^*@\p{Cc}]+)?$/u
 
 /** Whether a rule can contain this name, and then means nothing but this name. */
 export function isLiteral(name: string, kind: 'caller' | 'resource'): boolean {
+  if (kind === 'caller' && name.startsWith('!')) return false
   return !name.includes('*') && isPattern(name, kind)
 }
 
@@ -102,7 +164,7 @@ function checkTopLevel(field: Field, collect: Collect): void {
     if (field.items().some((proxy) => /^anonymous$|@/.test(String(proxy.value))))
       field.refuse('may name only verified callers of this site')
   } else {
-    const keys = actions.filter((action) => sectionOf[action] === key)
+    const keys = actions.filter((action) => sectionOf[action] === key).map(listKeyOf)
     checkSection(field, key === 'contracts' ? [...keys, 'methods'] : keys, collect)
   }
 }
@@ -140,7 +202,7 @@ function checkRule(rule: Field, keys: readonly string[], collect: Collect): void
 }
 
 function checkCallers(list: Field, collect: Collect): void {
-  const forms = 'NAME, PREFIX*, * or anonymous, optionally followed by @SITE'
+  const forms = 'NAME, PREFIX*, * or anonymous, optionally followed by @SITE; a ! before it denies'
   for (const { value } of list.items('a list of callers ([] allows nobody)')) {
     if (typeof value === 'string' && isPattern(value, 'caller')) continue
     collect(() =>
@@ -157,12 +219,11 @@ function quote(value: unknown): string {
 export function listRules(file: RuleFile): readonly Rule[] {
   const rules: Rule[] = []
   for (const action of actions) {
-    const section: Section<Lists<AccessAction> & { readonly methods?: Section<Lists<'call'>> }> =
-      file[sectionOf[action]] ?? {}
-    for (const [resource, { [action]: callers, methods = {} }] of Object.entries(section)) {
+    for (const [resource, lists] of Object.entries(file[sectionOf[action]] ?? {})) {
+      const callers = (lists as Lists<string>)[listKeyOf(action)]
       if (callers) rules.push({ action, resource, method: undefined, callers })
       if (action !== 'call') continue
-      for (const [method, { call }] of Object.entries(methods))
+      for (const [method, { call }] of Object.entries(file.contracts![resource]!.methods ?? {}))
         rules.push({ action, resource, method, callers: call! })
     }
   }
@@ -172,5 +233,5 @@ export function listRules(file: RuleFile): readonly Rule[] {
 /** The place of a rule in its file, such as `topics.orders.send`. */
 export function pathOf({ action, resource, method }: Omit<Rule, 'callers'>): string {
   const methodPath = method === undefined ? '' : `.methods.${method}`
-  return `${sectionOf[action]}.${resource}${methodPath}.${action}`
+  return `${sectionOf[action]}.${resource}${methodPath}.${listKeyOf(action)}`
 }

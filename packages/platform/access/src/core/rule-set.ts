@@ -1,16 +1,25 @@
 /**
  * The rules of all files, compiled for decisions.
  *
- * Each action is looked up separately. The most specific resource pattern that has a list for the
+ * Each action is looked up separately. A denial in any rule that covers the attempt refuses it.
+ * Otherwise the most specific resource pattern that has a list for the
  * action decides, and within a contract pattern the most specific method pattern comes before the
  * contract's own list. Lists at the same place in several files are united.
  */
 import type { AccessAction } from '@settee/kit/internal'
-import { anonymous, listRules, pathOf, type RuleFile } from './rule-file.ts'
+import { RangeBounds, rangeMember, rangeOf, type KeyRange } from './key-ranges.ts'
+import { CallerList, lowerFirst, PatternMap, PatternTree } from './patterns.ts'
+import { findKeyStart, listRules, pathOf, sectionOf, splitCallers } from './rule-file.ts'
+import type { Rule, RuleFile } from './rule-file.ts'
 
 export interface NamedRuleFile {
   readonly name: string
   readonly rules: RuleFile
+  /**
+   * Absent if release 0.2.0 could have stored the file. A list that has only denials then admits
+   * nobody, as it did in that release. @format
+   */
+  readonly format?: 2
 }
 
 /** An attempt of a caller, whose name is `anonymous` if it has no verified identity. */
@@ -21,6 +30,8 @@ export interface Attempt {
   /** The method of a contract, or the key of a setting; empty if there is none. */
   readonly member: string
 }
+
+type Target = Omit<Attempt, 'caller'>
 
 /** With `wouldRefuse`, the attempt is allowed only because some files are in monitor mode. */
 export type Outcome = 'allowed' | 'wouldRefuse' | 'refused'
@@ -34,88 +45,88 @@ export interface Decision {
 export interface CompiledRule {
   readonly path: string
   readonly isForMethod: boolean
+  /** Whether `callers` are those that it denies. */
+  readonly isDenial: boolean
   readonly files: Set<string>
   readonly callers: CallerList
 }
 
-class CallerList {
-  readonly entries = new Set<string>()
-  /** The prefix and the `@SITE` of each entry with a `*`. */
-  readonly #wildcards: (readonly string[])[] = []
-
-  add(entries: readonly string[]): void {
-    for (const entry of entries) {
-      if (entry.includes('*') && !this.entries.has(entry)) this.#wildcards.push(entry.split('*'))
-      this.entries.add(entry)
-    }
-  }
-
-  includes(name: string): boolean {
-    if (this.entries.has(name) && !name.includes('*')) return true
-    if (name === anonymous) return false
-    const siteAt = name.lastIndexOf('@')
-    const ownSite = siteAt === -1 ? '' : name.slice(siteAt)
-    return this.#wildcards.some(([prefix, site]) => site === ownSite && name.startsWith(prefix!))
-  }
-}
-
-/** Values by name or `prefix*`. */
-class PatternMap<Value> {
-  readonly #values = new Map<string, Value>()
-  /** The distinct lengths of the prefixes, longest first. */
-  #prefixLengths: readonly number[] = []
-
-  getOrCreate(pattern: string, create: () => Value): Value {
-    if (!this.#values.has(pattern)) this.#values.set(pattern, create())
-    if (pattern.endsWith('*') && !this.#prefixLengths.includes(pattern.length - 1))
-      this.#prefixLengths = [...this.#prefixLengths, pattern.length - 1].toSorted((a, b) => b - a)
-    return this.#values.get(pattern)!
-  }
-
-  /** Returns the values whose pattern matches, the most specific first. */
-  match(name: string): readonly Value[] {
-    const prefixes = this.#prefixLengths
-      .filter((length) => length <= name.length)
-      .map((length) => `${name.slice(0, length)}*`)
-    return (name.endsWith('*') ? prefixes : [name, ...prefixes]).flatMap(
-      (pattern) => this.#values.get(pattern) ?? [],
-    )
-  }
-}
-
 interface ResourceRules {
+  readonly pattern: string
   own?: CompiledRule
   readonly methods: PatternMap<CompiledRule>
 }
 
-class RuleIndex {
-  readonly proxies = new CallerList()
-  readonly namedCallers = new CallerList()
+/** The lists that admit callers, or those that deny them. */
+class RuleTable {
   readonly byAction = new Map<AccessAction, PatternMap<ResourceRules>>()
+  readonly #isDenial: boolean
+
+  constructor(kind: 'admits' | 'denies') {
+    this.#isDenial = kind === 'denies'
+  }
+
+  add(file: string, rule: Rule): void {
+    const { action, resource, method, callers } = rule
+    if (!this.byAction.has(action)) this.byAction.set(action, new PatternMap())
+    const found = this.byAction
+      .get(action)!
+      .getOrCreate(resource, () => ({ pattern: resource, methods: new PatternMap() }))
+    const create = (): CompiledRule => ({
+      path: pathOf(rule),
+      isForMethod: method !== undefined,
+      isDenial: this.#isDenial,
+      files: new Set(),
+      callers: new CallerList(),
+    })
+    const compiled =
+      method === undefined
+        ? (found.own ??= create())
+        : found.methods.getOrCreate(lowerFirst(method), create)
+    compiled.files.add(file)
+    compiled.callers.add(callers)
+  }
+
+  /** Returns the rules that cover the target, the most specific first. */
+  match({ action, resource, member }: Target): readonly CompiledRule[] {
+    return this.matchResource(action, resource).flatMap(({ own, methods }) => [
+      ...(member === '' ? [] : methods.match(lowerFirst(member))),
+      ...(own === undefined ? [] : [own]),
+    ])
+  }
+
+  matchResource(action: AccessAction, resource: string): readonly ResourceRules[] {
+    const patterns = this.byAction.get(action)
+    if (patterns === undefined) return []
+    const keyStart = findKeyStart(action, resource)
+    if (keyStart === 0) return patterns.match(resource)
+    const hasPrefix = ({ pattern }: ResourceRules): boolean => pattern.includes('||')
+    return [
+      ...patterns.match(resource).filter(hasPrefix),
+      ...patterns.match(resource.slice(keyStart)).filter((one) => !hasPrefix(one)),
+    ]
+  }
+}
+
+export class RuleIndex {
+  readonly proxies = new CallerList()
+  readonly deniedProxies = new CallerList()
+  readonly namedCallers = new CallerList()
+  readonly admissions = new RuleTable('admits')
+  readonly denials = new RuleTable('denies')
 
   constructor(files: readonly NamedRuleFile[]) {
-    for (const { name, rules } of files) {
-      this.proxies.add(rules.proxies ?? [])
-      this.#addNames(rules.proxies ?? [])
+    for (const { name, rules, format } of files) {
+      const proxies = splitCallers(rules.proxies ?? [])
+      this.proxies.add(proxies.admitted)
+      this.deniedProxies.add(proxies.denied)
+      this.#addNames(proxies.admitted)
       for (const rule of listRules(rules)) {
-        const { action, resource, method, callers } = rule
-        if (!this.byAction.has(action)) this.byAction.set(action, new PatternMap())
-        const found = this.byAction
-          .get(action)!
-          .getOrCreate(resource, () => ({ methods: new PatternMap() }))
-        const create = (): CompiledRule => ({
-          path: pathOf(rule),
-          isForMethod: method !== undefined,
-          files: new Set(),
-          callers: new CallerList(),
-        })
-        const compiled =
-          method === undefined
-            ? (found.own ??= create())
-            : found.methods.getOrCreate(lowerFirst(method), create)
-        compiled.files.add(name)
-        compiled.callers.add(callers)
-        this.#addNames(callers)
+        const { admitted, denied } = splitCallers(rule.callers)
+        if (denied.length > 0) this.denials.add(name, { ...rule, callers: denied })
+        const onlyDenies = denied.length > 0 && admitted.length === 0 && format !== undefined
+        if (!onlyDenies) this.admissions.add(name, { ...rule, callers: admitted })
+        this.#addNames(admitted)
       }
     }
   }
@@ -124,23 +135,47 @@ class RuleIndex {
     this.namedCallers.add(entries.filter((one) => !/^\*|^anonymous$|@/.test(one)))
   }
 
-  find({ action, resource, member }: Omit<Attempt, 'caller'>): CompiledRule | undefined {
-    for (const { own, methods } of this.byAction.get(action)?.match(resource) ?? []) {
-      const rule = (member === '' ? undefined : methods.match(lowerFirst(member))[0]) ?? own
-      if (rule !== undefined) return rule
-    }
-    return undefined
+  /** Returns the rule that refuses the attempt, if there is one. */
+  findRefusal(attempt: Attempt): CompiledRule | undefined {
+    const isListed = ({ callers }: CompiledRule): boolean => callers.includes(attempt.caller)
+    const [rule] = this.admissions.match(attempt)
+    return (
+      this.denials.match(attempt).find(isListed) ?? (rule && !isListed(rule) ? rule : undefined)
+    )
+  }
+
+  covers(action: AccessAction, resource?: string): boolean {
+    return [this.admissions, this.denials].some((table) =>
+      resource === undefined
+        ? table.byAction.has(action)
+        : table.matchResource(action, resource).length > 0,
+    )
+  }
+
+  listPatterns(action: AccessAction): readonly string[] {
+    return [this.admissions, this.denials].flatMap(
+      (table) => table.byAction.get(action)?.patterns ?? [],
+    )
   }
 }
 
-/** Over Triple, a Dubbo provider runs `refund` for a call of `Refund`. */
-function lowerFirst(method: string): string {
-  return method.charAt(0).toLowerCase() + method.slice(1)
+/** The resource patterns of one action, for names without a limit. */
+class KeyPatterns {
+  readonly withPrefix = new PatternTree()
+  readonly withoutPrefix = new PatternTree()
+  readonly bounds: RangeBounds
+
+  constructor(action: AccessAction, patterns: readonly string[]) {
+    for (const pattern of patterns)
+      (findKeyStart(action, pattern) > 0 ? this.withPrefix : this.withoutPrefix).add(pattern)
+    this.bounds = new RangeBounds(patterns)
+  }
 }
 
 export class RuleSet {
   readonly #enforced: RuleIndex
   readonly #all: RuleIndex
+  readonly #keyPatterns = new Map<AccessAction, KeyPatterns>()
 
   constructor(files: readonly NamedRuleFile[]) {
     const enforcedFiles = files.filter(({ rules }) => rules.mode !== 'monitor')
@@ -149,22 +184,53 @@ export class RuleSet {
   }
 
   decide(attempt: Attempt): Decision {
-    const enforcedRule = this.#enforced.find(attempt)
-    if (enforcedRule?.callers.includes(attempt.caller) === false)
-      return { outcome: 'refused', rule: enforcedRule }
-    const rule = this.#all.find(attempt)
-    const isListed = rule?.callers.includes(attempt.caller) ?? true
-    return { outcome: isListed ? 'allowed' : 'wouldRefuse', rule }
+    const { caller, action, resource, member } = attempt
+    if (member === rangeMember && sectionOf[action] === 'keys')
+      return this.decideRange(caller, action, rangeOf(resource))
+    const refusal = this.#enforced.findRefusal(attempt)
+    if (refusal !== undefined) return { outcome: 'refused', rule: refusal }
+    const monitored = this.#all === this.#enforced ? undefined : this.#all.findRefusal(attempt)
+    if (monitored !== undefined) return { outcome: 'wouldRefuse', rule: monitored }
+    return { outcome: 'allowed', rule: this.#all.admissions.match(attempt)[0] }
+  }
+
+  /** The strictest decision for any key of the range, and such a key. */
+  decideRange(caller: string, action: AccessAction, range: KeyRange): Decision & { key: string } {
+    const decisions = this.listSamples(action, range).map((key) => ({
+      ...this.decide({ caller, action, resource: key, member: '' }),
+      key,
+    }))
+    const find = (outcome: Outcome) => decisions.find((one) => one.outcome === outcome)
+    return find('refused') ?? find('wouldRefuse') ?? decisions[0]!
+  }
+
+  /** One key for each part of the range that other rules cover. */
+  listSamples(action: AccessAction, range: KeyRange): readonly string[] {
+    return this.#keyPatternsOf(action).bounds.listSamples(range)
+  }
+
+  /** The length of the beginning of `name` that decides; more than its length if a rule names it. */
+  measure(action: AccessAction, name: string, keyStart: number): number {
+    const { withPrefix, withoutPrefix } = this.#keyPatternsOf(action)
+    const end = PatternTree.measure(withoutPrefix, name, keyStart)
+    return keyStart === 0 ? end : Math.max(end, PatternTree.measure(withPrefix, name, 0))
+  }
+
+  #keyPatternsOf(action: AccessAction): KeyPatterns {
+    const known = this.#keyPatterns.get(action)
+    if (known !== undefined) return known
+    const patterns = new KeyPatterns(action, this.#all.listPatterns(action))
+    this.#keyPatterns.set(action, patterns)
+    return patterns
   }
 
   isEnforced(action: AccessAction, resource?: string): boolean {
-    const rules = this.#enforced.byAction.get(action)
-    return rules !== undefined && (resource === undefined || rules.match(resource).length > 0)
+    return this.#enforced.covers(action, resource)
   }
 
   /** Whether a rule for a method would decide the attempt if all files were enforced. */
   hasMethodRule(attempt: Attempt): boolean {
-    return this.#all.find(attempt)?.isForMethod === true
+    return this.#all.admissions.match(attempt)[0]?.isForMethod === true
   }
 
   /**
@@ -180,7 +246,10 @@ export class RuleSet {
    * could otherwise pass an enforced rule under another name.
    */
   isProxy(name: string): boolean {
-    return (this.#enforced.byAction.has('call') ? this.#enforced : this.#all).proxies.includes(name)
+    const { admissions, denials } = this.#enforced
+    const restrictsCalls = admissions.byAction.has('call') || denials.byAction.has('call')
+    const { proxies } = restrictsCalls ? this.#enforced : this.#all
+    return proxies.includes(name) && !this.#enforced.deniedProxies.includes(name)
   }
 
   get hasEnforcedProxies(): boolean {
@@ -191,45 +260,4 @@ export class RuleSet {
   get proxies(): readonly string[] {
     return [...this.#all.proxies.entries]
   }
-}
-
-const verbs: Readonly<Record<AccessAction, string>> = {
-  provide: 'provide the contract',
-  call: 'call the contract',
-  send: 'send to the topic',
-  consume: 'consume the topic',
-  enqueue: 'enqueue the job',
-  run: 'run the job',
-  read: 'read the settings of',
-  readSecrets: 'read the secrets of',
-}
-
-/** One sentence that names the caller, the action, the resource and the rule. */
-export function describeDecision(attempt: Attempt, { outcome, rule }: Decision): string {
-  const { caller, action, resource, member } = attempt
-  const subject = caller === anonymous ? 'an anonymous caller' : quoteName(caller)
-  const detail = member && ` (${action === 'call' ? 'method' : 'key'} ${quoteName(member)})`
-  const verb = `${outcome === 'refused' ? 'may not' : 'may'} ${verbs[action]}`
-  const statement = `${subject} ${verb} ${quoteName(resource)}${detail}`
-  if (rule === undefined) return `${statement}: no rule covers it`
-  const place = `${rule.path} in ${[...rule.files].map((name) => `access/${name}`).join(' and ')}`
-  if (outcome === 'allowed') return `${statement}: ${place} lists it`
-  if (outcome === 'wouldRefuse') return `${statement}, but ${place} would refuse it if enforced`
-  return `${statement}: ${place} does not list it; ${findRemedy(attempt, rule)}`
-}
-
-function findRemedy({ caller, action }: Attempt, rule: CompiledRule): string {
-  if (caller === anonymous) return 'give the caller its own token or certificate'
-  // A gateway in `call` would pass on the calls of all callers at other sites.
-  const mayBeGateway =
-    action === 'call' &&
-    !caller.includes('@') &&
-    rule.callers.entries.values().some((entry) => entry.includes('@'))
-  return mayBeGateway
-    ? 'add it there, unless it is a gateway, which belongs in proxies'
-    : 'add it there'
-}
-
-function quoteName(name: string): string {
-  return JSON.stringify(name.length > 200 ? `${name.slice(0, 200)}…` : name)
 }

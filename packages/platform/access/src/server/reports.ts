@@ -34,6 +34,8 @@ const Report = v.object({
 })
 export type Report = ShownBy<typeof Report>
 
+/** Those that providers and the members of a key-value store check. */
+const reportedActions: ReadonlySet<string> = new Set(['call', 'readKeys', 'writeKeys'])
 const maxTrafficRows = 50_000
 /** Twice the connections of the listener for settings. */
 const maxReporters = 40_000
@@ -81,8 +83,8 @@ export class Reports {
         this.#sequences.delete(this.#sequences.keys().next().value!)
       // The control plane sees all other actions itself. A process could otherwise put any right,
       // such as reading secrets, into a draft.
-      const calls = rows.filter((row): row is CountedAttempt => row.action === 'call')
-      const batch = { overflowCount, rows: calls }
+      const reported = rows.filter((row): row is CountedAttempt => reportedActions.has(row.action))
+      const batch = { overflowCount, rows: reported }
       this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
     }
     const update = this.#state.updateFor(report)

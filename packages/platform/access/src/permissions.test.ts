@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { AccessAction, Caller } from '@settee/kit'
+import fc from 'fast-check'
+import type { RuleFile } from './core/rule-file.ts'
+import { RuleSet } from './core/rule-set.ts'
+import { Permissions } from './permissions.ts'
+
+function compile(...files: RuleFile[]): Permissions {
+  const permissions = new Permissions()
+  permissions.setRules(new RuleSet(files.map((rules, i) => ({ name: `f${i}`, rules, format: 2 }))))
+  return permissions
+}
+const callerOf = (name: string): Caller => ({ name, verifiedBy: 'token', credential: name })
+const bytesOf = (text: string): string => Buffer.from(text).toString('latin1')
+
+test('a name without a key prefix applies to every prefix, and one with a prefix comes first', () => {
+  const permissions = compile({
+    state: { 'secret/*': { read: ['vault'] }, 'shop||*': { read: ['shop'] } },
+    locks: { nightly: { acquire: ['billing'] } },
+  })
+  for (const [attempt, isAllowed] of [
+    ['mail readState mail||secret/1', false],
+    ['mail readState secret/1', false],
+    ['vault readState mail||secret/1', true],
+    ['mail readState mail||cart/1', true],
+    ['mail readState shop||cart/1', false],
+    ['shop readState shop||secret/1', true],
+    ['mail writeState shop||cart/1', true],
+    ['mail acquire billing||nightly', false],
+    ['mail acquire billing||nightly2', true],
+  ] as const) {
+    const [caller, action, name] = attempt.split(' ') as [string, AccessAction, string]
+    const error = permissions.get(action, name).check(callerOf(caller))
+    assert.equal(error === undefined, isAllowed, attempt)
+    if (error) assert.equal(error.details['resource'], name)
+  }
+})
+
+test('any number of keys makes few rows of traffic', () => {
+  const permissions = compile()
+  const word = (i: number) => String(i).replaceAll(/\d/g, (digit) => 'ghijklmnop'[Number(digit)]!)
+  for (let i = 0; i < 3000; i++) {
+    const id = (i * 2_654_435_761).toString(16)
+    for (const key of [`cart/${id}`, `order-${i}`, `user${i}`, `v1/${i}`, `${i}`, 'totals'])
+      permissions.get('writeState', `shop||${key}`).check(undefined)
+    permissions.get('readState', `shop||${word(i)}`).check(undefined)
+    permissions.get('acquire', `${word(i)}||a`).check(undefined)
+  }
+  const { rows, overflowCount } = permissions.collect()
+  const namesOf = (action: string) => rows.filter((r) => r.action === action).map((r) => r.resource)
+  assert.deepEqual(
+    namesOf('writeState'),
+    ['cart/*', 'order-*', 'user*', 'v1/*', '*', 'totals'].map((key) => `shop||${key}`),
+  )
+  assert.deepEqual([namesOf('readState').length, namesOf('acquire').length], [51, 1001])
+  assert.equal(overflowCount, 0)
+})
+
+const text = (maxLength: number) =>
+  fc.string({ unit: fc.constantFrom('a', 'b', '/', '1', '||', '账', '😀', '\uff5e'), maxLength })
+const pattern = fc.oneof(
+  text(3).map((prefix) => `${prefix}*`),
+  text(3).filter((name) => name !== ''),
+)
+const section = fc.dictionary(pattern, fc.record({ read: fc.subarray(['a', '*', '!a', 'b']) }))
+
+test('a key is decided like its family, and a range is refused if it could hold a refused key', () => {
+  const keys = fc.array(text(5), { minLength: 20, maxLength: 20 })
+  const property = fc.property(section, keys, (lists, names) => {
+    const [permissions, caller] = [compile({ state: lists, keys: lists }), callerOf('a')]
+    const isRefused = (action: AccessAction, resource: string): boolean =>
+      permissions.rules.decide({ caller: 'a', action, resource, member: '' }).outcome === 'refused'
+    for (const name of [...names, ...names.map((one) => `${one}*`)]) {
+      for (const action of ['readState', 'readKeys'] as const)
+        assert.equal(!!permissions.get(action, name).check(caller), isRefused(action, name), name)
+    }
+    const [start, end] = names.slice(0, 2).map(bytesOf).toSorted() as [string, string]
+    const holdsRefused = names.some(
+      (name) => bytesOf(name) >= start && bytesOf(name) < end && isRefused('readKeys', name),
+    )
+    if (holdsRefused) assert.ok(permissions.getForRange('readKeys', { start, end }).check(caller))
+  })
+  fc.assert(property, { seed: 1, numRuns: 200 })
+})
+
+test('a range beside a protected key is allowed', () => {
+  const permissions = compile({
+    keys: { '*': { read: [] }, 'a/*': { read: ['a'] }, 'a/secret': { read: [] } },
+  })
+  for (const [start, end, isAllowed] of [
+    ['a/', 'a/secret', true],
+    ['a/secret\0', 'a0', true],
+    ['a/t', 'a/\xff', true],
+    ['a/', 'a0', false],
+    ['a/t', 'a1', false],
+  ] as const) {
+    const error = permissions.getForRange('readKeys', { start, end }).check(callerOf('a'))
+    assert.equal(error === undefined, isAllowed, start)
+  }
+})
