@@ -46,7 +46,7 @@ export interface CompiledRule {
   readonly path: string
   readonly isForMethod: boolean
   /** Whether `callers` are those that it denies. */
-  readonly isDenial: boolean
+  readonly isDenial?: boolean
   readonly files: Set<string>
   readonly callers: CallerList
 }
