@@ -12,6 +12,8 @@ const Range = v.object({
   leader: textOrNull,
   keyCount: number,
   sizeBytes: number,
+  /** The size above which the range refuses to grow. Absent if no node has reported it. */
+  maxBytes: v.optional(number),
 })
 const Member = v.object({
   name: text,

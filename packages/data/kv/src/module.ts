@@ -1,9 +1,10 @@
-/** The module of the control plane that shows a key-value store. It loads Raft at first use. */
+/** The module of the control plane that shows a key-value store. It loads Raft only with a URL. */
 import { bootError, defineModule, type Module } from '@settee/boot/internal'
 import { messageOf } from '@settee/kit/internal'
 import type { KvClient } from './types.ts'
 import { kvApi } from './api.ts'
 import { connect, encodeValue, listKeys, listLocks, readStoreStatus } from './admin/reports.ts'
+import { StoreMonitor } from './admin/store-monitor.ts'
 
 const summary = 'URL of the key-value store to show, as raft://HOST:PORT,…; empty means none.'
 
@@ -13,14 +14,20 @@ export const kv: Module = defineModule({
   settings: { url: { type: 'secret', default: '', summary } },
   api: kvApi,
   cli: () => import('./cli.ts'),
-  create({ token, admission }, { url }) {
+  create({ token, admission, clock, log }, { url }) {
     /** Each request has its own client, so nothing stays open while nobody reads the page. */
     async function read<Result>(query: (store: KvClient) => Promise<Result>): Promise<Result> {
       if (url.isEmpty) throw bootError('SETTEE_HTTP_NOT_FOUND', 'no store is set; see --kv.url')
       await using store = await connect(url, { token, admission, timeoutMs: 3000 })
       return await query(store)
     }
+    const monitor = new StoreMonitor(() => read(readStoreStatus), clock, log)
     return {
+      async start() {
+        if (!url.isEmpty) monitor.start()
+      },
+      stop: () => monitor.stop(),
+      incidents: () => monitor.incidents,
       handlers: {
         status: () =>
           read(readStoreStatus).then(

@@ -17,9 +17,16 @@ export async function readStoreStatus(store: KvClient): Promise<StoreStatus> {
   const led = ranges.filter(({ group }) => group.role === 'leader')
   return {
     ranges: ['', ...store.splitKeys].map((start, range) => {
-      const { keys = 0, sizeBytes = 0 } = ranges.find((one) => one.range === range) ?? {}
+      const { keys = 0, sizeBytes = 0, limits } = ranges.find((one) => one.range === range) ?? {}
       const leader = led.find((one) => one.range === range)?.group.leader ?? null
-      return { range, start, leader, keyCount: keys, sizeBytes }
+      return {
+        range,
+        start,
+        leader,
+        keyCount: keys,
+        sizeBytes,
+        ...(limits && { maxBytes: limits.maxRangeBytes }),
+      }
     }),
     members: nodes
       .map((node) => describeMember(node, led))

@@ -1,10 +1,16 @@
 /** The flags of `settee kv`, and their names in the store's error messages. */
-import { tlsSettings } from '@settee/boot/internal'
+import { processSettings, tlsSettings } from '@settee/boot/internal'
 import { booleanOption } from '@settee/boot/internal/cli'
-import { isSetteeError } from '@settee/kit/internal'
+import { isSetteeError, type Config } from '@settee/kit/internal'
+import { defaultLimits, defaultMaxWaiters, defaultMaxWatches } from '../server/limits.ts'
+import type { KvServerOptions } from '../server/server.ts'
 
 const text = (summary: string) => ({ type: 'string', default: '', summary }) as const
 const secret = (summary: string) => ({ type: 'secret', default: '', summary }) as const
+const size = (bytes: number, summary: string) =>
+  ({ type: 'sizeBytes', default: bytes, summary }) as const
+const count = (value: number, summary: string) =>
+  ({ type: 'integer', default: value, summary }) as const
 
 export const clientOptions = {
   'kv.url': secret('URL of the store: raft://HOST:PORT,…'),
@@ -14,6 +20,73 @@ export const clientOptions = {
   json: booleanOption('Print the answer as JSON.'),
 } as const
 
+/** The flags that `kv serve` passes to the application around the node. */
+export const appOptions = {
+  token: secret('Token of nodes and clients. With NEW,OLD both are accepted.'),
+  ...tlsSettings,
+  'tls.check-every': processSettings['tls.check-every'],
+  'allow-plaintext': text('Networks that may connect without TLS, such as raft=10.1.0.0/16.'),
+  'admission.max-connections': processSettings['admission.max-connections'],
+  'admission.max-connects': processSettings['admission.max-connects'],
+  'admission.max-failures': processSettings['admission.max-failures'],
+  'admission.handshake-limit': processSettings['admission.handshake-limit'],
+  'http.host': { type: 'string', default: '127.0.0.1', summary: 'Address of the HTTP port.' },
+  'http.port': {
+    type: 'port',
+    default: 0,
+    summary: 'HTTP port for /health, /ready and /metrics; 0 takes a free port.',
+  },
+} as const
+
+const limitOptions = {
+  'kv.max-key-size': size(defaultLimits.maxKeyBytes, 'Maximum size of a key or a name.'),
+  'kv.max-value-size': size(defaultLimits.maxValueBytes, 'Maximum size of a value.'),
+  'kv.max-operations': count(
+    defaultLimits.maxOperations,
+    'Maximum conditions of a transaction, and operations in each branch.',
+  ),
+  'kv.max-scan-size': size(defaultLimits.maxScanBytes, 'Maximum size that a range adds to a page.'),
+  'kv.max-range-size': size(defaultLimits.maxRangeBytes, 'Maximum size of a range.'),
+  'kv.history-size': size(defaultLimits.historyBytes, "Size of a range's history for watches."),
+  'kv.max-watches': count(defaultMaxWatches, 'Maximum watches in a range.'),
+  'kv.max-waiters': count(defaultMaxWaiters, 'Maximum lock requests that wait in a range.'),
+  'kv.max-waiting-calls': count(65_536, 'Maximum writes, and reads, that wait in a range.'),
+  'kv.max-write-size': size(
+    0,
+    'Maximum size of a whole write; 0 means 5MiB, or 1MiB more than the largest value.',
+  ),
+  'kv.snapshot-after': size(
+    16 * 2 ** 20,
+    "Size of a range's new log entries that starts a snapshot.",
+  ),
+  'kv.max-retained-size': size(
+    64 * 2 ** 20,
+    'Maximum size of the log entries that a range keeps for followers after a snapshot.',
+  ),
+  'kv.election-timeout': {
+    type: 'durationMs',
+    default: 1000,
+    summary: 'Time without a leader after which a node starts an election. The same on each node.',
+  },
+} as const
+
+/** The library's name of each limit. */
+const limitNames = {
+  'kv.max-key-size': 'limits.maxKeyBytes',
+  'kv.max-value-size': 'limits.maxValueBytes',
+  'kv.max-operations': 'limits.maxOperations',
+  'kv.max-scan-size': 'limits.maxScanBytes',
+  'kv.max-range-size': 'limits.maxRangeBytes',
+  'kv.history-size': 'limits.historyBytes',
+  'kv.max-watches': 'maxWatches',
+  'kv.max-waiters': 'maxWaiters',
+  'kv.max-waiting-calls': 'maxWaitingCalls',
+  'kv.max-write-size': 'maxEntryBytes',
+  'kv.snapshot-after': 'snapshotAfterBytes',
+  'kv.max-retained-size': 'maxRetainedBytes',
+  'kv.election-timeout': 'electionTimeoutMs',
+} as const satisfies Record<keyof typeof limitOptions, string>
+
 export const serveOptions = {
   'kv.name': text('Name of this node in --kv.url.'),
   'kv.url': secret('The members, the same on each node: raft://NAME=HOST:PORT,…'),
@@ -22,14 +95,29 @@ export const serveOptions = {
   'kv.join': booleanOption('With an empty folder, wait until settee kv add-member adds this node.'),
   'kv.replace': booleanOption('With an empty folder, replace the member of the same name.'),
   host: text("Interface to listen on. Empty means the node's host in --kv.url."),
-  token: secret('Token of nodes and clients. With NEW,OLD both are accepted.'),
-  ...tlsSettings,
-  'allow-plaintext': text('Networks that may connect without TLS, such as raft=10.1.0.0/16.'),
+  ...appOptions,
+  ...limitOptions,
+  'kv.max-lag': count(10_000, 'Maximum committed entries of a range that a ready node lacks.'),
 } as const
+
+export type ServeOptions = Config<typeof serveOptions>
+
+export function readLimitFlags(options: Config<typeof limitOptions>): Partial<KvServerOptions> {
+  const limits: Record<string, number> = {}
+  const others: Record<string, number> = {}
+  for (const [flag, name] of Object.entries(limitNames)) {
+    const value = options[flag as keyof typeof limitNames]
+    if (name.startsWith('limits.')) limits[name.slice('limits.'.length)] = value
+    else if (name !== 'maxEntryBytes' || value !== 0) others[name] = value
+  }
+  return { ...others, limits }
+}
 
 /** Rethrows an error of the library with flags in place of its option names. */
 export function throwWithFlagNames(error: unknown): never {
   if (!isSetteeError(error)) throw error
+  for (const [flag, name] of Object.entries(limitNames))
+    error.message = error.message.replaceAll(name, `--${flag}`)
   error.message = error.message
     .replaceAll(/\b(join|replace): true/g, '--kv.$1')
     .replaceAll('splitKeys', '--kv.split-keys')

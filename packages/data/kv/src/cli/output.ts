@@ -6,6 +6,7 @@ import {
   renderTable,
   section,
 } from '@settee/boot/internal/cli'
+import { findFillingRange } from '../admin/incidents.ts'
 import type { KeyRow, LockRow, StoreStatus } from '../api.ts'
 
 const more = 'There are more. Give a longer prefix, or raise --limit.'
@@ -43,6 +44,7 @@ export function renderStatus({ ranges, members }: StoreStatus): string {
       leader: (one) => one.leader,
       keys: (one) => one.keyCount,
       size: (one) => formatBytes(one.sizeBytes),
+      limit: (one) => one.maxBytes && formatBytes(one.maxBytes),
     },
     footnote: (one) => !one.leader && 'A range without a leader needs a majority of the voters.',
   })
@@ -56,5 +58,10 @@ export function renderStatus({ ranges, members }: StoreStatus): string {
     },
     footnote: ({ name, problem }) => problem && `${name}: ${problem}`,
   })
-  return paragraphs(section('Ranges', rangeTable), section('Members', memberTable))
+  const warnings = ranges
+    .flatMap(({ range, sizeBytes, maxBytes = Infinity }) =>
+      findFillingRange(range, sizeBytes, maxBytes),
+    )
+    .map(({ message }) => `Warning: ${message}.`)
+  return paragraphs(section('Ranges', rangeTable), section('Members', memberTable), ...warnings)
 }

@@ -13,6 +13,10 @@ export class History {
   #head = 0
   #sizeBytes = 0
 
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
   add(event: Item): void {
     this.#events.push(event)
     this.#sizeBytes += sizeOf(event)

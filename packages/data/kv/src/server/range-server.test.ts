@@ -19,6 +19,7 @@ async function startRanges(t: TestContext) {
       config: { range: 0, splitKeys: [], limits: testLimits },
       clock: { ...clock, monotonic: () => clock.monotonic() + ownOffsetMs },
       maxWaiters: 1,
+      maxWatches: 1,
       snapshotAfterBytes: undefined,
       onApplied: () => {},
     })

@@ -20,7 +20,7 @@ import {
   type Request,
   type ServerCommand,
 } from '../protocol/messages.ts'
-import type { KvRangeStatus } from '../types.ts'
+import type { KvLimits, KvRangeStatus } from '../types.ts'
 import { Waiters, type Respond } from './waiters.ts'
 
 export interface RangeOptions {
@@ -28,6 +28,7 @@ export interface RangeOptions {
   readonly config: RangeConfig
   readonly clock: Clock
   readonly maxWaiters: number
+  readonly maxWatches: number
   readonly snapshotAfterBytes: number | undefined
   /** Called after each batch of commands. */
   readonly onApplied: () => void
@@ -98,6 +99,15 @@ export class RangeServer {
     return Math.floor(this.#options.clock.monotonic() + this.#offsetMs)
   }
 
+  /** The limits in force; before the range has recorded any, those that this node would propose. */
+  get limits(): KvLimits {
+    return (this.machine.commands?.config ?? this.#options.config).limits
+  }
+
+  get watchCount(): number {
+    return this.#waiters.watchCount
+  }
+
   get isServing(): boolean {
     return this.#state === 'open' && this.group.isLeader && this.machine.commands !== undefined
   }
@@ -141,10 +151,14 @@ export class RangeServer {
   wait(request: Extract<Request, { type: 'watch' | 'awaitLock' }>, respond: Respond): void {
     if (!this.isServing) return respond(this.redirect())
     const { store, commands } = this.machine
-    const { maxWaiters, clock } = this.#options
-    if (this.#waiters.count >= maxWaiters) {
-      const message = `${this.group.name} has ${maxWaiters} watches and lock requests (maxWaiters)`
-      return respond(refuse('SETTEE_KV_BUSY', message))
+    const { clock } = this.#options
+    const { count, watchCount } = this.#waiters
+    const [used, limit, noun] =
+      request.type === 'watch'
+        ? ([watchCount, 'maxWatches', 'watches'] as const)
+        : ([count - watchCount, 'maxWaiters', 'waiting lock requests'] as const)
+    if (used >= this.#options[limit]) {
+      return respond(refuse('SETTEE_KV_BUSY', `${this.group.name} has ${used} ${noun} (${limit})`))
     }
     if (request.type === 'watch') {
       const refusal = commands!.checkInterval(request)

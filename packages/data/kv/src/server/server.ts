@@ -1,13 +1,11 @@
 /** Starts a Raft node that serves the key-value store. */
 import { isDeepStrictEqual } from 'node:util'
 import {
-  checkOptionNames,
-  countRange,
   isSetteeError,
   messageOf,
-  numberOption,
-  numberOptions,
+  processLogger,
   runWithContext,
+  silentMeter,
   systemClock,
   type SetteeError,
 } from '@settee/kit/internal'
@@ -15,6 +13,8 @@ import { startRaftNode, type RaftNode, type RaftNodeOptions } from '@settee/raft
 import { badRequest, kvError } from '../errors.ts'
 import { decodeText, encodeKey } from '../protocol/keys.ts'
 import { serviceName } from '../protocol/messages.ts'
+import { readLimits, readNodeLimits } from './limits.ts'
+import { NodeMonitor } from './monitor.ts'
 import { RangeServer, type RangeOptions } from './range-server.ts'
 import { KvService } from './service.ts'
 import type { KvLimits, KvRangeStatus } from '../types.ts'
@@ -25,8 +25,10 @@ export interface KvServerOptions extends RaftNodeOptions {
   readonly splitKeys?: readonly string[] | undefined
   /** They take effect in a range when this node leads it. */
   readonly limits?: Partial<KvLimits> | undefined
-  /** The limit for the watches and lock requests that wait in one range. Default 100,000. */
+  /** The limit for the lock requests that wait in one range. Default 100,000. */
   readonly maxWaiters?: number | undefined
+  /** The limit for the watches in one range. Default: `maxWaiters` if it is given, or 250,000. */
+  readonly maxWatches?: number | undefined
   readonly snapshotAfterBytes?: number | undefined
 }
 
@@ -45,29 +47,17 @@ export interface KvServer extends AsyncDisposable {
   close(): Promise<void>
 }
 
+/** A server with what `settee kv serve` reports of it. */
+export interface KvNode extends KvServer {
+  readonly monitor: NodeMonitor
+}
+
 type Settings = Omit<RangeOptions, 'config' | 'onApplied'> & {
   readonly splitKeys: readonly string[] | undefined
   readonly limits: KvLimits
 }
 
-const mebibyte = 2 ** 20
 const maxRanges = 256
-const bytesUpTo = (max: number) => ({ min: 1, max, unit: 'bytes' }) as const
-
-function readLimits(limits: Partial<KvLimits>): KvLimits {
-  const table = {
-    maxKeyBytes: [4096, bytesUpTo(8192)],
-    maxValueBytes: [mebibyte, bytesUpTo(16 * mebibyte)],
-    maxOperations: [1000, { ...countRange, max: 10_000 }],
-    maxScanBytes: [4 * mebibyte, bytesUpTo(16 * mebibyte)],
-    maxRangeBytes: [256 * mebibyte, bytesUpTo(2048 * mebibyte)],
-    historyBytes: [16 * mebibyte, bytesUpTo(1024 * mebibyte)],
-  } as const
-  const values = numberOptions('limits.', limits, table, badRequest)
-  const names = Object.fromEntries(Object.keys(table).map((name) => [name, true]))
-  checkOptionNames('limits', limits, names as Record<keyof KvLimits, boolean>, badRequest)
-  return values
-}
 
 function readSplitKeys(splitKeys: readonly string[]): string[] {
   if (!Array.isArray(splitKeys) || splitKeys.length >= maxRanges) {
@@ -79,24 +69,26 @@ function readSplitKeys(splitKeys: readonly string[]): string[] {
 }
 
 /** Resolves when the node runs. At the first start, it waits for the other founders. */
-export async function startKvServer(options: KvServerOptions): Promise<KvServer> {
-  const { splitKeys, limits = {}, maxWaiters, snapshotAfterBytes, ...nodeOptions } = options
+export function startKvServer(options: KvServerOptions): Promise<KvServer> {
+  return startKvNode(options)
+}
+
+export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
+  const { splitKeys, limits: given = {}, snapshotAfterBytes, ...rest } = options
+  const { maxWaiters: _maxWaiters, maxWatches: _maxWatches, ...nodeOptions } = rest
+  const { clock = systemClock, log = processLogger, meter = silentMeter } = options
+  const limits = readLimits(given)
+  const { maxEntryBytes, ...waitLimits } = readNodeLimits(options, limits)
   const settings = {
     splitKeys: splitKeys && readSplitKeys(splitKeys),
-    limits: readLimits(limits),
-    maxWaiters: numberOption('maxWaiters', maxWaiters, 100_000, countRange, badRequest),
-    clock: options.clock ?? systemClock,
+    limits,
+    ...waitLimits,
+    clock,
     snapshotAfterBytes,
   }
-  const maxEntryBytes = numberOption(
-    'maxEntryBytes',
-    options.maxEntryBytes,
-    Math.max(5 * mebibyte, settings.limits.maxValueBytes + mebibyte),
-    bytesUpTo(32 * mebibyte),
-    badRequest,
-  )
+  const monitor = new NodeMonitor({ clock, log: log.component('kv'), meter })
   return runWithContext({}, async () =>
-    serve(await startRaftNode({ ...nodeOptions, maxEntryBytes }), settings),
+    serve(await startRaftNode({ ...nodeOptions, maxEntryBytes }), settings, monitor),
   )
 }
 
@@ -104,7 +96,7 @@ export async function startKvServer(options: KvServerOptions): Promise<KvServer>
  * Range 0 records the split keys. A node opens the other ranges only after it has compared them
  * with its own, so the members of a range never disagree about its bounds.
  */
-async function serve(node: RaftNode, settings: Settings): Promise<KvServer> {
+async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): Promise<KvNode> {
   const created: RangeServer[] = []
   const ranges: RangeServer[] = []
   const ready = Promise.withResolvers<void>()
@@ -113,10 +105,11 @@ async function serve(node: RaftNode, settings: Settings): Promise<KvServer> {
 
   function createRange(range: number, splitKeys: readonly string[]): RangeServer {
     const config = { range, splitKeys, limits: settings.limits }
-    created.push(new RangeServer({ ...settings, config, onApplied: openOtherRanges }))
+    created.push(new RangeServer({ ...settings, config, onApplied }))
     return created.at(-1)!
   }
   async function close(): Promise<void> {
+    monitor.close()
     for (const range of created) range.close()
     await node.close()
   }
@@ -128,15 +121,21 @@ async function serve(node: RaftNode, settings: Settings): Promise<KvServer> {
     checkSplitKeys(settings.splitKeys ?? recorded, recorded)
     const others = recorded.map((_, at) => createRange(at + 1, recorded))
     await Promise.all(others.map((range) => range.open(node)))
-    ranges.push(...others)
+    for (const range of others) addRange(range)
     ready.resolve()
   }
-  function openOtherRanges(): void {
+  function addRange(range: RangeServer): void {
+    ranges.push(range)
+    monitor.add(range)
+  }
+  function onApplied(): void {
+    monitor.onChange()
     const recorded = ranges[0]?.machine.commands?.config.splitKeys
     if (recorded !== undefined) opening ??= openRanges(recorded).catch(fail)
   }
 
   const stopped = node.stopped.then((cause) => {
+    monitor.close()
     for (const range of created) range.close()
     ready.reject(failure ?? cause ?? kvError('SETTEE_KV_CLOSED', 'the server was closed'))
     return failure ?? cause
@@ -144,13 +143,21 @@ async function serve(node: RaftNode, settings: Settings): Promise<KvServer> {
   // `stopped` reports the same error, so nobody has to await `ready`.
   ready.promise.catch(() => {})
   const first = createRange(0, settings.splitKeys ?? [])
-  await first.open(node).then(() => ranges.push(first), fail)
-  openOtherRanges()
+  await first.open(node).then(() => addRange(first), fail)
+  onApplied()
   await opening
   if (failure !== undefined) throw failure
   node.serve(serviceName, (connection) => new KvService(connection, node, ranges))
   const status = () => ranges.map((range) => range.status())
-  return { node, ready: ready.promise, stopped, status, close, [Symbol.asyncDispose]: close }
+  return {
+    node,
+    ready: ready.promise,
+    stopped,
+    status,
+    monitor,
+    close,
+    [Symbol.asyncDispose]: close,
+  }
 }
 
 function checkSplitKeys(given: readonly string[], recorded: readonly string[]): void {

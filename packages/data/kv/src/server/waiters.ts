@@ -35,6 +35,10 @@ export class Waiters {
     return this.#watches.size + this.#locks.size
   }
 
+  get watchCount(): number {
+    return this.#watches.size
+  }
+
   add(store: Store, request: Watch | AwaitLock, respond: Respond): void {
     if (request.type === 'awaitLock') {
       const token = findToken(store, request)

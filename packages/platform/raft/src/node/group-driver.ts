@@ -48,6 +48,9 @@ export class GroupDriver implements Task {
   readonly opened: PromiseWithResolvers<void> = Promise.withResolvers()
   appliedIndex = 0
   appliedTerm = 0
+  /** The highest commit index that a leader has sent, and the newest snapshot that one has offered. */
+  leaderCommitIndex = 0
+  offeredIndex = 0
   appliedConfiguration: Configuration
   /** Whether an applied configuration has had this node as the only member with its name. */
   hasBeenMember = false
@@ -144,6 +147,10 @@ export class GroupDriver implements Task {
   step(message: Message): void {
     if (!this.#isRunning) return
     const { body } = message
+    if (body.type === 'heartbeat' || body.type === 'append')
+      this.leaderCommitIndex = Math.max(this.leaderCommitIndex, body.commitIndex)
+    if (body.type === 'snapshotOffer')
+      this.offeredIndex = Math.max(this.offeredIndex, body.snapshot.index)
     const needsQuorum = body.type === 'read' && this.node.peers.hasShorterTimeout
     const checked = needsQuorum
       ? { ...message, body: { ...body, mode: 'quorum' as const } }

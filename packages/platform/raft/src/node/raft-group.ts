@@ -109,6 +109,8 @@ function describeGroup(driver: GroupDriver): GroupStatus {
     term,
     leader: leader === undefined || driver.isStopped ? undefined : nameOf(leader),
     commitIndex,
+    leaderCommitIndex: driver.leaderCommitIndex,
+    needsSnapshot: driver.isRestoring || driver.offeredIndex > commitIndex,
     appliedIndex,
     lastIndex,
     snapshotIndex: driver.snapshots.index,

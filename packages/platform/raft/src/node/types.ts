@@ -59,6 +59,10 @@ export interface GroupStatus {
   /** The leader's name. */
   readonly leader: string | undefined
   readonly commitIndex: number
+  /** The highest commit index that a leader has sent. This node may still lack those entries. */
+  readonly leaderCommitIndex?: number
+  /** Whether this node lacks entries that only a snapshot can bring, or is still loading one. */
+  readonly needsSnapshot?: boolean
   readonly appliedIndex: number
   readonly lastIndex: number
   readonly snapshotIndex: number

@@ -1,6 +1,7 @@
 /** Parses the flags of a command together with the `SETTEE_*` variables. */
 import { usageError } from '@settee/boot/internal/cli'
 import { parseConfig, type Config, type ConfigSchema } from '@settee/kit/internal'
+import { serveOptions } from '@settee/kv/internal/options'
 import { createControlPlane } from '@settee/server/internal'
 
 export interface ParsedOptions {
@@ -9,7 +10,7 @@ export interface ParsedOptions {
 }
 
 /** Settings of `settee kv serve`, whose variables a shell in the node's container also has. */
-const kvNodeKeys = ['kv.name', 'kv.split-keys', 'kv.join', 'kv.replace']
+const kvNodeKeys = Object.keys(serveOptions)
 
 export function parseOptions(schema: ConfigSchema, argv: readonly string[]): ParsedOptions {
   // List the settings of the control plane, so that the variables of a server on the same machine
