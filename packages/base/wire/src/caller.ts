@@ -5,6 +5,7 @@ import type { PeerCertificate as TlsCertificate } from 'node:tls'
 import {
   isServiceToken,
   openAccess,
+  TokenList,
   type Access,
   type Caller,
   type PeerCertificate,
@@ -35,6 +36,7 @@ export interface Authentication {
 const altNamePattern = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g
 
 const callers = new WeakMap<PeerCertificate, Caller>()
+const sharedTokens = new WeakMap<Socket, string>()
 const watchedCredentials = new WeakMap<Socket, Set<string>>()
 
 /** Finds the SPIFFE ID among a certificate's alternative names. SPIFFE allows exactly one. */
@@ -103,9 +105,35 @@ export function authenticate(
   // Otherwise a service would get all rights by the revocation of its token.
   if (sharedToken.isEmpty && isServiceToken(token)) return undefined
   const caller = callerOfSocket(socket)
-  if (sharedToken.isEmpty || sharedToken.matches(token)) return { caller, hasSharedToken: true }
+  if (sharedToken.isEmpty) return { caller, hasSharedToken: true }
+  if (sharedToken.matches(token)) {
+    closeWhenRemoved(sharedToken, socket, token)
+    return { caller, hasSharedToken: true }
+  }
   const isAccepted = token === '' && caller !== undefined && access.isNamed(caller)
   return isAccepted ? { caller, hasSharedToken: false } : undefined
+}
+
+/** Destroys `socket` when the shared token that it has last sent is no longer accepted. */
+function closeWhenRemoved(sharedToken: Secret, socket: Socket, token: string): void {
+  if (!(sharedToken instanceof TokenList) || socket.destroyed) return
+  const isWatched = sharedTokens.has(socket)
+  sharedTokens.set(socket, token)
+  if (isWatched) return
+  const stop = sharedToken.onChange(() => {
+    if (!sharedToken.accepted.some((one) => one.matches(sharedTokens.get(socket)!)))
+      socket.destroy()
+  })
+  socket.once('close', stop)
+}
+
+/**
+ * Like {@link closeWhenRevoked}, for a connection that belongs to one process. When that presents a
+ * new token, the revocation of its earlier one no longer closes the socket.
+ */
+export function closeWhenLatestRevoked(access: Access, socket: Socket, caller: Caller): void {
+  watchedCredentials.get(socket)?.clear()
+  closeWhenRevoked(access, socket, caller)
 }
 
 /** Destroys `socket` when the credential of `caller` is revoked. A repeated call has no effect. */

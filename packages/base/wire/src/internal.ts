@@ -61,3 +61,4 @@ export {
 } from './request-caller.ts'
 export { listEquivalents } from './equivalent-certificates.ts'
 export { spiffeIdOf } from './caller.ts'
+export { closeWhenLatestRevoked } from './caller.ts'

@@ -1,6 +1,7 @@
 /** The registry client of an application: Settee's own registry, or those of `--registry.url`. */
 import type { AppContext, Shared } from '@settee/boot/internal'
 import type { Registries, RpcRegistry } from '@settee/discovery/internal'
+import { onNewToken } from '@settee/kit/internal'
 import { createRegistryClient, findListCopies } from '@settee/registry/internal'
 import { sidecarParameter } from './routing/attributes.ts'
 import { readRegistryConfig } from './settings.ts'
@@ -22,7 +23,11 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
     random,
     log: ctx.log.component('registry'),
     copies,
-    rights: { proofFor: (audience: string) => ctx.access.proofFor(audience), denials },
+    rights: {
+      proofFor: (audience: string) => ctx.access.proofFor(audience),
+      onNewToken: (listener: () => void) => onNewToken(ctx.token, listener),
+      denials,
+    },
   }
   if (url.isEmpty) {
     const value = createRegistryClient(options)

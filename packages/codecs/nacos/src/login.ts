@@ -49,9 +49,10 @@ export class Login {
   /** Whether every client is accepted, because there is no password. */
   readonly isOpen: boolean
   readonly #username: string
+  readonly #password: Secret | undefined
   /** One account and one key for each accepted password. The first key signs new tokens. */
-  readonly #accounts: readonly string[]
-  readonly #keys: readonly Buffer[]
+  #accounts: readonly string[] = []
+  readonly #keys: Buffer[] = []
   readonly #services: ServiceLogin | undefined
   readonly #clock: Clock
   readonly #guesses = new Map<string, Set<string>>()
@@ -65,16 +66,26 @@ export class Login {
   ) {
     this.isOpen = password?.isEmpty ?? true
     this.#username = username
-    const passwords = password?.accepted ?? [undefined]
-    this.#accounts = passwords.map((one) => JSON.stringify([username, one?.reveal()]))
-    // The keys are derived with scrypt. Java clients write tokens into their logs, so guessing the
-    // password from a token must be slow.
-    this.#keys = this.#accounts.map((account) => scryptSync(account, 'settee nacos token', 32))
+    this.#password = password
+    this.#updateKeys()
     this.#services = identities && new ServiceLogin(identities, this.#keys)
     this.#clock = clock
   }
 
+  /** The password may be the shared token, which changes with its file. */
+  #updateKeys(): void {
+    const passwords = this.#password?.accepted ?? [undefined]
+    const accounts = passwords.map((one) => JSON.stringify([this.#username, one?.reveal()]))
+    if (accounts.join() === this.#accounts.join()) return
+    this.#accounts = accounts
+    // The keys are derived with scrypt. Java clients write tokens into their logs, so guessing the
+    // password from a token must be slow.
+    const keys = accounts.map((account) => scryptSync(account, 'settee nacos token', 32))
+    this.#keys.splice(0, Infinity, ...keys)
+  }
+
   logIn({ username, password }: Fields, ip: string, socket?: Socket): Fields {
+    this.#updateKeys()
     const expiry = this.#clock.now() + tokenTtlSeconds * 1000
     const service = socket && this.#services?.findByToken({ password }, socket, this.#clock.now())
     if (service === undefined) this.identify({ username, password }, ip)
@@ -86,6 +97,7 @@ export class Login {
 
   /** Throws unless the client has the password, or a valid token or certificate of its own. */
   authenticate(fields: Fields, ip: string, socket: Socket): NacosCaller {
+    this.#updateKeys()
     const service =
       fields['accessToken'] || fields['password'] || this.isOpen
         ? this.#services?.findByToken(fields, socket, this.#clock.now())
@@ -98,6 +110,7 @@ export class Login {
    * Returns the caller's name for the change log. Throws unless the token or the password is valid.
    */
   identify({ accessToken, username, password }: Fields, ip: string): string {
+    this.#updateKeys()
     const token = textOf(accessToken)
     const expiry = Number.parseInt(token)
     // A revoked service must not become an anonymous client that may change everything.

@@ -1,6 +1,6 @@
 /** The implementation of `ctx.access`, in the control plane and in every other process. */
 import { callWithContext, isServiceToken } from '@settee/kit/internal'
-import type { Access, Caller, Clock } from '@settee/kit/internal'
+import type { Access, Caller, Clock, Secret } from '@settee/kit/internal'
 import { emptyPolicy, type Policy } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
@@ -10,7 +10,7 @@ import { createProver, hashToken, ProofVerifier } from './tokens.ts'
 export interface PolicyAccessOptions {
   readonly clock: Clock
   /** The token of this process. */
-  readonly token: string
+  readonly token: string | Secret
   /** Only the control plane knows the hashes of the tokens. */
   readonly idOfTokenHash?: (tokenHash: string) => string | undefined
   /** Receives what a listener of `onChange` throws. */
@@ -24,16 +24,32 @@ export class PolicyAccess implements Access {
   policy: Policy = emptyPolicy
   readonly permissions = new Permissions()
   readonly verifier: ProofVerifier
-  readonly proofFor: Access['proofFor']
+  /** The hashes of the control plane's tokens for `/metrics`. */
+  metricsTokenHashes: readonly string[] = []
   readonly #options: PolicyAccessOptions
   readonly #listeners = new Set<{ readonly listener: () => void }>()
   #revoked = new Set<string>()
+  #prover = { token: '', prove: createProver('') }
 
   constructor(options: PolicyAccessOptions) {
     this.#options = options
     this.verifier = new ProofVerifier(options.clock)
-    this.proofFor = createProver(options.token)
   }
+
+  /** The current token of this process. */
+  get token(): string {
+    const { token } = this.#options
+    return typeof token === 'string' ? token : token.reveal()
+  }
+
+  readonly proofFor: Access['proofFor'] = (contract) => {
+    const { token } = this
+    if (token !== this.#prover.token) this.#prover = { token, prove: createProver(token) }
+    return this.#prover.prove(contract)
+  }
+
+  readonly isMetricsToken = (token: string): boolean =>
+    this.metricsTokenHashes.includes(hashToken(token))
 
   /** Applies the parts that are not the same objects as before, and notifies the listeners. */
   setPolicy(policy: Policy): void {

@@ -1,5 +1,5 @@
 /** Lets worker threads check rights with a copy of the main thread's policy. */
-import { systemClock, type Access } from '@settee/kit/internal'
+import { Secret, systemClock, TokenList, type Access } from '@settee/kit/internal'
 import type { Policy } from './core/policy.ts'
 import type { TrafficBatch } from './core/traffic.ts'
 import { PolicyAccess } from './policy-access.ts'
@@ -8,6 +8,8 @@ import { PolicyAccess } from './policy-access.ts'
 export interface AccessUpdate {
   readonly policy: Policy
   readonly unknownReason: string | undefined
+  /** The current token of the process. */
+  readonly token?: string
 }
 
 export type { TrafficBatch }
@@ -30,11 +32,13 @@ export class AccessFeed {
   takeUpdate(): AccessUpdate | undefined {
     const {
       policy,
+      token,
       permissions: { unknownReason },
     } = this.#access
-    if (this.#sent?.policy === policy && this.#sent.unknownReason === unknownReason)
+    const sent = this.#sent
+    if (sent?.policy === policy && sent.unknownReason === unknownReason && sent.token === token)
       return undefined
-    return (this.#sent = { policy, unknownReason })
+    return (this.#sent = { policy, unknownReason, token })
   }
 
   /** Adds the attempts that the thread has checked to those that the process reports. */
@@ -48,12 +52,17 @@ export class AccessFeed {
 
 /** The worker thread's side. It refuses every call until its first update. */
 export class ThreadAccess extends PolicyAccess {
+  readonly #token: TokenList
+
   constructor(token: string, onError: (error: unknown) => void) {
-    super({ clock: systemClock, token, onError })
+    const list = new TokenList(new Secret(token))
+    super({ clock: systemClock, token: list, onError })
+    this.#token = list
     this.permissions.unknownReason = 'the process is loading its access rules; try again'
   }
 
-  apply({ policy, unknownReason }: AccessUpdate): void {
+  apply({ policy, unknownReason, token }: AccessUpdate): void {
+    if (token !== undefined) this.#token.replace(new Secret(token))
     this.permissions.unknownReason = unknownReason
     this.setPolicy(policy)
   }

@@ -32,6 +32,7 @@ import { RunningProcess } from './running-process.ts'
 import { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 import { StartupRecorder } from './startup/recorder.ts'
 import { systemModule } from './system.ts'
+import { openTokens, tokenSettings } from './tokens.ts'
 
 const appOptionNames: OptionNames<AppOptions> = {
   name: true,
@@ -132,6 +133,7 @@ function settingsOf({ dataDir = '' }: AppOptions, modules: readonly Module[]): C
   const data = { ...processSettings.data, default: dataDir }
   return {
     ...processSettings,
+    ...tokenSettings,
     data,
     ...(modules.some((one) => one.loadMembership) && { journal }),
     ...Object.fromEntries(modules.flatMap((one) => Object.entries(one.topLevelSettings ?? {}))),
@@ -159,6 +161,7 @@ async function start(
   )
   const config = { ...parsedConfig, ...compat?.upgradeConfig(parsedConfig) } as ProcessConfig
   const { admission, url, modules: admissionModules } = await openAdmission(config, clock)
+  const { tokens, modules: tokenModules } = await openTokens(config)
   const isClusterNode = (config['journal'] as Secret | undefined)?.isEmpty === false
   const onMigrated = (message: string): void =>
     running.context.log.component('system').warn(message)
@@ -168,8 +171,9 @@ async function start(
   const Running = isClusterNode ? (await import('./rejoining-app.ts')).RejoiningApp : RunningProcess
   const running = new Running({
     identity: identityOf(options, config),
-    modules: [...modules, ...admissionModules],
+    modules: [...modules, ...admissionModules, ...tokenModules],
     config: { ...config, url },
+    tokens,
     admission,
     journals,
     userDir,

@@ -49,6 +49,7 @@ export function http(options: HttpModuleOptions): Module {
         allowRemote: ctx.allowRemote,
         admission: ctx.admission,
         token: ctx.token,
+        metricsAccess: () => ctx,
         access: options.acceptsApplications ? () => ctx.access : undefined,
         clock,
         // The routes are created at the first request, when all modules are known. A process that

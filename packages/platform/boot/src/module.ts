@@ -405,9 +405,11 @@ export interface AppContext extends DeprecatedContextMembers {
   readonly cluster: Cluster | undefined
   /**
    * The token of the HTTP API; empty if none is required. If several tokens are configured,
-   * `reveal` returns the first, and `matches` accepts any of them.
+   * `reveal` returns the first, and `matches` accepts any of them. `--token-file` can change it.
    */
   readonly token: Secret
+  /** The token that opens only `/metrics`; empty if this process has none of its own. */
+  readonly metricsToken?: Secret | undefined
   /**
    * The folder for data that is too large for the journal; null if state is kept in memory only.
    */

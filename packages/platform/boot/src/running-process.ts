@@ -10,7 +10,6 @@ import {
   silentMeter,
   silentTracer,
   stopAll,
-  TokenList,
   type Clock,
   type Identity,
   type Logger,
@@ -47,11 +46,13 @@ import { ProcessSettings } from './settings.ts'
 import type { StartupRecorder } from './startup/recorder.ts'
 import { ProcessStartup } from './startup/startup.ts'
 import { listenersOf } from './system.ts'
+import type { Tokens } from './tokens.ts'
 
 export interface ProcessOptions {
   readonly identity: Identity
   readonly modules: readonly Module[]
   readonly config: ProcessConfig
+  readonly tokens: Tokens
   readonly admission: Admission
   readonly journals: JournalGroup | CreateMembership
   readonly onLeft?: (reason: SetteeError) => void
@@ -79,7 +80,6 @@ export class RunningProcess implements RunningApp {
   readonly #processModules: ProcessModules
   readonly #startup: ProcessStartup
   readonly #settings: ProcessSettings
-  readonly #token: TokenList
   readonly #membership: Membership | undefined
   readonly #journals: JournalGroup
   readonly #leaderModules = new LeaderModules()
@@ -110,12 +110,11 @@ export class RunningProcess implements RunningApp {
       stopLimitMs: config['stop-limit'],
       onFailed,
     })
-    this.#token = new TokenList(config['token'])
     this.#settings = new ProcessSettings(config, this.#warn)
     for (const module of modules) this.#settings.of(module)
     this.#controlPlane = createControlPlaneAddresses(
       config['url'],
-      this.#token,
+      options.tokens.token,
       clock,
       options.admission,
       options.startAdvice,
@@ -307,7 +306,7 @@ export class RunningProcess implements RunningApp {
   }
 
   #contextOf({ name }: Module): AppContext {
-    const { identity, admission, clock, random, onFailed } = this.#options
+    const { identity, admission, tokens, clock, random, onFailed } = this.#options
     const journals = this.#journals
     const { modules } = this
     const log = findLog(modules, name)
@@ -318,7 +317,8 @@ export class RunningProcess implements RunningApp {
       allowRemote: admission.isStrict,
       admission,
       cluster: this.#membership,
-      token: this.#token,
+      token: tokens.token,
+      metricsToken: tokens['metrics-token'],
       dataDir: this.dataDir,
       userDir: this.#options.userDir,
       env: this.#options.env,

@@ -13,7 +13,7 @@ import {
 } from '@settee/boot/internal'
 import { assertMayServe } from '@settee/boot/internal/access'
 import type { Meter } from '@settee/kit/internal'
-import { hostSetting } from '@settee/kit/internal'
+import { TokenList, hostSetting } from '@settee/kit/internal'
 import { findTraceEvents } from './admin/timeline.ts'
 import { createTraceHandlers } from './admin/trace-handlers.ts'
 import { observeApi } from './api.ts'
@@ -86,6 +86,7 @@ export const observeAll: Module = defineModule({
     const { warn } = ctx.log
     const options = optionsOf(ctx, settings)
     const thread = new StoreThread(options, ctx.clock, warn, () => ctx.access)
+    const stopFollowingToken = followToken(ctx, thread)
     const meter = observeInstance.meter as Metrics
     measureStore(meter, thread)
     const queryStore: StoreThread['query'] = (...queryArguments) => thread.query(...queryArguments)
@@ -132,6 +133,7 @@ export const observeAll: Module = defineModule({
         if (options.dir !== undefined && (ctx.cluster || existsSync(options.dir))) thread.wake()
       },
       async stop() {
+        stopFollowingToken()
         await observeInstance.stop?.()
         await thread.stop()
       },
@@ -182,6 +184,11 @@ function optionsOf(ctx: AppContext, settings: StoreSettings) {
     maxBytes: settings['max-size'],
     maxAgeMs: settings['max-days'] * dayMs,
   }
+}
+
+function followToken({ token }: AppContext, thread: StoreThread): () => void {
+  if (!(token instanceof TokenList)) return () => {}
+  return token.onChange(() => thread.setToken(token.accepted.at(-1)!.reveal()))
 }
 
 function measureStore(meter: Meter, thread: StoreThread): void {

@@ -59,6 +59,8 @@ export interface Access {
   callerOfToken(token: string): Caller | undefined
   /** In the control plane: whether it has created this token, and has revoked it since. */
   isTokenRevoked?(token: string): boolean
+  /** Whether the control plane has announced `token` as its read-only token for `/metrics`. */
+  isMetricsToken?(token: string): boolean
   /**
    * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
    * token. It does not reveal the token, and is valid for that contract only.

@@ -132,7 +132,6 @@ export function parseConfig<Schema extends ConfigSchema>(
     values[key] = isGiven(setting, text) ? parseSetting(name, setting, text) : rawValue
     if (isGiven(setting, text)) precedences.set(key, precedenceOf.variable)
     else if (rawValue !== undefined) precedences.set(key, precedenceOf.file)
-    variables.delete(name)
   }
   refuseUnknown(variables, schema, sources.otherKeys ?? [])
   const positional: string[] = []
@@ -336,12 +335,12 @@ function refuseUnknown(
   schema: ConfigSchema,
   otherKeys: readonly string[],
 ): void {
-  const otherNames = otherKeys.map(environmentName)
-  const unknown = [...variables.keys()].find((name) => !otherNames.includes(name))
+  const keys = [...Object.keys(schema), ...otherKeys]
+  const knownNames = keys.map(environmentName)
+  const unknown = [...variables.keys()].find((name) => !knownNames.includes(name))
   if (unknown === undefined) return
   // Compare without the common prefix, which would make any two names look similar.
   const rawValue = unknown.slice(prefix.length)
-  const keys = [...Object.keys(schema), ...otherKeys]
   const names = keys.map((key) => environmentName(key).slice(prefix.length))
   const suggestion = keys[names.indexOf(nearestOf(rawValue, names) ?? '')]
   const hint =

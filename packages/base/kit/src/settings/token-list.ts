@@ -17,11 +17,18 @@ const minTokenLength = 8
  * ```
  */
 export class TokenList extends Secret {
-  readonly #fullText: Secret
-  readonly #tokens: readonly Secret[]
+  #fullText = new Secret('')
+  #tokens: readonly Secret[] = []
   readonly #usedTokens = new Set<Secret>()
+  readonly #listeners = new Set<() => void>()
 
   constructor(written: Secret) {
+    super('')
+    this.replace(written)
+  }
+
+  /** Takes a new list, such as the new content of `--token-file`, and notifies the listeners. */
+  replace(written: Secret): void {
     // A header cannot carry the line end that a file or `echo` leaves after a token.
     const fullText = new Secret(written.reveal().replace(/(?<=\S)[\r\n]{1,9}$/, ''))
     const parts = fullText
@@ -29,9 +36,24 @@ export class TokenList extends Secret {
       .split(',')
       .map((part) => part.trim())
     const isList = parts.length > 1 && parts.every(({ length }) => length >= minTokenLength)
-    super(isList ? parts[0]! : fullText.reveal())
     this.#fullText = fullText
     this.#tokens = isList ? parts.map((part) => new Secret(part)) : [fullText]
+    // A copy, because a listener may add another.
+    for (const listener of Array.from(this.#listeners)) listener()
+  }
+
+  /** Calls `listener` after each {@link TokenList.replace}. Returns a function that ends this. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  override reveal(): string {
+    return this.#tokens[0]!.reveal()
+  }
+
+  override get isEmpty(): boolean {
+    return this.#fullText.isEmpty
   }
 
   /**
@@ -58,4 +80,18 @@ export class TokenList extends Secret {
     this.#usedTokens.clear()
     return usedTokens
   }
+}
+
+/**
+ * Calls `listener` when the process has another token to send. A client then identifies its open
+ * connection again, so that the old token can be revoked. Returns a function that ends this.
+ */
+export function onNewToken(token: Secret, listener: () => void): () => void {
+  if (!(token instanceof TokenList)) return () => {}
+  let sentToken = token.reveal()
+  return token.onChange(() => {
+    if (token.reveal() === sentToken) return
+    sentToken = token.reveal()
+    listener()
+  })
 }

@@ -5,8 +5,10 @@ import { inspect } from 'node:util'
 import { createProver } from '@settee/access/internal'
 import { openAdmission } from '@settee/boot/internal'
 import { cliError, print, printError, usageError, write } from '@settee/boot/internal/cli'
+import { readToken } from '@settee/boot/internal/token-files'
 import { JavaException } from '@settee/hessian/internal'
 import {
+  Secret,
   readVariable,
   isSetteeError,
   maxXidLength,
@@ -49,7 +51,11 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
   const tls = { 'tls.cert': cert, 'tls.key': key, 'tls.ca': ca, 'tls.name': name }
   // The URL is never called. Its scheme turns on TLS with the system's certificate authorities.
   const { admission } = await openAdmission({ ...tls, url: flags.tls ? 'https:' : '' }, systemClock)
-  const access = { proofFor: createProver(readVariable('SETTEE_TOKEN') ?? '') }
+  const token = readToken({
+    token: new Secret(readVariable('SETTEE_TOKEN') ?? ''),
+    'token-file': readVariable('SETTEE_TOKEN_FILE') ?? '',
+  })
+  const access = { proofFor: createProver(token.reveal()) }
   const settings = { admission, access, connectWaitMs, maxAttempts: 1 }
   const rpc = createRpcClient({ application: 'settee-cli', ...settings })
   try {

@@ -123,6 +123,13 @@ export class Registration {
     call(peer, message, (response) => this.#onResponse(sentRegister, response))
   }
 
+  /** Sends a publication again on its connection, with the proof of a new token. */
+  repeatProof(): void {
+    if (this.#options.proof === undefined || this.#peer?.connection.isOpen !== true) return
+    this.#resetToUnsent()
+    this.send(this.#peer)
+  }
+
   /**
    * Withdraws the registration. Resolves when the registry confirms the withdrawal, but after one
    * second at the latest. Resolves immediately if the registry is not connected.

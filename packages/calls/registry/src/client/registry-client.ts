@@ -78,6 +78,8 @@ export interface RegistryClientOptions extends DeprecatedClientOptions {
 export interface ClientRights extends Pick<Access, 'proofFor'> {
   /** The client keeps in it the reason for each publication that access rules currently refuse. */
   readonly denials: Map<object, string>
+  /** Calls `listener` when the proofs are those of a new token. Returns a function that ends this. */
+  readonly onNewToken?: (listener: () => void) => () => void
 }
 
 const optionNames: OptionNames<RegistryClientOptions> = {
@@ -194,6 +196,7 @@ class BoltRegistryClient implements RegistryClient {
   readonly #registrations = new Set<Registration>()
   /** By registId. */
   readonly #subscribedServices = new Map<string, SubscribedService>()
+  readonly #stopFollowingToken: (() => void) | undefined
   #peer: BoltPeer | undefined
   #hasFailed = false
   #isClosed = false
@@ -227,6 +230,9 @@ class BoltRegistryClient implements RegistryClient {
         this.#watch.onFailure(error)
         for (const service of this.#subscribedServices.values()) this.#useCachedList(service)
       },
+    })
+    this.#stopFollowingToken = options.rights?.onNewToken?.(() => {
+      for (const registration of this.#registrations) registration.repeatProof()
     })
     // The connection must not inherit the context of the request that happens to create the client.
     runWithContext({}, () => this.#dialer.start())
@@ -280,6 +286,7 @@ class BoltRegistryClient implements RegistryClient {
 
   close(): void {
     this.#isClosed = true
+    this.#stopFollowingToken?.()
     for (const registration of this.#registrations) registration.leave()
     for (const service of this.#subscribedServices.values()) dropCachedList(service)
     this.#watch.close()

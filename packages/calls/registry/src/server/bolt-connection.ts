@@ -1,7 +1,7 @@
 /** Serves one connection to the registry's Bolt port. */
 import { BoltPeer, codecId, type BoltFrame } from '@settee/bolt/internal'
 import { isSetteeError, messageOf, type Access, type Logger } from '@settee/kit/internal'
-import { callerOfSocket, closeWhenRevoked } from '@settee/wire/internal'
+import { callerOfSocket, closeWhenLatestRevoked } from '@settee/wire/internal'
 import type { ByteReader, Connection, ConnectionHandler, TimerWheel } from '@settee/wire/internal'
 import { quoteService } from '../admin/service-names.ts'
 import { digestOf, type Session } from '../core/registry.ts'
@@ -111,7 +111,7 @@ function identify(client: JsonClient, proof: string): Provider {
     if (access.checkProofLimit?.(proof)) client.peer.connection.socket.destroy()
     throw accessDenied('the token of this process is unknown or revoked; give it a new one')
   }
-  closeWhenRevoked(access, client.peer.connection.socket, caller)
+  closeWhenLatestRevoked(access, client.peer.connection.socket, caller)
   if (client.provider.caller !== caller) client.provider = { ...client.provider, caller }
   return client.provider
 }

@@ -112,7 +112,7 @@ export class MethodCaller implements CalledMethod {
   readonly method: AnyMethod
   readonly where: string
   readonly metrics: MethodMetrics
-  readonly proof: string | undefined
+  readonly #accessName: string
   readonly #retries: Counter
   readonly #options: MethodCallerOptions
   readonly #needsSlowPath: boolean
@@ -130,7 +130,7 @@ export class MethodCaller implements CalledMethod {
     this.name = options.name
     this.method = options.method
     this.where = qualifiedName
-    this.proof = options.access.proofFor(accessNameOf(options.contract.serviceName))
+    this.#accessName = accessNameOf(options.contract.serviceName)
     this.#guardedCall = options.guard.around(
       `call:${qualifiedName}`,
       'outbound',
@@ -144,6 +144,10 @@ export class MethodCaller implements CalledMethod {
     this.#retries = countRetries(meter, qualifiedName)
     const { isIdempotent, responseSchema } = options.method
     this.#needsSlowPath = isIdempotent || responseSchema !== undefined
+  }
+
+  get proof(): string | undefined {
+    return this.#options.access.proofFor(this.#accessName)
   }
 
   readonly call = (request: unknown, options?: CallOptions): Promise<unknown> => {

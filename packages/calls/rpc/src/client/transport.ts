@@ -25,7 +25,7 @@ export interface CalledMethod {
   /** The qualified method name (`SERVICE.METHOD`), for messages. */
   readonly where: string
   readonly metrics: MethodMetrics
-  /** Proves to the provider that this process has its own token. */
+  /** Proves to the provider that this process has its own token. It changes with the token. */
   readonly proof?: string | undefined
 }
 

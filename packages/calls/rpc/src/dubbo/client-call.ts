@@ -32,9 +32,11 @@ export interface DubboMethod {
   /** Undefined for a method without Java types, which is called through `$invoke`. */
   readonly signature: JavaSignature | undefined
   readonly template: RequestTemplate
+  /** The proof that `template` contains. */
+  readonly proof?: string | undefined
 }
 
-export function prepareMethod(called: CalledMethod): DubboMethod {
+export function prepareMethod(called: CalledMethod, proof = called.proof): DubboMethod {
   const { interfaceName, version, uniqueId } = serviceIdOf(called.contract)
   const signature = findJavaSignature(called.method)
   const methodName = signature === undefined ? '$invoke' : (signature.name ?? called.name)
@@ -47,14 +49,14 @@ export function prepareMethod(called: CalledMethod): DubboMethod {
     isOneway: called.method.isOneway,
     attachments: {
       'remote.application': called.application,
-      ...(called.proof !== undefined && {
-        [callerProofHeader]: called.proof,
+      ...(proof !== undefined && {
+        [callerProofHeader]: proof,
         [proofContractHeader]: encodeURI(interfaceName),
       }),
       ...(isGenericName(methodName) && { generic: 'true' }),
     },
   })
-  return { called, signature, template }
+  return { called, signature, template, proof }
 }
 
 export class DubboClientCall extends DubboCall implements OutgoingCall {

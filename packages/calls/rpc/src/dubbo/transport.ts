@@ -54,7 +54,9 @@ class DubboTransport extends FramedTransport<DubboPeer> implements Transport {
       return new UnsentCall(rpcError('SETTEE_RPC_BAD_CONTRACT', message))
     }
     let method = preparedMethods.get(called)
-    if (method === undefined) preparedMethods.set(called, (method = prepareMethod(called)))
+    const { proof } = called
+    if (method === undefined || method.proof !== proof)
+      preparedMethods.set(called, (method = prepareMethod(called, proof)))
     const { health } = this.options
     const value = request instanceof HeldRequest ? request.value : request
     const call = new DubboClientCall(method, value, context, timeoutMs, health)

@@ -7,7 +7,15 @@
  *     call    bypasses bulk calls, so that a flood of them cannot delay lease renewals
  *     poll    also bypasses them, may be held by the server, and is sent only once
  */
-import type { Clock, Logger, Random, Secret, SetteeError, Timer } from '@settee/kit/internal'
+import {
+  onNewToken,
+  type Clock,
+  type Logger,
+  type Random,
+  type Secret,
+  type SetteeError,
+  type Timer,
+} from '@settee/kit/internal'
 import {
   Dialer,
   readTarget,
@@ -85,15 +93,18 @@ export class Caller {
   readonly #options: CallerOptions
   readonly #dialer: Dialer
   readonly #wheel: TimerWheel
+  readonly #stopFollowingToken: () => void
   #queuedCalls = new Set<CallState>()
   /** Calls to be retried. They were sent before, so the next sweep sends them first. */
   #callsToRetry: CallState[] = []
   /** Set when the server has accepted the hello. */
   #peer: BoltPeer | undefined
+  #connection: Connection | undefined
   #sweepTimer: Timer | undefined
   #failureReason = 'it is not connected yet'
   #sentBytes = 0
   #isUnreachable = false
+  #isChangingToken = false
   #isClosed = false
 
   /** Starts connecting. Throws BAD_OPTION for an invalid address. */
@@ -111,6 +122,11 @@ export class Caller {
       maxFrameBytes: protocol.maxFrameBytes,
       open: (connection) => this.#open(connection),
       onFailure: (error) => this.#onUnreachable(error),
+    })
+    // The calls in flight are repeated on the next connection, whose hello has the new token.
+    this.#stopFollowingToken = onNewToken(options.token, () => {
+      this.#isChangingToken = this.isOpen
+      this.#connection?.socket.destroy()
     })
     this.#dialer.start()
   }
@@ -180,6 +196,7 @@ export class Caller {
   /** Ends all calls as if they had timed out. Later calls are refused as CLOSED. */
   close(): void {
     this.#isClosed = true
+    this.#stopFollowingToken()
     this.#failureReason = 'the application is stopping'
     this.#peer?.close(this.#protocol.error('CLOSED', this.#failureReason))
     this.#dialer.close()
@@ -298,6 +315,7 @@ export class Caller {
   #open(connection: Connection): BoltPeer {
     const { clock, log, token, client, timeoutMs } = this.#options
     const onClose = (): void => (this.#peer = undefined)
+    this.#connection = connection
     const peer = new BoltPeer({
       connection,
       clock,
@@ -324,6 +342,7 @@ export class Caller {
 
   #onUnreachable({ message }: Error): void {
     this.#failureReason = message
+    if (this.#isChangingToken) return void (this.#isChangingToken = false)
     if (!this.#isUnreachable)
       this.#options.log.warn(
         `${this.#protocol.server} cannot be reached: ${message}. The client keeps retrying`,

@@ -5,7 +5,8 @@
 import { createControlPlaneAddresses, openAdmission, processSettings } from '@settee/boot/internal'
 import { runUntilStopped, type RunningApp } from '@settee/boot/internal'
 import { booleanOption, onStopSignal, print, usageError } from '@settee/boot/internal/cli'
-import { parseConfig, readTextFile, systemClock, TokenList } from '@settee/kit/internal'
+import { readToken } from '@settee/boot/internal/token-files'
+import { parseConfig, readTextFile, systemClock } from '@settee/kit/internal'
 import type { Config, ConfigSchema } from '@settee/kit/internal'
 import { createProxyApp, dialectOf, explain, findRules } from '../proxy.ts'
 import { loadDialect, proxySettings, runMove, type ProxySettings } from '../proxy.ts'
@@ -85,7 +86,7 @@ async function readSettings<CommandOptions extends ConfigSchema>(
   const settings = Object.fromEntries(entries) as ProxySettings
   async function loadRules() {
     const { admission, url } = await openAdmission(config, systemClock)
-    const token = new TokenList(config.token)
+    const token = readToken(config)
     const controlPlane = createControlPlaneAddresses(url, token, systemClock, admission)
     return findRules({ controlPlane, admission, token }, settings.rules)
   }

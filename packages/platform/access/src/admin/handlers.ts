@@ -80,7 +80,7 @@ export function createHandlers(components: Components): Handlers {
       describe({ message: 'published the access rules and revocations again' })
       return instances()
     },
-    policy: (stamps) => ({ ...state.updateFor(stamps) }),
+    policy: (stamps) => ({ ...reports.updateFor(stamps) }),
   }
 }
 

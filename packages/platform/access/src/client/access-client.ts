@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { AppContext, ModuleInstance, FileCache } from '@settee/boot/internal'
 import {
+  onNewToken,
   isServiceToken,
   messageOf,
   refuseNewerVersion,
@@ -64,6 +65,7 @@ export class AccessClient implements ModuleInstance<{}> {
   /** Why the last update was refused; empty if it was not. */
   #problem = ''
   #timer: Timer | undefined
+  #stopFollowingToken: (() => void) | undefined
 
   constructor(ctx: AppContext, options: AccessClientOptions) {
     const { clock, token } = ctx
@@ -73,7 +75,7 @@ export class AccessClient implements ModuleInstance<{}> {
     this.#needsCache = options['without-rules'] === 'refuse'
     this.access = new PolicyAccess({
       clock,
-      token: token.reveal(),
+      token,
       onError: (e) => ctx.log.warn(e),
     })
     if (options['without-rules'] !== 'allow') this.access.permissions.unknownReason = loadingReason
@@ -86,9 +88,14 @@ export class AccessClient implements ModuleInstance<{}> {
     const problem = await runWithContext({}, () => this.#fetchAtStart())
     if (problem !== '') this.#startWithoutControlPlane(problem, cacheProblem || this.#checkToken())
     this.#schedulePoll()
+    // This passes the new token on to worker threads.
+    this.#stopFollowingToken = onNewToken(this.#ctx.token, () =>
+      this.access.setPolicy(this.access.policy),
+    )
   }
 
   async stop(): Promise<void> {
+    this.#stopFollowingToken?.()
     this.#stopController.abort()
     this.#timer?.cancel()
     await this.#cache?.save()
@@ -263,6 +270,7 @@ export class AccessClient implements ModuleInstance<{}> {
   }
 
   #apply(update: PolicyUpdate): void {
+    this.access.metricsTokenHashes = update.metricsTokenHashes ?? []
     if (!this.#checkOrigin(update)) return
     const { policy } = this.access
     try {

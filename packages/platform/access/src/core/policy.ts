@@ -66,6 +66,8 @@ export interface PolicyUpdate extends Partial<Policy>, Stamps {
    * stays the same after a restore. Release 0.2.0 omits it.
    */
   readonly origin?: number
+  /** The SHA-256 hashes of the control plane's `--metrics-token`, which processes accept too. */
+  readonly metricsTokenHashes?: readonly string[]
   /** The sequence number of the last batch of traffic that has been counted. */
   readonly sequence?: number | undefined
 }

@@ -3,11 +3,12 @@ import type { AppContext, Instance, ShownBy } from '@settee/boot/internal'
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import * as v from 'valibot'
 import type { InstanceRow } from '../api.ts'
-import { isAhead, stampsOf, type PolicyUpdate } from '../core/policy.ts'
+import { isAhead, stampsOf, type PolicyUpdate, type Stamps } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
 import type { AccessState } from '../core/state.ts'
 import { TrafficTable, type CountedAttempt } from '../core/traffic.ts'
 import type { PolicyAccess } from '../policy-access.ts'
+import { hashToken } from '../tokens.ts'
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const name = v.pipe(v.string(), v.maxLength(maxNameLength))
@@ -87,8 +88,19 @@ export class Reports {
       const batch = { overflowCount, rows: reported }
       this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
     }
-    const update = this.#state.updateFor(report)
-    return { ...update, sequence: this.#sequences.get(key) }
+    return { ...this.updateFor(report), sequence: this.#sequences.get(key) }
+  }
+
+  /** The response to a process that has these stamps. */
+  updateFor(known: Stamps): PolicyUpdate {
+    const { metricsToken } = this.#ctx
+    const metricsTokens = metricsToken?.isEmpty === false ? metricsToken.accepted : []
+    return {
+      ...this.#state.updateFor(known),
+      ...(metricsTokens.length > 0 && {
+        metricsTokenHashes: metricsTokens.map((one) => hashToken(one.reveal())),
+      }),
+    }
   }
 
   /** A stamp that every connected process accepts, even if an earlier leader's clock was fast. */

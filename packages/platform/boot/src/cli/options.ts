@@ -2,11 +2,16 @@
 import { userInfo } from 'node:os'
 import type { ConfigSchema } from '@settee/kit/internal'
 import { processSettings, tlsSettings } from '../index.ts'
+import { tokenSettings } from '../tokens.ts'
 
 /** For commands that call the control plane. */
 export const connectionOptions: ConfigSchema = {
   url: processSettings.url,
   token: processSettings.token,
+  'token-file': {
+    ...tokenSettings['token-file'],
+    summary: 'File that holds the value of --token.',
+  },
   ...tlsSettings,
   timeout: { type: 'durationMs', default: 30_000, summary: 'Maximum time to wait for the answer.' },
   json: booleanOption('Print the answer as JSON.'),

@@ -139,6 +139,36 @@ export function refuseApplication(authentication: Authentication | undefined): v
   )
 }
 
+/** What decides who may read `/metrics`. */
+export interface MetricsAccess {
+  readonly token: Secret
+  readonly metricsToken?: Secret | undefined
+  /** Knows the metrics token of the control plane. */
+  readonly access?: Pick<Access, 'isMetricsToken'> | undefined
+}
+
+/**
+ * Whether the request has the metrics token of this process, or that of the control plane. If not,
+ * the caller checks `token`.
+ * @throws SETTEE_HTTP_UNAUTHORIZED if it has neither, and the process has only a metrics token.
+ */
+export function hasMetricsToken(
+  { headers }: IncomingMessage,
+  { token, metricsToken, access }: MetricsAccess,
+): boolean {
+  const sentToken = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1]
+  const hasOwn = metricsToken?.isEmpty === false
+  if (sentToken !== undefined) {
+    if (hasOwn && metricsToken.matches(sentToken)) return true
+    if (access?.isMetricsToken?.(sentToken) === true) return true
+  }
+  if (!hasOwn || !token.isEmpty) return false
+  throw bootError(
+    'SETTEE_HTTP_UNAUTHORIZED',
+    'the metrics need the token of SETTEE_METRICS_TOKEN: send it as "authorization: Bearer TOKEN"',
+  )
+}
+
 /** Returns the tokens in the query, the header and the cookie. */
 export function readTokens(request: IncomingMessage, url: URL): string[] {
   const { authorization, cookie } = request.headers

@@ -6,7 +6,7 @@
  *                     ─► /api/v1/events  origin ─► token ─► event streams
  *                     ─► /api/v1/…       origin ─► token ─► routes of the modules
  *                     ─► /api/login/…    origin ─► the login, which replaces the token check
- *                     ─► /metrics        token ─► texts of the modules
+ *                     ─► /metrics        token or metrics token ─► texts of the modules
  *                     ─► anything else   the files of the site
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -35,6 +35,8 @@ import {
   checkJson,
   checkPage,
   checkToken,
+  hasMetricsToken,
+  type MetricsAccess,
   readHost,
   refuseApplication,
   requireAuthentication,
@@ -60,6 +62,8 @@ export interface HttpServerOptions {
   readonly admission?: Admission
   /** The bearer token that every API request must carry. If it is empty, none is required. */
   readonly token: Secret
+  /** Returns the further credentials that open `/metrics`. Default: none. */
+  readonly metricsAccess?: () => MetricsAccess
   /** Set if applications may use their own token or certificate for the routes that they need. */
   readonly access?: (() => Access) | undefined
   readonly clock: Clock
@@ -220,7 +224,7 @@ class NodeHttpServer implements HttpServer {
     if (url.pathname.startsWith('/actuator/')) return this.#actuate(request, response, url)
     const readText = textAt?.(url.pathname)
     if (readText !== undefined) {
-      this.#checkOperator(request, url)
+      if (!this.#isScraper(request, url)) this.#checkOperator(request, url)
       return sendText(response, await readText(request.headers.accept ?? ''))
     }
     if (!token.isEmpty && url.searchParams.has('token')) {
@@ -266,6 +270,11 @@ class NodeHttpServer implements HttpServer {
 
   #authenticate(request: IncomingMessage, url: URL): Authentication | undefined {
     return authenticateRequest(request, url, this.#options.token, this.#options.access?.())
+  }
+
+  #isScraper(request: IncomingMessage, { pathname }: URL): boolean {
+    const { metricsAccess } = this.#options
+    return pathname === '/metrics' && !!metricsAccess && hasMetricsToken(request, metricsAccess())
   }
 
   #checkOperator(request: IncomingMessage, url: URL): void {

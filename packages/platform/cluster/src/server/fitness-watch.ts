@@ -36,7 +36,6 @@ export class FitnessWatch {
   readonly #tokens: TokenList
   /** When each token was last used, by fingerprint, in monotonic ms. */
   readonly #usedAtMs = new Map<string, number>()
-  #fingerprints: readonly string[] | undefined
   /**
    * The most recent leader. It is kept after that node has gone, because the next leader must be
    * able to serve its clients.
@@ -73,7 +72,7 @@ export class FitnessWatch {
     const sinceMs = clock.monotonic() - inUseMs
     return {
       freeBytes: this.freeBytes,
-      tokens: (this.#fingerprints ??= this.#tokens.tokens.map((one) => this.#fingerprintOf(one))),
+      tokens: this.#tokens.tokens.map((one) => this.#fingerprintOf(one)),
       tokensInUse: [...this.#usedAtMs].flatMap(([token, atMs]) => (atMs > sinceMs ? token : [])),
       certificate: credentials?.own
         ? {

@@ -7,6 +7,7 @@ import {
   type ModuleInstance,
 } from '@settee/boot/internal'
 import {
+  onNewToken,
   messageOf,
   runWithContext,
   SetteeError,
@@ -102,6 +103,7 @@ class ConfigClient implements ModuleInstance<{}> {
   #cachedSettings: CachedSettings | undefined
   #link: Link | undefined
   #timer: Timer | undefined
+  #stopFollowingToken: (() => void) | undefined
   #isReporting = false
   #reportedCallCount = 0
   #hasWarned = false
@@ -137,6 +139,7 @@ class ConfigClient implements ModuleInstance<{}> {
     const inherited = (this.#receiver.state = this.#receiver.lineage?.inherited)
     if (inherited === undefined) await this.#readCache()
     else this.#startupWait.resolve()
+    this.#stopFollowingToken = onNewToken(this.#ctx.token, () => this.#useNewToken())
     this.#dialedAtMs = this.#ctx.clock.monotonic()
     const timer = this.#ctx.clock.after(this.#options.wait, this.#startupWait.resolve)
     runWithContext({}, () => {
@@ -158,6 +161,7 @@ class ConfigClient implements ModuleInstance<{}> {
 
   async stop(): Promise<void> {
     this.#timer?.cancel()
+    this.#stopFollowingToken?.()
     this.#sendLastReports()
     // Do not wait for the response, because the message is written before the connection closes
     // anyway.
@@ -169,6 +173,12 @@ class ConfigClient implements ModuleInstance<{}> {
   notReadyReason(): string | undefined {
     if (this.#link === undefined || this.#receiver.state !== undefined) return undefined
     return `settings are published, but not applied: ${this.#problem}`
+  }
+
+  /** The cache is encrypted with the token, and the next connection sends it. */
+  #useNewToken(): void {
+    void this.#cache?.save(this.#receiver.state)
+    this.#link?.close('the process has a new token')
   }
 
   async #readCache(): Promise<void> {

@@ -57,7 +57,6 @@ function createTokenVault({ token }: AppContext): Vault | undefined {
 export class SettingsCache {
   readonly path: string
   readonly #ctx: AppContext
-  readonly #vault: Vault | undefined
   readonly #file: FileCache<State, CachedSettings>
 
   /**
@@ -70,7 +69,6 @@ export class SettingsCache {
     // file.
     const identityHash = hashText(JSON.stringify([namespace, zone, labels, ...sources]))
     this.#ctx = ctx
-    this.#vault = createTokenVault(ctx)
     this.#file = new FileCache({
       path: join(dir, `settings-${encodeURIComponent(name)}-${identityHash}.json`),
       layout: flatLayout,
@@ -85,6 +83,10 @@ export class SettingsCache {
       },
     })
     this.path = this.#file.path
+  }
+
+  get #vault(): Vault | undefined {
+    return createTokenVault(this.#ctx)
   }
 
   /** Returns undefined if there is no cache file. Rejects if the file cannot be read. */

@@ -85,7 +85,9 @@ export function controlPlaneStore(ctx: AppContext): Collector {
       }),
     trustFor: ({ hostname }) => admission.trustFor(hostname.replace(/^\[|\]$/g, '')),
     agent: admission.agent,
-    authorization: token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`),
+    get authorization() {
+      return token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`)
+    },
   }
 }
 

@@ -104,7 +104,7 @@ const maxHeapMib = 1024
 const workerUrl = new URL(`./store-worker${extname(import.meta.url)}`, import.meta.url)
 
 export class StoreThread {
-  readonly #options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>
+  #options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>
   readonly #clock: Clock
   readonly #onWarning: (error: Error) => void
   readonly #access: () => Access
@@ -133,6 +133,12 @@ export class StoreThread {
     this.#options = options
     this.#clock = clock
     this.#onWarning = onWarning
+  }
+
+  /** @param token the whole text of `--token`. */
+  setToken(token: string): void {
+    this.#options = { ...this.#options, token }
+    this.#thread?.postMessage({ token })
   }
 
   /** The address to which SDKs send OTLP. Empty before startup. */

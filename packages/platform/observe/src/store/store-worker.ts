@@ -54,7 +54,8 @@ await server.start()
 // cache, startup uses 30 MB more memory.
 flushCompileCache()
 const tickTimer = setInterval(tick, tickMs)
-port.on('message', (message: StoreQuery | SenderVerdict) => {
+port.on('message', (message: StoreQuery | SenderVerdict | { readonly token: string }) => {
+  if ('token' in message) return secret.replace(new Secret(message.token))
   if ('name' in message) return void handleQuery(message)
   pendingVerdicts.get(message.verdictId)?.(message.isApplication)
   pendingVerdicts.delete(message.verdictId)

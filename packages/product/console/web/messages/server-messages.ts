@@ -12,6 +12,7 @@ export const serverMessagesInChinese = {
 
   'incident.tlsExpiry': 'TLS 证书将于 {until} 到期，请续期',
   'incident.tlsFiles': '新的 TLS 文件不可用，仍在使用原证书：“{problem}”',
+  'incident.tokenFile': '令牌文件不可用，仍在使用原令牌：“{problem}”',
   'incident.unreadable':
     '无法读取模块 {module} 的待处理事件：“{problem}”。请查看该模块的页面，并报告此缺陷',
   'incident.journalDamaged':

@@ -7,6 +7,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { ask } from '@settee/boot/internal/testing'
 import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { commandFile, startProcess } from '@settee/test-support/process'
@@ -19,7 +20,7 @@ const bank = defineContract('shop.Bank', { pay: method<string, string>(patience)
 
 test('threads add proofs and enforce rules, also after an upgrade and a revocation', async (t) => {
   const dir = createTemporaryFolder(t)
-  const site = await AccessSite.start()
+  const site = await AccessSite.start({ argv: ['--metrics-token=the-metrics-token'] })
   const server = createRpcServer({ application: 'bank', drainLimitMs: 0 })
   const rpc = createRpcClient({ application: 'java', connectWaitMs: patience.timeoutMs })
   t.after(() =>
@@ -39,14 +40,16 @@ test('threads add proofs and enforce rules, also after an upgrade and a revocati
     const upstreams = { next: { endpoints: [to], connectTimeoutMs: patience.timeoutMs } }
     writeFileSync(join(dir, `${name}.json`), JSON.stringify({ listeners, upstreams, application }))
     const flags = [`--name=${name}`, `--url=${site.url}`, '--workers=2', `--upgrade-socket=${name}`]
+    flags.push(`--token-file=${name}.token`, '--metrics-address=127.0.0.1:0')
+    writeFileSync(join(dir, `${name}.token`), token)
     const words = ['mesh', 'run', `${name}.json`, '--upgrade-timeout=60s', ...flags]
     const sidecar = startProcess(t, process.execPath, [...settee, ...words], {
       cwd: dir,
-      env: envOf(token),
+      env: envOf(''),
     })
-    const ready = /main at ([\d.:]+)/
-    const [, address] = ready.exec(await sidecar.waitFor(ready, 'output'))!
-    return { address: address!, closed: once(sidecar.child, 'close') }
+    const ready = /main at ([\d.:]+).*metrics at (http:[^ ]+)\/metrics/
+    const [, address, metricsUrl] = ready.exec(await sidecar.waitFor(ready, 'output'))!
+    return { address: address!, metricsUrl: metricsUrl!, closed: once(sidecar.child, 'close') }
   }
 
   const application = { address: server.address, inbound: 'main', services: ['shop.Bank:1.0'] }
@@ -70,6 +73,13 @@ test('threads add proofs and enforce rules, also after an upgrade and a revocati
     await assert.rejects(unknown!.pay(''), { code: 'SETTEE_ACCESS_DENIED' })
   }
   await check()
+  const statusOf = async (path: string, token: string) => {
+    const headers = { authorization: `Bearer ${token}` }
+    return (await ask(inbound.metricsUrl, path, { headers })).status
+  }
+  assert.equal(await statusOf('/metrics', 'the-metrics-token'), 200)
+  assert.equal(await statusOf('/metrics', 'another-token'), 401)
+  assert.equal(await statusOf('/status', 'the-metrics-token'), 401)
   await startSidecar('bank', own.token, server.address, application)
   await check()
   await inbound.closed
@@ -79,6 +89,8 @@ test('threads add proofs and enforce rules, also after an upgrade and a revocati
     const outcome = await known!.pay('').catch((error: { code: string }) => error.code)
     return outcome === 'SETTEE_WIRE_BAD_PROOF'
   }, patience)
+  writeFileSync(join(dir, 'order.token'), (await site.createToken('order')).token)
+  await until(async () => (await known!.pay('').catch(() => '')) === 'paid', patience)
   const traffic = JSON.stringify(await site.get('/access/traffic'))
   assert.match(traffic, /"caller":"anonymous"[^}]*"shop.Bank"[^}]*"refused":[1-9]/)
 })

@@ -1,7 +1,8 @@
 /** Calls API methods of the control plane for a command. */
 import { tlsSettings } from '@settee/boot/internal'
 import type { ApiClient, Fields } from '@settee/boot/internal/cli'
-import { isSetteeError, Secret, TokenList, type AnyMethod } from '@settee/kit/internal'
+import { readToken } from '@settee/boot/internal/token-files'
+import { isSetteeError, Secret, type AnyMethod } from '@settee/kit/internal'
 import { createControlPlane } from '@settee/server/internal'
 import { fillSuccessorFields, omitDeprecatedFields } from './deprecated-fields.ts'
 import { isChange } from './requests.ts'
@@ -41,7 +42,7 @@ function targetOf(options: Fields): Target {
     tls: Object.fromEntries(tls) as Record<string, string>,
     urls: String(url),
     // A command that calls no control plane has no --token.
-    token: new TokenList(token instanceof Secret ? token : new Secret('')),
+    token: readToken(token instanceof Secret ? options : {}),
     timeoutMs: Number(timeout),
   }
 }

@@ -1,10 +1,10 @@
 /** The environment variables that connect a service to the control plane of `settee dev`. */
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, dirname, join, resolve } from 'node:path'
 import type { RunningApp } from '@settee/boot/internal'
 import { environmentName, Secret } from '@settee/kit/internal'
 
 /** The settings of the control plane that its clients need too. */
-const sharedKeys = ['token', 'tls.ca', 'tls.cert', 'tls.key', 'tls.name']
+const sharedKeys = ['token', 'token-file', 'tls.ca', 'tls.cert', 'tls.key', 'tls.name']
 
 export function createEnvironment(controlPlane: RunningApp, root: string): NodeJS.ProcessEnv {
   // The inherited variables configure the control plane. A service would refuse SETTEE_TX_PORT, and
@@ -17,7 +17,7 @@ export function createEnvironment(controlPlane: RunningApp, root: string): NodeJ
   for (const key of sharedKeys) {
     const value = controlPlane.context.settings.values[key] as Secret | string
     const text = value instanceof Secret ? value.reveal() : value
-    if (text !== '') env[environmentName(key)] = text
+    if (text !== '') env[environmentName(key)] = key === 'token-file' ? resolve(text) : text
   }
   // Windows spells the name `Path`.
   const pathName = Object.keys(env).find((name) => name.toUpperCase() === 'PATH') ?? 'PATH'

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AppContext } from '@settee/boot/internal'
-import { checkHost, checkToken, readHost } from '@settee/boot/internal/access'
+import { checkHost, checkToken, hasMetricsToken, readHost } from '@settee/boot/internal/access'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
 import { parseWrittenAddress } from '../config/field.ts'
@@ -88,7 +88,8 @@ export class MetricsPort implements SidecarComponent {
       const isReady = Boolean(this.#sidecar.config?.listeners.length) && !this.#isStopping
       return send(response, isReady ? 200 : 503, json({ status: isReady ? 'ready' : 'not ready' }))
     }
-    checkToken(request, url, token)
+    if (url.pathname !== '/metrics' || !hasMetricsToken(request, this.#ctx))
+      checkToken(request, url, token)
     if (url.pathname === '/status') return send(response, 200, json(await this.#readStatus()))
     if (url.pathname !== '/metrics')
       return send(response, 404, json({ error: 'use /metrics, /status, /ready or /health' }))

@@ -4,6 +4,7 @@ import { access } from '@settee/access/internal/module'
 import {
   createApp,
   exitCodeOf,
+  http as httpModule,
   runUntilStopped,
   type App,
   type RunningApp,
@@ -35,20 +36,27 @@ const usage = 'usage: settee runtime run --app-id NAME [OPTIONS] [-- COMMAND]'
 /** A successor could not take over the application's process, and threads would not share it. */
 const unsupportedMeshSettings = ['mesh.name', 'mesh.workers', 'mesh.upgrade-socket']
 
+interface OptionalModules {
+  readonly hasSidecar: boolean
+  /** The port of `--http.port`, with `/metrics`, `/ready` and `/health`. */
+  readonly hasHttp: boolean
+}
+
 async function createRuntimeApp(
   name: string,
   command: readonly string[],
-  hasSidecar: boolean,
+  { hasSidecar, hasHttp }: OptionalModules,
 ): Promise<App> {
   const app = createApp({ name, version })
   app.use([log, observe, guard, rpcSettings, queueSettings, jobSettings, access])
   if (hasSidecar)
     app.use((await import('@settee/mesh/internal/module')).sidecarModule({ hasControlPlane: true }))
-  return app.use([dynamicSettings, runtimeModule(command)])
+  app.use([dynamicSettings, runtimeModule(command)])
+  return hasHttp ? app.use(httpModule({ port: 0 })) : app
 }
 
 export async function listRunOptions(): Promise<ConfigSchema> {
-  const { settings } = await createRuntimeApp('runtime', [], false)
+  const { settings } = await createRuntimeApp('runtime', [], { hasSidecar: false, hasHttp: true })
   const own = Object.entries(settings).filter(([key]) => key.startsWith('runtime.'))
   // The help lists the groups in the order of their keys.
   return { ...Object.fromEntries(own), ...settings }
@@ -76,10 +84,11 @@ export async function runRuntime(args: readonly string[]): Promise<void> {
 
 /** Reads the settings that decide the name and the modules of the process. */
 async function planRun(argv: readonly string[], command: readonly string[]): Promise<App> {
-  const hasSidecar =
-    argv.some((argument) => argument.startsWith('--mesh.')) ||
-    Object.keys(process.env).some((name) => name.startsWith('SETTEE_MESH_'))
-  const { settings } = await createRuntimeApp('runtime', command, hasSidecar)
+  const isGiven = (module: string): boolean =>
+    argv.some((argument) => argument.startsWith(`--${module}.`)) ||
+    Object.keys(process.env).some((name) => name.startsWith(environmentName(`${module}.`)))
+  const modules = { hasSidecar: isGiven('mesh'), hasHttp: isGiven('http') }
+  const { settings } = await createRuntimeApp('runtime', command, modules)
   const schema: ConfigSchema = { ...settings, config: { type: 'string', default: '', summary: '' } }
   const sources = { argv, env: process.env }
   const path = String(parseConfig(schema, sources).config['config'])
@@ -98,7 +107,7 @@ async function planRun(argv: readonly string[], command: readonly string[]): Pro
   const unsupported = unsupportedMeshSettings.find((key) => config[key] !== schema[key]?.default)
   if (unsupported !== undefined)
     throw usageError(`--${unsupported} needs a sidecar in its own process; use settee mesh run`)
-  return createRuntimeApp(name, command, hasSidecar)
+  return createRuntimeApp(name, command, modules)
 }
 
 async function supervise(running: RunningApp): Promise<void> {

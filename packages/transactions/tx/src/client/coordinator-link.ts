@@ -148,6 +148,13 @@ export class CoordinatorLink {
     if (this.#peer !== undefined) this.#register(this.#peer)
   }
 
+  /** Registers again if it is connected, also during the pause after a refusal. */
+  repeatRegistration(): void {
+    this.#refusalBackoffTimer?.cancel()
+    this.#refusalBackoffTimer = undefined
+    if (this.#peer !== undefined) this.#register(this.#peer)
+  }
+
   /**
    * Sends a request to the coordinator as soon as it is connected.
    *

@@ -1,5 +1,6 @@
 /** The transaction client that all modules of an application share. */
 import type { AppContext } from '@settee/boot/internal'
+import { onNewToken } from '@settee/kit/internal'
 import { createTx, type Tx, type TxOptions } from './tx.ts'
 
 const sharedKey = Symbol.for('settee.transactions')
@@ -30,7 +31,10 @@ export function transactions(
       ...options,
       applicationId: identity.name,
       address: controlPlane.addressOf('tx'),
-      access: { proofFor: (audience) => ctx.access.proofFor(audience) },
+      access: {
+        proofFor: (audience) => ctx.access.proofFor(audience),
+        onNewToken: (listener) => onNewToken(ctx.token, listener),
+      },
       clock,
       random,
       tracer,

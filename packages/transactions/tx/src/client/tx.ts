@@ -63,7 +63,10 @@ export interface TxOptions
   /** `host:port` of the coordinator, or a source that looks it up. Default 127.0.0.1:8091. */
   readonly address?: AddressSource
   /** Identifies the process by its own token, whose revocation then closes the connections. */
-  readonly access?: Pick<Access, 'proofFor'>
+  readonly access?: Pick<Access, 'proofFor'> & {
+    /** Calls `listener` when the process has a new token. Returns a function that ends this. */
+    readonly onNewToken?: (listener: () => void) => () => void
+  }
   /** Receives background errors, such as a refused registration. Default: `log`. */
   readonly onWarning?: (error: unknown) => void
   /** Default: the process's logger. */
@@ -198,6 +201,7 @@ class SeataTx extends DeprecatedTx implements Tx {
   readonly #clock: Clock
   readonly #tracer: Tracer
   readonly #onWarning: (error: unknown) => void
+  readonly #stopFollowingToken: (() => void) | undefined
   readonly #managerLink: CoordinatorLink
   readonly #resourceLink: CoordinatorLink
   readonly #manager: TransactionManager
@@ -273,6 +277,9 @@ class SeataTx extends DeprecatedTx implements Tx {
       },
     }
     this.#managerLink.register()
+    this.#stopFollowingToken = options.access?.onNewToken?.(() => {
+      for (const link of [this.#managerLink, this.#resourceLink]) link.repeatRegistration()
+    })
   }
 
   async run<Result>(
@@ -340,6 +347,7 @@ class SeataTx extends DeprecatedTx implements Tx {
 
   async #close(): Promise<void> {
     while (this.#runningWork.size > 0) await Promise.allSettled(this.#runningWork)
+    this.#stopFollowingToken?.()
     this.#managerLink.close()
     this.#resourceLink.close()
     await this.#resources.close()

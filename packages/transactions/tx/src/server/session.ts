@@ -10,7 +10,7 @@ import {
   type Access,
   type SetteeError,
 } from '@settee/kit/internal'
-import { closeWhenRevoked, type Connection } from '@settee/wire/internal'
+import { closeWhenLatestRevoked, type Connection } from '@settee/wire/internal'
 import type { BranchOutcome } from '../core/commands.ts'
 import { failedOutcome, type BranchCall } from '../core/phase-two.ts'
 import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
@@ -369,7 +369,7 @@ export class Session implements Channel {
       if (this.access.checkProofLimit?.(proof)) this.#connection.socket.destroy()
       return 'the token of this process is unknown or revoked'
     }
-    closeWhenRevoked(this.access, this.#connection.socket, caller)
+    closeWhenLatestRevoked(this.access, this.#connection.socket, caller)
     return ''
   }
 
