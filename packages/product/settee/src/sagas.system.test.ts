@@ -86,6 +86,28 @@ it('a saga whose event does not arrive is compensated, the last step first', asy
   assert.deepEqual(did, ['unpack', 'refund 5'])
 })
 
+it('the control plane counts each start and outcome once, and measures durations of days', async () => {
+  const deliver = deliveryOf([])
+  await using test = await startFixture(deliver)
+  for (const id of ['a', 'a', 'b']) await test.start(deliver, { cents: 4n }, { id })
+  await test.signal(deliver, 'a', pickedUp, { by: 'Ada' })
+  for (let i = 0; i < 5; i++) await test.jump(dayMs)
+  await test.result(deliver, 'a')
+  await assert.rejects(test.result(deliver, 'b'), /compensated/)
+  const { address } = test.controlPlane.listeners.find(({ name }) => name === 'http')!
+  const lines = (await (await fetch(`${address}/metrics`)).text()).split('\n')
+  for (const line of [
+    'settee_saga_started_total{saga="deliver"} 2',
+    'settee_saga_ended_total{outcome="succeeded",saga="deliver"} 1',
+    'settee_saga_ended_total{outcome="compensated",saga="deliver"} 1',
+    'settee_saga_ended_total{outcome="failed",saga="deliver"} 0',
+    'settee_saga_duration_seconds_bucket{saga="deliver",le="21600"} 0',
+    'settee_saga_duration_seconds_bucket{saga="deliver",le="604800"} 2',
+  ]) {
+    assert.ok(lines.includes(line), line)
+  }
+})
+
 it('a clock jump right after the start counts for the wait that the saga is about to reach', async () => {
   const did: string[] = []
   const deliver = deliveryOf(did)

@@ -1,7 +1,29 @@
 /** The metrics of sagas. */
 import { defineMetrics, type Meter } from '@settee/kit/internal'
 
+const [minute, hour, day] = [60, 3600, 86_400]
+
 export const metrics = defineMetrics({
+  settee_saga_started_total: {
+    type: 'counter',
+    summary: 'Sagas that were started.',
+    labels: ['saga'],
+  },
+  settee_saga_ended_total: {
+    type: 'counter',
+    summary: 'Sagas that have ended: succeeded, compensated, failed, abandoned or unreadable.',
+    labels: ['saga', 'outcome'],
+  },
+  settee_saga_duration_seconds: {
+    type: 'histogram',
+    summary: 'Time from the start of a saga to its end, in buckets from 10 ms to 30 days.',
+    unit: 'seconds',
+    labels: ['saga'],
+    buckets: [
+      ...[0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
+      ...[minute, 5 * minute, 15 * minute, hour, 6 * hour, day, 3 * day, 7 * day, 30 * day],
+    ],
+  },
   settee_saga_open: { type: 'gauge', summary: 'Number of sagas that have not ended.' },
   settee_saga_dead: {
     type: 'gauge',

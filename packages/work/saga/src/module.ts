@@ -4,9 +4,10 @@
  */
 import { defineModule, lazyHandlers, leaderMeter, type Module } from '@settee/boot/internal'
 import { archiveSettings, findArchiveIncidents } from '@settee/boot/internal/archive'
-import { schedulerOf } from '@settee/scheduler/internal/module'
+import { isSaga, schedulerOf } from '@settee/scheduler/internal/module'
 import { sagaApi } from './api.ts'
 import { createSagaArchive } from './admin/archive.ts'
+import { SagaCounters } from './admin/counters.ts'
 import { SagaMonitor } from './admin/monitor.ts'
 
 /** Serves the admin API of sagas. It must come after the scheduler in the list of modules. */
@@ -19,13 +20,26 @@ export const saga: Module = defineModule({
   create(ctx, settings) {
     const monitor = new SagaMonitor(schedulerOf(ctx), leaderMeter(ctx))
     const archive = createSagaArchive(ctx, settings, monitor.scheduler)
+    const counters = new SagaCounters(monitor, ctx.meter)
+    const { state } = monitor.scheduler
+    state.onDurableEnqueued = (firing) => {
+      if (isSaga(firing.job.name)) counters.countStart(firing)
+    }
+    state.onDurableEnded = (firing) => {
+      if (!isSaga(firing.job.name)) return
+      archive.add(firing)
+      counters.countEnd(firing)
+    }
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(monitor, archive)
     return {
       ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),
       incidents: () => [...monitor.incidents(), ...findArchiveIncidents(archive, 'saga', '/sagas')],
       recordOf: ({ input: _input, value: _value, result: _result, ...rest }) => rest,
       leaderPorts: [],
-      start: async () => monitor.start(),
+      async start() {
+        monitor.start()
+        counters.bindKnownSagas()
+      },
       stop: async () => monitor.stop(),
     }
   },

@@ -13,6 +13,8 @@ export interface MetricOptions {
   readonly unit?: string
   /** Fixed for this handle. Each label must have few values, so never use a request id. */
   readonly labels?: Readonly<Record<string, string>>
+  /** The upper bounds of a histogram's buckets, in ascending order. Default: those of the unit. */
+  readonly buckets?: readonly number[]
 }
 
 /** A value that only increases. */

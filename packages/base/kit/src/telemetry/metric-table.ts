@@ -17,6 +17,8 @@ export interface MetricDefinition {
   readonly unit?: 'seconds' | 'bytes'
   /** The names of the labels that each series has. */
   readonly labels?: readonly string[]
+  /** The upper bounds of a histogram's buckets, if those of the unit do not fit. */
+  readonly buckets?: readonly number[]
 }
 
 type Definitions = Readonly<Record<string, MetricDefinition>>
@@ -70,8 +72,8 @@ export function defineMetrics<const Table extends Definitions>(
   definitions: Table,
 ): MetricTable<Table> {
   function optionsOf(name: string, labels: MetricOptions['labels'] = {}): MetricOptions {
-    const { summary, unit = '' } = definitions[name]!
-    return { summary, unit, labels }
+    const { summary, unit = '', buckets } = definitions[name]!
+    return { summary, unit, labels, ...(buckets && { buckets }) }
   }
   return {
     definitions,

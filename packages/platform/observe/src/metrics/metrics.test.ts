@@ -40,6 +40,20 @@ describe('as text', () => {
     ])
   })
 
+  test('a histogram can have buckets of its own', () => {
+    const metrics = createMetrics()
+    const bind = (buckets: number[]) => metrics.histogram('parts', { summary: 'Parts.', buckets })
+    for (const bad of [[], [2, 1], [1, 1], [1, Infinity]]) {
+      assert.throws(() => bind(bad), { code: 'SETTEE_OBSERVE_BAD_METRIC' })
+    }
+    bind([2, 3600]).record(100)
+    assert.deepEqual(linesOf(metrics.text(), 'parts').slice(2, 5), [
+      'parts_bucket{le="2"} 0',
+      'parts_bucket{le="3600"} 1',
+      'parts_bucket{le="+Inf"} 1',
+    ])
+  })
+
   test('a gauge is read on demand from its latest callback', () => {
     const metrics = createMetrics()
     metrics.gauge('open', { summary: 'Open.' }, () => 1)

@@ -23,6 +23,8 @@ interface MetricFamily extends Omit<Reading, 'points'> {
   readonly series: Map<string, { readonly labels: Labels; readonly state: Series }>
 }
 
+const maxBuckets = 100
+
 export interface MetricsOptions {
   /**
    * The maximum number of series. Further series are not recorded, but are counted in
@@ -84,7 +86,7 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
   const metrics: Metrics = {
     counter: (name, options) => bind('counter', name, options, () => new SumCounter()),
     histogram: (name, options) =>
-      bind('histogram', name, options, () => new BucketHistogram(boundsOf(options.unit))),
+      bind('histogram', name, options, () => new BucketHistogram(chooseBounds(name, options))),
     gauge(name, options, read) {
       const type = name.endsWith('_total') ? 'counter' : 'gauge'
       bind(type, name, options, () => new ReadValue(read))
@@ -112,6 +114,19 @@ function checkNames(type: MetricType, name: string, unit: string, labels: string
       ? `must be letters, digits and _, and end with "${requiredSuffix}"`
       : `cannot have a label called ${JSON.stringify(badLabel)}`
   throw observeError('SETTEE_OBSERVE_BAD_METRIC', `the ${type} ${JSON.stringify(name)} ${problem}`)
+}
+
+function chooseBounds(name: string, { unit, buckets }: MetricOptions): readonly number[] {
+  if (buckets === undefined) return boundsOf(unit)
+  const isValid = (bound: number, i: number): boolean =>
+    Number.isFinite(bound) && (i === 0 || bound > buckets[i - 1]!)
+  if (buckets.length > 0 && buckets.length <= maxBuckets && buckets.every(isValid)) {
+    return [...buckets]
+  }
+  throw observeError(
+    'SETTEE_OBSERVE_BAD_METRIC',
+    `the buckets of the histogram "${name}" must be 1 to ${maxBuckets} finite numbers in ascending order`,
+  )
 }
 
 function describe({ type, unit }: Pick<MetricFamily, 'type' | 'unit'>): string {

@@ -29,9 +29,6 @@ export function createSagaArchive(
     codec: sagaCodec,
     listRestored,
   })
-  state.onDurableEnded = (firing) => {
-    if (isSaga(firing.job.name)) archive.add(firing)
-  }
   replica.observe(archive)
   return archive
 }

@@ -9,7 +9,7 @@ import type { Group } from '../api.ts'
 import { jobPrefix } from '../job.ts'
 import type { SagaArchive } from './archive.ts'
 import type { SagaMonitor } from './monitor.ts'
-import { outcomeOf } from './views.ts'
+import { outcomeOf } from './outcome.ts'
 
 export interface SagaQuery extends Partial<TimeRange> {
   /** `NAME`, `NAME@VERSION`, or empty for all. */

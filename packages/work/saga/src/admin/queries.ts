@@ -15,7 +15,8 @@ import type { SagaArchive } from './archive.ts'
 import { definitionOf } from './definition.ts'
 import { findEnded, findInHistory, listSagas } from './list.ts'
 import { entryViewsOf } from './log-views.ts'
-import { detailOf, outcomeOf, viewOf } from './views.ts'
+import { outcomeOf } from './outcome.ts'
+import { detailOf, viewOf } from './views.ts'
 import { pageOf, titleOf, type SagaMonitor } from './monitor.ts'
 
 export type Handlers = AdminHandlers<typeof sagaApi.methods>

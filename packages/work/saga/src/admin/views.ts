@@ -16,33 +16,15 @@ import {
   unreadable,
   type SagaMonitor,
 } from './monitor.ts'
+import { outcomeOf } from './outcome.ts'
 
-type Outcome = Pick<SagaView, 'status' | 'why'>
 type Wait = SagaView['waits'][number]
 
 const maxWaits = 10
 const maxPendingSignals = 50
-const outcomeCache = new WeakMap<Firing, Outcome>()
 
 export function hasEnded({ phase }: Firing): boolean {
   return phase === 'succeeded' || phase === 'cancelled'
-}
-
-/** Returns the status and reason of a saga that has ended. */
-export function outcomeOf(firing: Firing): Outcome {
-  if (!outcomeCache.has(firing)) {
-    const finishEntry = readEntry(
-      firing.memory!.entries.findLast((one) => one.includes('"is":"finish"')) ?? '',
-    )
-    const fallbackStatus = firing.phase === 'succeeded' ? 'unreadable' : 'abandoned'
-    outcomeCache.set(
-      firing,
-      finishEntry?.is === 'finish'
-        ? { status: finishEntry.verdict, why: sanitize(finishEntry.why) }
-        : { status: fallbackStatus, why: '' },
-    )
-  }
-  return outcomeCache.get(firing)!
 }
 
 export function viewOf(firing: Firing): SagaView {

@@ -118,6 +118,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     )
     state.recentCalls.set(name, firing.id)
     addOpenFiring(state, firing)
+    if (firing.memory !== undefined) state.onDurableEnqueued?.(firing)
     if (at > state.at) state.observer?.onFiring(firing)
     else fire(state, firing)
     return firing.id

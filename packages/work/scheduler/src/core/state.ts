@@ -191,6 +191,8 @@ export class State {
    * on a follower. It must not change the state.
    */
   onDurableEnded: ((firing: Firing) => void) | undefined
+  /** Like `onDurableEnded`, when a durable firing was enqueued. */
+  onDurableEnqueued?: (firing: Firing) => void
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new RecentIds(rememberedCalls)

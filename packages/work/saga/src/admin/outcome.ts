@@ -1,0 +1,26 @@
+/** Reads from a saga's log how it has ended. */
+import type { Firing } from '@settee/scheduler/internal/module'
+import type { SagaView } from '../api.ts'
+import { readEntry } from './log-views.ts'
+import { sanitize } from './monitor.ts'
+
+type Outcome = Pick<SagaView, 'status' | 'why'>
+
+const outcomeCache = new WeakMap<Firing, Outcome>()
+
+/** Returns the status and reason of a saga that has ended. */
+export function outcomeOf(firing: Firing): Outcome {
+  if (!outcomeCache.has(firing)) {
+    const finishEntry = readEntry(
+      firing.memory!.entries.findLast((one) => one.includes('"is":"finish"')) ?? '',
+    )
+    const fallbackStatus = firing.phase === 'succeeded' ? 'unreadable' : 'abandoned'
+    outcomeCache.set(
+      firing,
+      finishEntry?.is === 'finish'
+        ? { status: finishEntry.verdict, why: sanitize(finishEntry.why) }
+        : { status: fallbackStatus, why: '' },
+    )
+  }
+  return outcomeCache.get(firing)!
+}
