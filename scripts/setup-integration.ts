@@ -129,7 +129,7 @@ async function installMysql(): Promise<number> {
 /** Runs the installers of the deployment tools and of the interop programs. They use micromamba. */
 function runInstallers(): number[] {
   const installers = globSync(
-    ['tools/test-support/src/deploy-tools.ts', 'interop/suites/*/install.ts'],
+    ['tools/test-support/src/{deploy,monitoring}-tools.ts', 'interop/suites/*/install.ts'],
     { cwd: rootDirectory },
   )
   return installers.map((file) => {

@@ -1,6 +1,6 @@
 /**
- * `npm run docs:reference [-- --check]`: generates the reference pages from the code. With `--check`
- * it writes nothing, and fails if a page is out of date.
+ * `npm run docs:reference [-- --check]`: generates the reference pages from the code, and copies
+ * the files that other pages show. With `--check` it writes nothing, and fails if a page is out of date.
  */
 import '../../../scripts/answer-help.ts'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,10 +9,11 @@ import { parseArgs } from 'node:util'
 import { readPages, rootDirectory } from './pages.ts'
 import { apiFolder } from './reference/entry-points.ts'
 import { renderReference } from './reference/pages.ts'
+import { renderShownFiles } from './shown-files.ts'
 
 const { values: flags } = parseArgs({ options: { check: { type: 'boolean', default: false } } })
 
-const pages = await renderReference()
+const pages = new Map([...(await renderReference()), ...renderShownFiles()])
 mkdirSync(join(rootDirectory, apiFolder), { recursive: true })
 for (const [path, text] of pages) {
   if (readPages([path])[0]?.text === text) continue
