@@ -1,4 +1,5 @@
 /** Drafts a rule file that allows the traffic that was observed and not refused. */
+import { shortNameOf } from './resource-names.ts'
 import { anonymous, findVersion, isLiteral, listKeyOf, sectionOf } from './rule-file.ts'
 import type { RuleSet } from './rule-set.ts'
 import type { TrafficRow, TrafficTable } from './traffic.ts'
@@ -28,9 +29,10 @@ export function draftRules(table: TrafficTable, rules: RuleSet, now: number): Dr
     if (!rows.every(isWritable)) unwritable.add(key)
     for (const row of unwritable.has(key) ? [] : rows) {
       const methodPath = methodRows.has(row) ? ['methods', row.member] : []
+      const name = row.action === 'register' ? shortNameOf(row.resource) : row.resource
       addCaller(
         tree,
-        [sectionOf[row.action], row.resource, ...methodPath, listKeyOf(row.action)],
+        [sectionOf[row.action], name, ...methodPath, listKeyOf(row.action)],
         row.caller,
       )
     }

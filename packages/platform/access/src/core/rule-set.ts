@@ -9,6 +9,7 @@
 import type { AccessAction } from '@settee/kit/internal'
 import { RangeBounds, rangeMember, rangeOf, type KeyRange } from './key-ranges.ts'
 import { CallerList, lowerFirst, PatternMap, PatternTree } from './patterns.ts'
+import { shortNameOf } from './resource-names.ts'
 import { findKeyStart, listRules, pathOf, sectionOf, splitCallers } from './rule-file.ts'
 import type { Rule, RuleFile } from './rule-file.ts'
 
@@ -98,6 +99,11 @@ class RuleTable {
   matchResource(action: AccessAction, resource: string): readonly ResourceRules[] {
     const patterns = this.byAction.get(action)
     if (patterns === undefined) return []
+    const shortName = action === 'register' ? shortNameOf(resource) : resource
+    if (shortName !== resource) {
+      const byId = patterns.match(resource).filter(({ pattern }) => pattern.includes(':'))
+      return [...byId, ...patterns.match(shortName)]
+    }
     const keyStart = findKeyStart(action, resource)
     if (keyStart === 0) return patterns.match(resource)
     const hasPrefix = ({ pattern }: ResourceRules): boolean => pattern.includes('||')
