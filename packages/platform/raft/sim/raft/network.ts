@@ -128,7 +128,7 @@ export class Network {
   #onSent(host: ConnectedHost, group: string, message: Message): void {
     const { body } = message
     const world = this.#world
-    this.#auditors.get(group)!.onSent(message)
+    this.#auditors.get(group)?.onSent(message)
     // The old leader does not learn that its transfer has succeeded.
     if (body.type === 'timeoutNow' && world.strikes('one-way cuts', 0.4)) {
       this.cut(world.names, [host.name], world.drawDurationMs())

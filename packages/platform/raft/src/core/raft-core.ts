@@ -5,6 +5,7 @@
  *     follower ── timeout ──▶ pre-vote ── majority ──▶ candidate ── majority ──▶ leader
  *         ▲──────────── a leader, a higher term, or no majority for a timeout ──────┘
  */
+import { assert } from '@settee/kit/internal'
 import { hasQuorum, isVoter, priorityOf } from './configuration.ts'
 import { ElectionTimer } from './election-timer.ts'
 import { Follower } from './follower.ts'
@@ -38,6 +39,19 @@ export const maxApplyBytes: number = 4 * 2 ** 20
 /** Creates a member from what it has stored. The state machine must be at the stored snapshot. */
 export function createRaftCore(options: CoreOptions, stored: StoredState, nowMs: number): RaftCore {
   return new Core(options, stored, nowMs)
+}
+
+/**
+ * Gives a member with an empty log the group's first configuration. As the entry at index 1, it
+ * makes the member refuse a candidate whose log is empty, and so has another configuration.
+ */
+export function setFirstConfiguration(
+  core: RaftCore,
+  configuration: Configuration,
+  index: 0 | 1,
+): void {
+  assert(core instanceof Core && core.lastIndex === 0, 'the log is not empty')
+  core.setFirstConfiguration(configuration, index)
 }
 
 class Core implements RaftCore {
@@ -111,6 +125,14 @@ class Core implements RaftCore {
   }
   onSnapshotLoaded(index: number): void {
     this.#loadedIndex = index
+  }
+
+  setFirstConfiguration(configuration: Configuration, index: 0 | 1): void {
+    const state = this.#state
+    if (index === 0) state.replaceLog({ index, term: 0, configuration })
+    else state.merge([{ index, term: 1, data: new Uint8Array(0), configuration }])
+    if (state.term < index) state.setVote(1, '')
+    this.#timer.draw()
   }
 
   /** A leader's deadline is handled in `takeOutput`. */

@@ -29,6 +29,10 @@ export function configurationOf(voters: readonly Member[]): Configuration {
   return { members: voters, voters: voters.map(({ id }) => id), oldVoters: [], learners: [] }
 }
 
+export function listVoters({ members, voters }: Configuration): Member[] {
+  return members.filter(({ id }) => voters.includes(id))
+}
+
 export function newestConfiguration({ entries, snapshot }: StoredState): Configuration {
   const entry = entries.findLast(({ configuration }) => configuration !== undefined)
   return entry?.configuration ?? snapshot.configuration

@@ -126,7 +126,7 @@ test('replace swaps the member in every group, and is harmless afterwards', asyn
   assert.deepEqual(idsOf(again, at), idsOf(list, at))
 })
 
-test('a group that is first opened after a replacement starts with the founders', async (t) => {
+test('a group that is first opened after a replacement has the new member', async (t) => {
   const { cluster, leader, follower } = await startLists(t)
   const [oldId] = idsOf(leader, follower.at)
   await cluster.wipe(follower.at)

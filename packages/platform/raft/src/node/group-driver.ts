@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isSetteeError, messageOf, Queue, type SetteeError } from '@settee/kit/internal'
 import { entryOverheadBytes } from '../core/log.ts'
-import { createRaftCore } from '../core/raft-core.ts'
+import { createRaftCore, setFirstConfiguration } from '../core/raft-core.ts'
 import type {
   Configuration,
   Entry,
@@ -16,6 +16,7 @@ import type { GroupStorage } from '../storage/types.ts'
 import { Commands } from './commands.ts'
 import { configurationOf, findMember, nameOf, ownsName, quoteNames } from './configurations.ts'
 import type { NodeContext } from './context.ts'
+import { directoryName, type FirstMembers } from './directory-state.ts'
 import { messageOverheadBytes } from './options.ts'
 import { Reads } from './reads.ts'
 import type { Task } from './scheduler.ts'
@@ -27,9 +28,9 @@ const mebibyte = 1024 * 1024
 const sliceBytes = 2 * mebibyte
 const sliceEntries = 4096
 const newGroupAdvice =
-  ". A new group starts only when a majority of the cluster's founders open it with their " +
-  'original folders. If those folders are lost, it can never start: use an existing group, or ' +
-  'found the cluster again from one node with recoverCluster'
+  '. A new group starts when a majority of the voters has opened it. If most founders were ' +
+  'replaced after they had opened it, or under release 0.2.0, it can never start: use another ' +
+  'group, or found the cluster again from one node with recoverCluster'
 
 export class GroupDriver implements Task {
   isQueued = false
@@ -62,6 +63,7 @@ export class GroupDriver implements Task {
   stopReason: SetteeError | undefined
   readonly #committed = new Queue<Entry>()
   readonly #storedSnapshot: SnapshotMeta
+  readonly #isFounder: boolean
   #restoring: SnapshotMeta | undefined
   #openIndex: number
   #lastWriteId = 0
@@ -81,8 +83,9 @@ export class GroupDriver implements Task {
     this.machine = machine
     this.codec = options.codec
     const { founders } = node.storage.identity
-    const isFounder = founders.some(({ id }) => id === node.id)
-    const initial = { index: 0, term: 0, configuration: configurationOf(isFounder ? founders : []) }
+    this.#isFounder = founders.some(({ id }) => id === node.id)
+    const mayFound = this.#isFounder && (name === directoryName || !node.directory.isStarted)
+    const initial = { index: 0, term: 0, configuration: configurationOf(mayFound ? founders : []) }
     this.storage = node.storage.openGroup(name, initial, (id) => this.#onWritten(id))
     const { snapshot } = this.storage.stored
     this.#storedSnapshot = snapshot
@@ -102,6 +105,11 @@ export class GroupDriver implements Task {
   /** Whether the entries that were committed at the start have been applied. */
   get isOpen(): boolean {
     return this.#openIndex === Infinity && this.stopReason === undefined
+  }
+
+  /** Whether this node knows neither an entry nor the members with which the group starts. */
+  get lacksFirstMembers(): boolean {
+    return this.core.lastIndex === 0 && this.core.configuration.members.length === 0
   }
 
   get isRestoring(): boolean {
@@ -144,8 +152,21 @@ export class GroupDriver implements Task {
     this.node.scheduler.wake(this)
   }
 
+  /** Applies the decision of the group directory, unless the log already shows it. */
+  setFirstMembers(members: FirstMembers): void {
+    if (!this.#isRunning || !this.lacksFirstMembers) return
+    if (members !== 'founders') setFirstConfiguration(this.core, configurationOf(members), 1)
+    else if (this.#isFounder) {
+      const configuration = configurationOf(this.node.storage.identity.founders)
+      setFirstConfiguration(this.core, configuration, 0)
+      this.#applyConfiguration(configuration)
+    }
+    this.wake()
+  }
+
   step(message: Message): void {
-    if (!this.#isRunning) return
+    // Such a vote could let the founders start a group to which the directory gives other members.
+    if (!this.#isRunning || (this.#isFounder && this.lacksFirstMembers)) return
     const { body } = message
     if (body.type === 'heartbeat' || body.type === 'append')
       this.leaderCommitIndex = Math.max(this.leaderCommitIndex, body.commitIndex)
@@ -317,7 +338,7 @@ export class GroupDriver implements Task {
       if (configuration !== undefined) this.#applyConfiguration(configuration)
     }
     this.snapshots.appliedBytes += sizeBytes
-    this.node.appliedEntries.add(count)
+    if (this.name !== directoryName) this.node.appliedEntries.add(count)
     if (this.#committed.length > 0) this.wake()
     if (this.appliedIndex < this.#openIndex) return
     this.#openIndex = Infinity
@@ -347,7 +368,7 @@ export class GroupDriver implements Task {
       const isDown = id !== node.id && !node.peers.connected.has(id)
       if (isDown) this.core.onPeerDown(id, -Infinity, node.settings.clock.monotonic())
     }
-    if (leader !== old.leader && leader !== undefined) {
+    if (leader !== old.leader && leader !== undefined && this.name !== directoryName) {
       node.leaderChanges.add()
       node.settings.log.info(`"${nameOf(leader)}" leads group "${this.name}" in term ${term}`)
     }

@@ -3,10 +3,11 @@
  * done, and each repetition takes the next step. So a change survives the loss of its leader.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { SetteeError } from '@settee/kit/internal'
+import { isSetteeError, type SetteeError } from '@settee/kit/internal'
 import type { LeaderRole, Member, MemberId } from '../core/types.ts'
 import { raftError } from '../errors.ts'
 import { findMember, listByName, nameOf, quoteNames } from './configurations.ts'
+import { directoryName } from './directory-state.ts'
 import { stateLost } from './founding.ts'
 import type { GroupDriver } from './group-driver.ts'
 import type { MemberChange } from './types.ts'
@@ -45,9 +46,7 @@ export function takeStep(
   if (role.kind !== 'leader' || !group.isLeader) {
     throw raftError('SETTEE_RAFT_NOT_LEADER', `this node does not lead group "${group.name}"`)
   }
-  const isStable =
-    configuration.oldVoters.length === 0 &&
-    isDeepStrictEqual(configuration, group.appliedConfiguration)
+  const isStable = hasStableMembers(group)
   let waitsFor: string | undefined = 'a majority to commit the new members'
   if (kind === 'transfer') waitsFor = transfer(group, role, request as Requests['transfer'])
   else if (isStable && kind === 'change') {
@@ -56,6 +55,28 @@ export function takeStep(
   group.wake()
   const index = findMember(configuration, from) === undefined ? 0 : group.appliedIndex
   return { leader: group.node.id, index, ...(waitsFor !== undefined && { waitsFor }) }
+}
+
+/** Takes one step towards a group with only these voters. Returns whether it has them. */
+export function approachVoters(group: GroupDriver, voters: readonly Member[]): boolean {
+  const { role } = group.core
+  if (role.kind !== 'leader' || !hasStableMembers(group)) return false
+  group.wake()
+  const ids = voters.map(({ id }) => id)
+  try {
+    return approach(group, role, voters, ids) === undefined
+  } catch (error) {
+    // Too many of them cannot be reached, which may pass.
+    if (isSetteeError(error, 'SETTEE_RAFT_CHANGE_FAILED')) return false
+    throw error
+  }
+}
+
+function hasStableMembers({ core, appliedConfiguration }: GroupDriver): boolean {
+  const { configuration } = core
+  return (
+    configuration.oldVoters.length === 0 && isDeepStrictEqual(configuration, appliedConfiguration)
+  )
 }
 
 function refuse(group: GroupDriver, text: string): SetteeError {
@@ -151,6 +172,11 @@ function approach(
     })
     .map(({ id }) => nameOf(id))
   if (lagging.length > 0) return `${quoteNames(lagging)} to open the group and catch up as learner`
+  const changesVoters = newVoters.length > 0 || voters.length < configuration.voters.length
+  if (changesVoters && group.name !== directoryName) {
+    const next = members.filter(({ id }) => voters.includes(id))
+    if (!group.node.directory.mayChangeVoters(group, next)) return 'the group directory to change'
+  }
   role.changeMembers(members, voters)
   return 'a majority to commit the new members'
 }

@@ -1,7 +1,8 @@
 /** Knows the other nodes: which to connect to, at which address, and which are connected. */
-import type { Configuration, MemberId } from '../core/types.ts'
+import type { Configuration, Member, MemberId } from '../core/types.ts'
 import type { Greeting, Transport } from '../transport/types.ts'
 import { nameOf } from './configurations.ts'
+import { directoryName } from './directory-state.ts'
 import type { NodeSettings } from './options.ts'
 import type { Task } from './scheduler.ts'
 
@@ -10,6 +11,8 @@ export class Peers implements Task {
   dueMs = Infinity
   /** The newest configuration of each stored group, whether it is open or not. */
   readonly configurations: Map<string, Configuration> = new Map()
+  /** The members of the group directory. Their addresses may be older than those in the groups. */
+  directoryMembers: readonly Member[] = []
   /** Addresses by id that a node without a leader has found by asking. They take precedence. */
   readonly contacts: Map<MemberId, string> = new Map()
   readonly connected: Set<MemberId> = new Set()
@@ -24,6 +27,11 @@ export class Peers implements Task {
   constructor(settings: NodeSettings, transport: Transport) {
     this.#settings = settings
     this.#transport = transport
+  }
+
+  setConfiguration(group: string, configuration: Configuration): void {
+    if (group === directoryName) this.directoryMembers = configuration.members
+    else this.configurations.set(group, configuration)
   }
 
   onUp(peer: Greeting): void {
@@ -43,7 +51,7 @@ export class Peers implements Task {
 
   /** Passes the current addresses to the transport. */
   run(): number {
-    const addresses = new Map<MemberId, string>()
+    const addresses = new Map(this.directoryMembers.map(({ id, address }) => [id, address]))
     for (const { members } of this.configurations.values()) {
       for (const { id, address } of members) addresses.set(id, address)
     }

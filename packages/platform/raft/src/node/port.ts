@@ -5,6 +5,8 @@ import { raftError } from '../errors.ts'
 import type { RaftStorage } from '../storage/types.ts'
 import type { Greeting, Transport, TransportOwner } from '../transport/types.ts'
 import { isIndispensable, nameOf } from './configurations.ts'
+import { directoryName } from './directory-state.ts'
+import type { Directory, DirectoryRequest } from './directory.ts'
 import { listFounderNames, type Hello } from './founding.ts'
 import type { GroupDriver } from './group-driver.ts'
 import { takeStep } from './leader-steps.ts'
@@ -22,6 +24,8 @@ export class Port implements TransportOwner {
   storage: RaftStorage | undefined
   /** Until the recovery has ended, the node states no cluster id, so no old member can connect. */
   isRecovering = false
+  /** Undefined until the node has started. */
+  directory: Directory | undefined
   onNewPeer: (() => void) | undefined
 
   constructor(settings: NodeSettings, transport: Transport) {
@@ -49,7 +53,13 @@ export class Port implements TransportOwner {
     return [...new Map(members.map((member) => [member.id, member])).values()]
   }
 
+  /** The open groups of the application. */
+  listGroups(): GroupDriver[] {
+    return [...this.groups.values()].filter(({ name }) => name !== directoryName)
+  }
+
   onMessage(group: string, message: Message): void {
+    if (group === directoryName) this.directory?.start()
     this.groups.get(group)?.step(message)
   }
 
@@ -100,8 +110,11 @@ export class Port implements TransportOwner {
     if (from.clusterId === '' || from.clusterId !== this.greeting.clusterId) {
       throw raftError('SETTEE_RAFT_WRONG_CLUSTER', `"${nameOf(from.id)}" has another cluster id`)
     }
+    if (kind === 'directory' && this.directory !== undefined) {
+      return encodeJson(this.directory.respond(decodeJson(body) as DirectoryRequest))
+    }
     const group = this.groups.get(request.group)
-    if (group === undefined || group.isStopped) {
+    if (kind === 'directory' || group === undefined || group.isStopped) {
       const message = `group "${request.group}" is not running on "${this.settings.name}"`
       throw raftError('SETTEE_RAFT_NOT_LEADER', message)
     }
@@ -119,7 +132,7 @@ export class Port implements TransportOwner {
       // The view of a node that has been removed is outdated.
       .filter(({ members }) => members.some((member) => member.id === id))
       .flatMap((each) => each.voters.map(nameOf).filter((name) => isIndispensable(each, name)))
-    const leaders = [...this.groups.values()].flatMap(({ core, isStopped }) =>
+    const leaders = this.listGroups().flatMap(({ core, isStopped }) =>
       core.leader === undefined || isStopped ? [] : [nameOf(core.leader)],
     )
     return {

@@ -10,6 +10,8 @@ import { jsonCodec } from './codecs.ts'
 import { isIndispensable } from './configurations.ts'
 import type { NodeContext } from './context.ts'
 import { runDetached } from './detached.ts'
+import { directoryName } from './directory-state.ts'
+import { Directory } from './directory.ts'
 import { cannotRepair } from './founding.ts'
 import { GroupDriver } from './group-driver.ts'
 import type { Port } from './port.ts'
@@ -28,6 +30,7 @@ export class RunningNode implements RaftNode {
   readonly #port: Port
   readonly #context: NodeContext
   readonly #claims: Claims
+  readonly #directory: Directory
   readonly #discard: () => Promise<unknown>
   readonly #handles = new Map<GroupDriver, RaftGroup<unknown, unknown>>()
   readonly #releases = new Map<GroupDriver, Promise<void>>()
@@ -54,19 +57,24 @@ export class RunningNode implements RaftNode {
       transport,
       peers,
       scheduler,
+      get directory() {
+        return port.directory!
+      },
       appliedEntries: metrics.bind(meter, 'settee_raft_applied_entries_total', { cluster }),
       leaderChanges: metrics.bind(meter, 'settee_raft_leader_changes_total', { cluster }),
       downloadedBytes: metrics.bind(meter, 'settee_raft_downloaded_bytes_total', { cluster }),
       snapshotsSaved: Promise.resolve(),
       onConfiguration: (name, configuration) => {
-        peers.configurations.set(name, configuration)
+        peers.setConfiguration(name, configuration)
         scheduler.wake(peers)
-        this.#claims.check(groups.get(name)!)
+        if (name !== directoryName) this.#claims.check(groups.get(name)!)
       },
       onFailed: (error) => void this.#stop(error, false),
       onStateLost: (error) => this.#stopForRepair(error),
     }
     this.#claims = new Claims(this.#context)
+    this.#directory = port.directory = new Directory(this.#context, groups)
+    if (storage.groups.includes(directoryName)) this.#directory.start()
     storage.onFailed = (error) => void this.#stop(error, false)
     port.onNewPeer = () => {
       scheduler.wake(peers)
@@ -74,9 +82,9 @@ export class RunningNode implements RaftNode {
     }
     peers.run()
     const sum = (read: (group: GroupDriver) => number | boolean) => (): number =>
-      groups.values().reduce((total, group) => total + Number(read(group)), 0)
+      port.listGroups().reduce((total, group) => total + Number(read(group)), 0)
     const readers = {
-      settee_raft_groups: () => groups.size,
+      settee_raft_groups: () => port.listGroups().length,
       settee_raft_led_groups: sum((group) => group.isLeader),
       settee_raft_problem_groups: sum((group) => group.problem !== undefined),
       settee_raft_waiting_calls: sum((group) => group.commands.count + group.reads.count),
@@ -106,6 +114,7 @@ export class RunningNode implements RaftNode {
   close(): Promise<void> {
     return runDetached(async () => {
       this.#isClosing = true
+      this.#directory.close()
       await this.#handOver([...this.#port.groups.values()])
       await this.#stop(undefined, false)
       await this.stopped
@@ -119,6 +128,7 @@ export class RunningNode implements RaftNode {
   ): Promise<RaftGroup<unknown, unknown>> {
     const { groups } = this.#port
     checkGroupName(name)
+    if (name === directoryName) throw badOption(`the group name "${name}" is reserved`)
     for (const method of ['apply', 'snapshot', 'restore'] as const) {
       if (typeof machine?.[method] !== 'function') throw badOption(`the machine lacks ${method}()`)
     }
@@ -144,6 +154,7 @@ export class RunningNode implements RaftNode {
     )
     if (!this.#releases.has(driver)) this.#handles.set(driver, handle)
     this.#claims.check(driver)
+    this.#directory.wake()
     return handle
   }
 
@@ -186,6 +197,7 @@ export class RunningNode implements RaftNode {
     if (this.#isStopping) return
     this.#isStopping = true
     this.#isClosing = true
+    this.#directory.close()
     const { settings, storage, transport, scheduler } = this.#context
     const drivers = [...this.#port.groups.values()]
     const cause = reason ?? raftError('SETTEE_RAFT_CLOSED', 'the node was closed')

@@ -150,9 +150,10 @@ test('after a power loss at any step, the node is either the old member or recov
   assert.ok(outcomes.has('old') && outcomes.has('resumed'))
 })
 
-test('a new group that has lost most founders says so, and starts after a recovery', async (t) => {
+test('a group whose founders were replaced without it says so, and starts after a recovery', async (t) => {
   const { cluster, lists } = await startLists(t)
   const list = lists[0]!
+  for (const node of cluster.nodes.values()) await (await openList(node, 'late')).close()
   for (const name of ['b', 'c']) {
     await cluster.wipe(name)
     const replacement = await openList(await cluster.start(name, { replace: true }))
@@ -160,7 +161,7 @@ test('a new group that has lost most founders says so, and starts after a recove
     await eventually(() => replacement.status().members.length === 3)
     await list.changeMembers({})
   }
-  const message = /majority of the cluster's founders .* can never start: .* recoverCluster/
+  const message = /most founders were replaced .* can never start: .* recoverCluster/
   const lates = await Promise.all([...cluster.nodes.values()].map((node) => openList(node, 'late')))
   for (const late of lates) {
     const error = { code: 'SETTEE_RAFT_NO_LEADER', message }
@@ -174,5 +175,7 @@ test('a new group that has lost most founders says so, and starts after a recove
   await Promise.all(['a', 'b', 'c'].map((name) => cluster.stop(name)))
   const node = await cluster.start('c', { recoverCluster })
   assert.deepEqual(await (await openList(node)).items(), ['b', 'c'])
-  assert.equal(await (await openList(node, 'late')).submit('one'), 1)
+  for (const name of ['late', 'later']) {
+    assert.equal(await (await openList(node, name)).submit('one'), 1)
+  }
 })

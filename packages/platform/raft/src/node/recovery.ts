@@ -36,7 +36,7 @@ export async function recoverCluster(port: Port, storage: RaftStorage): Promise<
   await storage.saveIdentity({ ...identity, clusterId: recovering })
   for (const name of storage.groups) {
     await appendConfiguration(storage, name, configuration)
-    port.peers.configurations.set(name, configuration)
+    port.peers.setConfiguration(name, configuration)
   }
   const clusterId = hashIds([identity.id, String(random.u32()), String(clock.now())])
   await storage.saveIdentity({ ...identity, clusterId, founders, isReplacement: false })

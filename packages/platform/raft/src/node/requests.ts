@@ -10,7 +10,7 @@ import type { NodeContext } from './context.ts'
 const version = 1
 
 /** @format The position in this list is the kind byte. */
-const kinds = ['hello', 'forward', 'chunk', 'claim', 'change', 'transfer'] as const
+const kinds = ['hello', 'forward', 'chunk', 'claim', 'change', 'transfer', 'directory'] as const
 
 export type RequestKind = (typeof kinds)[number]
 

@@ -70,7 +70,7 @@ async function openFolder(port: Port): Promise<SetteeError | undefined> {
   const unused = { index: 0, term: 0, configuration: configurationOf([]) }
   for (const name of storage.groups) {
     const group = storage.openGroup(name, unused, () => {})
-    port.peers.configurations.set(name, newestConfiguration(group.stored))
+    port.peers.setConfiguration(name, newestConfiguration(group.stored))
     await group.close()
   }
   return undefined
