@@ -70,7 +70,7 @@ test('a renewal does not wait for a connection to a paused node beyond its attem
   await new Promise<void>((resolve) => paused.listen(0, '127.0.0.1', resolve))
   const addresses = [`127.0.0.1:${(paused.address() as AddressInfo).port}`, cluster.members.a!]
   const network = { clock: systemClock, timeoutMs: 60_000 }
-  const limits = { timeoutMs: 30_000, attemptTimeoutMs: 60_000, maxPendingCalls: 10 }
+  const limits = { timeoutMs: 30_000, attemptTimeoutMs: 60_000, maxPendingCalls: 10, maxWatches: 1 }
   const router = new Router(addresses, { network, clock: systemClock, ...limits })
   t.after(async () => {
     await router.close()

@@ -17,6 +17,7 @@ import {
   requestField,
   type Reply,
 } from '../protocol/messages.ts'
+import type { WatchSlot } from './watch-progress.ts'
 
 export interface CallSettings {
   readonly timeoutMs?: number | undefined
@@ -27,6 +28,8 @@ export interface CallSettings {
   readonly isEssential?: boolean
   /** Makes one attempt, on this node. */
   readonly address?: string | undefined
+  /** The call belongs to a watch: it is not pending, and waits while its connection is alive. */
+  readonly watch?: WatchSlot
 }
 
 /** A reply, with the range's clock at the time when it was sent. */
@@ -65,6 +68,7 @@ export interface Call {
   readonly body: Uint8Array
   readonly isWrite: boolean
   readonly address: string | undefined
+  readonly watch: WatchSlot | undefined
   readonly deadlineMs: number
   readonly resolve: (answer: never) => void
   readonly reject: (error: unknown) => void

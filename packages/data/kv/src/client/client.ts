@@ -33,6 +33,8 @@ export interface KvClientOptions extends Pick<NetworkOptions, 'token' | 'tls' | 
   readonly attemptTimeoutMs?: number | undefined
   /** Default 65,536. */
   readonly maxPendingCalls?: number | undefined
+  /** The limit for open watches. Default 250,000. */
+  readonly maxWatches?: number | undefined
   readonly clock?: Clock | undefined
 }
 
@@ -43,7 +45,7 @@ const maxReplyBytes = 128 * 2 ** 20
 const closeTimeoutMs = 1000
 const checkOptions = allowFields(
   'connectKv()',
-  'token tls admission timeoutMs attemptTimeoutMs maxPendingCalls clock',
+  'token tls admission timeoutMs attemptTimeoutMs maxPendingCalls maxWatches clock',
 )
 const checkUrlOptions = allowFields("the store's URL", 'token')
 const checkLockOptions = allowFields('lock()', 'ttlMs owner waitMs signal')
@@ -63,6 +65,7 @@ export async function connectKv(url: string, options: KvClientOptions = {}): Pro
       timeoutMs: [10_000, durationRange],
       attemptTimeoutMs: [2000, durationRange],
       maxPendingCalls: [65_536, countRange],
+      maxWatches: [250_000, countRange],
     },
     badRequest,
   )

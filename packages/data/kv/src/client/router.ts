@@ -27,6 +27,7 @@ import {
   type Reply,
   type Request,
 } from '../protocol/messages.ts'
+import { WatchProgress } from './watch-progress.ts'
 
 export interface RouterOptions {
   readonly network: ServiceOptions
@@ -34,6 +35,7 @@ export interface RouterOptions {
   readonly timeoutMs: number
   readonly attemptTimeoutMs: number
   readonly maxPendingCalls: number
+  readonly maxWatches: number
 }
 
 interface Link {
@@ -41,6 +43,8 @@ interface Link {
   connection: Connection | undefined
   encode: (writer: ByteWriter, call: Call) => void
   lastReplyMs: number
+  /** By range. */
+  readonly progress: WatchProgress[]
 }
 
 const sweepIntervalMs = 50
@@ -53,7 +57,11 @@ export class Router {
   /** The nodes that this client knows. */
   readonly addresses: string[]
   splitKeys: readonly string[] = []
+  /** The open watches, which `maxWatches` limits. */
+  watchCount = 0
   readonly #calls = new Map<number, Call>()
+  /** The calls of watches. They have no time limit, so the sweep does not visit them. */
+  readonly #watchCalls = new Map<number, Call>()
   readonly #links = new Map<string, Link>()
   /** By range, the node that is tried first. */
   readonly #leaders: string[] = []
@@ -103,7 +111,7 @@ export class Router {
   async close(): Promise<void> {
     const failAll = (): void => {
       const closed = kvError('SETTEE_KV_CLOSED', 'the client was closed')
-      for (const call of this.#calls.values()) this.#fail(call, closed)
+      for (const call of this.#listCalls()) this.#fail(call, closed)
     }
     failAll()
     const closing = [...this.#sessions]
@@ -129,8 +137,9 @@ export class Router {
         : numberOption('timeoutMs', settings.timeoutMs, defaultMs, durationRange, badRequest)
     signal?.throwIfAborted()
     if (this.#isClosed) throw kvError('SETTEE_KV_CLOSED', 'the client is closed')
-    // The calls of watches and leases have a signal. An overload must not end them.
-    if (this.#calls.size >= maxPendingCalls && signal === undefined && !isEssential) {
+    // The calls of leases have a signal. An overload must not end them, nor those of watches.
+    const { watch } = settings
+    if (this.#calls.size >= maxPendingCalls && !signal && !watch && !isEssential) {
       throw kvError('SETTEE_KV_BUSY', `${maxPendingCalls} calls are pending (maxPendingCalls)`)
     }
     const call: Call = {
@@ -139,6 +148,7 @@ export class Router {
       body,
       isWrite,
       address,
+      watch,
       deadlineMs: clock.monotonic() + timeoutMs,
       resolve,
       reject,
@@ -152,7 +162,7 @@ export class Router {
       failures: 0,
       problem: 'no node has answered',
     }
-    this.#calls.set(call.id, call)
+    this.#tableOf(call).set(call.id, call)
     this.#sweepTimer ??= this.after(sweepIntervalMs, this.#sweep)
     this.#attempt(call)
     if (signal === undefined) return promise
@@ -161,8 +171,17 @@ export class Router {
     return promise.finally(() => signal.removeEventListener('abort', abort))
   }
 
+  #tableOf({ watch }: Call): Map<number, Call> {
+    return watch === undefined ? this.#calls : this.#watchCalls
+  }
+
+  *#listCalls(): Generator<Call> {
+    yield* this.#calls.values()
+    yield* this.#watchCalls.values()
+  }
+
   #attempt(call: Call): void {
-    if (!this.#calls.has(call.id)) return
+    if (!this.#tableOf(call).has(call.id)) return
     if (call.isWrite && call.session === undefined) {
       const session = this.#sessions.get(call.range) ?? this.#openSession(call.range)
       if (!(session instanceof Session)) {
@@ -199,6 +218,9 @@ export class Router {
     try {
       link.connection!.send(link.encode, call, true)
       call.sentMs = this.options.clock.monotonic()
+      if (call.watch === undefined || call.address !== undefined) return
+      link.progress[call.range] ??= new WatchProgress(this, call.range, link.address)
+      link.progress[call.range]!.add(call.watch)
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_KV_TOO_LARGE')) this.#fail(call, error)
       else this.#retry(call, messageOf(error))
@@ -206,7 +228,13 @@ export class Router {
   }
 
   #connect(address: string): Link {
-    const link: Link = { address, connection: undefined, encode: () => {}, lastReplyMs: 0 }
+    const link: Link = {
+      address,
+      connection: undefined,
+      encode: () => {},
+      lastReplyMs: 0,
+      progress: [],
+    }
     this.#links.set(address, link)
     const handler = {
       onFrame: (reader: ByteReader) => this.#onReply(link, reader),
@@ -218,7 +246,7 @@ export class Router {
       link.connection = connection
       link.encode = (writer, call) => writeCall(writer, call, limitBytes)
       this.#refusing.delete(address)
-      for (const call of this.#calls.values()) if (call.target === address) this.#send(link, call)
+      for (const call of this.#listCalls()) if (call.target === address) this.#send(link, call)
     }
     runWithContext({}, () => {
       dialService(address, serviceName, this.options.network, () => handler).then(
@@ -233,9 +261,10 @@ export class Router {
     const { address } = link
     if (this.#links.get(address) !== link) return
     this.#links.delete(address)
+    for (const progress of link.progress) progress?.close()
     if (link.connection === undefined && !reason.retryable) this.#refusing.add(address)
     const isRefused = this.addresses.every((known) => this.#refusing.has(known))
-    for (const call of this.#calls.values()) {
+    for (const call of this.#listCalls()) {
       if (call.target !== address) continue
       call.mayTakeEffect ||= call.sentMs !== Infinity
       if (isRefused) this.#fail(call, reason)
@@ -245,7 +274,8 @@ export class Router {
 
   #onReply(link: Link, { chunk: bytes, offset, remaining }: ByteReader): void {
     const input = { bytes, offset, end: offset + remaining }
-    const call = this.#calls.get(uint.read(input))
+    const id = uint.read(input)
+    const call = this.#calls.get(id) ?? this.#watchCalls.get(id)
     link.lastReplyMs = this.options.clock.monotonic()
     if (call?.target !== link.address) return
     const clockMs = uint.read(input)
@@ -288,6 +318,12 @@ export class Router {
     call.target = undefined
     call.sentMs = Infinity
     call.problem = problem
+    if (call.watch?.progress !== undefined) {
+      // The revision in a quiet watch's request may have left the history, so it makes a new one.
+      const answer = call.watch.progress.read(call.watch)
+      call.watch.progress.remove(call.watch, undefined)
+      if (answer !== undefined && this.#end(call)) return call.resolve(answer as never)
+    }
     this.after(backoffMs(++call.failures, backoff, systemRandom), () => this.#attempt(call))
   }
 
@@ -333,7 +369,8 @@ export class Router {
   }
 
   #end(call: Call): boolean {
-    if (!this.#calls.delete(call.id)) return false
+    if (!this.#tableOf(call).delete(call.id)) return false
+    call.watch?.progress?.remove(call.watch, call.sentMs === Infinity ? undefined : call.id)
     call.session?.end(call.serial)
     return true
   }

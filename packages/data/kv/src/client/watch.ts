@@ -3,9 +3,10 @@ import { isSetteeError, Queue, runWithContext } from '@settee/kit/internal'
 import { allowFields, readInteger } from './arguments.ts'
 import { badRequest, kvError } from '../errors.ts'
 import { splitInterval, type Interval } from '../protocol/keys.ts'
-import { pollMs, sizeOf, type Item } from '../protocol/messages.ts'
+import { sizeOf, type Item } from '../protocol/messages.ts'
 import type { Router } from './router.ts'
 import type { KvChange, KvEvent, KvWatch, WatchOptions } from '../types.ts'
+import { createWatchSlot, type WatchSlot } from './watch-progress.ts'
 
 type Piece = Interval & { readonly range: number }
 type DecodeEvent<Value> = (item: Item) => Promise<KvEvent<Value>>
@@ -35,13 +36,23 @@ export async function openWatch<Value>(
   async function findStart({ range }: Piece): Promise<[number, number]> {
     if (after === undefined) {
       const request = { type: 'read', consistency: 0, query: { type: 'get', keys: [] } } as const
-      return [range, (await router.request<'items'>(range, request, { timeoutMs })).revision]
+      const settings = { timeoutMs, isEssential: true }
+      return [range, (await router.request<'items'>(range, request, settings)).revision]
     }
     const revision = typeof after === 'number' ? after : after[range]
     if (revision !== undefined) return [range, readInteger('after', revision, 0)]
     throw badRequest(`the position lacks range ${range}; use that of a scan's last page`)
   }
-  const position = Object.fromEntries(await Promise.all(pieces.map(findStart)))
+  if (router.watchCount >= router.options.maxWatches) {
+    const message = `the client has ${router.watchCount} open watches (maxWatches); close some, or watch a prefix instead of its keys`
+    throw kvError('SETTEE_KV_BUSY', message)
+  }
+  router.watchCount++
+  const starts = await Promise.all(pieces.map(findStart)).catch((error: unknown) => {
+    router.watchCount--
+    throw error
+  })
+  const position = Object.fromEntries(starts)
   const watch = new Watch(router, position, maxBufferedBytes, decode)
   runWithContext({}, () => watch.start(pieces, signal))
   return watch
@@ -51,6 +62,9 @@ class Watch<Value> implements KvWatch<Value> {
   readonly #router: Router
   /** Up to where the consumer has received the changes. */
   readonly #position: Record<number, number>
+  /** Up to where the changes have been put into the buffer. */
+  readonly #fetched: Record<number, number>
+  readonly #slots = new Map<number, WatchSlot>()
   readonly #maxBufferedBytes: number
   readonly #decode: DecodeEvent<Value>
   readonly #batches = new Queue<Batch>()
@@ -69,6 +83,7 @@ class Watch<Value> implements KvWatch<Value> {
   ) {
     this.#router = router
     this.#position = position
+    this.#fetched = { ...position }
     this.#maxBufferedBytes = maxBufferedBytes
     this.#decode = decode
   }
@@ -79,16 +94,14 @@ class Watch<Value> implements KvWatch<Value> {
     for (const piece of pieces) {
       this.#fetch(piece).catch((error: unknown) => {
         if (isSetteeError(error, 'SETTEE_KV_CLOSED')) return this.close()
-        this.#fetching.abort(error)
-        this.#notify()
+        this.#stopFetching(error)
       })
     }
   }
 
   close(): void {
     this.#isClosed = true
-    this.#fetching.abort()
-    this.#notify()
+    this.#stopFetching(undefined)
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<KvChange<Value>> {
@@ -120,9 +133,11 @@ class Watch<Value> implements KvWatch<Value> {
 
   async #fetch({ range, start, end }: Piece): Promise<void> {
     const { signal } = this.#fetching
-    const attemptMs = pollMs + this.#router.options.attemptTimeoutMs
-    const settings = { signal, attemptMs, timeoutMs: Infinity }
-    for (let after = this.#position[range]!; ;) {
+    const watch = createWatchSlot()
+    const settings = { signal, watch, timeoutMs: Infinity }
+    this.#slots.set(range, watch)
+    for (;;) {
+      const after = this.#fetched[range]!
       const hasWaited = this.#bufferedBytes >= this.#maxBufferedBytes
       while (this.#bufferedBytes >= this.#maxBufferedBytes && !signal.aborted) {
         await this.#changed.promise
@@ -134,13 +149,31 @@ class Watch<Value> implements KvWatch<Value> {
           const message = `the watch's consumer is too slow: ${cause.message}`
           throw kvError('SETTEE_KV_WATCH_TOO_SLOW', message, { cause })
         })
-      if (revision === after) continue
-      after = revision
-      const sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 64)
-      this.#batches.push({ range, revision, events, sizeBytes })
-      this.#bufferedBytes += sizeBytes
-      this.#notify()
+      if (events.length > 0) this.#bufferProgress()
+      this.#buffer(range, revision, events)
     }
+  }
+
+  /** Keeps the position of a change current in the ranges in which the watch is quiet. */
+  #bufferProgress(): void {
+    for (const [range, slot] of this.#slots) {
+      this.#buffer(range, slot.progress?.read(slot)?.revision ?? 0, [])
+    }
+  }
+
+  #buffer(range: number, revision: number, events: readonly Item[]): void {
+    if (revision <= this.#fetched[range]!) return
+    this.#fetched[range] = revision
+    const sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 64)
+    this.#batches.push({ range, revision, events, sizeBytes })
+    this.#bufferedBytes += sizeBytes
+    this.#notify()
+  }
+
+  #stopFetching(reason: unknown): void {
+    if (!this.#fetching.signal.aborted) this.#router.watchCount--
+    this.#fetching.abort(reason)
+    this.#notify()
   }
 
   #notify(): void {

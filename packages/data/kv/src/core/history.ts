@@ -9,6 +9,8 @@ const replyBytes = 256 * 1024
 export class History {
   /** All events after this revision are present. */
   oldestRevision = 0
+  /** Called with each new event. It must not change the state. */
+  onAdd: ((event: Item) => void) | undefined
   #events: (Item | undefined)[] = []
   #head = 0
   #sizeBytes = 0
@@ -20,6 +22,7 @@ export class History {
   add(event: Item): void {
     this.#events.push(event)
     this.#sizeBytes += sizeOf(event)
+    this.onAdd?.(event)
   }
 
   /** Drops the oldest transactions, but never the one at `revision`. */
@@ -45,6 +48,11 @@ export class History {
 
   listAfter(revision: number): Item[] {
     return this.#events.slice(this.#findAfter(revision)) as Item[]
+  }
+
+  /** Do not change the history meanwhile. */
+  *iterateAfter(revision: number): Generator<Item> {
+    for (let at = this.#findAfter(revision); at < this.#events.length; at++) yield this.#events[at]!
   }
 
   /** Selects from the events after `after`, up to the range's current `revision`. */

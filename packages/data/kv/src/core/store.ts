@@ -47,6 +47,8 @@ export class Store {
   /** The time that has passed on the leaders' monotonic clocks. Only `tick` changes it. */
   clockMs = 0
   sizeBytes = 0
+  /** Called with the lease of a lock's next holder. It must not change the state. */
+  onLockPassed: ((lease: string) => void) | undefined
   readonly items: SortedMap<Item> = new SortedMap()
   readonly leases: SortedMap<Lease> = new SortedMap()
   readonly locks: SortedMap<Lock> = new SortedMap()
@@ -125,6 +127,7 @@ export class Store {
     if (leases.length === 0) return this.locks.delete(lock.key)
     const token = leases[0] === lock.leases[0] ? lock.token : ++this.lastToken
     this.locks.set({ key: lock.key, token, leases })
+    if (token !== lock.token) this.onLockPassed?.(leases[0]!)
   }
 
   /**

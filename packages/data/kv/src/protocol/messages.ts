@@ -121,7 +121,7 @@ export type Request =
   | { readonly type: 'write' }
   | { readonly type: 'openSession'; readonly nonce: number }
   | { readonly type: 'read'; readonly consistency: number; readonly query: Query }
-  /** Answered when there are changes after the revision, or after `pollMs`. */
+  /** Answered when there are changes after the revision, or without `watchProgress` after `pollMs`. */
   | ({ readonly type: 'watch'; readonly after: number } & Interval)
   /** Answered with the token when the lease holds the lock, or with 0 after `pollMs`. */
   | { readonly type: 'awaitLock'; readonly lock: string; readonly lease: string }
@@ -133,6 +133,12 @@ export const serviceName = 'kv'
 /** The JSON of an `admin` request. */
 export type AdminRequest =
   | { readonly call: 'describe' | 'status' | 'takeSnapshot' }
+  /**
+   * Any client with watches sends this. It drops the watch requests with the ids `ended`. The answer
+   * comes within `pollMs`, and is a revision up to which no unanswered watch of the connection in
+   * this range has events.
+   */
+  | { readonly call: 'watchProgress'; readonly ended: readonly number[] }
   | { readonly call: 'changeMembers'; readonly change: object; readonly timeoutMs: number }
   | { readonly call: 'transfer'; readonly to: string | undefined; readonly timeoutMs: number }
 

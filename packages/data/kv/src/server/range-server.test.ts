@@ -58,9 +58,11 @@ test('a leader limits its waiting requests, and redirects them when it steps dow
   const { findLeader } = await startRanges(t)
   const [, range] = await findLeader()
   const replies: string[] = []
-  for (const start of 'ab') {
-    range.wait({ type: 'watch', start, end: 'z', after: 0 }, (reply) =>
-      replies.push(reply.type === 'refused' ? reply.code : reply.type),
+  for (const [id, start] of ['a', 'b'].entries()) {
+    range.wait(
+      { type: 'watch', start, end: 'z', after: 0 },
+      (reply) => replies.push(reply.type === 'refused' ? reply.code : reply.type),
+      { connection: replies, id },
     )
   }
   await range.group.transferLeadership()

@@ -21,7 +21,8 @@ import {
   type ServerCommand,
 } from '../protocol/messages.ts'
 import type { KvLimits, KvRangeStatus } from '../types.ts'
-import { Waiters, type Respond } from './waiters.ts'
+import { LockWaiters } from './lock-waiters.ts'
+import { Watches, type RequestOrigin, type Respond } from './watches.ts'
 
 export interface RangeOptions {
   /** What this node proposes when it leads. */
@@ -49,7 +50,8 @@ export class RangeServer {
   group!: RaftGroup<Uint8Array, Reply>
   readonly #options: RangeOptions
   readonly #author = randomInt(2 ** 47)
-  readonly #waiters = new Waiters()
+  readonly #watches = new Watches()
+  readonly #lockWaiters = new LockWaiters()
   #state: 'opening' | 'open' | 'closed' = 'opening'
   /** The range's clock minus this process's monotonic clock. */
   #offsetMs = 0
@@ -105,7 +107,7 @@ export class RangeServer {
   }
 
   get watchCount(): number {
-    return this.#waiters.watchCount
+    return this.#watches.count
   }
 
   get isServing(): boolean {
@@ -148,28 +150,37 @@ export class RangeServer {
     this.group.read(run, { mode }).then(respond, (error) => respond(this.describeError(error)))
   }
 
-  wait(request: Extract<Request, { type: 'watch' | 'awaitLock' }>, respond: Respond): void {
+  wait(
+    request: Extract<Request, { type: 'watch' | 'awaitLock' }>,
+    respond: Respond,
+    origin: RequestOrigin,
+  ): void {
     if (!this.isServing) return respond(this.redirect())
     const { store, commands } = this.machine
-    const { clock } = this.#options
-    const { count, watchCount } = this.#waiters
-    const [used, limit, noun] =
+    const [count, limit, noun] =
       request.type === 'watch'
-        ? ([watchCount, 'maxWatches', 'watches'] as const)
-        : ([count - watchCount, 'maxWaiters', 'waiting lock requests'] as const)
-    if (used >= this.#options[limit]) {
-      return respond(refuse('SETTEE_KV_BUSY', `${this.group.name} has ${used} ${noun} (${limit})`))
+        ? ([this.#watches.count, 'maxWatches', 'watches'] as const)
+        : ([this.#lockWaiters.count, 'maxWaiters', 'waiting lock requests'] as const)
+    if (count >= this.#options[limit]) {
+      return respond(refuse('SETTEE_KV_BUSY', `${this.group.name} has ${count} ${noun} (${limit})`))
     }
-    if (request.type === 'watch') {
-      const refusal = commands!.checkInterval(request)
-      if (refusal !== undefined) return respond(refusal)
-      if (request.after > store.revision) return this.#checkFutureRevision(request.after, respond)
-    }
-    this.#waiters.add(store, request, respond)
-    this.#pollTimer ??= clock.after(pollMs, () => {
-      this.#pollTimer = undefined
-      this.#waiters.wake(this.machine.store, true)
-    })
+    this.#schedulePoll()
+    if (request.type === 'awaitLock') return this.#lockWaiters.add(store, request, respond)
+    const refusal = commands!.checkInterval(request)
+    if (refusal !== undefined) return respond(refusal)
+    const end = this.#watches.add(store, request, respond, origin)
+    if (request.after > store.revision) this.#checkFutureRevision(request.after, end)
+    this.#scheduleUpdate()
+  }
+
+  awaitWatchProgress(connection: object, ended: readonly number[], respond: Respond): void {
+    if (!this.isServing) return respond(this.redirect())
+    this.#watches.awaitProgress(this.machine.store, connection, ended, respond)
+    this.#schedulePoll()
+  }
+
+  dropWatches(connection: object): void {
+    this.#watches.dropConnection(connection)
   }
 
   status(): KvRangeStatus {
@@ -200,13 +211,26 @@ export class RangeServer {
 
   /** This node may be a former leader that lags behind, so it asks the majority first. */
   #checkFutureRevision(after: number, respond: Respond): void {
-    const decide = (): Reply => {
+    const decide = (): void => {
       const { revision } = this.machine.store
-      if (after <= revision) return { type: 'events', revision: after, events: [] }
+      if (after <= revision) return
       const message = `revision ${after} is ahead of the range's revision ${revision}, so it comes from another range or store`
-      return refuse('SETTEE_KV_REVISION_GONE', message)
+      respond(refuse('SETTEE_KV_REVISION_GONE', message))
     }
-    this.group.read(decide).then(respond, (error) => respond(this.describeError(error)))
+    this.group.read(decide).catch((error) => respond(this.describeError(error)))
+  }
+
+  #schedulePoll(): void {
+    this.#pollTimer ??= this.#options.clock.after(pollMs, () => {
+      this.#pollTimer = undefined
+      this.#wakeWaiters(true)
+    })
+  }
+
+  #wakeWaiters(isTimeout: boolean): void {
+    const { store } = this.machine
+    this.#watches.wake(store, isTimeout)
+    this.#lockWaiters.wake(store, isTimeout)
   }
 
   /**
@@ -230,10 +254,12 @@ export class RangeServer {
     if (this.#state !== 'open') return
     const { store, commands } = this.machine
     if (!this.group.isLeader) {
-      if (this.#waiters.count > 0) this.#waiters.answerAll(this.redirect())
+      const redirect = (): Reply => this.redirect()
+      this.#watches.answerAll(redirect)
+      this.#lockWaiters.answerAll(redirect)
       return
     }
-    this.#waiters.wake(store, false)
+    this.#wakeWaiters(false)
     if (this.#isProposing) return
     if (commands === undefined || commands.config !== this.#checkedConfig) {
       const { config } = this.#options

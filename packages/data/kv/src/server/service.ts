@@ -65,14 +65,18 @@ export class KvService implements ConnectionHandler {
       return this.#propose(id, range, encodeServerCommand(request))
     const respond = (reply: Reply): void => this.#respond(id, range, reply)
     if (request.type === 'read') return range.read(request, respond)
-    if (request.type !== 'admin') return range.wait(request, respond)
+    if (request.type !== 'admin') return range.wait(request, respond, { connection: this, id })
+    const progress = readWatchProgress(request.json)
+    if (progress !== undefined) return range.awaitWatchProgress(this, progress, respond)
     this.#administer(range, request.json).then(respond, (error) =>
       respond(range.describeError(error)),
     )
   }
 
-  /** Waiting requests end at their next answer, at most `pollMs` later. */
-  onClose(): void {}
+  /** Lock requests end at their next answer, at most `pollMs` later. */
+  onClose(): void {
+    for (const range of this.#ranges) range.dropWatches(this)
+  }
 
   #propose(id: number, range: RangeServer, command: Uint8Array): void {
     if (!range.isServing) return this.#respond(id, range, range.redirect())
@@ -115,6 +119,16 @@ export class KvService implements ConnectionHandler {
       // The client does not read. It repeats its requests on a new connection.
       this.#connection.destroy(this.#connection.closeReason)
     }
+  }
+}
+
+/** Returns the ids of the ended watches, or undefined for another call or a malformed one. */
+function readWatchProgress(json: string): readonly number[] | undefined {
+  try {
+    const request = JSON.parse(json) as AdminRequest
+    return request.call === 'watchProgress' ? Array.from(request.ended) : undefined
+  } catch {
+    return undefined
   }
 }
 
