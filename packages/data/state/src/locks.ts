@@ -5,6 +5,7 @@ import {
   backoffMs,
   checkOptionNames,
   durationOrZeroRange,
+  isSetteeError,
   longestTimerMs,
   messageOf,
   numberOption,
@@ -256,6 +257,7 @@ class LockClient {
       const sentAtMs = clock.monotonic()
       const outcome = await this.renew(request).catch((error: unknown) => {
         failure = `it could not be renewed: ${messageOf(error)}`
+        if (isSetteeError(error, 'SETTEE_ACCESS_DENIED') && !isStopped) lose(failure)
       })
       if (isStopped) return
       if (outcome === 'renewed') extend(sentAtMs)

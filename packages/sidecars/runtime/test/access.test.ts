@@ -17,6 +17,8 @@ const isDenied = (error: unknown) => statusOf(error) === 'PERMISSION_DENIED'
 const rulesFor = (service: string) => ({
   topics: { orders: { send: [service], consume: [service] } },
   jobs: { 'shop:*': { enqueue: [service] } },
+  state: { 'shop||*': { read: [service], write: [service] } },
+  locks: { '*': { acquire: [service] } },
 })
 
 test('a runtime reports a refusal as 403 or PERMISSION_DENIED, until it has the right', async (t) => {
@@ -33,6 +35,14 @@ test('a runtime reports a refusal as 403 or PERMISSION_DENIED, until it has the 
   const httpRequests = [
     ['POST', '/v1.0/publish/pubsub/orders', {}],
     ['POST', '/v1.0-alpha1/publish/bulk/pubsub/orders?metadata.partitionKey=k', entries],
+    ['POST', '/v1.0/state/statestore', [{ key: 'a', value: 1 }]],
+    ['GET', '/v1.0/state/statestore/a', undefined],
+    ['POST', '/v1.0/state/statestore/bulk', { keys: ['a'] }],
+    [
+      'POST',
+      '/v1.0-alpha1/lock/lockstore',
+      { resourceId: 'a', lockOwner: 'b', expiryInSeconds: 9 },
+    ],
     ['POST', '/v1.0-alpha1/jobs/report', { dueTime: '1h' }],
     ['GET', '/v1.0-alpha1/jobs/report', undefined],
     ['DELETE', '/v1.0-alpha1/jobs/report', undefined],

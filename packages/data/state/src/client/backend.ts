@@ -1,5 +1,5 @@
 /** The backend that stores in the control plane. A change is repeated until its time limit. */
-import { Caller, clientIdOf } from '@settee/bolt/internal'
+import { accessDeniedCode, Caller, clientIdOf } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { NotHeld, StateBackend, StoredValue, WriteOperation } from '../backend.ts'
@@ -131,6 +131,7 @@ function toOperation(write: WriteOperation): Operation {
 }
 
 function throwNotApplied(error: SetteeError): never {
+  if (error.code === accessDeniedCode) throw error
   const isFinal = ['SETTEE_STATE_TOO_LARGE', 'SETTEE_STATE_BAD_OPTION'].includes(error.code)
   throw stateError(isFinal ? (error.code as never) : 'SETTEE_STATE_UNAVAILABLE', error.message)
 }

@@ -6,6 +6,7 @@ import type { Listener } from '@settee/wire/internal'
 import type { Change } from '../core/commands.ts'
 import { maxInt64, separator, stateLimits, ttlRange } from '../limits.ts'
 import { maxReadBytes, protocol } from '../protocol/exchanges.ts'
+import { StateRights } from './rights.ts'
 import type { StateServer } from './server.ts'
 
 const maxNameLength = stateLimits.maxPrefixBytes + separator.length + stateLimits.maxKeyBytes
@@ -34,18 +35,25 @@ export function createListener(
     host,
     port,
     danger: 'read and change the state of all applications',
-    welcome: (client) => ({
-      answerer: {
-        read,
-        async change(call) {
-          if (client === '' || !isValid(call.change))
-            throw protocol.error('BAD_OPTION', `the request "${call.change.kind}" is not valid`)
-          return server.submit(client, call).catch(throwTransportError)
+    welcome(client, _connection, caller) {
+      const rights = new StateRights(ctx.access, caller)
+      return {
+        answerer: {
+          async read(keys) {
+            rights.requireRead(keys)
+            return read(keys)
+          },
+          async change(call) {
+            if (client === '' || !isValid(call.change))
+              throw protocol.error('BAD_OPTION', `the request "${call.change.kind}" is not valid`)
+            rights.requireChange(call.change)
+            return server.submit(client, call).catch(throwTransportError)
+          },
         },
-      },
-      // A lease outlives its connection.
-      leave() {},
-    }),
+        // A lease outlives its connection.
+        leave() {},
+      }
+    },
   })
 }
 
