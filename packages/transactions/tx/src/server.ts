@@ -44,6 +44,7 @@ import { BranchStatus, BranchType, frameLength } from './protocol/index.ts'
 import { repairChoices } from './protocol/repair.ts'
 import { ChannelTable } from './server/channel-table.ts'
 import { CoordinatorShell } from './server/coordinator.ts'
+import { findSession } from './server/find-session.ts'
 import type { Forwarder } from './server/forwarder.ts'
 import { OperatorLog } from './server/operator-log.ts'
 import type { RepairRequest, ResolveRequest, RetryRequest } from './server/operator-actions.ts'
@@ -82,7 +83,7 @@ export interface TxServerOptions {
   readonly allowRemote?: boolean
   /** The process's admission control for incoming connections. Default: none. */
   readonly admission?: Admission
-  /** Returns the tokens and revocations, for clients that identify themselves. Default: none. */
+  /** Returns the access rules, and the tokens by which clients identify themselves. Default: none. */
   readonly access?: () => Access
   /** @deprecated Use `admission`. */
   readonly gate?: Admission
@@ -472,7 +473,7 @@ class SeataTxServer implements TxServer {
       this.#operatorLog.branchEnded(call, outcome)
       onOutcome(outcome)
     }
-    const session = this.#channels.find(call)
+    const session = findSession(this.#channels, this.state, call)
     if (session !== undefined) return session.callBranch(call, done)
     const [application = ''] = call.clientId.split(':', 1)
     const { resourceId } = call
@@ -486,7 +487,8 @@ class SeataTxServer implements TxServer {
     const timer = this.#clock.after(delayMs, () => {
       for (const resourceId of this.#Forwarder ? [] : this.#channels.resources) {
         const branch = { resourceId, clientId: '', branchType: BranchType.AT }
-        this.#channels.find(branch)?.remindOfUndoLogs(resourceId, this.#undoLogSaveDays)
+        const session = this.#channels.find(branch, (one) => !one.rights.checkResource(resourceId))
+        session?.remindOfUndoLogs(resourceId, this.#undoLogSaveDays)
       }
       this.#scheduleUndoLogDeletion(undoLogDeletePeriodMs)
     })

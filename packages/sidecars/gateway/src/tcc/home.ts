@@ -144,8 +144,8 @@ export class HomeActions {
   }
 
   #serve(name: string): SiteResource {
-    const { clock, random, tracer, meter, log, controlPlane } = this.#gateway.ctx
-    const ports = { clock, random, tracer, meter, log: log.component('tx') }
+    const { clock, random, tracer, meter, log, controlPlane, access } = this.#gateway.ctx
+    const ports = { clock, random, tracer, meter, access, log: log.component('tx') }
     const tx = createTx({ applicationId, address: controlPlane.addressOf('tx'), ...ports })
     const join = defineBranch<StoredAction>(tx, {
       name: resourcePrefix + name,

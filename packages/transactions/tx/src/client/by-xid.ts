@@ -4,6 +4,7 @@
  */
 import { isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
+import { deniedCode } from '../protocol/denial.ts'
 import { GlobalStatus } from '../protocol/index.ts'
 import { endingOfStatus, rollbackStatusOf } from './global-outcome.ts'
 import { rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
@@ -99,6 +100,7 @@ export async function rollBackByXid(
   try {
     status = await manager.rollback(xid, reason)
   } catch (cause) {
+    if (isSetteeError(cause, deniedCode)) throw cause
     const name = (cause as SetteeError).details['status'] as keyof typeof GlobalStatus | undefined
     if (name === undefined) {
       const message = `${(cause as SetteeError).message}, unless it has been committed`

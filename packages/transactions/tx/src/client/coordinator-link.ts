@@ -28,6 +28,7 @@ import {
   type TimerWheel,
 } from '@settee/wire/internal'
 import { txError } from '../errors.ts'
+import { readDenial } from '../protocol/denial.ts'
 import { SeataCall, SeataPeer, type SeataPeerOptions } from '../protocol/peer.ts'
 import {
   frameLength,
@@ -161,7 +162,7 @@ export class CoordinatorLink {
    * @param timeoutMs longest wait for the connection and the response together.
    * @throws SETTEE_TX_COORDINATOR_UNAVAILABLE, SETTEE_TX_REGISTRATION_REFUSED, SETTEE_TX_CLOSED and
    *   SETTEE_WIRE_OVERLOADED if nothing was sent; SETTEE_WIRE_TIMEOUT and SETTEE_WIRE_CLOSED if the
-   *   request may have been sent; SETTEE_TX_BAD_MESSAGE.
+   *   request may have been sent; SETTEE_TX_BAD_MESSAGE; SETTEE_ACCESS_DENIED.
    */
   call<Type extends CallType>(
     message: RequestOf<Type>,
@@ -378,7 +379,9 @@ class LinkCall extends SeataCall {
     return this.#settled.promise
   }
   onAnswer(message: ResponseMessage): void {
-    this.#settled.resolve(message)
+    const denial = readDenial(message)
+    if (denial === undefined) this.#settled.resolve(message)
+    else this.reject(denial)
   }
   onFailure(error: SetteeError): void {
     if (this.wasSent) this.reject(error)

@@ -5,6 +5,7 @@
  * work.
  */
 import { BranchType } from '../protocol/index.ts'
+import { lockHolderName } from '../protocol/transaction-name.ts'
 import type { BranchPort, HeldLocks, LockRequest } from './resource.ts'
 import type { TransactionManager } from './transaction-manager.ts'
 
@@ -23,10 +24,7 @@ export async function holdLocks(
   request: LockRequest,
   track: (commit: Promise<unknown>) => void,
 ): Promise<HeldLocks> {
-  const xid = await manager.begin(
-    'write outside of a global transaction',
-    request.lockWaitMs + minHoldMs,
-  )
+  const xid = await manager.begin(lockHolderName, request.lockWaitMs + minHoldMs)
   // If the commit request is lost, the transaction's timeout releases the locks.
   const release = (): void => track(manager.commit(xid).catch(() => {}))
   try {

@@ -284,6 +284,7 @@ export class ResourceManager implements BranchPort {
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
     const applicationData = JSON.stringify({
+      needs: registration.needs,
       orderKey: registration.orderKey,
       lane: registration.lane,
       autoCommit: !holdsRowLocks,

@@ -36,6 +36,11 @@ export interface BranchRegistration {
    * The part of the resource that the branch uses, if parts can fail independently. Default none.
    */
   readonly lane?: string | undefined
+  /**
+   * The right that the confirm will need. Settee's coordinator refuses the branch with
+   * SETTEE_ACCESS_DENIED if this service lacks it. Default none.
+   */
+  readonly needs?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
   /** False if the rollback has nothing to do and needs no call. Default true. */
   readonly hasCancel?: boolean
   /**

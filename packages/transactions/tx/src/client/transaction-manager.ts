@@ -16,6 +16,7 @@ import {
   type SetteeError,
 } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
+import { deniedCode } from '../protocol/denial.ts'
 import { ownerOnly } from '../protocol/global-end.ts'
 import { GlobalStatus, MessageType, ResultCode } from '../protocol/index.ts'
 import { callWithRetry } from './call-with-retry.ts'
@@ -94,6 +95,7 @@ export class TransactionManager {
       )
       failure = findCommitError(xid, response)
     } catch (error) {
+      if (isSetteeError(error, deniedCode)) throw error
       failure = txError(
         'SETTEE_TX_OUTCOME_UNKNOWN',
         `Global transaction[${xid}] was asked to commit, but the coordinator did not report the ` +
@@ -127,6 +129,7 @@ export class TransactionManager {
           : GlobalStatus.Finished
       }
     } catch (error) {
+      if (isSetteeError(error, deniedCode)) throw error
       failure = txError(
         'SETTEE_TX_ROLLBACK_FAILED',
         `Global transaction[${xid}] could not be rolled back now: ${messageOf(error)}; the ` +

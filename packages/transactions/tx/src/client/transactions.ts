@@ -1,6 +1,6 @@
 /** The transaction client that all modules of an application share. */
 import type { AppContext } from '@settee/boot/internal'
-import { onNewToken } from '@settee/kit/internal'
+import { isServiceToken, onNewToken } from '@settee/kit/internal'
 import { createTx, type Tx, type TxOptions } from './tx.ts'
 
 const sharedKey = Symbol.for('settee.transactions')
@@ -32,7 +32,7 @@ export function transactions(
       applicationId: identity.name,
       address: controlPlane.addressOf('tx'),
       access: {
-        proofFor: (audience) => ctx.access.proofFor(audience),
+        proofFor: (audience) => ctx.access.proofFor(audience) ?? findOwnToken(ctx),
         onNewToken: (listener) => onNewToken(ctx.token, listener),
       },
       clock,
@@ -43,4 +43,12 @@ export function transactions(
     })
     return { value, instance: { stop: () => value.close() } }
   })
+}
+
+/**
+ * A process without the module `access` makes no proofs. It sends its token, as it does to the other
+ * ports of the control plane, so that it has the same name at all of them.
+ */
+function findOwnToken({ token }: AppContext): string | undefined {
+  return isServiceToken(token.reveal()) ? token.reveal() : undefined
 }

@@ -26,6 +26,7 @@ import {
   isFailed,
   isRetrying,
   lockCountOf,
+  splitClientId,
   type Branch,
   type Transaction,
 } from './transaction.ts'
@@ -161,7 +162,7 @@ function actorOf(transaction: Transaction, { kind, branchId }: TimelineEntry): s
     case 'branchRolledBack':
     case 'branchFailed': {
       const branch = transaction.branches.find((one) => one.branchId === branchId)
-      return branch?.clientId ?? transaction.applicationId
+      return branch ? splitClientId(branch.clientId).process : transaction.applicationId
     }
     default:
       return 'coordinator'
@@ -310,7 +311,7 @@ function viewBranch(transaction: Transaction, branch: Branch, schedule: RetrySch
     type: nameOf(BranchType, branch.type) as keyof typeof BranchType,
     ...viewXa(branch),
     resourceId: branch.resourceId,
-    clientId: branch.clientId,
+    clientId: splitClientId(branch.clientId).process,
     status: nameOf(BranchStatus, branch.status),
     attemptCount: branch.failureCount,
     nextAttemptAt: schedule.nextAttemptAt(transaction.xid, branch.branchId),

@@ -29,6 +29,7 @@ import {
   isFailed,
   isRollingBack,
   isSaga,
+  splitClientId,
   type RowLock,
   type Transaction,
 } from './transaction.ts'
@@ -188,7 +189,7 @@ function recordRefusal(
 ): void {
   const { clientId, resourceId } = command
   const reason = txMessageCatalog.format('tx.branchRefused', {
-    clientId,
+    clientId: splitClientId(clientId).process,
     resourceId,
     error: refusal.text,
   })

@@ -29,7 +29,10 @@ export interface Branch {
   readonly order: number
   readonly type: BranchType
   readonly resourceId: string
-  /** `application:ip:port` of the process that registered the branch. */
+  /**
+   * `application:ip:port` of the process that registered the branch, followed by `#CALLER` if it had
+   * a verified identity; see {@link splitClientId}.
+   */
   readonly clientId: string
   /** The data that phase two sends back to the client; emptied when the transaction finishes. */
   applicationData: string
@@ -221,8 +224,20 @@ export function timeoutStartOf({ beganAt, skippedMs = 0 }: Transaction): number 
 
 /** The application in a client id `application:ip:port`; '' for the call that ends a saga. */
 export function applicationOf({ clientId }: Pick<Branch, 'clientId'>): string {
-  const match = beforeIpv4.exec(clientId) ?? beforeIpv6.exec(clientId)
-  return match?.[1] ?? clientId
+  const { process } = splitClientId(clientId)
+  const match = beforeIpv4.exec(process) ?? beforeIpv6.exec(process)
+  return match?.[1] ?? process
+}
+
+/**
+ * Separates the process from the hash of its verified name, which is '' for an anonymous client. The
+ * hash follows the port, where no client can write, and where release 0.2.0 ignores it. @format
+ */
+export function splitClientId(clientId: string): { process: string; callerHash: string } {
+  const hashAt = clientId.lastIndexOf('#')
+  return hashAt > clientId.lastIndexOf(':')
+    ? { process: clientId.slice(0, hashAt), callerHash: clientId.slice(hashAt + 1) }
+    : { process: clientId, callerHash: '' }
 }
 
 // These patterns match the address at the end, because application names may also contain colons.

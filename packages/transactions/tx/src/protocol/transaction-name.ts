@@ -6,6 +6,9 @@
 /** Longest name on the wire, in characters: the width of Seata's column. */
 export const maxNameLength = 128
 
+/** The name of a transaction that only holds locks for work outside of transactions. @format */
+export const lockHolderName = 'write outside of a global transaction'
+
 /** The key is omitted if the result would exceed {@link maxNameLength}. */
 export function joinName(name: string, key: string | undefined): string {
   if (key === undefined || key === '') return name

@@ -16,11 +16,12 @@ export function findBranchOwner<TableChannel extends Channel>(
   channels: ChannelTable<TableChannel>,
   registrant: TableChannel,
   { xid, branchType, resourceId, applicationData }: BranchRegisterRequest,
+  mayServe?: (channel: TableChannel) => boolean,
 ): TableChannel | Refusal {
   if (branchType !== BranchType.TCC || channels.serves(registrant, resourceId)) return registrant
   // Only Seata's TCC interceptor and `remoteTcc` write this field.
   if (!applicationData.includes('"sys::prepare"')) return registrant
-  const providers = channels.findProviders(resourceId)
+  const providers = channels.findProviders(resourceId, mayServe)
   if (providers.has(registrant.applicationId)) return registrant
   if (providers.size === 1) return providers.values().next().value!
   const names = Array.from(providers.keys(), (name) => `"${name}"`).join(', ')

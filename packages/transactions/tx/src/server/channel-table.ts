@@ -21,6 +21,8 @@ export interface Channel {
   readonly isOpen: boolean
 }
 
+const always = (): boolean => true
+
 export class ChannelTable<TableChannel extends Channel> {
   readonly #byResource = new Map<string, Set<TableChannel>>()
   readonly #resourcesByChannel = new Map<TableChannel, Set<string>>()
@@ -63,8 +65,13 @@ export class ChannelTable<TableChannel extends Channel> {
   }
 
   /** Returns one open connection of each application that serves a resource, by application. */
-  findProviders(resourceId: string): ReadonlyMap<string, TableChannel> {
-    const channels = [...(this.#byResource.get(resourceId) ?? [])].filter(({ isOpen }) => isOpen)
+  findProviders(
+    resourceId: string,
+    mayServe: (channel: TableChannel) => boolean = always,
+  ): ReadonlyMap<string, TableChannel> {
+    const channels = [...(this.#byResource.get(resourceId) ?? [])].filter(
+      (channel) => channel.isOpen && mayServe(channel),
+    )
     return new Map(channels.map((channel) => [channel.applicationId, channel]))
   }
 
@@ -73,18 +80,21 @@ export class ChannelTable<TableChannel extends Channel> {
   }
 
   /** Returns the best connection for a branch's phase two; undefined if there is none. */
-  find(branch: {
-    resourceId: string
-    clientId: string
-    branchType: BranchType
-  }): TableChannel | undefined {
+  find(
+    branch: {
+      resourceId: string
+      clientId: string
+      branchType: BranchType
+    },
+    mayServe: (channel: TableChannel) => boolean = always,
+  ): TableChannel | undefined {
     const { resourceId, clientId, branchType } = branch
     let bestChannel: TableChannel | undefined
     let bestRank = branchType === BranchType.AT || branchType === BranchType.SAGA ? 4 : 3
     for (const channel of this.#byResource.get(resourceId) ?? []) {
       if (!channel.isOpen) continue
       const rank = rankOf(channel, clientId)
-      if (rank >= bestRank) continue
+      if (rank >= bestRank || !mayServe(channel)) continue
       bestChannel = channel
       bestRank = rank
     }

@@ -6,6 +6,7 @@
  *     leadership, or the leader, was lost    IO               perhaps    get no response
  *     the journal has failed                 IO for a branch  perhaps    see below
  *     the journal is full or busy            of the request   no         see below
+ *     an access rule refuses it              of the request   no         see below
  *
  * Without a response the connection is closed soon, and every client retries. Seata's clients never
  * read the result code of a commit, and treat the status UnKnown as success. From 2.0 they raise
@@ -14,6 +15,7 @@
 import type { SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { isVersionAtLeast } from '../protocol/client-version.ts'
+import { deniedCode } from '../protocol/denial.ts'
 import {
   ExceptionCode,
   GlobalStatus,
@@ -37,6 +39,8 @@ const codesByRequestType: Readonly<Record<number, ExceptionCode>> = {
   [MessageType.GlobalBegin]: ExceptionCode.BeginFailed,
   [MessageType.BranchRegister]: ExceptionCode.BranchRegisterFailed,
 }
+/** Clients of earlier releases would retry these after the exception codes of a failed store. */
+const branchRequestTypes = new Set<number>([MessageType.BranchRegister, MessageType.BranchReport])
 
 /** The error for a request that was not executed, so that any client may send it again. */
 export function notExecuted(reason: string): SetteeError {
@@ -63,7 +67,9 @@ export function buildFailureResponse(
     return undefined
   if (isCommit && !isVersionAtLeast(version, 2, 0)) return undefined
   const mayBranchExist = type === MessageType.BranchRegister && brokenJournalCodes.has(error.code)
-  const storeCode = mayBranchExist ? ExceptionCode.IO : codesByRequestType[type]
+  const isBranchDenied = error.code === deniedCode && branchRequestTypes.has(type)
+  const ownCode = isBranchDenied ? ExceptionCode.FailedToAddBranch : codesByRequestType[type]
+  const storeCode = mayBranchExist ? ExceptionCode.IO : ownCode
   // The object has the fields of all response types. Each encoder reads only the fields of its own
   // type.
   return {

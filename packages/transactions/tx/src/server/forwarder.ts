@@ -21,8 +21,9 @@ import {
   type RequestMessage,
   type ResponseMessage,
 } from '../protocol/index.ts'
+import { branchCallTimeoutMs } from './branch-end-call.ts'
 import { wasNotExecuted, notExecuted } from './failures.ts'
-import { branchCallTimeoutMs, type Respond, type Session, type Upstream } from './session.ts'
+import type { Respond, Session, Upstream } from './session.ts'
 
 export interface ForwarderOptions {
   readonly session: Session

@@ -4,28 +4,27 @@
  * RegTmProcessor, RegRmProcessor and ServerOnRequestProcessor.
  */
 import {
-  isSetteeError,
   messageOf,
   openAccess,
   type Access,
+  type Caller,
   type SetteeError,
 } from '@settee/kit/internal'
-import { closeWhenLatestRevoked, type Connection } from '@settee/wire/internal'
+import { callerOfSocket, closeWhenLatestRevoked, type Connection } from '@settee/wire/internal'
 import type { BranchOutcome } from '../core/commands.ts'
-import { failedOutcome, type BranchCall } from '../core/phase-two.ts'
+import type { BranchCall } from '../core/phase-two.ts'
 import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
 import { answered, refused } from '../core/result.ts'
+import { findBranch } from '../core/transaction.ts'
 import type { OrphanedBranch } from '../api.ts'
 import { txError } from '../errors.ts'
-import { SeataCall, type AnsweredRequest, type SeataPeer } from '../protocol/peer.ts'
+import type { AnsweredRequest, SeataPeer } from '../protocol/peer.ts'
 import {
-  BranchStatus,
   BranchType,
   ExceptionCode,
   FrameType,
   GlobalStatus,
   MessageType,
-  nameOf,
   ResultCode,
   toWireOrdinal,
   type BranchRegisterRequest,
@@ -41,9 +40,11 @@ import {
 } from '../protocol/index.ts'
 import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
 import { readOrphan } from '../protocol/orphan.ts'
-import { decodeProof, proofAudience } from '../protocol/proof.ts'
+import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
+import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
+import { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
 import { buildFailureResponse } from './failures.ts'
 import type { Reply } from './settle-waiters.ts'
@@ -54,11 +55,6 @@ import type { Reply } from './settle-waiters.ts'
  */
 const serverVersion = '2.6.0'
 
-/**
- * The timeout for the response of a resource manager, in ms. Seata's equivalent:
- * rpcTcRequestTimeout.
- */
-export const branchCallTimeoutMs = 15_000
 /** Resources that one connection may serve. */
 const maxResourcesPerChannel = 1000
 
@@ -85,6 +81,7 @@ export class Session implements Channel {
   entry: string | undefined
   upstream: Upstream | undefined
   access: Access = openAccess
+  rights: ClientRights = new ClientRights(openAccess, undefined)
   clientId: string
   applicationId = ''
   readonly ip: string
@@ -172,6 +169,12 @@ export class Session implements Channel {
   /** Serves a request of a client that has registered. */
   handle(message: RequestMessage, respond: Respond): void {
     if (this.upstream?.forward(message, respond) === true) return
+    const denial = this.#findDenial(message)
+    if (denial !== undefined) {
+      return this.#afterLeadershipCheck(message, respond, () =>
+        this.fail(message.type, denial, respond),
+      )
+    }
     switch (message.type) {
       case MessageType.GlobalBegin:
         return this.#begin(message.timeoutMs, message.transactionName, respond)
@@ -209,6 +212,29 @@ export class Session implements Channel {
     }
   }
 
+  #findDenial(message: RequestMessage): SetteeError | undefined {
+    const { transactions } = this.#shell.state
+    switch (message.type) {
+      case MessageType.GlobalBegin:
+        return this.rights.checkBegin(message.transactionName)
+      case MessageType.BranchRegister:
+        return this.rights.checkRegistration(message, transactions.get(message.xid))
+      case MessageType.GlobalCommit:
+      case MessageType.GlobalRollback: {
+        // After the decision these requests only ask for the outcome.
+        const transaction = transactions.get(message.xid)
+        const isOpen = transaction?.status === GlobalStatus.Begin
+        return isOpen ? this.rights.checkEnd(transaction) : undefined
+      }
+      case MessageType.GlobalReport: {
+        const transaction = transactions.get(message.xid)
+        return transaction && this.rights.checkEnd(transaction)
+      }
+      default:
+        return undefined
+    }
+  }
+
   /**
    * Confirms leadership before a read from memory, because another node may have taken over
    * unnoticed.
@@ -232,6 +258,7 @@ export class Session implements Channel {
         if (error !== undefined) return this.fail(MessageType.GlobalBegin, error, respond)
         const outcome = this.#buildResult(result?.refusal ?? null)
         const isBegun = outcome.resultCode === ResultCode.Success
+        if (isBegun) this.rights.noteBegin(this.#shell.state.transactions.get(xid))
         respond({
           type: MessageType.GlobalBeginResult,
           ...outcome,
@@ -258,7 +285,8 @@ export class Session implements Channel {
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {
     const { xid, branchType, resourceId, lockKey, applicationData } = message
     const type = MessageType.BranchRegisterResult
-    const owner = findBranchOwner(this.#channels, this, message)
+    const mayServe = ({ rights }: Session): boolean => !rights.checkResource(resourceId)
+    const owner = findBranchOwner(this.#channels, this, message, mayServe)
     if (!('clientId' in owner)) return respond({ type, ...this.#buildResult(owner), branchId: 0 })
     this.#shell.registerBranch(
       { xid, branchType, resourceId, clientId: owner.clientId, lockKeys: lockKey, applicationData },
@@ -282,6 +310,8 @@ export class Session implements Channel {
       )
     }
     if (orphan !== undefined && this.#shell.statusOf(xid) === GlobalStatus.Finished) {
+      const denial = this.rights.checkResource(resourceId)
+      if (denial !== undefined) return this.fail(message.type, denial, respond)
       const { ageMs, ...changes } = orphan
       this.#onOrphan({
         resourceId,
@@ -300,8 +330,19 @@ export class Session implements Channel {
       respond({ type: MessageType.BranchReportResult, ...outcome })
     }
     // This coordinator's ids are safe integers, so a larger id belongs to another coordinator.
-    if (typeof branchId === 'bigint') reply(undefined, refused(unknownBranch(xid, branchId)))
-    else this.#shell.reportBranch({ xid, branchId, status, applicationData }, reply)
+    if (typeof branchId === 'bigint') return reply(undefined, refused(unknownBranch(xid, branchId)))
+    const transaction = this.#shell.state.transactions.get(xid)
+    const branch = transaction && findBranch(transaction, branchId)
+    // The stored resource counts, not the one that the report names.
+    const denial = branch && this.rights.checkBranch(branch)
+    if (denial !== undefined) return this.fail(message.type, denial, respond)
+    // The branch's registration may be on its way through the journal, ahead of this report.
+    if (transaction !== undefined && branch === undefined && this.rights.restrictsResources) {
+      return this.#afterLeadershipCheck(message, respond, () =>
+        reply(undefined, refused(unknownBranch(xid, branchId))),
+      )
+    }
+    this.#shell.reportBranch({ xid, branchId, status, applicationData }, reply)
   }
 
   readonly #isOpen = (): boolean => this.isOpen
@@ -333,8 +374,12 @@ export class Session implements Channel {
   #register(message: RegisterTMRequest | RegisterRMRequest, respond: Respond): void {
     const isManager = message.type === MessageType.RegisterTM
     const resourceIds = isManager ? [] : splitResources(message.resourceIds)
-    const refusal = this.#checkProof(message.extraData) || this.#checkResources(resourceIds)
-    if (refusal === '') this.#identify(message)
+    const caller = this.#findCaller(message.extraData)
+    const isUnknown = caller === 'unknown'
+    const refusal = isUnknown
+      ? 'the token of this process is unknown or revoked'
+      : this.#checkResources(resourceIds)
+    if (!isUnknown && refusal === '') this.#identify(message, caller)
     respond({
       type: isManager ? MessageType.RegisterTMResult : MessageType.RegisterRMResult,
       resultCode: refusal === '' ? ResultCode.Success : ResultCode.Failed,
@@ -344,33 +389,40 @@ export class Session implements Channel {
     })
     if (refusal !== '') return
     for (const resourceId of resourceIds) {
+      // This only counts the attempt. A refusal would also cut the client off from its other
+      // resources and its pending branches, so each phase-two call is checked instead.
+      this.rights.checkResource(resourceId)
       this.#channels.add(this, resourceId)
       this.#shell.resourceAvailable(resourceId)
     }
     this.upstream?.repeat(message)
   }
 
-  #identify(message: RegisterTMRequest | RegisterRMRequest): void {
+  #identify(message: RegisterTMRequest | RegisterRMRequest, caller: Caller | undefined): void {
     this.#identity = message
     this.#version = message.version
     this.#peer!.clientVersion = message.version
     this.applicationId = message.applicationId
     this.#group = message.transactionServiceGroup
-    this.clientId = `${message.applicationId}:${this.#connection.remoteAddress}`
+    this.rights = new ClientRights(this.access, caller)
+    const { callerHash } = this.rights
+    const suffix = callerHash && `#${callerHash}`
+    this.clientId = `${message.applicationId}:${this.#connection.remoteAddress}${suffix}`
   }
 
-  /** Returns the reason for refusing the client; '' if it is accepted, also without a proof. */
-  #checkProof(extraData: string): string {
-    const proof = decodeProof(extraData)
-    if (proof === undefined || this.access === openAccess) return ''
-    const caller = this.access.callerOfProof(proof, proofAudience)
-    if (caller === undefined) {
-      // A refusal would fail the client's waiting calls. They outlast a new connection.
-      if (this.access.checkProofLimit?.(proof)) this.#connection.socket.destroy()
-      return 'the token of this process is unknown or revoked'
-    }
-    closeWhenLatestRevoked(this.access, this.#connection.socket, caller)
-    return ''
+  /** The owner of the client's token, or else of its certificate; undefined if it has neither. */
+  #findCaller(extraData: string): Caller | 'unknown' | undefined {
+    const [{ access }, { socket }] = [this, this.#connection]
+    const [proof, token] = [decodeProof(extraData), decodeToken(extraData)]
+    if ((proof ?? token) === undefined || access === openAccess) return callerOfSocket(socket)
+    const caller =
+      proof === undefined
+        ? access.callerOfToken(token!)
+        : access.callerOfProof(proof, proofAudience)
+    if (caller !== undefined) closeWhenLatestRevoked(access, socket, caller)
+    // A refusal would fail the client's waiting calls. They outlast a new connection.
+    else if (proof !== undefined && access.checkProofLimit?.(proof)) socket.destroy()
+    return caller ?? 'unknown'
   }
 
   /** Returns the reason for refusing the resources; '' if they are accepted. */
@@ -431,54 +483,4 @@ function splitResources(resourceIds: string): string[] {
   return resourceIds
     .split(',', 2 * maxResourcesPerChannel)
     .filter((resourceId) => resourceId !== '')
-}
-
-/** One attempt to end a branch. */
-class BranchEndCall extends SeataCall {
-  readonly message: AnsweredRequest
-  readonly timeoutMs = branchCallTimeoutMs
-  readonly #call: BranchCall
-  readonly #done: (outcome: BranchOutcome) => void
-
-  constructor(call: BranchCall, done: (outcome: BranchOutcome) => void) {
-    super()
-    const { xid, branchId, branchType, resourceId, applicationData } = call
-    this.#call = call
-    this.#done = done
-    this.message = {
-      type: call.direction === 'commit' ? MessageType.BranchCommit : MessageType.BranchRollback,
-      xid,
-      branchId,
-      branchType,
-      resourceId,
-      applicationData,
-    }
-  }
-
-  onAnswer(response: ResponseMessage): void {
-    if (
-      response.type !== MessageType.BranchCommitResult &&
-      response.type !== MessageType.BranchRollbackResult
-    ) {
-      return
-    }
-    // An unretryable status arrives as a failed result, because only a failed result can carry a
-    // reason.
-    const isUnretryable =
-      response.branchStatus === BranchStatus.PhaseTwo_CommitFailed_Unretryable ||
-      response.branchStatus === BranchStatus.PhaseTwo_RollbackFailed_Unretryable
-    if (response.resultCode === ResultCode.Failed && !isUnretryable) {
-      return this.#done(failedOutcome(this.#call, response.msg))
-    }
-    const { xid, branchId } = this.#call
-    const isEnded =
-      response.branchStatus === BranchStatus.PhaseTwo_Committed ||
-      response.branchStatus === BranchStatus.PhaseTwo_Rollbacked
-    const error = isEnded ? '' : response.msg || nameOf(BranchStatus, response.branchStatus)
-    this.#done({ xid, branchId, status: response.branchStatus, error })
-  }
-
-  onFailure(error: SetteeError): void {
-    this.#done(failedOutcome(this.#call, isSetteeError(error) ? error.message : messageOf(error)))
-  }
 }

@@ -87,6 +87,8 @@ export interface ClientOptions {
   readonly version?: string
   /** Resources to serve; without them the client is a transaction manager. */
   readonly resourceIds?: string
+  /** The lines of `key=value` in the registration. */
+  readonly extraData?: string
   /** False opens the connection alone. */
   readonly registers?: boolean
 }
@@ -155,8 +157,8 @@ export class TestClient {
   }
 
   register(options: ClientOptions = {}): Promise<ResponseMessage> {
-    const { applicationId = 'shop', version = '2.6.0', resourceIds } = options
-    const identity = { version, applicationId, transactionServiceGroup: 'default', extraData: '' }
+    const { applicationId = 'shop', version = '2.6.0', resourceIds, extraData = '' } = options
+    const identity = { version, applicationId, transactionServiceGroup: 'default', extraData }
     return this.ask(
       resourceIds === undefined
         ? { type: MessageType.RegisterTM, ...identity }
