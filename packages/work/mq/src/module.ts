@@ -241,7 +241,9 @@ function limitsOf({ dataDir, cluster }: AppContext, config: Config<typeof settin
 function createBroker(ctx: AppContext, limits: QueueLimits, files: JournalFiles): Broker {
   const { dataDir, clock, random, log, fail } = ctx
   const { segmentBytes } = limits
-  const isProtected = (topic: string) => ctx.access.isEnforced?.('consume', topic) ?? false
+  const isProtected = (topic: string, group: string): boolean =>
+    ctx.access.isEnforced?.('consume', topic) === true ||
+    ctx.access.isEnforced?.('consumeGroup', group) === true
   const brokerOptions = { limits, clock, log, onFailed: fail, isProtected }
   if (dataDir === null) {
     return new Broker({ ...brokerOptions, journal: createRetainingMemoryJournal(segmentBytes) })

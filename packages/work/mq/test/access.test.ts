@@ -202,3 +202,34 @@ test('a service that waits for dead letters before the group exists neither gets
   assert.equal(broker.subscriptionOf('orders', 'mail').leases.dead.size, 1)
   assert.equal((await mail.call(exchanges.receive, deadLettersOf('mail'))).length, 1)
 })
+
+test('only a listed service may use a group or its dead letters, on each protocol', async (t) => {
+  const { bolt, rocket, tokenOf, access, broker } = await startQueue(t)
+  access.setRules({ groups: { mail: { consume: ['mail'] }, '%SITE%*': { consume: [] } } })
+  const [mail, other] = [await bolt(tokenOf('mail')), await bolt(tokenOf('other'))]
+  const otherRocket = rocket(tokenOf('other'))
+  await other.call(exchanges.send, message)
+  await assert.rejects(other.call(exchanges.receive, { ...receive, startsAtEnd: true }), denied)
+  assert.equal(await otherRocket.code('QueryAssignment', names), 'FORBIDDEN')
+  assert.equal(await otherRocket.code('ReceiveMessage', pushReceive), 'FORBIDDEN')
+  const position = { serial: 0, next: 0, mark: '' }
+  const exported = {
+    topic: 'orders',
+    site: 'bank',
+    confirmed: position,
+    reported: position,
+    waitMs: 0,
+  }
+  await assert.rejects(other.call(exchanges.export, exported), denied)
+  assert.equal(broker.state.subscriptions.size, 0)
+  const { receipt } = (await mail.call(exchanges.receive, receive))[0]!
+  const settle = { ...subscription, ...ack, receipt }
+  await assert.rejects(other.call(exchanges.settle, settle), denied)
+  assert.equal(await otherRocket.ack(receipt), 'FORBIDDEN')
+  const deadLetters = { ...receive, topic: '%DLQ%mail', group: 'other' }
+  await assert.rejects(other.call(exchanges.receive, deadLetters), denied)
+  assert.equal((await other.call(exchanges.receive, { ...receive, group: 'other' })).length, 1)
+  access.setRules({ groups: { '*': { consume: [] } } })
+  await mail.call(exchanges.settle, settle)
+  await assert.rejects(mail.call(exchanges.receive, receive), denied)
+})

@@ -9,6 +9,7 @@ import { log } from '@settee/observe/log'
 import { saga } from '@settee/saga/internal/module'
 import { jobSettings } from '@settee/scheduler'
 import { scheduler } from '@settee/scheduler/internal/module'
+import { state } from '@settee/state/internal/module'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { tx } from '@settee/tx/internal/module'
 
@@ -25,6 +26,7 @@ export async function startSite(t: TestContext, rules: RuleFile) {
     scheduler,
     saga,
     mq,
+    state,
     http({ port: 0, acceptsApplications: true }),
   ])
 

@@ -6,7 +6,7 @@ import { mqError } from '../errors.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
-import type { Envelope } from '../protocol/message.ts'
+import { deadLetterTopicOf, type Envelope } from '../protocol/message.ts'
 import type { ExportBatch, ExportRequest, ImportRequest } from '../protocol/transfer.ts'
 
 /** Time limit of `hasId`, so that a transaction does not depend on the queue being available. */
@@ -26,8 +26,11 @@ export class FrameEngine implements Engine {
     )
   }
 
-  check({ topic }: Envelope): Promise<void> {
-    return this.#precheck(topic)
+  async check({ topic }: Envelope): Promise<void> {
+    // The coordinator checks the topic's own right. Only the queue knows those of a group's topics.
+    if (topic.startsWith(deadLetterTopicOf('')))
+      await this.#caller.call(exchanges.hasId, { topic, id: '' })
+    else await this.#precheck(topic)
   }
 
   send(message: Envelope): Promise<Stored> {

@@ -280,7 +280,7 @@ class Sender implements Producer {
           'transaction; write the content to the database and send its key',
       )
     }
-    const { engine } = this.#queueConnection
+    const { engine, system } = this.#queueConnection
     await engine.check?.(message)
     const claimKey =
       hasCallerId && engine.hasId ? `${message.xid} ${message.topic} ${message.id}` : ''
@@ -293,10 +293,12 @@ class Sender implements Producer {
       return { recallHandle: '', isDuplicate: true }
     const summary = `send ${message.id} to ${message.topic}`
     const orderKey = message.orderKey === '' ? undefined : `mq:${message.topic}/${message.orderKey}`
+    // The access rules do not apply to RocketMQ.
+    const needs = system === 'settee' ? (['send', message.topic] as const) : undefined
     try {
       await this.#joinTransaction(
         { message: writer.bytes().toString('base64') },
-        { summary, orderKey, lane: message.topic },
+        { summary, orderKey, lane: message.topic, needs },
       )
     } catch (error) {
       this.#claimedIds.delete(claimKey)

@@ -4,6 +4,7 @@ import { createExchangeListener, maxCallsAtOnce } from '@settee/bolt/internal'
 import type { Answerer, ExchangeServerContext, Visit } from '@settee/bolt/internal'
 import { openAccess } from '@settee/kit/internal'
 import type { Connection, Listener } from '@settee/wire/internal'
+import { siteGroupPrefix } from '../core/position.ts'
 import { mqError } from '../errors.ts'
 import { release, type Delivery, type ReceiveRequest, type Stored } from '../protocol/engine.ts'
 import { protocol, type exchanges } from '../protocol/frames.ts'
@@ -74,10 +75,11 @@ class ClientSession implements Visit<typeof exchanges> {
     },
     receive: (request) => this.#receive(request),
     export: async (request) => {
-      this.#access.require('consume', request.topic)
+      const group = siteGroupPrefix + request.site
+      this.#access.requireSubscription(request.topic, group)
       const batch = await this.#broker.exporter.read(request, this.#client)
       // The right may have been withdrawn during the wait.
-      this.#access.require('consume', request.topic)
+      this.#access.requireSubscription(request.topic, group)
       return batch
     },
     import: (request) => {
@@ -135,7 +137,7 @@ class ClientSession implements Visit<typeof exchanges> {
 
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const broker = this.#broker
-    this.#access.require('consume', request.topic)
+    this.#access.requireSubscription(request.topic, request.group)
     if (this.#interruption === undefined) {
       this.#interruption = new AbortController()
       setMaxListeners(maxCallsAtOnce, this.#interruption.signal)

@@ -35,7 +35,7 @@ export interface BrokerOptions extends StoreOptions {
   /** Returns the free disk space. Default: unlimited. */
   readonly readFreeBytes?: () => Promise<number>
   /** Whether access rules restrict who consumes a topic. Default: never. */
-  readonly isProtected?: (topic: string) => boolean
+  readonly isProtected?: (topic: string, group: string) => boolean
 }
 
 const maxWaitMs = 60_000
@@ -48,7 +48,7 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly exporter: Exporter
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
-  readonly #isProtected: (topic: string) => boolean
+  readonly #isProtected: (topic: string, group: string) => boolean
   readonly #forwarder: DeadLetterForwarder
   readonly #dispatcher: Dispatcher
   readonly #loop: DispatchLoop
@@ -316,7 +316,7 @@ export class Broker extends DeprecatedBrokerMembers {
     store.append('subscribed', { topicId: this.openTopic(topic).id, group, policy, startsAtEnd })
     const subscription = state.subscriptionOf(topic, group)!
     // Whoever waits for the group's dead letters now also needs the right on this topic.
-    if (previousPolicy === undefined && this.#isProtected(topic))
+    if (previousPolicy === undefined && this.#isProtected(topic, group))
       this.#dispatcher.dismiss((one) => one.topic.name === deadLetterTopicOf(group))
     if (previousPolicy === undefined || !haveSameTags(previousPolicy.tags, policy.tags)) {
       this.#dispatcher.rollouts.forget(subscription)

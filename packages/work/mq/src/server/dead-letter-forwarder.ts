@@ -23,14 +23,14 @@ interface ForwarderHost {
 export class DeadLetterForwarder {
   readonly #broker: ForwarderHost
   readonly #wake: (subscription: Subscription) => void
-  readonly #isProtected: (topic: string) => boolean
+  readonly #isProtected: (topic: string, group: string) => boolean
   /** The subscriptions whose dead letters a consumer has asked for, with the right to them. */
   #requested = new WeakSet<Subscription>()
 
   constructor(
     broker: ForwarderHost,
     wake: (subscription: Subscription) => void,
-    isProtected: (topic: string) => boolean,
+    isProtected: (topic: string, group: string) => boolean,
   ) {
     this.#isProtected = isProtected
     this.#broker = broker
@@ -62,12 +62,12 @@ export class DeadLetterForwarder {
   }
 
   /**
-   * Whether the group's dead-letter topic has a consumer group. For a protected topic that is not
+   * Whether the group's dead-letter topic has a consumer group. For a protected topic or group that is not
    * enough, because anyone may have created that group before the subscription or the rule existed.
    */
   #isForwarded(subscription: Subscription): boolean {
     const { id, topic, group } = subscription
-    if (this.#isProtected(topic.name) && !this.#requested.has(subscription)) return false
+    if (this.#isProtected(topic.name, group) && !this.#requested.has(subscription)) return false
     const { subscriptions, topics } = this.#broker.store.state
     if (!subscriptions.has(id) || topic.name.startsWith(deadLetterPrefix)) return false
     return Boolean(topics.get(deadLetterTopicOf(group))?.subscriptions.size)

@@ -1,4 +1,4 @@
-/** Applies the access rules to topics, for every protocol that applications use. */
+/** Applies the access rules to topics and consumer groups, for every protocol that applications use. */
 import { isSameService } from '@settee/bolt/internal'
 import type { Access, Caller, SetteeError } from '@settee/kit/internal'
 import type { QueueState } from '../core/state.ts'
@@ -26,11 +26,31 @@ export class TopicAccess {
     if (denial !== undefined) throw denial
   }
 
-  /** `%DLQ%GROUP` holds messages of all topics of that group, so it also needs their rights. */
+  /** @throws SETTEE_ACCESS_DENIED. */
+  requireGroup(group: string): void {
+    const denial = this.#checkGroup(group)
+    if (denial !== undefined) throw denial
+  }
+
+  /** @throws SETTEE_ACCESS_DENIED, SETTEE_MQ_BAD_OPTION. */
+  requireSubscription(topic: string, group: string): void {
+    this.require('consume', topic)
+    this.requireGroup(group)
+  }
+
+  #checkGroup(group: string): SetteeError | undefined {
+    return this.#access.permission('consumeGroup', group).check(this.caller)
+  }
+
+  /**
+   * `%DLQ%GROUP` holds messages of all topics of that group, so it also needs their rights. Consuming
+   * it also needs the right to that group.
+   */
   check(action: 'send' | 'consume', topic: string): SetteeError | undefined {
     let denial = this.#access.permission(action, topic).check(this.caller)
     if (!topic.startsWith(deadLetterPrefix)) return denial
     const group = topic.slice(deadLetterPrefix.length)
+    if (action === 'consume') denial ??= this.#checkGroup(group)
     for (const one of this.#state.subscriptions.values()) {
       if (one.group === group)
         denial ??= this.#access.permission(action, one.topic.name).check(this.caller)
@@ -46,7 +66,7 @@ export class TopicAccess {
   requireLease(consumer: string, topic: string, group: string, receipt: string): void {
     const holder = this.#state.subscriptionOf(topic, group)?.holderOf(receipt, true)?.consumer
     if (holder === undefined || holder === consumer) return
-    this.require('consume', topic)
+    this.requireSubscription(topic, group)
     if (!isSameService(holder, consumer)) throw leaseLost(topic, group)
   }
 }

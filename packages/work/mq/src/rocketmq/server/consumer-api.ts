@@ -100,7 +100,7 @@ export class ConsumerApi {
   ): Promise<ResponseDraft<'ReceiveMessage'>[]> {
     const { state, store } = this.#broker
     const request = toReceiveRequest(wireRequest, call.timeoutMs)
-    client.access.require('consume', request.topic)
+    client.access.requireSubscription(request.topic, request.group)
     const attemptId = wireRequest.attemptId.length > maxNameLength ? '' : wireRequest.attemptId
     this.markConsuming(client, request.group)
     this.#checkBacklogAndReclaim(request, client, attemptId)

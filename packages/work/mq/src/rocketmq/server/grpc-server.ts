@@ -120,6 +120,7 @@ function createHandlers(producerApi: ProducerApi, consumerApi: ConsumerApi): Han
     async QueryAssignment(request, client) {
       checkGroup(request.group.name)
       consumerApi.markConsuming(client, request.group.name)
+      client.access.requireGroup(request.group.name)
       return { status: ok, assignments: [{ messageQueue: queueOf(request) }] }
     },
     async Heartbeat({ group }, client) {
