@@ -256,7 +256,7 @@ export class Commands {
     store.addLease(lease)
     if (name === '') return number(0)
     const token = lock?.token ?? ++store.lastToken
-    store.locks.set({ key: name, token, leases: [...(lock?.leases ?? []), id] })
+    store.locks.set({ key: name, token, leases: lock?.leases.concat(id) ?? [id] })
     return number(lock === undefined ? token : 0)
   }
 

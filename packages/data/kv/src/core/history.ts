@@ -9,6 +9,8 @@ const replyBytes = 256 * 1024
 export class History {
   /** All events after this revision are present. */
   oldestRevision = 0
+  /** The size of all events that this object has been given. It is not replicated. */
+  addedBytes = 0
   /** Called with each new event. It must not change the state. */
   onAdd: ((event: Item) => void) | undefined
   #events: (Item | undefined)[] = []
@@ -22,6 +24,7 @@ export class History {
   add(event: Item): void {
     this.#events.push(event)
     this.#sizeBytes += sizeOf(event)
+    this.addedBytes += sizeOf(event)
     this.onAdd?.(event)
   }
 

@@ -77,6 +77,20 @@ test('a snapshot is not affected by the commands that follow it', () => {
   assert.deepEqual(Buffer.concat([...chunks]), expected)
 })
 
+test('a cut snapshot changes nothing, and a whole one does not disturb one being read', () => {
+  const range = new TestRange()
+  const { machine } = range
+  const empty = snapshotOf(machine)
+  for (const key of 'abc') range.call(put(key))
+  const [whole, pending] = [snapshotOf(machine), machine.snapshot()]
+  machine.restore(empty)
+  assert.deepEqual(Buffer.concat([...pending]), whole)
+  for (let length = 0; length < whole.length; length++) {
+    assert.throws(() => machine.restore(whole.subarray(0, length)), { code: 'SETTEE_KV_FORMAT' })
+    assert.deepEqual(snapshotOf(machine), empty)
+  }
+})
+
 test('a cut command is refused without effect, and a newer format stops the replica', () => {
   const range = new TestRange()
   range.call(transaction(put('a', 'value'), put('b')))

@@ -15,8 +15,9 @@ import {
   type Reply,
   type ServerCommand,
 } from '../protocol/messages.ts'
+import { PendingSnapshot } from './pending-snapshot.ts'
 import { Sessions } from './sessions.ts'
-import { captureSnapshot, decodeSnapshot } from './snapshot.ts'
+import { captureSnapshot, checkSnapshot, decodeSnapshot } from './snapshot.ts'
 import { Store } from './store.ts'
 
 const done: Reply = { type: 'number', value: 0 }
@@ -35,6 +36,7 @@ export class KvMachine implements StateMachine<Uint8Array, Reply> {
   /** Undefined until the range has been configured. */
   commands: Commands | undefined
   readonly #onTick: (author: number) => void
+  readonly #snapshots = new Set<PendingSnapshot>()
 
   constructor(onTick: (author: number) => void = () => {}) {
     this.#onTick = onTick
@@ -44,25 +46,47 @@ export class KvMachine implements StateMachine<Uint8Array, Reply> {
   apply(bytes: Uint8Array, index: number): Reply {
     const input = inputOf(bytes)
     refuseNewerVersion('a command of a key range', uint.read(input), formatVersion, badFormat)
+    const { addedBytes } = this.store.history
     const reply =
       uint.read(input) === origins.server
         ? this.#applyServerCommand(serverCommandField.read(input), index)
         : this.#applyCall(input, index)
     const { store, commands } = this
     store.history.trim(commands?.config.limits.historyBytes ?? 0, store.revision)
+    if (this.#snapshots.size > 0) this.#advanceSnapshots(store.history.addedBytes - addedBytes)
     return reply
   }
 
   snapshot(): Iterable<Uint8Array> {
     const { store, sessions } = this
-    return captureSnapshot({ config: this.commands?.config, store, sessions })
+    const chunks = captureSnapshot({ config: this.commands?.config, store, sessions })
+    const snapshot = new PendingSnapshot(chunks)
+    this.#advanceSnapshots(0)
+    this.#snapshots.add(snapshot)
+    return snapshot
   }
 
+  /**
+   * The heap has no room for two states, so it releases the old one first. An unreadable snapshot
+   * is refused before that, and changes nothing.
+   */
   restore(snapshot: Uint8Array): void {
+    checkSnapshot(snapshot)
+    this.store = new Store()
+    this.sessions = new Sessions()
+    this.commands = undefined
+    this.#advanceSnapshots(Infinity)
     const { config, store, sessions } = decodeSnapshot(snapshot)
     this.store = store
     this.sessions = sessions
     this.commands = config && new Commands(store, config)
+  }
+
+  #advanceSnapshots(writtenBytes: number): void {
+    for (const snapshot of this.#snapshots) {
+      snapshot.onWritten(writtenBytes)
+      if (!snapshot.holdsRecords) this.#snapshots.delete(snapshot)
+    }
   }
 
   #applyServerCommand(command: ServerCommand, index: number): Reply {

@@ -97,7 +97,16 @@ function* encodeSections(
   yield output.take()
 }
 
+/** Throws what `decodeSnapshot` would, and keeps no record in memory. */
+export function checkSnapshot(bytes: Uint8Array): void {
+  readSnapshot(bytes, false)
+}
+
 export function decodeSnapshot(bytes: Uint8Array): RangeState {
+  return readSnapshot(bytes, true)
+}
+
+function readSnapshot(bytes: Uint8Array, keepsRecords: boolean): RangeState {
   const input = inputOf(bytes)
   refuseNewerVersion('the snapshot of a key range', uint.read(input), formatVersion, badFormat)
   const { config, revision, oldestRevision, lastToken, clockMs } = headerField.read(input)
@@ -105,11 +114,20 @@ export function decodeSnapshot(bytes: Uint8Array): RangeState {
   const sessions = new Sessions()
   store.history.oldestRevision = oldestRevision
   function readSection<Value>(field: Field<Value>, add: (value: Value) => void): void {
-    for (let left = uint.read(input); left > 0; left--) add(field.read(input))
+    for (let left = uint.read(input); left > 0; left--) {
+      const value = field.read(input)
+      if (keepsRecords) add(value)
+    }
   }
   readSection(itemField, (item) => store.addItem(item))
-  readSection(leaseField, (lease) => store.addLease(lease))
-  readSection(lockField, (lock) => store.locks.set(lock))
+  // Literals, arrays of the exact length and shared strings keep the state as small as it was.
+  readSection(leaseField, ({ key, ttlMs, deadlineMs, lock, owner }) =>
+    store.addLease({ key, ttlMs, deadlineMs, lock, owner }),
+  )
+  readSection(lockField, ({ key, token, leases }) => {
+    const ids = leases.map((id) => store.leases.get(id)?.key ?? id)
+    store.locks.set({ key: store.leases.get(ids[0] ?? '')?.lock ?? key, token, leases: ids })
+  })
   readSection(sequenceField, (sequence) => {
     store.sequences.set(sequence)
     store.sizeBytes += sizeOfSequence(sequence.key)

@@ -302,7 +302,17 @@ export const requestField: Field<Request> = union<Request>({
 const version = { key: text, value: text, createRevision: uint, modifyRevision: uint }
 const timing = { ttlMs: uint, deadlineMs: uint }
 
-export const itemField: Field<Item> = struct<Item>({ ...version, lease: text })
+/** An object literal takes less memory than the object that a struct builds field by field. */
+export const itemField: Field<Item> = {
+  ...struct<Item>({ ...version, lease: text }),
+  read: (input) => ({
+    key: text.read(input),
+    value: text.read(input),
+    createRevision: uint.read(input),
+    modifyRevision: uint.read(input),
+    lease: text.read(input),
+  }),
+}
 
 export const replyField: Field<Reply> = union<Reply>({
   number: { value: uint },
