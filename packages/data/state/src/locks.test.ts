@@ -111,6 +111,30 @@ test('without a confirmed renewal, the signal aborts before the lease ends', asy
   await assert.rejects(result, lost)
 })
 
+test('withLock does not fail when its lease is nearly over when the answer arrives', async (t) => {
+  const { ctx, clock } = await startManualStore(t)
+  const all = locks(ctx)
+  await all.renew('other', 'nobody')
+  const result = all.withLock('job', ({ signal }) => signal.aborted, { leaseMs: 1000 })
+  clock.advance(950)
+  assert.equal(await result, false)
+})
+
+test('a wait continues through an outage, and reports it at its time limit', async (t) => {
+  const { ctx, clock, controlPlane } = await startManualStore(t)
+  const all = locks(ctx)
+  await all.tryAcquire('job', { leaseMs: 600_000 })
+  const startMs = clock.monotonic()
+  let code: string | undefined
+  all.acquire('job', { waitMs: 100_000 }).catch((error) => (code = error.code))
+  await all.renew('other', 'nobody')
+  await all.renew('other', 'nobody')
+  await controlPlane.stop()
+  await until(() => (clock.advance(1000), code), { intervalMs: 1 })
+  assert.match(code!, /^SETTEE_STATE_(UNAVAILABLE|OUTCOME_UNKNOWN)$/)
+  assert.ok(clock.monotonic() - startMs >= 100_000)
+})
+
 test('an operator releases a lock by its token, which is logged and aborts its holder', async (t) => {
   const { ctx, clock, call } = await startManualStore(t)
   const { token, signal, finish, result } = await hold(locks(ctx), 300)

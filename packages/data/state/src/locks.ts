@@ -112,6 +112,12 @@ interface LockRequest {
   readonly leaseMs: number
 }
 
+interface Acquired {
+  readonly token: bigint
+  /** The lease cannot have begun before this time. */
+  readonly sentAtMs: number
+}
+
 const waitNames = { leaseMs: true, waitMs: true, signal: true }
 const leaseRange = { min: 1, max: longestTimerMs, unit: 'ms' }
 const pollBackoff = { minMs: 10, maxMs: 250 }
@@ -150,13 +156,13 @@ class LockClient {
 
   /**
    * Each waiter tries once, and then only the oldest of this process polls the store. A release in
-   * this process wakes it immediately.
-   * @returns the token, and the time before which the lease cannot have begun.
+   * this process wakes it immediately. Once the store has answered, an outage does not end the wait.
    */
   async wait(
     request: LockRequest,
     { signal, ...options }: AcquireOptions,
-  ): Promise<{ token: bigint; sentAtMs: number }> {
+    attempt: () => Promise<Acquired | undefined> = () => this.#tryOnce(request),
+  ): Promise<Acquired> {
     const { clock, random } = this.#ctx
     const waitMs = numberOption('waitMs', options.waitMs, 30_000, durationOrZeroRange, badOption)
     const deadlineMs = clock.monotonic() + waitMs
@@ -169,17 +175,23 @@ class LockClient {
       for (let attempts = 1; ; attempts++) {
         signal?.throwIfAborted()
         woken = Promise.withResolvers()
-        const sentAtMs = clock.monotonic()
-        const token = await this.attempt(request)
-        if (token !== undefined && !signal?.aborted) return { token, sentAtMs }
+        let outage: Error | undefined
+        const acquired = await attempt().catch((error: unknown) => {
+          if (attempts === 1 || !isOutage(error)) throw error
+          outage = error as Error
+        })
+        if (acquired !== undefined && !signal?.aborted) return acquired
         // If this release fails, the lease ends by itself.
-        if (token !== undefined) await this.release(request).catch(() => {})
+        if (acquired !== undefined) await this.release(request).catch(() => {})
         signal?.throwIfAborted()
         const remainingMs = deadlineMs - clock.monotonic()
         if (remainingMs <= 0) {
-          throw stateError(
-            'SETTEE_STATE_LOCK_TIMEOUT',
-            `the lock ${quote(request.name)} was still held after ${waitMs} ms; try again later, or raise waitMs`,
+          throw (
+            outage ??
+            stateError(
+              'SETTEE_STATE_LOCK_TIMEOUT',
+              `the lock ${quote(request.name)} was still held after ${waitMs} ms; try again later, or raise waitMs`,
+            )
           )
         }
         const pauseMs =
@@ -202,7 +214,9 @@ class LockClient {
     work: (lock: HeldLock) => Result | Promise<Result>,
     options: WithLockOptions,
   ): Promise<Result> {
-    const { token, sentAtMs } = await this.wait(request, options)
+    const { token, sentAtMs } = await this.wait(request, options, () =>
+      this.#tryAndConfirm(request),
+    )
     const renewal = this.#keepRenewed(request, sentAtMs)
     const signal = AbortSignal.any([renewal.signal, ...(options.signal ? [options.signal] : [])])
     const [outcome] = await Promise.allSettled([
@@ -224,6 +238,21 @@ class LockClient {
     if (released === undefined) renewal.signal.throwIfAborted()
     else if (released !== 'released') throw lockLost(request, 'the store has ended its lease')
     return outcome.value
+  }
+
+  async #tryOnce(request: LockRequest): Promise<Acquired | undefined> {
+    const sentAtMs = this.#ctx.clock.monotonic()
+    const token = await this.attempt(request)
+    return token === undefined ? undefined : { token, sentAtMs }
+  }
+
+  /** After a slow answer, only a renewal shows that the lease still exists. The owner is unique. */
+  async #tryAndConfirm(request: LockRequest): Promise<Acquired | undefined> {
+    const acquired = await this.#tryOnce(request)
+    const nowMs = this.#ctx.clock.monotonic()
+    if (acquired === undefined || nowMs < acquired.sentAtMs + request.leaseMs / 2) return acquired
+    const isHeld = (await this.renew(request)) === 'renewed'
+    return isHeld ? { token: acquired.token, sentAtMs: nowMs } : undefined
   }
 
   /** A lease is counted from the moment when its request was sent, which is before the store's count. */
@@ -269,6 +298,13 @@ class LockClient {
     const check = (): void => void (clock.monotonic() >= safeUntilMs && lose(failure))
     return { signal: controller.signal, check, stop }
   }
+}
+
+function isOutage(error: unknown): boolean {
+  return (
+    isSetteeError(error, 'SETTEE_STATE_UNAVAILABLE') ||
+    isSetteeError(error, 'SETTEE_STATE_OUTCOME_UNKNOWN')
+  )
 }
 
 function oldestOf(waiters: Set<() => void> | undefined): (() => void) | undefined {

@@ -1,25 +1,30 @@
-/** A lease that the client keeps renewing, and the locks that are built on it. */
+/** A lease that the client keeps renewing. */
 import { randomUUID } from 'node:crypto'
-import { hostname } from 'node:os'
 import { isSetteeError, longestTimerMs, type Timer } from '@settee/kit/internal'
 import { readInteger } from './arguments.ts'
 import { kvError } from '../errors.ts'
-import { encodeKey, findRange, quoteKey } from '../protocol/keys.ts'
-import { pollMs, type Grant } from '../protocol/messages.ts'
+import type { Grant } from '../protocol/messages.ts'
+import type { CallSettings } from './call.ts'
 import type { Router } from './router.ts'
-import type { KvLease, KvLock, LockOptions } from '../types.ts'
+import type { KvLease } from '../types.ts'
 
 /** The share of its time to live for which a lease is trusted. The rest covers clock drift. */
 const trustedShare = 0.9
 
 export class Lease implements KvLease {
   readonly id: string = randomUUID()
+  /** Whether the store has refused a renewal, because the lease had ended there. */
+  hasExpired = false
   readonly #router: Router
   readonly #ranges: readonly number[]
   readonly #ttlMs: number
   /** The client's leases that have not ended. */
   readonly #active: Set<Lease>
   readonly #controller = new AbortController()
+  /** Nothing relies on a lease that waits for a lock, so only the store can end it. */
+  #isWaiting = false
+  /** When the last confirmed grant or renewal was sent. */
+  #renewedMs = -Infinity
   #trustedUntilMs = Infinity
   #timers: Timer[] = []
   #revoking: Promise<void> | undefined
@@ -37,14 +42,18 @@ export class Lease implements KvLease {
     return this.#controller.signal
   }
 
-  /** Resolves with the lock's token, or with 0. */
-  async grant(claim: Pick<Grant, 'lock' | 'owner' | 'waits'>): Promise<number> {
+  /** Resolves with the lock's token, or with 0. With `waits`, call `confirm` when it has the lock. */
+  async grant(
+    claim: Pick<Grant, 'lock' | 'owner' | 'waits'>,
+    settings?: CallSettings,
+  ): Promise<number> {
+    this.#isWaiting = claim.waits
     const sentMs = this.#router.options.clock.monotonic()
     const command = { type: 'grant', lease: this.id, ttlMs: this.#ttlMs, ...claim } as const
     this.#active.add(this)
     try {
       const [reply] = await Promise.all(
-        this.#ranges.map(async (range) => this.#router.write<'number'>(range, command)),
+        this.#ranges.map(async (range) => this.#router.write<'number'>(range, command, settings)),
       )
       if (claim.lock !== '' && !claim.waits && reply!.value === 0) {
         this.#active.delete(this)
@@ -52,7 +61,7 @@ export class Lease implements KvLease {
       }
       this.#extend(sentMs)
       // After a slow grant, only a renewal shows that the lease still exists.
-      if (this.#router.options.clock.monotonic() > sentMs + this.#ttlMs / 2) {
+      if (!claim.waits && this.#router.options.clock.monotonic() > sentMs + this.#ttlMs / 2) {
         this.#extend(this.#router.options.clock.monotonic())
         await this.#renew()
       }
@@ -62,6 +71,20 @@ export class Lease implements KvLease {
       this.abandon(error)
       throw error
     }
+  }
+
+  /** Ends the wait. After a slow answer, only a renewal shows that the lease still exists. */
+  async confirm(): Promise<void> {
+    const { clock } = this.#router.options
+    const isOlderThan = (share: number) =>
+      clock.monotonic() >= this.#renewedMs + share * this.#ttlMs
+    if (isOlderThan(0.5)) {
+      do await this.#renew()
+      while (isOlderThan(trustedShare) && !this.signal.aborted)
+    }
+    this.#isWaiting = false
+    this.#extend(this.#renewedMs)
+    this.signal.throwIfAborted()
   }
 
   revoke(timeoutMs?: number): Promise<void> {
@@ -92,13 +115,14 @@ export class Lease implements KvLease {
   /** The server counts from a later moment than `sentMs`. */
   #extend(sentMs: number): void {
     if (this.#controller.signal.aborted) return
-    const elapsedMs = this.#router.options.clock.monotonic() - sentMs
-    this.#trustedUntilMs = sentMs + this.#ttlMs * trustedShare
+    this.#renewedMs = Math.max(this.#renewedMs, sentMs)
+    const elapsedMs = this.#router.options.clock.monotonic() - this.#renewedMs
     for (const timer of this.#timers) timer.cancel()
-    this.#timers = [
-      this.#router.after(this.#ttlMs * trustedShare - elapsedMs, () => this.#lose()),
-      this.#router.after(this.#ttlMs / 3 - elapsedMs, () => void this.#renew()),
-    ]
+    this.#timers = [this.#router.after(this.#ttlMs / 3 - elapsedMs, () => void this.#renew())]
+    if (this.#isWaiting) return
+    const trustedMs = this.#ttlMs * trustedShare
+    this.#trustedUntilMs = this.#renewedMs + trustedMs
+    this.#timers.push(this.#router.after(trustedMs - elapsedMs, () => this.#lose()))
   }
 
   /** Resolves when the lease is renewed or lost. */
@@ -115,8 +139,9 @@ export class Lease implements KvLease {
         )
         return this.#extend(sentMs)
       } catch (error) {
-        if (isSetteeError(error, 'SETTEE_KV_LEASE_LOST')) return this.abandon(error)
         if (this.signal.aborted) return
+        this.hasExpired = isSetteeError(error, 'SETTEE_KV_LEASE_LOST')
+        if (this.hasExpired || (this.#isWaiting && !isOutage(error))) return this.abandon(error)
         await new Promise<void>((resolve) => this.#router.after(attemptMs / 10, resolve))
       }
     }
@@ -135,54 +160,9 @@ export class Lease implements KvLease {
   }
 }
 
-/** Resolves with undefined if the lock is held and `waitMs` is 0. */
-export async function takeLock(
-  router: Router,
-  active: Set<Lease>,
-  name: string,
-  options: LockOptions & { readonly waitMs: number; readonly signal?: AbortSignal },
-): Promise<KvLock | undefined> {
-  const { ttlMs = 10_000, owner = `${hostname()}:${process.pid}`, waitMs, signal } = options
-  const lock = encodeKey('lock', name)
-  const range = findRange(router.splitKeys, lock)
-  const lease = new Lease(router, [range], ttlMs, active)
-  signal?.throwIfAborted()
-  let token = await lease.grant({ lock, owner: encodeKey('owner', owner), waits: waitMs > 0 })
-  if (token === 0 && waitMs === 0) return undefined
-  const timer =
-    waitMs === Infinity || token > 0
-      ? undefined
-      : router.after(waitMs, () => lease.abandon(lockTimeout(lock, waitMs)))
-  const abort = (): void => lease.abandon(signal!.reason)
-  if (signal?.aborted === true) abort()
-  signal?.addEventListener('abort', abort)
-  try {
-    const attemptMs = pollMs + router.options.attemptTimeoutMs
-    const settings = { signal: lease.signal, attemptMs, timeoutMs: Infinity }
-    const request = { type: 'awaitLock', lock, lease: lease.id } as const
-    while (token === 0) token = (await router.request<'number'>(range, request, settings)).value
-    lease.signal.throwIfAborted()
-  } catch (error) {
-    lease.abandon(error)
-    throw error
-  } finally {
-    timer?.cancel()
-    signal?.removeEventListener('abort', abort)
-  }
-  return {
-    name,
-    owner,
-    token: BigInt(token),
-    condition: { lock: name, token: BigInt(token) },
-    get signal() {
-      return lease.signal
-    },
-    release: () => lease.revoke(),
-    [Symbol.asyncDispose]: () => lease[Symbol.asyncDispose](),
-  }
-}
-
-export function lockTimeout(lock: string, waitMs: number): Error {
-  const message = `the lock ${quoteKey(lock)} is still held after ${waitMs} ms; listLocks shows its owner`
-  return kvError('SETTEE_KV_LOCK_TIMEOUT', message)
+export function isOutage(error: unknown): boolean {
+  return (
+    isSetteeError(error, 'SETTEE_KV_UNAVAILABLE') ||
+    isSetteeError(error, 'SETTEE_KV_OUTCOME_UNKNOWN')
+  )
 }
