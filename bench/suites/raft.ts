@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- raft [writes] [commit-lag] [election] [idle]`: three Raft nodes in three
- * processes, compared with etcd and JRaft. It needs Linux, etcd, Java and Maven.
+ * `npm run bench -- raft [writes] [commit-lag] [election] [idle] [watches]`: three Raft nodes in
+ * three processes, compared with etcd and JRaft. It needs Linux, etcd, Java and Maven. `watches`
+ * has one node and no peer.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,6 +11,7 @@ import { measureCommitLag } from './raft/commit-lag.ts'
 import { measureElection } from './raft/election.ts'
 import { measureIdle } from './raft/idle.ts'
 import type { Setup } from './raft/setup.ts'
+import { measureWatches } from './raft/watches.ts'
 import { measureWrites } from './raft/writes.ts'
 
 const cases: Readonly<Record<string, (setup: Setup) => Promise<void>>> = {
@@ -17,6 +19,7 @@ const cases: Readonly<Record<string, (setup: Setup) => Promise<void>>> = {
   'commit-lag': measureCommitLag,
   election: measureElection,
   idle: measureIdle,
+  watches: measureWatches,
 }
 
 export async function run(options: BenchOptions): Promise<Row[]> {

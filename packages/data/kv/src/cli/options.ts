@@ -1,5 +1,5 @@
 /** The flags of `settee kv`, and their names in the store's error messages. */
-import { processSettings, tlsSettings } from '@settee/boot/internal'
+import { processSettings, tlsSettings, tokenSettings } from '@settee/boot/internal'
 import { booleanOption } from '@settee/boot/internal/cli'
 import { isSetteeError, type Config } from '@settee/kit/internal'
 import { defaultLimits, defaultMaxWaiters, defaultMaxWatches } from '../server/limits.ts'
@@ -23,6 +23,7 @@ export const clientOptions = {
 /** The flags that `kv serve` passes to the application around the node. */
 export const appOptions = {
   token: secret('Token of nodes and clients. With NEW,OLD both are accepted.'),
+  ...tokenSettings,
   ...tlsSettings,
   'tls.check-every': processSettings['tls.check-every'],
   'allow-plaintext': text('Networks that may connect without TLS, such as raft=10.1.0.0/16.'),
