@@ -3,6 +3,7 @@ import {
   isSetteeError,
   messageOf,
   runWithContext,
+  sleep,
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
@@ -14,11 +15,8 @@ import { StartupRecorder } from './startup/recorder.ts'
 
 /** The pause between attempts while the journal's database is unavailable, in ms. */
 const retryDelayMs = 500
-/**
- * The maximum number of attempts at the first start. An attempt fails if the node's state becomes
- * outdated while it starts, for example through a checkpoint.
- */
-const maxFirstAttempts = 5
+/** How often the first start logs why it starts over, in ms. */
+const reportIntervalMs = 30_000
 
 export class RejoiningApp implements RunningApp {
   readonly #options: ProcessOptions
@@ -59,7 +57,7 @@ export class RejoiningApp implements RunningApp {
   }
 
   start(options: StartOptions): Promise<void> {
-    const started = this.#startFirst(1, options).catch(async (error: unknown) => {
+    const started = this.#startFirst(options).catch(async (error: unknown) => {
       await this.#closeMembership()
       throw error
     })
@@ -106,18 +104,24 @@ export class RejoiningApp implements RunningApp {
     return newProcess
   }
 
-  async #startFirst(attempt: number, options: StartOptions): Promise<void> {
-    try {
-      if (options.opensLater) {
-        await this.#process.stop()
-        throw badOption('a node of a cluster opens by itself; start it without opensLater')
+  /** Starts over while the node becomes outdated during its start, as on a starved machine. */
+  async #startFirst(options: StartOptions): Promise<void> {
+    if (options.opensLater) {
+      await this.#process.stop()
+      throw badOption('a node of a cluster opens by itself; start it without opensLater')
+    }
+    const { clock } = this.#options
+    for (let nextReportMs = -Infinity; ; this.#process = this.#create()) {
+      try {
+        return await this.#process.start(options)
+      } catch (error) {
+        if (!isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') || this.#isStopped) throw error
+        if (clock.monotonic() >= nextReportMs) {
+          this.context.log.component('system').warn(`${error.message}; retrying`)
+          nextReportMs = clock.monotonic() + reportIntervalMs
+        }
+        await sleep(retryDelayMs, clock)
       }
-      await this.#process.start(options)
-    } catch (error) {
-      if (!isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') || attempt === maxFirstAttempts)
-        throw error
-      this.#process = this.#create()
-      await this.#startFirst(attempt + 1, options)
     }
   }
 

@@ -7,7 +7,7 @@ import type { SqlEngine } from './server/engine/sql-engine.ts'
 import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
 
 export { openEngine } from './server/engine/sql-engine.ts'
-export { readCut } from './server/journal/cut.ts'
+export { readCut, readCutDespiteLoss } from './server/journal/cut.ts'
 export { isRaftUrl } from './server/raft/address.ts'
 export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
 

@@ -41,6 +41,16 @@ export const settings = {
     summary:
       'Time that the leader may be silent before another node takes over; set the same on all nodes.',
   },
+  'election-timeout': {
+    type: 'durationMs',
+    default: 0,
+    schema: v.pipe(
+      v.number(),
+      v.check((ms) => ms === 0 || (ms >= 50 && ms <= 600_000), 'must be 0, or from 50ms to 10m'),
+    ),
+    summary:
+      'With Raft, time that a member waits for a silent Raft leader before an election; 0 uses half of --cluster.lease, and at most 1s.',
+  },
   'checkpoint-size': {
     type: 'sizeBytes',
     default: 32 * 2 ** 20,

@@ -92,6 +92,9 @@ test('a leader steps down on request if another node can lead, repeatedly', asyn
     ;[leader, other] = [other, leader]
   }
   assert.equal(leader.context.changes.list(1)[0]!.outcome, 'done')
+  await until(() => hasSpare(leader))
+  const repeated = await post(leader, '/cluster/step-down', { address: nodeOf(other).self.address })
+  assert.deepEqual([repeated.status, repeated.text.includes('handing over')], [200, false])
   assert.deepEqual([nodes.probe.runningCount, nodes.failures], [1, []])
 })
 
@@ -128,6 +131,24 @@ test('a takeover that is deposed, or fails with a retryable error, starts over',
   assert.deepEqual([nodes.probe.runningCount, nodes.failures], [1, []])
 })
 
+test('a node that becomes outdated during its first start tries again, however often', async () => {
+  let attemptCount = 0
+  const slow = defineModule({
+    name: 'slow',
+    summary: '',
+    create: () => ({
+      async start() {
+        if (++attemptCount <= 5) throw clusterError('SETTEE_CLUSTER_OUTDATED', 'too slow')
+      },
+    }),
+  })
+  await using nodes = new TestCluster(
+    database.url,
+    createApp({ name: 'node' }).use(cluster).use(slow),
+  )
+  assert.equal(await nodes.start(0), await nodes.leader())
+})
+
 test('a change whose leader dies without responding is not sent again', async () => {
   await using nodes = createFixture()
   const [first, second] = [await nodes.start(0), await nodes.start(1)]
@@ -160,6 +181,9 @@ test('neither unauthenticated connections nor a broken one depose a leader; its 
   await until(async () => (await rolesAt(second)) === 'leader,lost')
   assert.equal((await post(second, '/cluster/forget', { address })).status, 200)
   assert.equal(await rolesAt(second), 'leader')
+  assert.match((await post(second, '/cluster/forget', { address })).text, /nothing was changed/)
+  const own = { address: nodeOf(second).self.address }
+  assert.equal((await post(second, '/cluster/forget', own)).status, 409)
 })
 
 test('nodes with a wrong address report that, and still report their status', async () => {

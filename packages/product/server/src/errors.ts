@@ -9,12 +9,13 @@ export const serverErrors = {
   },
   SETTEE_BACKUP_REFUSED: {
     retryable: false,
-    summary: 'There is nothing to back up, or the target of a restore is not empty.',
+    summary:
+      'There is nothing to back up, the backup would be incomplete, or the target of a restore is not empty.',
   },
   SETTEE_BACKUP_BUSY: { retryable: true, summary: 'Another backup is in progress.' },
   SETTEE_BACKUP_HALF_RESTORED: {
     retryable: false,
-    summary: 'A restore into this folder did not finish.',
+    summary: 'A restore into this folder, or a repair of it, did not finish.',
   },
 } as const
 

@@ -10,7 +10,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createFileOwner } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import { createControlPlane } from '@settee/server'
-import { takeOffline } from '@settee/server/internal/backup'
+import { repairFolder, takeOffline } from '@settee/server/internal/backup'
 import { createApp, producer, tcc, topic, transactions } from '../src/index.ts'
 import { runSettee } from './process.ts'
 
@@ -94,6 +94,11 @@ test('repair leaves a journal with a lost record as it is until keep or drop is 
     ['keep', 'kept', ['costs 1', 'costs 3']],
     ['drop', 'dropped', ['costs 1']],
   ] as const) {
+    // The repair ends before it has shown its result, so the next one must show it.
+    const options = { isDryRun: false, isOnlyCopy: false, laterRecords: choice }
+    const report = () => assert.fail('interrupted')
+    await assert.rejects(repairFolder(at(choice), { ...options, report }), /interrupted/)
+    await assert.rejects(takeOffline(at(choice), '').next(), /repair .* did not finish/)
     const output = await run(`repair --data ${choice} --later-records ${choice}`)
     assert.ok(output.includes(`later records that were ${fate}: 1.`), output)
     await using held = new AsyncDisposableStack()

@@ -74,8 +74,12 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
   return {
     stepDown({ address: requestedAddress }, { describe }) {
       const { address } = node.self
-      if (requestedAddress !== '' && requestedAddress !== address)
-        throw refused(`the leader is ${address}, not ${requestedAddress}`)
+      if (requestedAddress !== '' && requestedAddress !== address) {
+        const text = `the leader is ${address}, not ${requestedAddress}`
+        // An interrupted command may have made that node step down.
+        if (node.peers.some((peer) => peer.address === requestedAddress)) return { outcome: text }
+        throw refused(text)
+      }
       if (!node.peers.some(({ isReachable, problem }) => isReachable && problem === '')) {
         throw refused('no other node is fit to take over; see settee cluster list')
       }
@@ -85,6 +89,9 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
     },
     forget({ address }, { describe }) {
       const lostPeers = node.peers.filter((peer) => peer.address === address && !peer.isReachable)
+      if (![node.self, ...node.peers].some((one) => one.address === address)) {
+        return { outcome: `no node at ${address} is listed, so nothing was changed` }
+      }
       if (lostPeers.length === 0) throw refused(`no node at ${address} is lost`)
       for (const peer of lostPeers) peer.forget()
       node.notifyChange()
@@ -97,7 +104,13 @@ function createActionHandlers(node: NodeView): Omit<ApiHandlers<ClusterMethods>,
       return { outcome: `"${name}" is a voting member; add it to --journal on all nodes` }
     },
     async removeMember({ name }, { describe }) {
-      await raftOf(node).removeMember(name)
+      const raft = raftOf(node)
+      if (!(await raft.removeMember(name))) {
+        const names = raft.describe().members.map((member) => `"${member.name}"`)
+        return {
+          outcome: `"${name}" is not a member, so nothing was changed; the members are ${names.join(', ')}`,
+        }
+      }
       describe({ message: `removed the Raft member "${name}"` })
       return { outcome: `"${name}" is no longer a member; stop it, and remove it from --journal` }
     },

@@ -102,6 +102,7 @@ export class Node implements Membership, PeersOwner, NodeView {
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
       onLeaseView: ({ leader: id, address, epoch }) => this.#onLease({ id, address, epoch }),
       onLead: () => this.#onLead(),
+      explainStartFailure: (error) => this.#explainStartFailure(error),
       onEnded: (error) =>
         isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') ? onLeft(error) : ctx.fail(error),
     })
@@ -194,9 +195,18 @@ export class Node implements Membership, PeersOwner, NodeView {
 
   join(): Promise<void> {
     return this.journals.join(this.self.address).catch((error: unknown) => {
-      // Nodes that start together cause elections, which must not end their first start.
-      throw this.raft && isEngineUnavailable(error) ? outdated(error.message) : error
+      throw this.#explainStartFailure(error)
     })
+  }
+
+  /**
+   * Makes the node start over instead of exiting, if time may remove the cause: an election, or a
+   * database or machine that is slow. A database that refuses the node still ends the first start.
+   */
+  #explainStartFailure(error: unknown): unknown {
+    if (!isEngineUnavailable(error)) return error
+    const mayPass = this.raft !== undefined || error.message.includes('no answer within')
+    return mayPass ? outdated(error.message) : error
   }
 
   async stop(): Promise<void> {

@@ -3,6 +3,8 @@
  * Otherwise the journal is rebuilt from the intact data, and the old journal is moved to
  * quarantine.
  */
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import { ByteReader } from '@settee/wire/internal'
 import { writeFileJournalGroup } from '../backup.ts'
@@ -29,6 +31,8 @@ export interface GroupRepairOptions {
    * has lost records is left unchanged.
    */
   readonly laterRecords: 'keep' | 'drop' | undefined
+  /** Called with the result before the first change, after which the damage no longer shows. */
+  readonly beforeChange?: (repair: GroupRepair) => Promise<void>
 }
 
 /** The records that a stream has lost and that no snapshot covers. */
@@ -56,36 +60,51 @@ export interface GroupRepair {
  *   backup.
  */
 export async function repairGroup(dir: string, options: GroupRepairOptions): Promise<GroupRepair> {
+  const { quarantineDir, isDryRun, laterRecords, beforeChange } = options
+  if (!isDryRun && existsSync(rebuiltDirOf(dir))) {
+    const unlock = existsSync(dir) ? await files.lockDir(dir) : undefined
+    await replaceWithRebuilt(dir, quarantineDir).finally(unlock)
+  }
   await using disposables = new AsyncDisposableStack()
   disposables.defer(await files.lockDir(dir))
   const plans = await planDirectory(files, dir)
-  const { quarantineDir, isDryRun, laterRecords } = options
   const isLossless = plans.every((one) => one.bytes && one.lost.length === 0 && !one.isEndLost)
   if (isLossless) {
+    const repair = { plans, losses: [], unproven: [], isDone: !isDryRun }
+    if (!isDryRun && plans.length > 0) await beforeChange?.(repair)
     for (const plan of isDryRun ? [] : plans) {
       await keepAside(files, quarantineDir, plan)
       await applyRewrite(files, plan)
     }
-    return { plans, losses: [], unproven: [], isDone: !isDryRun }
+    return repair
   }
   const salvage = new Salvage(dir, plans, laterRecords === 'keep')
   await salvage.read()
   const losses = [...salvage.losses.values()]
   const isDone = !isDryRun && (losses.length === 0 || laterRecords !== undefined)
+  const repair = { plans, losses, unproven: salvage.unproven, isDone }
   if (isDone) {
+    await beforeChange?.(repair)
     const temporaryDir = path.join(quarantineDir, 'journal.new')
-    const rebuiltDir = rebuiltDirOf(dir)
+    await rm(temporaryDir, { recursive: true, force: true })
     await writeFileJournalGroup(temporaryDir, salvage.cut)
-    // A group refuses to start while `rebuiltDir` exists. So after a crash between the last two
-    // renames, when `dir` is missing, no group starts with an empty journal.
-    await files.rename(temporaryDir, rebuiltDir)
+    await files.rename(temporaryDir, rebuiltDirOf(dir))
     await files.syncDir(path.dirname(dir))
-    await files.rename(dir, path.join(quarantineDir, 'journal'))
-    await files.rename(rebuiltDir, dir)
-    await files.syncDir(quarantineDir)
-    await files.syncDir(path.dirname(dir))
+    await replaceWithRebuilt(dir, quarantineDir)
   }
-  return { plans, losses, unproven: salvage.unproven, isDone }
+  return repair
+}
+
+/**
+ * A group refuses to start while the rebuilt directory exists. So after a crash between the two
+ * renames, when `dir` is missing, no group starts with an empty journal.
+ */
+async function replaceWithRebuilt(dir: string, quarantineDir: string): Promise<void> {
+  await files.makeDir(quarantineDir)
+  if (existsSync(dir)) await files.rename(dir, path.join(quarantineDir, 'journal'))
+  await files.rename(rebuiltDirOf(dir), dir)
+  await files.syncDir(quarantineDir)
+  await files.syncDir(path.dirname(dir))
 }
 
 class Salvage {

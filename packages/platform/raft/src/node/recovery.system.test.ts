@@ -103,7 +103,8 @@ test('the recovery is refused for an empty folder, and for a value that is no cl
   }
 })
 
-test('after a power loss at any step, the node is either the old member or recovered', async (t) => {
+/** Interrupts the recovery at each operation of the disk, and starts the node again. */
+async function interruptRecovery(t: TestContext, isKill: boolean): Promise<void> {
   const { cluster, recoverCluster } = await stoppedCluster(t)
   const disk = cluster.diskOf('a')
   const copies = disk.names.map((file) => [file, Buffer.from(disk.content(file))] as const)
@@ -133,8 +134,9 @@ test('after a power loss at any step, the node is either the old member or recov
       log: cluster.createLogger('lost'),
     })
     const hasFinished = await Promise.race([start, files.powerCut])
-    files.restart()
-    let node = await cluster.start('a')
+    if (isKill) files.restart('kill')
+    else files.restart()
+    let node = await cluster.start('a', isKill ? { recoverCluster } : {})
     const isOld = node.clusterId === recoverCluster
     const isResumed = cluster.logs.some((line) => /^a .*now the only member/.test(line))
     outcomes.add(hasFinished ? 'finished' : isOld ? 'old' : isResumed ? 'resumed' : 'new')
@@ -147,8 +149,14 @@ test('after a power loss at any step, the node is either the old member or recov
     }
     await assertRecovered(node, recoverCluster)
   }
-  assert.ok(outcomes.has('old') && outcomes.has('resumed'))
-})
+  assert.ok(outcomes.has('old') !== isKill && outcomes.has('resumed'))
+}
+
+test('after a power loss at any step, the node is either the old member or recovered', (t) =>
+  interruptRecovery(t, false))
+
+test('a recovery that is killed at any step is completed by the same start', (t) =>
+  interruptRecovery(t, true))
 
 test('a group whose founders were replaced without it says so, and starts after a recovery', async (t) => {
   const { cluster, lists } = await startLists(t)

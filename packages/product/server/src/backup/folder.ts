@@ -8,6 +8,17 @@ import { serverError } from '../errors.ts'
 /** The name of a marker file that exists in the `--data` folder while a restore is unfinished. */
 export const markName = 'restoring'
 
+/** The name of the marker of a finished restore. The first start removes it. */
+export const restoredMarkName = 'restored'
+/** The name of the file that exists while a repair is unfinished. */
+export const repairMarkName = 'repairing'
+
+export function refuseHalfRepaired(dir: string): void {
+  if (!existsSync(join(dir, repairMarkName))) return
+  const message = `a repair of ${dir} did not finish; run the same settee repair command again`
+  throw serverError('SETTEE_BACKUP_HALF_RESTORED', message)
+}
+
 export function refuseHalfRestored(dir: string): void {
   if (!existsSync(join(dir, markName))) return
   const message = `a restore into ${dir} did not finish; run the same settee restore command again`

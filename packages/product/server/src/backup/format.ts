@@ -17,6 +17,8 @@ interface BackupMetadata {
   /** In ms since the Unix epoch. */
   readonly at: number
   readonly hasQueue: boolean
+  /** What the backup lacks or may lack, in sentences. Absent if it is known to be complete. */
+  readonly gaps?: readonly string[]
 }
 
 /**
@@ -109,8 +111,15 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
   if (head.version.localeCompare(version, 'en', { numeric: true }) > 0) {
     throw unreadableError(`was written by the newer release ${head.version}; use that release`)
   }
-  const { at, hasQueue } = head
-  const summary = { version: head.version, at, hasQueue, sizeBytes: size, checksum }
+  const { at, hasQueue, gaps } = head
+  const summary = {
+    version: head.version,
+    at,
+    hasQueue,
+    ...(gaps && { gaps }),
+    sizeBytes: size,
+    checksum,
+  }
   const damage = await findQueueDamage(file)
   if (damage.length === 0) return summary
   if (options?.acceptDamage) return { ...summary, damage }

@@ -1,8 +1,15 @@
 /** Takes backups of a running control plane. The backup code is loaded at the first request. */
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { defineModule, type Module } from '@settee/boot/internal'
 import { serverError } from '../errors.ts'
 import { backupApi } from './api.ts'
-import { refuseHalfRestored, refuseJournalMismatch } from './folder.ts'
+import {
+  refuseHalfRepaired,
+  refuseHalfRestored,
+  refuseJournalMismatch,
+  restoredMarkName,
+} from './folder.ts'
 
 export const backup: Module = defineModule({
   name: 'backup',
@@ -12,7 +19,10 @@ export const backup: Module = defineModule({
   create(ctx) {
     if (ctx.dataDir !== null) {
       refuseHalfRestored(ctx.dataDir)
+      refuseHalfRepaired(ctx.dataDir)
       refuseJournalMismatch(ctx.dataDir, ctx.cluster !== undefined)
+      const restoredMark = join(ctx.dataDir, restoredMarkName)
+      if (existsSync(restoredMark)) rmSync(restoredMark)
     }
     let isBusy = false
     /**

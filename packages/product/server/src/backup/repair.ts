@@ -7,8 +7,10 @@ import { join } from 'node:path'
 import { nodeFiles } from '@settee/journal/internal'
 import { describeRanges, repairGroup, type GroupRepair } from '@settee/journal/internal/damage'
 import { quarantineDirAt, repairQueue, type QueueRepair } from '@settee/mq/internal/backup'
+import type { QueueRepairProgress } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
-import { refuseHalfRestored } from './folder.ts'
+import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
+import { readProgress, removeProgress, writeProgress } from './repair-progress.ts'
 
 export interface RepairOptions {
   readonly isDryRun: boolean
@@ -16,10 +18,21 @@ export interface RepairOptions {
   readonly isOnlyCopy: boolean
   /** What to do with a service's journal records that follow a lost record. */
   readonly laterRecords: 'keep' | 'drop' | undefined
+  /** Receives the result. Until it returns, a repeated repair has the same result. */
+  readonly report?: (repair: FolderRepair) => void
 }
 
 export interface JournalRepair extends Omit<GroupRepair, 'plans'> {
   readonly files: QueueRepair['files']
+  /** What was done with the records after a lost one, possibly by an interrupted repair. */
+  readonly laterRecords?: 'keep' | 'drop'
+}
+
+/** @format */
+interface Progress {
+  readonly quarantineName: string
+  readonly journal?: JournalRepair
+  readonly queue?: QueueRepairProgress
 }
 
 export interface FolderRepair {
@@ -34,19 +47,44 @@ export interface FolderRepair {
  * @throws SETTEE_BACKUP_REFUSED, SETTEE_JOURNAL_LOCKED, or an error of the journal or queue repair.
  */
 export async function repairFolder(dir: string, options: RepairOptions): Promise<FolderRepair> {
+  const { isDryRun, isOnlyCopy, laterRecords } = options
   const [queueDir, journalDir] = [join(dir, 'mq'), join(dir, 'journal')]
-  if (!existsSync(queueDir) && !existsSync(journalDir)) {
+  const hasJournal = existsSync(journalDir) || existsSync(`${journalDir}.rebuilt`)
+  if (!existsSync(queueDir) && !hasJournal) {
     throw serverError('SETTEE_BACKUP_REFUSED', `${dir} has neither a journal nor a queue`)
   }
   refuseHalfRestored(dir)
-  const quarantineDir = quarantineDirAt(join(dir, 'quarantine'), Date.now())
-  const repairOptions = { ...options, quarantineDir, files: nodeFiles }
-  const journal = existsSync(journalDir) && summarize(await repairGroup(journalDir, repairOptions))
+  if (isDryRun) refuseHalfRepaired(dir)
+  let progress = (await readProgress<Progress>(dir)) ?? {
+    quarantineName: quarantineDirAt('', Date.now()),
+  }
+  const save = (found: Partial<Progress>): Promise<void> =>
+    writeProgress(dir, (progress = { ...progress, ...found }))
+  const quarantineDir = join(dir, 'quarantine', progress.quarantineName)
+  const beforeChange = async (found: GroupRepair): Promise<void> => {
+    const hasLosses = found.losses.length + found.unproven.length > 0
+    if (progress.journal !== undefined && !hasLosses) return
+    await save({ journal: { ...summarize(found), ...(laterRecords && { laterRecords }) } })
+  }
+  const journalOptions = { isDryRun, laterRecords, quarantineDir, beforeChange }
+  const found = hasJournal && summarize(await repairGroup(journalDir, journalOptions))
+  const journal = found && found.isDone ? (progress.journal ?? found) : found
   // If the journal repair needs a decision from the operator, nothing in the folder is changed.
-  const isDryRun = options.isDryRun || (journal && !journal.isDone)
+  const mayChange = !isDryRun && (!journal || journal.isDone)
   const queue =
-    existsSync(queueDir) && (await repairQueue(queueDir, { ...repairOptions, isDryRun }))
-  return { ...(queue && { queue }), ...(journal && { journal }), quarantineDir }
+    existsSync(queueDir) &&
+    (await repairQueue(queueDir, {
+      files: nodeFiles,
+      quarantineDir,
+      isDryRun: !mayChange,
+      isOnlyCopy,
+      progress: progress.queue,
+      saveProgress: (next) => save({ queue: next }),
+    }))
+  const repair = { ...(queue && { queue }), ...(journal && { journal }), quarantineDir }
+  options.report?.(repair)
+  if (mayChange) await removeProgress(dir)
+  return repair
 }
 
 function summarize({ plans, ...rest }: GroupRepair): JournalRepair {

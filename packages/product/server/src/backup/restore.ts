@@ -1,12 +1,13 @@
 /**
  * Restores a backup.
  *
- *     check file and target ─► mark the folder ─► queue ─► journal ─► remove the mark
+ *     check file and target ─► mark the folder ─► queue ─► journal ─► rename the mark
  *
  * A control plane refuses to start on a marked folder, and the journal is written to a database in
  * one transaction. That journal's secret is derived from the mark, so a second run can detect that
  * the first has committed. For Raft, the journal is written to the folder, and the node replicates
- * it at the cluster's first start.
+ * it at the cluster's first start. The renamed mark stays until that start, so that a repeated
+ * command recognizes its own result.
  */
 import { hash, randomUUID } from 'node:crypto'
 import {
@@ -15,6 +16,7 @@ import {
   open,
   readdir,
   readFile,
+  rename,
   rm,
   writeFile,
   type FileHandle,
@@ -25,7 +27,7 @@ import { JournalCut, nodeFiles, unpack } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
 import { serverError } from '../errors.ts'
 import { checkFile, readEntries, type CheckOptions, type Summary } from './format.ts'
-import { markName } from './folder.ts'
+import { markName, restoredMarkName } from './folder.ts'
 
 /**
  * Files that a new disk, an operator, the lock or the registry may leave in a folder that still
@@ -53,13 +55,20 @@ export async function restoreBackup(
   await nodeFiles.makeDir(dir)
   // Check the folder before locking it, because the lock creates files in it. Check it again while
   // holding the lock.
-  await readMark(dir)
+  const engineKind = url === '' ? 'folder' : isRaftUrl(url) ? 'raft' : 'database'
+  const subject = ` ${engineKind} ${summary.checksum}`
+  await readMark(dir, subject)
   resources.defer(await nodeFiles.lockDir(dir))
-  const mark = (await readMark(dir)) || randomUUID()
-  const secret = hash('sha256', mark + summary.checksum, 'base64')
+  const found = await readMark(dir, subject)
+  const id = found.id || randomUUID()
+  const secret = hash('sha256', id + summary.checksum, 'base64')
   const existingSecret = await useDatabase(url, (engine) => engine.findSecret())
+  if (found.isFinished) {
+    if (engineKind !== 'database' || existingSecret === secret) return summary
+    throw notEmptyError(dir, restoredMarkName)
+  }
   if (existingSecret === undefined) {
-    await writeFile(join(dir, markName), mark, { mode: 0o600, flush: true })
+    await writeFile(join(dir, markName), id + subject, { mode: 0o600, flush: true })
     await nodeFiles.syncDir(dir)
     for (const name of restoredNames) await rm(join(dir, name), { recursive: true, force: true })
     await mkdir(join(dir, 'mq'), 0o700)
@@ -78,7 +87,7 @@ export async function restoreBackup(
       'the database already has a journal; use an empty database, or another ?cluster=NAME'
     throw serverError('SETTEE_BACKUP_REFUSED', message)
   }
-  await rm(join(dir, markName))
+  await rename(join(dir, markName), join(dir, restoredMarkName))
   await nodeFiles.syncDir(dir)
   return summary
 }
@@ -97,21 +106,29 @@ async function useDatabase<Result>(
 }
 
 /**
- * Returns the mark of an unfinished restore, or an empty string for an empty folder. Throws for any
- * other folder.
+ * Returns the id of an unfinished restore, or of a finished one of `subject`. The id is empty for
+ * an empty folder. Throws for any other folder.
  */
-async function readMark(dir: string): Promise<string> {
+async function readMark(
+  dir: string,
+  subject: string,
+): Promise<{ id: string; isFinished: boolean }> {
   const names = await readdir(dir)
-  const restoreNames = names.includes(markName) ? [markName, ...restoredNames] : []
+  const name = [markName, restoredMarkName].find((one) => names.includes(one))
+  const restoreNames = name === undefined ? [] : [name, ...restoredNames]
   const unexpectedName = names.find(
-    (name) => !ignoredNames.includes(name) && !restoreNames.includes(name),
+    (one) => !ignoredNames.includes(one) && !restoreNames.includes(one),
   )
-  if (unexpectedName === undefined)
-    return restoreNames.length > 0 ? readFile(join(dir, markName), 'utf8') : ''
-  throw serverError(
-    'SETTEE_BACKUP_REFUSED',
-    `${dir} is not empty (it contains "${unexpectedName}"); use a new folder`,
-  )
+  if (unexpectedName !== undefined) throw notEmptyError(dir, unexpectedName)
+  const text = name === undefined ? '' : await readFile(join(dir, name), 'utf8')
+  const isFinished = name === restoredMarkName
+  if (isFinished && !text.endsWith(subject)) throw notEmptyError(dir, restoredMarkName)
+  return { id: text.split(' ')[0]!, isFinished }
+}
+
+function notEmptyError(dir: string, name: string): Error {
+  const message = `${dir} is not empty (it contains "${name}"); use a new folder`
+  return serverError('SETTEE_BACKUP_REFUSED', message)
 }
 
 /** Writes the queue files, and returns the content of the journal. */

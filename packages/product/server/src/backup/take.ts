@@ -3,21 +3,26 @@
  * guarantees that a message that is moving from the coordinator to the queue is in the journal cut,
  * in the queue files, or in both.
  */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AppContext } from '@settee/boot/internal'
 import { isRaftUrl, openEngine, readCut, readRaftCut } from '@settee/cluster/internal/backup'
-import { createFileJournalGroup, JournalCut, nodeFiles } from '@settee/journal/internal'
+import { readCutDespiteLoss } from '@settee/cluster/internal/backup'
+import { createFileJournalGroup, JournalCut } from '@settee/journal/internal'
 import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/internal/backup'
-import { processLogger } from '@settee/kit/internal'
-import { checkReplica } from '@settee/mq/internal/backup'
+import { isSetteeError, processLogger } from '@settee/kit/internal'
 import { brokerOf, mq, verifyQueueFile } from '@settee/mq/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
-import { refuseHalfRestored } from './folder.ts'
+import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
+import { Gaps, prepareQueue } from './gaps.ts'
+
+interface OfflineOptions {
+  /** Whether to go on if the folder or the database is known to lack something. Default false. */
+  readonly acceptIncomplete?: boolean
+}
 
 /** Reading is retried, because a snapshot can replace the data that is being read. */
 const maxAttempts = 4
@@ -37,7 +42,7 @@ export async function* takeOnline(ctx: AppContext): AsyncGenerator<Uint8Array> {
     if (ctx.journal.confirm === undefined) resolve()
     else ctx.journal.confirm((error) => (error ? reject(error) : resolve()))
   })
-  yield* encodeBackup(entriesOf(at, cut, queue, (name) => verifyQueueFile(ctx, name)))
+  yield* encodeBackup(entriesOf({ at, gaps: [] }, cut, queue, (name) => verifyQueueFile(ctx, name)))
 }
 
 /**
@@ -47,18 +52,21 @@ export async function* takeOnline(ctx: AppContext): AsyncGenerator<Uint8Array> {
  * @param url the `--journal` URL; if empty, the journal in `dir` is used.
  * @throws SETTEE_BACKUP_REFUSED, SETTEE_JOURNAL_LOCKED, or an error that a start would throw.
  */
-export async function* takeOffline(dir: string, url: string): AsyncGenerator<Uint8Array> {
+export async function* takeOffline(
+  dir: string,
+  url: string,
+  options?: OfflineOptions,
+): AsyncGenerator<Uint8Array> {
   await using resources = new AsyncDisposableStack()
-  if (dir !== '') refuseHalfRestored(dir)
-  const cut = await (url === '' ? cutFolder(dir, resources) : cutCluster(dir, url, resources))
-  // Release 0157875 had no queue.
-  const isLegacy = url === '' && existsSync(join(dir, 'tx')) && !existsSync(join(dir, 'mq'))
-  // A control plane that runs only the registry has none either.
-  const hasQueue = dir !== '' && !isLegacy && (cut.has('mq') || existsSync(join(dir, 'mq')))
-  if (hasQueue) resources.defer(await nodeFiles.lockDir(join(dir, 'mq')))
-  if (hasQueue && url !== '') await checkReplica(join(dir, 'mq'), cut)
+  if (dir !== '') {
+    refuseHalfRestored(dir)
+    refuseHalfRepaired(dir)
+  }
+  const gaps = new Gaps(options?.acceptIncomplete === true)
+  const cut = await (url === '' ? cutFolder(dir, resources) : cutCluster(dir, url, gaps, resources))
+  const hasQueue = await prepareQueue(dir, url !== '', cut, { gaps, resources })
   const queue = hasQueue ? await holdLogFiles(join(dir, 'mq'), undefined, resources) : undefined
-  yield* encodeBackup(entriesOf(Date.now(), cut, queue))
+  yield* encodeBackup(entriesOf({ at: Date.now(), gaps: gaps.texts }, cut, queue))
 }
 
 async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<JournalCut> {
@@ -88,15 +96,21 @@ async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<
 async function cutCluster(
   dir: string,
   url: string,
+  gaps: Gaps,
   resources: AsyncDisposableStack,
 ): Promise<JournalCut> {
-  if (isRaftUrl(url)) return readRaftCut(dir, processLogger.warn)
+  if (isRaftUrl(url)) return readRaftCut(dir, (text) => void gaps.texts.push(String(text)))
   const engine = resources.adopt(await openEngine(url), (one) => one.close())
-  if (await engine.findSecret()) return withRetries(() => readCut(engine))
-  throw serverError(
-    'SETTEE_BACKUP_REFUSED',
-    'the database of --journal has no journal for this cluster name',
-  )
+  if (!(await engine.findSecret())) {
+    const message = 'the database of --journal has no journal for this cluster name'
+    throw serverError('SETTEE_BACKUP_REFUSED', message)
+  }
+  return withRetries(() => readCut(engine)).catch(async (error: unknown) => {
+    if (!isSetteeError(error, 'SETTEE_CLUSTER_COMMITS_LOST')) throw error
+    const { loss } = await engine.readLease(0)
+    gaps.add(`the backup lacks the decisions that the database has lost (${loss})`, error)
+    return withRetries(() => readCutDespiteLoss(engine))
+  })
 }
 
 function withRetries<Result>(
@@ -109,12 +123,13 @@ function withRetries<Result>(
 }
 
 async function* entriesOf(
-  at: number,
+  { at, gaps }: { at: number; gaps: readonly string[] },
   cut: JournalCut,
   queue?: readonly HeldFile[],
   verify?: (name: string) => Promise<void>,
 ): AsyncGenerator<Entry> {
-  yield [{ kind: 'about', version, at, hasQueue: Boolean(queue?.length) }, emptyBody]
+  const hasQueue = Boolean(queue?.length)
+  yield [{ kind: 'about', version, at, hasQueue, ...(gaps.length > 0 && { gaps }) }, emptyBody]
   for (const [name, { index, snapshot, packs }] of cut) {
     for (let start = 0; start <= snapshot.length; start += pieceBytes) {
       yield [{ kind: 'snapshot', name, index }, snapshot.subarray(start, start + pieceBytes)]

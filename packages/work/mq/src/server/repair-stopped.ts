@@ -34,6 +34,23 @@ export interface QueueRepairOptions {
    */
   readonly isOnlyCopy: boolean
   readonly limits?: QueueLimits
+  /** What an interrupted repair has saved. */
+  readonly progress?: QueueRepairProgress | undefined
+  /** Called before each change after which the directory no longer shows what was lost. */
+  readonly saveProgress?: (progress: QueueRepairProgress) => Promise<void>
+}
+
+/** @format */
+export interface QueueRepairProgress {
+  readonly files: Quarantined['files']
+  /** With `remains` in base64. */
+  readonly holes: readonly (Omit<Hole, 'remains' | 'end'> & {
+    end: number | null
+    remains: string
+  })[]
+  readonly isEndLost: boolean
+  readonly lost?: Quarantined['lost']
+  readonly report?: QueueRepair
 }
 
 export interface QueueRepair extends Quarantined {
@@ -56,13 +73,19 @@ export async function repairQueue(dir: string, options: QueueRepairOptions): Pro
   const damageReport = { files: plans.map(describePlan), lost: [], lostCount: 0, keptIn: '' }
   if (isDryRun) return damageReport
   checkRepairable(plans, names, options)
+  let progress = addPlans(options.progress, plans)
+  const save = async (found: Partial<QueueRepairProgress>): Promise<void> =>
+    options.saveProgress?.((progress = { ...progress, ...found }))
+  if (plans.length > 0) await save({})
   for (const plan of plans) await keepAside(files, quarantineDir, plan)
   for (const plan of plans) await applyRewrite(files, plan)
   // Release the lock, because the journal takes the lock itself. If another process starts in
   // between, it fails at the first filler record.
   await directoryLock.disposeAsync()
 
-  const holes = holesOf(plans.filter(({ file }) => parseSegmentName(path.basename(file))))
+  const holes = progress.holes.map(({ end, remains, ...place }) => {
+    return { ...place, end: end ?? Infinity, remains: Buffer.from(remains, 'base64') }
+  })
   let mode: 'exact' | 'cautious' = 'exact'
   const { store, replay } = await openStore(dir, options, holes, mode).catch((error: unknown) => {
     if (!(error instanceof UncertainError)) throw error
@@ -70,25 +93,55 @@ export async function repairQueue(dir: string, options: QueueRepairOptions): Pro
   })
   await using storeCleanup = new AsyncDisposableStack()
   storeCleanup.defer(() => store.close())
-  if (plans.length === 0 && replay.lostAt === undefined) return damageReport
-  const lost = await new Losses(store, holes, false).remove()
+  if (progress.files.length === 0 && replay.lostAt === undefined) return damageReport
+  if (options.saveProgress !== undefined && progress.lost === undefined) {
+    await save({ lost: await new Losses(store, holes, true).remove() })
+  }
+  const removed = await new Losses(store, holes, false).remove()
+  const { lost = removed } = progress
   await replay.restoreCopies((segment) => names.includes(segmentPath('', segment)))
-  const isUncertain = mode !== 'exact' || plans.some(({ isEndLost }) => isEndLost)
+  const isUncertain = mode !== 'exact' || progress.isEndLost
   const uncertaintyFields = {
     uncertainSince: replay.lostAt ?? 0,
     unsubscribed: [...replay.unsubscribed],
   }
-  const report = {
-    ...damageReport,
+  const report = progress.report ?? {
+    files: progress.files,
     lost,
     lostCount: lost.length,
     keptIn: quarantineDir,
     ...(isUncertain && uncertaintyFields),
   }
+  await save({ report })
   await writeReport(files, report)
   store.append('tick', {})
   await store.saveSnapshot()
   return report
+}
+
+/** Damage that an interrupted repair had not rewritten yet is found again, and counts once. */
+function addPlans(
+  earlier: QueueRepairProgress | undefined,
+  plans: readonly Rewrite[],
+): QueueRepairProgress {
+  const { files = [], holes = [], isEndLost = false } = earlier ?? {}
+  const newFiles = plans
+    .map(describePlan)
+    .filter(({ file }) => !files.some((one) => path.basename(one.file) === path.basename(file)))
+  const newHoles = holesOf(plans.filter(({ file }) => parseSegmentName(path.basename(file))))
+    .filter(
+      ({ segment, start }) => !holes.some((one) => one.segment === segment && one.start === start),
+    )
+    .map(({ segment, start, end, remains }) => {
+      const text = Buffer.from(remains).toString('base64')
+      return { segment, start, end: end === Infinity ? null : end, remains: text }
+    })
+  if (earlier !== undefined && newFiles.length + newHoles.length === 0) return earlier
+  return {
+    files: [...files, ...newFiles],
+    holes: [...holes, ...newHoles],
+    isEndLost: isEndLost || plans.some((plan) => plan.isEndLost),
+  }
 }
 
 function checkRepairable(

@@ -2,7 +2,7 @@
 import { JournalCut, unpack } from '@settee/journal/internal'
 import { decodeCheckpoint, encodeCheckpoint } from '../../core/checkpoint.ts'
 import { readSnapshot, writeSnapshot } from '../../core/checkpoint.ts'
-import type { Engine, Fence, Position } from '../../core/engine.ts'
+import type { Engine, Fence, LeaseView, Position } from '../../core/engine.ts'
 import { nextBatch, readBatches, verify, type DurablePosition } from '../../core/reading.ts'
 import { toCurrentEngine, type FormerEngine } from '../../deprecated.ts'
 import { clusterError } from '../../errors.ts'
@@ -24,7 +24,15 @@ export async function readCut(
   watermark?: DurablePosition,
 ): Promise<JournalCut> {
   const engine = toCurrentEngine(source)
-  const { checkpoint, last } = await verify(engine, watermark ?? { ...startPosition, history: -1 })
+  return readRows(engine, await verify(engine, watermark ?? { ...startPosition, history: -1 }))
+}
+
+/** Reads what remains of a journal whose database has lost commits. */
+export async function readCutDespiteLoss(engine: Engine): Promise<JournalCut> {
+  return readRows(engine, await engine.readLease(0))
+}
+
+async function readRows(engine: Engine, { checkpoint, last }: LeaseView): Promise<JournalCut> {
   const { snapshots, ...from } = decodeCheckpoint(checkpoint)
   const cut = new JournalCut()
   for (const storedSnapshot of snapshots)

@@ -30,6 +30,8 @@ export interface SharedJournalOptions extends CheckpointOptions {
   readonly isBehind: MemberPorts['isBehind']
   readonly onLeaseView: MemberPorts['onLeaseView']
   readonly onLead: () => void
+  /** Returns the error to throw for one that has ended `start`. */
+  readonly explainStartFailure?: (error: unknown) => unknown
   /**
    * Called at most once after `join`, with SETTEE_CLUSTER_OUTDATED or an error that no restart
    * fixes.
@@ -108,7 +110,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
       await verify(this.#engine, this.#durablePosition, contradictsWatermark)
     } catch (error) {
       await this.stop()
-      throw error
+      throw this.#options.explainStartFailure?.(error) ?? error
     }
   }
 

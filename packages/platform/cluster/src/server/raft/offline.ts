@@ -31,7 +31,7 @@ async function readMember(dataDir: string, warn: LogFunction): Promise<RaftState
   if (stored === undefined || !state.isOpen) throw refused(`${dataDir} has no Raft journal`)
   warn(
     `the log of "${stored.name}" ends in term ${stored.last.term} at index ${stored.last.index}; ` +
-      'if another node kept running after this one had stopped, it may have later decisions',
+      'the backup lacks any later decisions that only other nodes have stored',
   )
   return state
 }

@@ -28,10 +28,11 @@ import { createLocalLog, pieceBytes, RaftEngine, type CommandLog } from './raft-
 
 export type RaftContext = Pick<AppContext, 'dataDir' | 'log' | 'clock' | 'token' | 'admission'>
 
-/** The time limit of a call, as with a database, in ms. */
+/** The least time limit of a call, as with a database, in ms. */
 const timeoutMs = 5000
 /** The time limit of a change of members, which includes the transfer of the state, in ms. */
 const changeTimeoutMs = 120_000
+/** Applies unless `--cluster.election-timeout` is set. */
 const maxElectionTimeoutMs = 1000
 const backoff = { minMs: 20, maxMs: 500 }
 
@@ -78,6 +79,8 @@ export class RaftMember implements CommandLog {
   async #start(signal: AbortSignal): Promise<void> {
     const { host, lease, join, replace } = this.#settings
     const { dataDir, token, admission } = this.ctx
+    const electionTimeoutMs =
+      this.#settings['election-timeout'] || Math.min(Math.round(lease / 2), maxElectionTimeoutMs)
     assertMayBind('raft', host, admission.isStrict)
     this.#node = await startRaftNode({
       name: this.name,
@@ -87,8 +90,8 @@ export class RaftMember implements CommandLog {
       host,
       join,
       replace,
-      electionTimeoutMs: Math.min(Math.round(lease / 2), maxElectionTimeoutMs),
-      requestTimeoutMs: timeoutMs,
+      electionTimeoutMs,
+      requestTimeoutMs: Math.max(timeoutMs, 5 * electionTimeoutMs),
       maxEntryBytes: 2 * pieceBytes,
       token,
       admission,
@@ -229,14 +232,17 @@ export class RaftMember implements CommandLog {
     await this.#group!.changeMembers({ set }, { timeoutMs: changeTimeoutMs })
   }
 
-  async removeMember(name: string): Promise<void> {
+  /** Resolves with false if there is no such member, as after an interrupted command. */
+  async removeMember(name: string): Promise<boolean> {
+    await this.catchUp()
     const { members } = this.describe()
     const others = members.filter((member) => member.name !== name)
-    if (others.length === members.length) throw refused(`there is no member "${name}"`)
+    if (others.length === members.length) return false
     if (name === this.name) throw refused(`"${name}" leads; run settee cluster step-down first`)
     const problem = findMissingMajority(others)
     if (problem !== undefined) throw refused(`without "${name}", ${problem}`)
     await this.#group!.changeMembers({ remove: [name] }, { timeoutMs: changeTimeoutMs })
+    return true
   }
 }
 

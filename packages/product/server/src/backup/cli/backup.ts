@@ -1,7 +1,7 @@
 /** `settee backup FILE` and `settee restore FILE`. */
 import { existsSync, rmSync } from 'node:fs'
-import { rename, rm, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
 import {
   booleanOption,
   changeOptions,
@@ -11,7 +11,7 @@ import {
 import { defineCommand, onInterrupt, print, printJson, usageError } from '@settee/boot/internal/cli'
 import type { Command, CommandContext } from '@settee/boot/internal/cli'
 import { nodeFiles } from '@settee/journal/internal'
-import { isSetteeError, messageOf, type Secret } from '@settee/kit/internal'
+import { isSetteeError, messageOf, printable, type Secret } from '@settee/kit/internal'
 import { backupApi } from '../api.ts'
 import type { Summary } from '../index.ts'
 
@@ -29,6 +29,9 @@ export const backupCommand: Command = defineCommand({
   options: {
     offline: booleanOption('Read --data, --journal or both directly, without a control plane.'),
     ...stateOptions,
+    'accept-incomplete': booleanOption(
+      'With --offline, continue even if messages or decisions are known to be missing.',
+    ),
     ...changeOptions,
     ...connectionOptions,
     timeout: { type: 'durationMs', default: 3_600_000, summary: 'Maximum time for the backup.' },
@@ -67,11 +70,12 @@ async function runAndReport(
     throw cliError('SETTEE_CLI_REFUSED', `the ${verb} has failed: ${messageOf(cause)}`, { cause })
   })
   if (isJson) return printJson(summary)
-  const { at, version, sizeBytes, hasQueue, damage } = summary
+  const { at, version, sizeBytes, hasQueue, damage, gaps = [] } = summary
   const verdict = damage === undefined ? 'is intact' : 'has a damaged queue'
   print(`${path} ${options['verify'] === false ? 'was restored' : verdict}: ${sizeBytes} bytes.
 Taken at ${new Date(at).toISOString()} by Settee ${version}, ${hasQueue ? 'with' : 'WITHOUT'} the queue's messages.
 Not included: traces, and config.key, without which secret settings cannot be decrypted.`)
+  for (const gap of gaps) print(`Warning: ${printable(gap)}.`)
   if (damage === undefined) return
   print(`In the queue, ${damage.join('; ')}.\nAfter a restore, run settee repair --data DIR.`)
 }
@@ -84,12 +88,16 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
   if (isOffline && dir + url === '') {
     throw usageError('--offline needs --data DIR, --journal URL, or both')
   }
-  if (existsSync(path)) throw usageError(`${path} already exists; a backup never replaces a file`)
+  if (existsSync(path)) throw usageError(await describeExisting(path))
+  await removeAbandonedFiles(path)
   const partialPath = `${path}.${process.pid}.partial`
   await writeFile(partialPath, '', { flag: 'wx', mode: 0o600 })
   const removeInterruptHandler = onInterrupt(() => rmSync(partialPath, { force: true }))
   try {
-    const bytes = isOffline ? takeOffline(dir, url) : await client.call(backupApi.methods.take)
+    const acceptIncomplete = options['accept-incomplete'] === true
+    const bytes = isOffline
+      ? takeOffline(dir, url, { acceptIncomplete })
+      : await client.call(backupApi.methods.take)
     await writeFile(partialPath, bytes as AsyncIterable<Uint8Array>, { flush: true })
     const summary = await checkBackup(partialPath, checkOptionsOf(options))
     await rename(partialPath, path)
@@ -98,6 +106,34 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
   } finally {
     await rm(partialPath, { force: true })
     removeInterruptHandler()
+  }
+}
+
+/** A command that was killed at its very end has left a complete file. */
+async function describeExisting(path: string): Promise<string> {
+  const { checkBackup } = await import('../index.ts')
+  const content = await checkBackup(path).then(
+    ({ at }) => `, and is an intact backup of ${new Date(at).toISOString()}`,
+    () => '',
+  )
+  return `${path} already exists${content}; a backup never replaces a file`
+}
+
+/** Removes what killed commands have left. In a container, they all had this process's id. */
+async function removeAbandonedFiles(path: string): Promise<void> {
+  const prefix = `${basename(path)}.`
+  // A folder may allow writing without listing.
+  for (const name of await readdir(dirname(path)).catch(() => [])) {
+    const pid = name.startsWith(prefix) && /^(\d+)\.partial$/.exec(name.slice(prefix.length))?.[1]
+    if (pid && !isOtherProcess(Number(pid))) await rm(join(dirname(path), name), { force: true })
+  }
+}
+
+function isOtherProcess(pid: number): boolean {
+  try {
+    return pid !== process.pid && process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }
 

@@ -37,12 +37,13 @@ other damaged bytes to DIR/quarantine, and lists what is lost.`,
     }
     const laterRecords = laterRecordsFlag === '' ? undefined : (laterRecordsFlag as 'keep' | 'drop')
     const { repairFolder } = await import('../index.ts')
-    const repairOptions = { isDryRun, isOnlyCopy: options['only-copy'], laterRecords }
+    const report = (result: FolderRepair): void =>
+      print(isJson ? JSON.stringify(result, undefined, 2) : render(result, isDryRun))
+    const repairOptions = { isDryRun, isOnlyCopy: options['only-copy'], laterRecords, report }
     const repair = await repairFolder(dir, repairOptions).catch((cause: unknown) => {
       if (isSetteeError(cause)) throw cause
       throw cliError('SETTEE_CLI_REFUSED', `the repair has failed: ${messageOf(cause)}`, { cause })
     })
-    print(isJson ? JSON.stringify(repair, undefined, 2) : render(repair, repairOptions))
     if (!isDryRun && repair.journal?.isDone === false) {
       throw cliError('SETTEE_CLI_REFUSED', choiceNeededMessage)
     }
@@ -61,16 +62,13 @@ const queueLossWarning =
   'and show whether groups will receive finished messages again. To see that first, repair a copy ' +
   'of the folder.'
 
-function render(
-  { queue, journal, quarantineDir }: FolderRepair,
-  { isDryRun, laterRecords }: { isDryRun: boolean; laterRecords: string | undefined },
-): string {
+function render({ queue, journal, quarantineDir }: FolderRepair, isDryRun: boolean): string {
   const files = [...(journal?.files ?? []), ...(queue?.files ?? [])]
   if (files.length === 0 && !queue?.keptIn) return 'No damage was found.'
   const isDone = !isDryRun && journal?.isDone !== false
   return [
     ...renderDamagedFiles(files),
-    ...(journal ? describeJournal(journal, isDone ? laterRecords : undefined) : []),
+    ...(journal ? describeJournal(journal) : []),
     ...(queue?.keptIn ? describeQueue(queue) : []),
     ...(!isDone && queue?.files.some((file) => file.lostRecordCount > 0) ? [queueLossWarning] : []),
     ...(isDone ? [`The damaged bytes are kept in ${quarantineDir}.`] : []),
@@ -78,13 +76,17 @@ function render(
   ].join('\n')
 }
 
-function describeJournal(
-  { files, losses, unproven }: NonNullable<FolderRepair['journal']>,
-  laterRecords: string | undefined,
-): string[] {
+function describeJournal({
+  files,
+  losses,
+  unproven,
+  laterRecords,
+}: NonNullable<FolderRepair['journal']>): string[] {
   if (files.length === 0) return []
   if (losses.length + unproven.length === 0) return ['No state of the journal is lost.']
-  const outcome = { keep: 'were kept', drop: 'were dropped' }[laterRecords ?? ''] ?? 'follow'
+  const outcome = laterRecords
+    ? { keep: 'were kept', drop: 'were dropped' }[laterRecords]
+    : 'follow'
   return [
     ...losses.map(
       ({ stream, firstIndex, lostCount, laterCount }) =>
