@@ -78,7 +78,8 @@ test('a control plane that is paused during its first contact with the database 
 
 test('nodes of the key-value store start although one is paused at each stage', async (t) => {
   const url = await createRaftUrl('ab')
-  const serve = (name: string) => start(t, ['kv', 'serve', `--store=${url}`, `--name=${name}`])
+  const serve = (name: string) =>
+    start(t, ['kv', 'serve', `--kv.url=${url}`, `--kv.name=${name}`, '--http.port=0'])
   const a = serve('a')
   await a.waitFor(/waits for all founders/, 'output')
   const paused = pause(a)
@@ -88,6 +89,6 @@ test('nodes of the key-value store start although one is paused at each stage', 
     await a.waitFor(stage, 'output')
     await pause(a)
   }
-  const { code, stderr } = await runSettee(['kv', 'put', 'k', 'v', `--store=${url}`])
+  const { code, stderr } = await runSettee(['kv', 'put', 'k', 'v', `--kv.url=${url}`])
   assert.deepEqual([code, a.child.exitCode, b.child.exitCode], [0, null, null], stderr)
 })
