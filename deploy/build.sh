@@ -16,6 +16,8 @@ cp deploy/probe.js deploy/runtime-hook.js "$target"
 cd "$target"
 tar -xof built.tar
 rm built.tar
+# The Jobs of the Helm chart run this code.
+ln -s packages/product/settee/dist/kubernetes kubernetes
 npm ci --workspace settee --omit=dev --omit=optional --omit=peer --ignore-scripts --no-audit --no-fund
 # The drivers of the state stores are optional peer dependencies, so check that npm has installed them.
 (cd packages/data/state && node -e "import('pg'); import('ioredis')")
