@@ -1,7 +1,7 @@
 /** The three calls to the API server of Kubernetes that an upgrade needs. */
 import { join } from 'node:path'
 import { cliError } from '@settee/boot/internal/cli'
-import { readPemFile, readTextFile } from '@settee/kit/internal'
+import { readTextFile } from '@settee/kit/internal'
 import { requestText } from './request-text.ts'
 
 export interface StatefulSet {
@@ -66,7 +66,7 @@ export class ApiServer {
   /** Resolves to undefined if the object does not exist. */
   async #call<Result>(method: string, path: string): Promise<Result | undefined> {
     const { host, port, accountFolder } = this.#options
-    const ca = readPemFile(join(accountFolder, 'ca.crt'))
+    const ca = readTextFile(join(accountFolder, 'ca.crt'))
     // The kubelet replaces the token before it expires.
     const token = readTextFile(join(accountFolder, 'token')).trim()
     const { status, body } = await requestText({ host, port, method, path, ca }, token)

@@ -23,7 +23,7 @@ export const jobOptions = {
   backup: {
     folder,
     prefix: { type: 'string', default: '', summary: 'The start of the file names.' },
-    keep: { type: 'integer', default: 7, min: 1, summary: 'The number of backups that stay.' },
+    keep: { type: 'integer', default: 7, summary: 'The number of backups that stay.' },
     'password-file': { type: 'string', default: '', summary: 'The password of the user admin.' },
   },
   restore: {

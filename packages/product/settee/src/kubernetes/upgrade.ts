@@ -16,9 +16,9 @@ export interface UpgradeOptions extends Nodes {
  * @throws SETTEE_CLI_REFUSED if that takes too long; the remaining pods then keep running.
  */
 export async function upgradeNodes(options: UpgradeOptions): Promise<void> {
-  const { nodeTimeoutMs, pollMs, log } = options
+  const { pollMs, log } = options
   const replaced = new Set<string>()
-  let deadline = performance.now() + nodeTimeoutMs
+  let deadline = performance.now() + options.nodeTimeoutMs
   let lastReason = ''
   for (; ; await sleep(pollMs)) {
     const step = await takeStep(options, replaced).catch((error: unknown): UpgradeStep => ({
@@ -30,11 +30,11 @@ export async function upgradeNodes(options: UpgradeOptions): Promise<void> {
     }
     if (step.kind === 'replace') {
       log(`Replacing ${step.pod}, which is ${step.role}.`)
-      deadline = performance.now() + nodeTimeoutMs
+      deadline = performance.now() + options.nodeTimeoutMs
     } else if (performance.now() > deadline) {
       throw cliError(
         'SETTEE_CLI_REFUSED',
-        `the upgrade has stopped, because after ${nodeTimeoutMs / 1000} s ${step.reason}. ` +
+        `the upgrade has stopped, because after ${options.nodeTimeoutMs / 1000} s ${step.reason}. ` +
           `Pods replaced: ${[...replaced].join(', ') || 'none'}. ` +
           'Read the log of the pod, and then run helm rollback, or helm upgrade again',
       )

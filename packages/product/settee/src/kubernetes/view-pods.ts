@@ -1,6 +1,6 @@
 /** Reads the state of each node from its pod and from its metrics. */
 import { cliError } from '@settee/boot/internal/cli'
-import { messageOf, readPemFile, type Secret } from '@settee/kit/internal'
+import { messageOf, readTextFile, type Secret } from '@settee/kit/internal'
 import type { ApiServer, Pod } from './api-server.ts'
 import { requestText } from './request-text.ts'
 import type { NodeReport, PodView } from './upgrade-step.ts'
@@ -67,7 +67,7 @@ async function viewNode(
 async function readMetrics(nodes: Nodes, pod: Pod, servername: string): Promise<string> {
   const { ports } = pod.spec.containers.find(({ name }) => name === containerName)!
   const port = ports!.find(({ name }) => name === 'http')!.containerPort
-  const ca = readPemFile(nodes.caPath)
+  const ca = readTextFile(nodes.caPath)
   const options = { host: pod.status!.podIP, port, servername, ca, path: '/metrics' }
   for (const token of nodes.tokens) {
     const { status, body } = await requestText(options, token.reveal())
