@@ -348,7 +348,7 @@ export interface ApiCall {
   readonly why: string
   /** The caller's IP address. Set only if the module has `isClientApi`. */
   readonly address?: string
-  /** The verified identity of an application. Set only if the module has `isClientApi`. */
+  /** The verified identity of an application. Not set for a call that the change log records. */
   readonly caller?: Caller | undefined
   /** Records in the change log what the call has changed. */
   readonly describe: (difference: Difference) => void

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { after, test } from 'node:test'
+import { createApp } from '@settee/boot'
 import { ask, follow } from '@settee/boot/internal/testing'
 import { createManualClock } from '@settee/kit'
 import { leastRoleOf } from '@settee/kit/internal/contract'
@@ -67,6 +68,21 @@ test('every method refuses lower roles, also as a stream, and accepts its requir
   assert.equal(await operator.status('v1/backup/file', {}), 403)
   assert.equal((await ask(url, '/metrics', { headers: service.headers })).status, 200)
   assert.equal((await ask(url, '/metrics')).status, 401)
+})
+
+test('a process that has the session of a viewer finds no port of the control plane', async (t) => {
+  async function findAddress(user: Visitor, listener: string): Promise<string> {
+    const { token } = (await user.ask('login/token', {})).json<{ token: string }>()
+    const env = { SETTEE_TOKEN: token }
+    const app = await createApp({ name: 'script' }).start({ argv: ['--url', url], env })
+    t.after(() => app.stop())
+    return app.context.controlPlane.addressOf(listener)()
+  }
+  for (const listener of ['tx', 'registry']) {
+    await assert.rejects(findAddress(viewer, listener), /operator.*vera|vera.*operator/)
+    assert.match(await findAddress(operator, listener), /:\d+$/)
+  }
+  assert.equal(await viewer.status('v1/system/overview'), 200)
 })
 
 test('no spelling of a path bypasses the role check, although the same spelling works for an admin', async () => {

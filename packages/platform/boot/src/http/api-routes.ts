@@ -15,6 +15,7 @@ import {
 import { leastRoleOf, type Role } from '@settee/kit/internal/contract'
 import type { Authentication } from '@settee/wire/internal'
 import { Hono, type Context } from 'hono'
+import { systemApi } from '../api.ts'
 import type { ChangeStart } from '../changes.ts'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
@@ -212,6 +213,7 @@ async function handleRequest(
   if (method.http!.startsWith('GET ')) {
     const fields = { ...readTexts(schema, context.req.query()), ...pathFields }
     const request = await validateRequest(method, fields)
+    if (method === systemApi.methods.overview) refuseDiscovery(callerOf(context.env), request)
     return context.json((await serve(request, { client })) as object)
   }
   // A viewer ranks above a service, but must not change anything.
@@ -235,6 +237,15 @@ async function handleRequest(
   return result instanceof ReadableStream
     ? context.body(result, 200, { 'content-type': bytesType })
     : context.json((result ?? null) as object)
+}
+
+/**
+ * A process finds the ports of the control plane through the overview of a single node. Some of these
+ * ports ask for no token, so a viewer's session must not be enough to start such a process.
+ */
+function refuseDiscovery(caller: Caller | undefined, request: unknown): void {
+  if (caller?.role === 'viewer' && (request as { readonly own?: boolean }).own === true)
+    checkRole(caller, 'operator')
 }
 
 /** Serves a method of a module that has `isClientApi`. */
@@ -285,7 +296,10 @@ function createServe(
       const { address, authentication } = client!
       return handler(request, { ...readOnlyCall, address, caller: authentication?.caller })
     }
-    if (record === undefined) return handler(request, readOnlyCall)
+    if (record === undefined) {
+      const caller = client?.authentication?.caller
+      return handler(request, caller === undefined ? readOnlyCall : { ...readOnlyCall, caller })
+    }
     const change = {
       ...record,
       module: module.name,
