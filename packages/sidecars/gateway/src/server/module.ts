@@ -24,7 +24,7 @@ export const gatewayServer: Module = defineModule({
       // Gateways ask all the time. A change of an id gets its entry from the document.
       recordOf: () => null,
       handlers: {
-        identifySites: (request) => sites.identify(request),
+        identifySites: (request, { caller }) => sites.identify(request, caller),
         listAttempts: ({ xid, callId }) => listAttempts(ctx, xid, callId),
         list() {
           const { views, omittedCount } = directory.list()

@@ -3,15 +3,17 @@
  * stream, so earlier releases can still open the data.
  */
 import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import type { ApiHandlers, AppContext } from '@settee/boot/internal'
 import type { configApi } from '@settee/config/internal/api'
 import { config, documentsOf } from '@settee/config/internal/module'
-import { messageOf, refuseNewerVersion } from '@settee/kit/internal'
+import { messageOf, refuseNewerVersion, type Caller } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { gatewayError } from '../errors.ts'
 import { SiteRecord, type SitesRequest, type SitesResponse } from '../sites/protocol.ts'
 import { assignIds, findLookalike } from '../sites/records.ts'
 import { hasLostTry, listPendingSites } from './branches.ts'
+import { requireGateway } from './site-rights.ts'
 
 /** @format */
 const SitesDocument = v.object({ format: v.number(), uid: v.string(), sites: v.array(SiteRecord) })
@@ -35,15 +37,15 @@ export class SiteStore {
     this.#ctx = ctx
   }
 
-  /** Resolves when what the answer says is durable. */
-  identify(request: SitesRequest): Promise<SitesResponse> {
-    const response = this.#lastRequest.then(() => this.#identifyNow(request))
+  /** Resolves when what the answer says is durable. @throws SETTEE_ACCESS_DENIED. */
+  identify(request: SitesRequest, caller: Caller | undefined): Promise<SitesResponse> {
+    const response = this.#lastRequest.then(() => this.#identifyNow(request, caller))
     this.#lastRequest = response.catch(() => {})
     return response
   }
 
-  async #identifyNow(request: SitesRequest): Promise<SitesResponse> {
-    const { site, uid: knownUid, entries } = request
+  async #identifyNow(request: SitesRequest, caller: Caller | undefined): Promise<SitesResponse> {
+    const { site, uid: knownUid, entries, isReadOnly } = request
     const ctx = this.#ctx
     const { value: stored, version } = this.#read('sites', SitesDocument)
     const uid = stored?.uid ?? (knownUid || randomUUID())
@@ -53,7 +55,15 @@ export class SiteStore {
       this.#checkTries(record, entries[ids.indexOf(record.id)]?.ownTriesAt ?? []),
     )
     const next = v.parse(SitesDocument, { format, uid, sites: records })
-    if (JSON.stringify(next) !== JSON.stringify(stored)) {
+    if (isReadOnly !== true) {
+      // An entry under a new name can take over the record of a site, or a part of it.
+      const isChanged = (record: SiteRecord): boolean =>
+        ids.includes(record.id) || !next.sites.some((one) => isDeepStrictEqual(one, record))
+      const storedNames = stored?.sites.filter(isChanged).flatMap(({ names }) => names) ?? []
+      const givenNames = entries.flatMap(({ name, formerNames = [] }) => [name, ...formerNames])
+      requireGateway(ctx.access, caller, [...givenNames, ...storedNames])
+    }
+    if (isReadOnly !== true && JSON.stringify(next) !== JSON.stringify(stored)) {
       const options = { by, why: 'the sites of a gateway', type: 'json', ifVersion: version }
       await documentsOf(ctx).write(keyOf('sites'), JSON.stringify(next, null, 2), options)
     }
@@ -83,7 +93,7 @@ export class SiteStore {
   /** Gateways repeat the times, so one that is not written now is written later. */
   async #storeTries(
     ids: readonly (string | undefined)[],
-    { entries, isLast }: SitesRequest,
+    { entries, isLast, isReadOnly }: SitesRequest,
   ): Promise<ReadonlyMap<string, number>> {
     const { value, version: ifVersion } = this.#read('tries', TriesDocument)
     const tries = new Map(Object.entries(value?.tries ?? {}))
@@ -95,7 +105,7 @@ export class SiteStore {
     }
     const nowMs = this.#ctx.clock.monotonic()
     const isDue = isLast || nowMs - this.#triesWrittenMs >= triesWriteEveryMs
-    if (!isChanged || !isDue) return tries
+    if (!isChanged || !isDue || isReadOnly === true) return tries
     this.#triesWrittenMs = nowMs
     const { instance } = this.#ctx.modules.find(({ module }) => module === config)!
     const { publish } = instance.handlers as unknown as ApiHandlers<typeof configApi.methods>

@@ -14,7 +14,7 @@ import * as v from 'valibot'
 import type { SiteConfig } from '../config/model.ts'
 import { gatewayError } from '../errors.ts'
 import type { GatewayComponent, GatewayContext, SiteLink } from '../types.ts'
-import { askControlPlane } from './control-plane.ts'
+import { askControlPlane, deniedCode } from './control-plane.ts'
 import { credentialsOf } from './credentials.ts'
 import { decodeGreeting, encodeGreeting, greetingRequest } from './greeting.ts'
 import { listSiteIncidents } from './incidents.ts'
@@ -212,7 +212,7 @@ export class SiteDirectory implements GatewayComponent {
     this.#queued = undefined
     if (this.#closing.signal.aborted) return
     try {
-      await this.#askForIds(this.#closing.signal)
+      await this.#askForIds(this.#closing.signal).catch((error: unknown) => this.#readIds(error))
       this.#failure = undefined
       this.#failureCount = 0
     } catch (error) {
@@ -225,12 +225,18 @@ export class SiteDirectory implements GatewayComponent {
     )
   }
 
-  async #askForIds(signal: AbortSignal): Promise<void> {
+  /** A gateway without the right to store ids works with those that it reads, and keeps the failure. */
+  async #readIds(failure: unknown): Promise<never> {
+    if (isSetteeError(failure, deniedCode)) await this.#askForIds(this.#closing.signal, true)
+    throw failure
+  }
+
+  async #askForIds(signal: AbortSignal, isReadOnly = false): Promise<void> {
     const { ctx, config } = this.#gateway
     const peers = config.sites.map((site) => this.#peerOf(site))
     const entries = config.sites.map((site, i) => toEntry(site, peers[i]!, this.isStored))
     const isLast = this.#closing.signal.aborted
-    const body = { site: config.site, uid: this.#last?.uid ?? '', entries, isLast }
+    const body = { site: config.site, uid: this.#last?.uid ?? '', entries, isLast, isReadOnly }
     const fields = await askControlPlane(ctx, '/sites', { body, signal })
     this.isStored = fields !== undefined
     this.#last = this.isStored ? v.parse(SitesResponse, fields) : useNames(config.site, entries)

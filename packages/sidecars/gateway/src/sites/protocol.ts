@@ -58,6 +58,8 @@ export const SitesRequest = v.object({
   entries: v.pipe(v.array(SiteEntry), v.maxLength(maxSites)),
   /** Whether the gateway is stopping, and so cannot repeat the times of tries. */
   isLast: v.optional(v.boolean(), false),
+  /** Stores nothing, and so needs no right. A site without a record gets the id that it would get. */
+  isReadOnly: v.optional(v.boolean()),
 })
 export type SitesRequest = ShownBy<typeof SitesRequest>
 
