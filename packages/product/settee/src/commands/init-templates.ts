@@ -7,15 +7,46 @@ export interface Template {
   readonly contents: string
   /** The folders of `templates/shared` that are copied before the template's own folder. */
   readonly shared: readonly string[]
+  /** The image starts the first one by default. */
+  readonly services: readonly TemplateService[]
+  /** Whether `npm run build` must run before the start. Default false. */
+  readonly isCompiled?: boolean
+}
+
+/** A process of the project, as its deployment files need to know it. */
+export interface TemplateService {
+  /** The application's name in the code. */
+  readonly name: string
+  readonly main: string
+  /** The code that serves `/actuator/…`. */
+  readonly server: 'framework' | 'serveHttp' | 'httpModule'
+  readonly database: 'none' | 'sqlite' | 'postgres'
 }
 
 const templates: Readonly<Record<string, Template>> = {
-  minimal: { contents: 'one service with an HTTP API and no framework', shared: ['base', 'esm'] },
-  fastify: { contents: 'Fastify, Drizzle and PostgreSQL', shared: ['base', 'esm', 'shop'] },
-  nestjs: { contents: 'NestJS, TypeORM and PostgreSQL', shared: ['base', 'shop'] },
+  minimal: {
+    contents: 'one service with an HTTP API and no framework',
+    shared: ['base', 'esm'],
+    services: [{ name: 'greeter', main: 'src/app.ts', server: 'serveHttp', database: 'none' }],
+  },
+  fastify: {
+    contents: 'Fastify, Drizzle and PostgreSQL',
+    shared: ['base', 'esm', 'shop'],
+    services: [{ name: 'shop', main: 'src/main.ts', server: 'framework', database: 'postgres' }],
+  },
+  nestjs: {
+    contents: 'NestJS, TypeORM and PostgreSQL',
+    shared: ['base', 'shop'],
+    services: [{ name: 'shop', main: 'dist/main.js', server: 'framework', database: 'postgres' }],
+    isCompiled: true,
+  },
   'two-services': {
     contents: 'the services inventory and orders, and a transaction over both',
     shared: ['base', 'esm'],
+    services: [
+      { name: 'orders', main: 'src/orders.ts', server: 'httpModule', database: 'sqlite' },
+      { name: 'inventory', main: 'src/inventory.ts', server: 'httpModule', database: 'sqlite' },
+    ],
   },
 }
 const names = Object.keys(templates)

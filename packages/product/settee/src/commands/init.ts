@@ -10,6 +10,7 @@ import { appendFile, cp, mkdir, readdir, readFile, rename, writeFile } from 'nod
 import { basename, join, resolve } from 'node:path'
 import { cliError, onInterrupt, print, usageError } from '@settee/boot/internal/cli'
 import { messageOf, parseConfig } from '@settee/kit/internal'
+import { writeDeployment } from './init-deployment.ts'
 import { describeTemplates, findTemplate, initOptions } from './init-templates.ts'
 import { packSettee } from './pack-settee.ts'
 import { addNodeIfNeeded, useTarballs, type ProjectManifest } from './project-manifest.ts'
@@ -25,8 +26,7 @@ export async function initProject(argv: readonly string[]): Promise<void> {
   if (path === undefined || path === '' || rest.length > 0) {
     throw usageError('settee init needs one folder, such as: settee init my-shop')
   }
-  const { contents, shared } = findTemplate(config.template)
-  const sources = [...shared.map((one) => join('shared', one)), config.template]
+  const { contents } = findTemplate(config.template)
   const folder = resolve(path)
   const name = basename(folder)
   checkName(name)
@@ -34,7 +34,7 @@ export async function initProject(argv: readonly string[]): Promise<void> {
   // A partly written project would make the next attempt fail.
   const removeInterruptHandler = onInterrupt(() => removeProject(folder, isNew))
   try {
-    await writeProject(folder, name, sources)
+    await writeProject(folder, name, config.template)
   } catch (error) {
     removeProject(folder, isNew)
     throw error
@@ -85,20 +85,27 @@ async function prepareFolder(folder: string): Promise<boolean> {
   )
 }
 
-/** @param sources the folders of `templates` whose files make up the project. */
-async function writeProject(
+/** Writes all files that do not depend on how Settee is installed. */
+export async function copyTemplate(
   folder: string,
   name: string,
-  sources: readonly string[],
+  templateName: string,
 ): Promise<void> {
+  const template = findTemplate(templateName)
+  const sources = [...template.shared.map((one) => join('shared', one)), templateName]
   try {
     for (const source of sources) await cp(join(templatesDir, source), folder, { recursive: true })
     for (const file of hiddenFiles) await rename(join(folder, file), join(folder, `.${file}`))
     const readme = join(folder, 'README.md')
     await writeFile(readme, (await readFile(readme, 'utf8')).replaceAll('PROJECT_NAME', name))
+    await writeDeployment(folder, name, template)
   } catch (error) {
     throw unusableFolderError(folder, error)
   }
+}
+
+async function writeProject(folder: string, name: string, templateName: string): Promise<void> {
+  await copyTemplate(folder, name, templateName)
   const tarballs = await packSettee(join(folder, 'vendor'), print)
   const path = join(folder, 'package.json')
   const manifest = JSON.parse(await readFile(path, 'utf8')) as ProjectManifest

@@ -45,7 +45,16 @@ test('init writes a project and prints the next two commands', async () => {
   assert.match(ended.stdout, /cd my-shop\n +npm install && npm start\n/)
   assert.match(ended.stdout, /--template NAME:\n\n +minimal .*\n +fastify .*\n +nestjs /)
   const names = await readdir(project)
-  for (const name of ['.gitignore', '.npmrc', 'README.md', 'package.json', 'src', 'vendor']) {
+  const deployment = ['.dockerignore', 'Dockerfile', 'kubernetes.yaml']
+  for (const name of [
+    '.gitignore',
+    '.npmrc',
+    'README.md',
+    'package.json',
+    'src',
+    'vendor',
+    ...deployment,
+  ]) {
     assert.ok(names.includes(name), name)
   }
   assert.match(await readFile(join(project, 'README.md'), 'utf8'), /^# my-shop\n/)
@@ -123,7 +132,7 @@ test('a service that is started manually prints its address, and that it finds n
   service.child.kill('SIGTERM')
   assert.match(
     printed,
-    /^inventory is ready, rpc at 127\.0\.0\.1:\d+, but no control plane answers at \S+:2 yet; Ctrl-C stops it\n$/,
+    /^inventory is ready, rpc at 127\.0\.0\.1:\d+, http at \S+, but no control plane answers at \S+:2 yet; Ctrl-C stops it\n$/,
   )
   assert.equal((await service.ended).code, 0)
 })

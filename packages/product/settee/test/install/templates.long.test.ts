@@ -4,9 +4,11 @@ import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { before, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'
+import { onCleanUp } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import pg from 'pg'
 import { anyPorts, start, type Running } from '../process.ts'
+import { PodRunner, readPods } from '../support/project-pods.ts'
 import { createScratch, installNode, pack, Project, readJson, version } from './project.ts'
 import {
   applyGuideDiff,
@@ -156,6 +158,29 @@ for (const template of ['fastify', 'nestjs']) {
     await shop.pnpm('install')
     await shop.run('npm', 'run', 'typecheck')
     await assertOwnTestsPass(shop)
+  })
+}
+
+for (const template of ['fastify', 'nestjs']) {
+  test(`${template}: the steps of its Dockerfile build a program that its manifest runs`, async (t) => {
+    const shop = await initTemplate(installed, template, `image-${template}`)
+    const env = { ...shop.env, PATH: `${shop.env['PATH']}:/usr/bin:/bin` }
+    const dockerfile = readFileSync(join(shop.folder, 'Dockerfile'), 'utf8')
+    for (const [, step] of dockerfile.matchAll(/^RUN (.*)/gm)) {
+      const { code, stdout, stderr } = await start('sh', ['-c', step!], { cwd: shop.folder, env })
+        .ended
+      assert.equal(code, 0, `${step}\n${stdout}\n${stderr}`)
+    }
+    const database = await sharePostgres()
+    onCleanUp(t, () => database.stop())
+    const runner = await PodRunner.start(t)
+    const pod = await runner.run(shop.folder, readPods(shop.folder)[0]!, shop.env, database.url)
+    const orders = `http://${pod.address}/orders`
+    assert.equal(await postJson(orders, { sku: 'tea', quantity: 2, card: 'valid' }), 201)
+    assert.equal(await postJson(orders, { sku: 'cup', quantity: 2, card: 'expired' }), 402)
+    await until(async () => (await countRows(database.url, 'shipments')) === 1)
+    await pod.process.kill('SIGTERM')
+    assert.doesNotMatch((await pod.process.ended).stderr, /\berror\b/i)
   })
 }
 

@@ -4,7 +4,7 @@ import { buildServer } from './server.ts'
 const { PORT = '3000', HOST = '127.0.0.1' } = process.env
 
 // The plugin starts the Settee application, and stops it when the server closes.
-const server = await buildServer({ app })
+const server = await buildServer({ app, start: { argv: process.argv.slice(2) } })
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void server.close())
 try {
   console.log(`Listening on ${await server.listen({ port: Number(PORT), host: HOST })}`)

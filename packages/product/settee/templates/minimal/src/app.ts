@@ -21,15 +21,20 @@ const greetings = new Map([
 ])
 
 export const app = createApp({ name: 'greeter' }).use(
-  serveHttp(greeterContract, {
-    greet({ language, name }) {
-      const greeting = greetings.get(language)
-      if (greeting === undefined) {
-        throw greeterError('GREETER_UNKNOWN_LANGUAGE', `there is no greeting in "${language}"`)
-      }
-      return { text: `${greeting}, ${name}` }
+  serveHttp(
+    greeterContract,
+    {
+      greet({ language, name }) {
+        const greeting = greetings.get(language)
+        if (greeting === undefined) {
+          throw greeterError('GREETER_UNKNOWN_LANGUAGE', `there is no greeting in "${language}"`)
+        }
+        return { text: `${greeting}, ${name}` }
+      },
     },
-  }),
+    // Answers the probes of kubernetes.yaml.
+    { actuator: true },
+  ),
 )
 
 if (import.meta.main) await app.run()

@@ -7,7 +7,7 @@ import { ShippingModule } from './shipping/shipping.module'
 
 @Module({
   imports: [
-    SetteeModule.forRoot({ name: 'shop', http: { actuator: true } }),
+    SetteeModule.forRoot({ name: 'shop', argv: process.argv.slice(2), http: { actuator: true } }),
     DatabaseModule,
     OrdersModule,
     ShippingModule,

@@ -1,5 +1,5 @@
 /** Manages the stock. Its database writes join the caller's global transaction automatically. */
-import { createApp, fromContext, serve } from 'settee'
+import { createApp, fromContext, http, serve } from 'settee'
 import { inventoryContract, shopError } from './contracts.ts'
 import { openDatabase } from './database.ts'
 
@@ -52,4 +52,5 @@ export const inventory = createApp({ name: 'inventory' }).use(
   ),
 )
 
-if (import.meta.main) await inventory.run()
+// The HTTP port answers the probes of kubernetes.yaml. Port 0 is any free port.
+if (import.meta.main) await inventory.use(http({ port: 0 })).run()

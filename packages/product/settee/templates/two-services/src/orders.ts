@@ -1,5 +1,5 @@
 /** Takes orders. The global transaction begins and ends in this service. */
-import { client, createApp, fromContext, serve, transactions, withBusinessKey } from 'settee'
+import { client, createApp, fromContext, http, serve, transactions, withBusinessKey } from 'settee'
 import { inventoryContract, ordersContract, type Order } from './contracts.ts'
 import { openDatabase } from './database.ts'
 
@@ -37,4 +37,5 @@ export const orders = createApp({ name: 'orders' }).use(
   ),
 )
 
-if (import.meta.main) await orders.run()
+// The HTTP port answers the probes of kubernetes.yaml. Port 0 is any free port.
+if (import.meta.main) await orders.use(http({ port: 0 })).run()

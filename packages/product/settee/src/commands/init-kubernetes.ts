@@ -1,0 +1,187 @@
+/**
+ * The Kubernetes manifest of a new project. It expects the control plane that Settee's chart
+ * installs as the release `settee` in the namespace `settee`.
+ */
+import type { Template, TemplateService } from './init-templates.ts'
+
+const controlPlaneUrl = [0, 1, 2]
+  .map((index) => `https://settee-${index}.nodes.settee.svc:7091`)
+  .join(',')
+
+/** The port that answers the probes, by the code that serves it. */
+const probePorts = {
+  framework: {
+    number: 3000,
+    scheme: 'HTTP',
+    variables: ['{ name: HOST, value: 0.0.0.0 }', "{ name: PORT, value: '3000' }"],
+  },
+  // With a certificate, Settee's own ports use TLS.
+  serveHttp: {
+    number: 8080,
+    scheme: 'HTTPS',
+    variables: ["{ name: SETTEE_HTTP_API_PORT, value: '8080' }"],
+  },
+  httpModule: {
+    number: 8081,
+    scheme: 'HTTPS',
+    variables: ["{ name: SETTEE_HTTP_PORT, value: '8081' }"],
+  },
+} as const
+
+export function createKubernetesManifest({ services }: Template, image: string): string {
+  const secrets = services.flatMap(({ name, database }) => [
+    `${name}-token: the key "token", from "settee access create-token ${name}"`,
+    `${name}-tls: the keys "tls.crt", "tls.key" and "ca.crt"`,
+    ...(database === 'postgres' ? [`${name}-database: the key "url", with postgres://…`] : []),
+  ])
+  const header = `# Set the image and SETTEE_URL, create these Secrets, and run: kubectl apply -f kubernetes.yaml
+${secrets.map((secret) => `#   ${secret}\n`).join('')}# The steps are in node_modules/settee/docs/operations/deploy-application.md.
+`
+  const objects = services.flatMap((service) => [
+    createWorkload(service, image),
+    ...(service.server === 'httpModule' ? [] : [createService(service)]),
+  ])
+  return header + objects.join('---\n')
+}
+
+function createWorkload(service: TemplateService, image: string): string {
+  const { name, database } = service
+  const hasOwnDisk = database === 'sqlite'
+  const replicas = hasOwnDisk
+    ? `  # A second replica would have its own SQLite database.
+  replicas: 1
+  serviceName: ${name}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 1Gi } }`
+    : `  replicas: 2
+  strategy:
+    rollingUpdate: { maxUnavailable: 0 }`
+  return `apiVersion: apps/v1
+kind: ${hasOwnDisk ? 'StatefulSet' : 'Deployment'}
+metadata:
+  name: ${name}
+spec:
+${replicas}
+  selector:
+    matchLabels: { app.kubernetes.io/name: ${name} }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: ${name} }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # The preStop hook (5 s), the service's --stop-limit (25 s), and a margin.
+      terminationGracePeriodSeconds: 40
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+${createContainer(service, image)}
+      volumes:
+        # 288 is the mode 0440.
+        - { name: token, secret: { secretName: ${name}-token, defaultMode: 288 } }
+        - { name: tls, secret: { secretName: ${name}-tls, defaultMode: 288 } }
+        # With its cached settings, rules and addresses, a container restarts without the control plane.
+        - { name: cache, emptyDir: { sizeLimit: 256Mi } }
+        - { name: tmp, emptyDir: { sizeLimit: 256Mi } }
+`
+}
+
+function createContainer(service: TemplateService, image: string): string {
+  const { number, scheme } = probePorts[service.server]
+  const request = (path: string): string =>
+    `httpGet: { port: http, scheme: ${scheme}, path: /actuator/${path} }`
+  const mounts = [
+    '{ name: token, mountPath: /etc/settee/token, readOnly: true }',
+    '{ name: tls, mountPath: /etc/settee/tls, readOnly: true }',
+    '{ name: cache, mountPath: /var/cache/settee }',
+    '{ name: tmp, mountPath: /tmp }',
+    ...(service.database === 'sqlite' ? ['{ name: data, mountPath: /var/lib/app }'] : []),
+  ]
+  return `        - name: ${service.name}
+          image: ${image}
+          command: [node, ${service.main}]
+          env:
+${formatItems(listVariables(service))}
+          ports:
+            - { name: http, containerPort: ${number} }
+            - { name: rpc, containerPort: 12200 }
+          startupProbe:
+            ${request('health/liveness')}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
+          readinessProbe:
+            ${request('readiness')}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # It fails only if the process hangs. A restart would not bring a database or the control plane back.
+          livenessProbe:
+            ${request('health/liveness')}
+            periodSeconds: 20
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # Delays SIGTERM until Kubernetes has stopped sending requests.
+          lifecycle:
+            preStop:
+              sleep: { seconds: 5 }
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources:
+            requests: { cpu: 100m, memory: 192Mi }
+            limits: { memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+${formatItems(mounts)}`
+}
+
+function listVariables({ name, server, database }: TemplateService): readonly string[] {
+  const databaseVariables = {
+    none: [],
+    sqlite: ['{ name: DATA_DIR, value: /var/lib/app/data }'],
+    postgres: [
+      `{ name: DATABASE_URL, valueFrom: { secretKeyRef: { name: ${name}-database, key: url } } }`,
+    ],
+  }
+  return [
+    `{ name: SETTEE_URL, value: '${controlPlaneUrl}' }`,
+    '{ name: SETTEE_TOKEN_FILE, value: /etc/settee/token/token }',
+    '{ name: SETTEE_TLS_CA, value: /etc/settee/tls/ca.crt }',
+    '{ name: SETTEE_TLS_CERT, value: /etc/settee/tls/tls.crt }',
+    '{ name: SETTEE_TLS_KEY, value: /etc/settee/tls/tls.key }',
+    '{ name: SETTEE_TLS_NAME, value: member }',
+    '{ name: SETTEE_CONFIG_COPY_DIR, value: /var/cache/settee }',
+    '{ name: SETTEE_HOST, value: 0.0.0.0 }',
+    '{ name: SETTEE_RPC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }',
+    "{ name: SETTEE_RPC_PORT, value: '12200' }",
+    ...probePorts[server].variables,
+    ...databaseVariables[database],
+  ]
+}
+
+function formatItems(items: readonly string[]): string {
+  return items.map((item) => `            - ${item}`).join('\n')
+}
+
+/** Only for a public API. Callers find an rpc provider through the registry. */
+function createService({ name, server }: TemplateService): string {
+  const protocol = probePorts[server].scheme.toLowerCase()
+  const port = protocol === 'https' ? 443 : 80
+  return `apiVersion: v1
+kind: Service
+metadata:
+  name: ${name}
+spec:
+  selector: { app.kubernetes.io/name: ${name} }
+  ports:
+    - { name: ${protocol}, port: ${port}, targetPort: http, appProtocol: ${protocol} }
+`
+}
