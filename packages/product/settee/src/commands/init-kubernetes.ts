@@ -5,7 +5,7 @@
 import type { Template, TemplateService } from './init-templates.ts'
 
 const controlPlaneUrl = [0, 1, 2]
-  .map((index) => `https://settee-${index}.nodes.settee.svc:7091`)
+  .map((index) => `https://settee-${index}.settee-nodes.settee.svc:7091`)
   .join(',')
 
 /** The port that answers the probes, by the code that serves it. */
@@ -31,7 +31,7 @@ const probePorts = {
 export function createKubernetesManifest({ services }: Template, image: string): string {
   const secrets = services.flatMap(({ name, database }) => [
     `${name}-token: the key "token", from "settee access create-token ${name}"`,
-    `${name}-tls: the keys "tls.crt", "tls.key" and "ca.crt"`,
+    `${name}-settee-tls: the chart creates it with --set applications.${name}.namespace=NAMESPACE`,
     ...(database === 'postgres' ? [`${name}-database: the key "url", with postgres://…`] : []),
   ])
   const header = `# Set the image and SETTEE_URL, create these Secrets, and run: kubectl apply -f kubernetes.yaml
@@ -86,7 +86,7 @@ ${createContainer(service, image)}
       volumes:
         # 288 is the mode 0440.
         - { name: token, secret: { secretName: ${name}-token, defaultMode: 288 } }
-        - { name: tls, secret: { secretName: ${name}-tls, defaultMode: 288 } }
+        - { name: tls, secret: { secretName: ${name}-settee-tls, defaultMode: 288 } }
         # With its cached settings, rules and addresses, a container restarts without the control plane.
         - { name: cache, emptyDir: { sizeLimit: 256Mi } }
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }

@@ -139,7 +139,11 @@ export class PodRunner {
     const { cert, key } = this.authority.issue(name, { hosts: ['member'] })
     return {
       [`${name}-token`]: { token: `${token}\n` },
-      [`${name}-tls`]: { 'tls.crt': cert, 'tls.key': key, 'ca.crt': this.authority.root.cert },
+      [`${name}-settee-tls`]: {
+        'tls.crt': cert,
+        'tls.key': key,
+        'ca.crt': this.authority.root.cert,
+      },
       [`${name}-database`]: { url: databaseUrl },
     }
   }
