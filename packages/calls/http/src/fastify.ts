@@ -35,7 +35,10 @@ declare module 'fastify' {
 export interface SetteeFastifyOptions extends Partial<AdapterOptions<FastifyRequest>> {
   /** An application that starts now, opens when Fastify is ready, and stops when Fastify closes. */
   readonly app?: App
-  /** The options with which `app` starts. Default `{ env: process.env }`. */
+  /**
+   * The options with which `app` starts. Default `{ env: process.env }`. Add
+   * `argv: process.argv.slice(2)` to obey the command line.
+   */
   readonly start?: Omit<StartOptions, 'opensLater'>
 }
 

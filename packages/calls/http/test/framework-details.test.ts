@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import { test } from 'node:test'
-import { defineModule } from '@settee/boot'
+import { defineModule, type AppContext, type StartOptions } from '@settee/boot'
 import { currentBusinessKey, currentContext, defineErrors, withBusinessKey } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import express from 'express'
@@ -150,4 +150,47 @@ test('a predicate that returns a promise trusts nobody', async (t) => {
   await fastify.register(setteeFastify, { context, trustsCaller: (async () => false) as never })
   fastify.get('/', () => currentContext().xid)
   assert.equal((await fastify.inject({ url: '/', headers: { tx_xid: 'x' } })).statusCode, 500)
+})
+
+test('each adapter warns about the flags and variables that Settee did not get, and leaves them alone', async (t) => {
+  const { argv } = process
+  t.after(() => void (process.argv = argv))
+  process.argv = [
+    'node',
+    'main.js',
+    'serve',
+    '--host',
+    '0.0.0.0',
+    '--token=secret',
+    '--own',
+    '--zone=a',
+  ]
+  Object.assign(process.env, testEnv)
+  const adapters = [
+    (context: AppContext) => setteeExpress({ context }),
+    (context: AppContext) => setteeHono({ context }),
+    (context: AppContext) => Fastify().register(setteeFastify, { context }),
+  ]
+  const listWarnings = async (options: StartOptions, adapt = adapters[0]!): Promise<string> => {
+    const running = await createApp({ name: 'shop' }).start(options)
+    const { context: ctx } = running
+    const lines: string[] = []
+    const { log } = ctx.modules.find(({ instance }) => instance.log)!.instance
+    log!.onLine!(({ message }) => lines.push(message))
+    await adapt(ctx)
+    await running.stop()
+    assert.equal(ctx.settings.values['host'], '127.0.0.1')
+    return lines.join('\n')
+  }
+  for (const adapt of adapters) {
+    const warning = await listWarnings({ env: testEnv }, adapt)
+    assert.match(
+      warning,
+      /ignores --host, --token, --zone .*SETTEE_HOST, SETTEE_TOKEN, SETTEE_ZONE/,
+    )
+    assert.doesNotMatch(warning, /secret|--own/)
+  }
+  assert.match(await listWarnings({ env: testEnv, argv: ['--zone=a'] }), /--host, --token on/)
+  assert.equal(await listWarnings({ env: testEnv, argv: [] }), '')
+  assert.match(await listWarnings({ argv: [] }), /ignores SETTEE_URL, .*env: process\.env/)
 })

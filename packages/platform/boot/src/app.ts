@@ -141,6 +141,9 @@ function settingsOf({ dataDir = '' }: AppOptions, modules: readonly Module[]): C
   }
 }
 
+/** The options with which an application was started, by its `ctx.settings`. */
+export const startOptionsOf: WeakMap<object, StartOptions> = new WeakMap()
+
 const adviceWithoutEnv =
   'start it, or pass its address to start(): as --url in `argv`, or as SETTEE_URL in `env`'
 
@@ -184,6 +187,7 @@ async function start(
     onFailed,
     recorder,
   })
+  startOptionsOf.set(running.context.settings, startOptions)
   await running.start(startOptions)
   return running
 }
@@ -191,7 +195,7 @@ async function start(
 const configFlag = '--config'
 
 /** Reads the flags, the environment and the file that `--config` or SETTEE_CONFIG names. */
-function readConfig(
+export function readConfig(
   schema: ConfigSchema,
   argv: readonly string[],
   env: NonNullable<StartOptions['env']>,

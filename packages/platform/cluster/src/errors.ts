@@ -19,6 +19,10 @@ export const clusterErrors = {
     retryable: false,
     summary: 'An operator action is not possible in the current state of the nodes.',
   },
+  SETTEE_CLUSTER_NOT_SINGLE: {
+    retryable: false,
+    summary: 'A node with --cluster.single has found another running node.',
+  },
   SETTEE_CLUSTER_OUTDATED: {
     retryable: true,
     summary: 'The cluster has continued without this node, which starts over as a follower.',

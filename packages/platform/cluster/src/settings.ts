@@ -34,6 +34,11 @@ export const settings = {
     summary:
       'With Raft and an empty data folder, wait until settee cluster add-member adds this node to a running cluster.',
   },
+  single: {
+    type: 'boolean',
+    default: false,
+    summary: 'Refuse to start while another node leads, instead of following it.',
+  },
   lease: {
     type: 'durationMs',
     default: 1500,

@@ -9,16 +9,10 @@
  */
 import type { Type } from '@nestjs/common'
 import type { AbstractHttpAdapter, ApplicationConfig, ModulesContainer } from '@nestjs/core'
-import type {
-  AppContext,
-  AppOptions,
-  Module,
-  RunningApp,
-  StartOptions,
-} from '@settee/boot/internal'
+import type { AppContext, Module, RunningApp, StartOptions } from '@settee/boot/internal'
 import { createAdapter, type Adapter } from '@settee/http/internal/route'
 import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
-import { createApp } from '@settee/server/internal/application'
+import { createApp, type ApplicationOptions } from '@settee/server/internal/application'
 import { Discovery, listInstances, listWrappers, type NestModule } from './discovery.ts'
 import { badOption } from './errors.ts'
 import { watchConstruction, watchInitHooks } from './failed-bootstrap.ts'
@@ -26,10 +20,13 @@ import type { Launcher } from './launcher.ts'
 import { connectRoutes, prepareExpressRoutes, type HttpOptions } from './routes.ts'
 
 /** The options of `SetteeModule.forRoot`. */
-export interface SetteeModuleOptions extends AppOptions {
+export interface SetteeModuleOptions extends ApplicationOptions {
   /** Further modules of Settee, such as `orchestrate(saga)`. */
   readonly modules?: readonly (Module | readonly Module[])[]
-  /** Flags such as `--rpc.port=12200`. Default none. */
+  /**
+   * Flags such as `--rpc.port=12200`, or `process.argv.slice(2)`. Default none. Settee warns about its
+   * flags on the command line that are not passed here, unless this is an empty list.
+   */
   readonly argv?: readonly string[]
   /** The variables from which settings such as `SETTEE_URL` are read. Default `process.env`. */
   readonly env?: NonNullable<StartOptions['env']>
@@ -44,6 +41,7 @@ const optionNames: OptionNames<SetteeModuleOptions> = {
   zone: true,
   labels: true,
   dataDir: true,
+  embedded: true,
   modules: true,
   argv: true,
   env: true,
@@ -81,14 +79,15 @@ export class Runtime {
     if (typeof options?.name !== 'string' || options.name === '')
       throw badOption('SetteeModule needs the name of the application, as in { name: "order" }')
     checkOptionNames('SetteeModule.forRoot()', options, optionNames, badOption)
-    const { modules = [], argv = [], env, http = {}, ...identity } = options
+    const { modules = [], argv, env, http = {}, ...identity } = options
     const firstModule = findModule(host.modules, host.firstModule)
     // Global modules have the distance Number.MAX_VALUE.
     firstModule.distance = Infinity
     findModule(host.modules, host.lastModule).distance = -1
     const discovery = new Discovery(host.modules, firstModule, RUNTIME)
     const app = createApp(identity).use([...modules.flat(), ...discovery.createModules()])
-    const running = await host.launcher.start(app, { argv, ...(env && { env }), opensLater: true })
+    const sources = { ...(argv && { argv }), ...(env && { env }) }
+    const running = await host.launcher.start(app, { ...sources, opensLater: true })
     try {
       return new Runtime(running, discovery, http, host)
     } catch (error) {

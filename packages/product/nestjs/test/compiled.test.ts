@@ -42,13 +42,11 @@ test('the specs pass as CommonJS, and leave nothing open', () => {
 })
 
 /** Starts the application, and sends it a request whose transaction waits for a line on stdin. */
-async function startPurchase(t: TestContext, ...args: readonly string[]) {
-  const { url: controlPlaneUrl, stop } = await startTestEnvironment()
-  onCleanUp(t, stop)
+async function startPurchase(t: TestContext, variables: object, ...args: readonly string[]) {
   const { child } = startNode(t, ['dist/main.js', ...args], {
     cwd,
     stdio: 'pipe',
-    env: { ...env, SETTEE_URL: controlPlaneUrl },
+    env: { ...env, ...variables },
   })
   const [lines, log] = [child.stdout!, child.stderr!].map((input) => {
     const received: string[] = []
@@ -61,8 +59,10 @@ async function startPurchase(t: TestContext, ...args: readonly string[]) {
   return { child, url, answer, lines: lines!, log: log!, closed: once(child, 'close') }
 }
 
-test('with shutdown hooks, SIGTERM lets a transaction commit before providers are destroyed', async (t) => {
-  const { child, url, answer, lines, log, closed } = await startPurchase(t, 'hooks')
+test('with shutdown hooks, SIGTERM lets a transaction commit before providers and the embedded control plane stop', async (t) => {
+  const variables = { SETTEE_EMBEDDED: createTemporaryFolder(t), SETTEE_EMBEDDED_HTTP_PORT: '0' }
+  const args = ['hooks', '--tls.cert', 'own.crt']
+  const { child, url, answer, lines, log, closed } = await startPurchase(t, variables, ...args)
   child.kill('SIGTERM')
   await until(async () => (await fetch(`${url}/ping`)).status === 503)
   assert.deepEqual(lines.slice(1), ['buying'])
@@ -71,10 +71,13 @@ test('with shutdown hooks, SIGTERM lets a transaction commit before providers ar
   await closed
   assert.deepEqual(lines.slice(1), ['buying', 'destroyed', 'stopped'])
   assert.match(log.join('\n'), /Forgotten\.onOrder.* is not a provider/)
+  assert.match(log.join('\n'), /ignores --tls\.cert on the command line; set SETTEE_TLS_CERT/)
 })
 
 test('without shutdown hooks, SIGTERM still ends the process', async (t) => {
-  const { child, lines, closed } = await startPurchase(t)
+  const { url, stop } = await startTestEnvironment()
+  onCleanUp(t, stop)
+  const { child, lines, closed } = await startPurchase(t, { SETTEE_URL: url })
   child.kill('SIGTERM')
   assert.deepEqual(await closed, [null, 'SIGTERM'])
   assert.deepEqual(lines.slice(1), ['buying'])

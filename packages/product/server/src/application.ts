@@ -1,6 +1,12 @@
 /** Wraps `createApp` of boot, and adds the modules that every application gets by default. */
 import { access } from '@settee/access/internal/module'
-import { createApp as createBareApp, type App, type AppOptions } from '@settee/boot/internal'
+import {
+  bootError,
+  createApp as createBareApp,
+  defineModule,
+  startOptionsOf,
+} from '@settee/boot/internal'
+import type { App, AppOptions, StartOptions } from '@settee/boot/internal'
 import { dynamicSettings } from '@settee/config/internal'
 import { guard } from '@settee/guard/internal/module'
 import { queueSettings } from '@settee/mq/internal'
@@ -8,6 +14,30 @@ import { log } from '@settee/observe/internal/log'
 import { observe } from '@settee/observe/internal/module'
 import { rpcSettings } from '@settee/rpc/internal'
 import { jobSettings } from '@settee/scheduler/internal'
+
+/** The options of {@link createApp}. */
+export interface ApplicationOptions extends AppOptions {
+  /**
+   * Runs the control plane inside this process, with its state in this folder or at this
+   * `postgres://` URL. Only one instance may run. `--embedded` overrides the value, and SETTEE_URL
+   * turns it off. Default: the control plane is a separate server.
+   */
+  readonly embedded?: string | undefined
+}
+
+const embeddedSettings = defineModule({
+  name: 'embedded-control-plane',
+  summary: 'Runs the control plane inside the application.',
+  topLevelSettings: {
+    embedded: {
+      type: 'secret',
+      default: '',
+      summary:
+        'Folder or postgres:// URL for a control plane inside this process, unless --url is set. It takes the options of settee server as --embedded.OPTION.',
+    },
+  },
+  create: () => ({}),
+})
 
 /**
  * Defines an application, to which `use` adds modules.
@@ -22,8 +52,13 @@ import { jobSettings } from '@settee/scheduler/internal'
  * logs to stderr at `--log.level`. It stores state only with `--data DIR`, and stops within 25,000
  * ms.
  */
-export function createApp(options: AppOptions): App {
-  return createBareApp(options)
+export function createApp(options: ApplicationOptions): App {
+  const { embedded = '', ...appOptions } = options
+  if (typeof embedded !== 'string') {
+    const message = 'embedded must be a folder, such as "./state", or the URL of a database'
+    throw bootError('SETTEE_BOOT_BAD_OPTION', message)
+  }
+  const app = createBareApp(appOptions)
     .use(log)
     .use(observe)
     .use(guard)
@@ -32,4 +67,22 @@ export function createApp(options: AppOptions): App {
     .use(jobSettings)
     .use(dynamicSettings)
     .use(access)
+    .use(embeddedSettings)
+  const startAlone = app.start.bind(app)
+  app.start = (startOptions = {}) =>
+    embedded === '' && !mayEmbed(startOptions)
+      ? startAlone(startOptions)
+      : import('./embedded/start.ts').then(async ({ startWithEmbedded }) => {
+          const running = await startWithEmbedded(app, startAlone, embedded, startOptions)
+          startOptionsOf.set(running.context.settings, startOptions)
+          return running
+        })
+  return app
+}
+
+/** A settings file counts, because it may have the key `embedded`. */
+function mayEmbed({ argv = [], env = {} }: StartOptions): boolean {
+  return [...argv, ...Object.keys(env)].some((name) =>
+    /^(--embedded|--config(=|$)|SETTEE_(EMBEDDED|CONFIG$))/.test(name),
+  )
 }

@@ -17,6 +17,10 @@ export const serverErrors = {
     retryable: false,
     summary: 'A restore into this folder, or a repair of it, did not finish.',
   },
+  SETTEE_EMBEDDED_IN_USE: {
+    retryable: false,
+    summary: 'Another process uses the folder or database of the embedded control plane.',
+  },
 } as const
 
 export const serverError: ErrorFactory<keyof typeof serverErrors> = defineErrors(serverErrors)

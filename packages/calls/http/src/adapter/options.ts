@@ -9,6 +9,7 @@ import {
 } from '@settee/kit/internal'
 import { propagateFetch, type FetchOptions } from '../fetch.ts'
 import { routesOf, type Routes } from '../route/routes.ts'
+import { warnOfIgnoredSettings } from './ignored-settings.ts'
 
 /** True, or a function that returns true for the requests whose caller is trusted. */
 export type TrustsCaller<Request> = boolean | ((request: Request) => boolean)
@@ -77,6 +78,7 @@ export function createAdapter(functionName: string, options: AdapterOptions<neve
     durationRange,
     badOption,
   )
+  warnOfIgnoredSettings(ctx)
   if (fetch !== undefined) propagateFetch(ctx, fetch)
   return {
     routes: routesOf(ctx),

@@ -14,6 +14,7 @@ import type {
 import { lockDir, runBeside } from '@settee/journal/internal'
 import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
+import type { LeaseView } from '../core/engine.ts'
 import { isEngineUnavailable, outdated } from '../core/reading.ts'
 import { parseEngineAddress, type EngineAddress } from './engine/address.ts'
 import { RiskWatch } from './engine/risk-watch.ts'
@@ -31,6 +32,7 @@ import { Channels } from './channels.ts'
 import { FitnessWatch } from './fitness-watch.ts'
 import { Peers, roundsPerLease, type Peer, type PeersOwner } from './peers.ts'
 import { createLeaderProxy } from './leader-proxy.ts'
+import { SingleNodeCheck } from './single-node.ts'
 
 /**
  * The extension varies: the repository runs the sources, and a published package runs the compiled
@@ -61,6 +63,8 @@ export class Node implements Membership, PeersOwner, NodeView {
   readonly #listeners = new Set<() => void>()
   readonly #tunnels = new Set<Socket>()
   #leaseHolder: LeaseHolder = { id: '', address: '', epoch: 0 }
+  /** Defined until a node with `--cluster.single` leads. */
+  #singleCheck: SingleNodeCheck | undefined
   #leaderlessRounds = 0
   #isSteppingDown = false
   #unlock: (() => Promise<void>) | undefined
@@ -73,6 +77,7 @@ export class Node implements Membership, PeersOwner, NodeView {
     this.#settings = settings
     this.risks = new RiskWatch(ctx, url, settings['accept-risks'])
     this.raft = raft
+    if (settings.single) this.#singleCheck = new SingleNodeCheck()
     this.engineAddress = raft ? { ...raft.address, ignored: [] } : parseEngineAddress(url.reveal())
     const open = () => raft?.openEngine(ctx.startup.signal) ?? openEngine(url.reveal())
     this.fitness = new FitnessWatch(ctx, this)
@@ -100,11 +105,14 @@ export class Node implements Membership, PeersOwner, NodeView {
               runBeside(workerUrl, { ...job, channel }, signal),
             ),
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
-      onLeaseView: ({ leader: id, address, epoch }) => this.#onLease({ id, address, epoch }),
+      onLeaseView: (view) => this.#onLeaseView(view),
       onLead: () => this.#onLead(),
       explainStartFailure: (error) => this.#explainStartFailure(error),
-      onEnded: (error) =>
-        isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') ? onLeft(error) : ctx.fail(error),
+      onEnded: (error) => {
+        if (this.#singleCheck !== undefined) this.#singleCheck.onFailed(error)
+        else if (isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED')) onLeft(error)
+        else ctx.fail(error)
+      },
     })
   }
 
@@ -193,10 +201,11 @@ export class Node implements Membership, PeersOwner, NodeView {
     this.#peers.start()
   }
 
-  join(): Promise<void> {
-    return this.journals.join(this.self.address).catch((error: unknown) => {
+  async join(): Promise<void> {
+    await this.journals.join(this.self.address).catch((error: unknown) => {
       throw this.#explainStartFailure(error)
     })
+    await this.#singleCheck?.outcome
   }
 
   /**
@@ -321,6 +330,14 @@ export class Node implements Membership, PeersOwner, NodeView {
     for (const listener of this.#listeners) listener()
   }
 
+  #onLeaseView(view: LeaseView): void {
+    const { leader: id, address, epoch } = view
+    if (this.#singleCheck === undefined || id === '' || id === this.self.id)
+      return this.#onLease({ id, address, epoch })
+    // The other node is not contacted, because it would count this one as a replica of its queue.
+    this.#singleCheck.checkLease(view)
+  }
+
   #onLease(holder: LeaseHolder): void {
     const previousLease = this.#leaseHolder
     this.#leaseHolder = holder
@@ -336,6 +353,8 @@ export class Node implements Membership, PeersOwner, NodeView {
 
   #onLead(): void {
     this.#options.ctx.log.info(`this node leads, in epoch ${this.epoch}`)
+    this.#singleCheck?.onLead()
+    this.#singleCheck = undefined
     this.#options.onLead()
     if (this.raft === undefined) void this.risks.watch()
     this.#peers.announce()

@@ -210,13 +210,14 @@ export class ReplicatedQueue {
   *#problems(): Generator<[kind: string, values: Incident['values'], message: string]> {
     const { phase, inSyncSet, followers } = this.replication
     const nodes = inSyncSet.members.map(({ address }) => address).join(', ')
+    const isSingleNode = this.#ctx.settings.values['cluster.single'] === true
     if (phase === 'waiting') {
       const nodeDescription = nodes === '' ? 'that has the restored mq directory' : `at ${nodes}`
       const message =
         `the queue is unavailable, because no running node has all of its messages; start a node ${nodeDescription}, ` +
         'or run `settee mq accept-loss` to continue and lose the messages that the leader lacks'
       yield ['noCopy', { nodes: nodes || 'DIR/mq' }, message]
-    } else if (phase === 'serving' && inSyncSet.members.length === 1) {
+    } else if (phase === 'serving' && inSyncSet.members.length === 1 && !isSingleNode) {
       const message = `the queue has only one in-sync replica, at ${nodes}, and its messages are lost if that disk fails; start another node`
       yield ['oneCopy', { nodes }, message]
     }

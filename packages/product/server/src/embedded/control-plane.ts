@@ -1,0 +1,166 @@
+/** Starts the control plane for one application, inside that application's process. */
+import { resolve } from 'node:path'
+import { bootError, type RunningApp, type StartOptions } from '@settee/boot/internal'
+import { callWithContext, isSetteeError, SetteeError } from '@settee/kit/internal'
+import { isLoopback } from '@settee/wire/internal'
+import { createControlPlane } from '../control-plane.ts'
+import { serverError } from '../errors.ts'
+import { addPrefixes, readGivenSettings, sharedKeys, type Sources } from './settings.ts'
+
+/** What the control plane must know about its application. */
+export interface Embedding {
+  /** The value of `--embedded`: a folder, or the URL of a database. */
+  readonly location: string
+  /** The settings that the application was given. */
+  readonly given: ReadonlyMap<string, string>
+  /** The application's own `--data`; empty if it has none. */
+  readonly dataDir: string
+}
+
+export interface EmbeddedControlPlane {
+  /** The address at which this process reaches the HTTP port. */
+  readonly url: string
+  /** Says where the state is, without a password. */
+  readonly state: string
+  readonly listConsole: () => RunningApp['listeners']
+  readonly stop: () => Promise<void>
+}
+
+/** With a database, messages and traces are still in a folder. */
+const defaultDataDir = 'settee-data'
+
+/** They differ from those of `settee server`. */
+const defaults: Readonly<Record<string, string>> = {
+  // Clients ask the HTTP port for the others, so only that port can be in use by another program.
+  'tx.port': '0',
+  'registry.port': '0',
+  'observe.port': '0',
+  'cluster.port': '0',
+  'cluster.single': 'true',
+  // The application's code may block the event loop, which also renews the lease.
+  'cluster.lease': '5s',
+}
+
+/** @throws SETTEE_EMBEDDED_IN_USE, SETTEE_BOOT_BAD_OPTION, and the errors of `settee server`. */
+export async function startControlPlane(
+  embedding: Embedding,
+  sources: Sources,
+  { clock, random, onFailed, signal, onFailedStart }: StartOptions,
+): Promise<EmbeddedControlPlane> {
+  const app = createControlPlane()
+  const given = withPrefixes(() => readGivenSettings(app.settings, sources))
+  const storage = chooseStorage(embedding, given)
+  checkAddresses(embedding, given)
+  const flags = Object.entries({ ...chooseDefaults(embedding, given), ...storage })
+  const options: StartOptions = {
+    argv: [...sources.argv, ...flags.map(([key, text]) => `--${key}=${text}`)],
+    env: sources.env,
+    ...(clock && { clock }),
+    ...(random && { random }),
+    ...(onFailed && { onFailed }),
+    ...(signal && { signal }),
+    ...(onFailedStart && { onFailedStart }),
+  }
+  // Its timers and sockets must not inherit the xid or deadline of the code that starts or stops it.
+  const running = await callWithContext({}, () => app.start(options)).catch((error: unknown) => {
+    throw explainFailure(error, storage)
+  })
+  const listHttp = () => running.listeners.filter(({ name }) => name === 'http')
+  const { cluster } = running.context
+  return {
+    url: listHttp()[0]!
+      .address.replace('//0.0.0.0:', '//127.0.0.1:')
+      .replace('//[::]:', '//[::1]:'),
+    state: cluster
+      ? `its state in ${cluster.database}, its messages in ${storage.data}`
+      : `its state in ${storage.data}`,
+    listConsole: () => listHttp().map((listener) => ({ ...listener, name: 'console' })),
+    stop: () => callWithContext({}, () => running.stop()),
+  }
+}
+
+interface Storage {
+  readonly data: string
+  readonly journal?: string
+}
+
+function chooseStorage({ location, dataDir }: Embedding, given: Embedding['given']): Storage {
+  const isDatabase = /^(postgres(ql)?|mysql):\/\//i.test(location)
+  // The value is not quoted, because a misspelt URL has a password.
+  if (!isDatabase && /^\s*[\w+.-]{2,}:|@.*[:/]/.test(location) && !/^[./]/.test(location))
+    throw badOption(
+      '--embedded must be a folder, such as ./state, or a URL that begins with postgres:// or mysql://',
+    )
+  if (given.has('journal'))
+    throw badOption(
+      '--embedded.journal is not an option; give the URL of the database as --embedded',
+    )
+  if (!isDatabase && given.has('data'))
+    throw badOption('--embedded is a folder already; use --embedded.data only with a database')
+  const data = resolve(isDatabase ? (given.get('data') ?? defaultDataDir) : location)
+  if (dataDir !== '' && resolve(dataDir) === data)
+    throw badOption(
+      `the application's --data and its embedded control plane both use ${data}; give each its own folder`,
+    )
+  return { data, ...(isDatabase && { journal: location }) }
+}
+
+function checkAddresses(embedding: Embedding, given: Embedding['given']): void {
+  const ownKey = sharedKeys.find((key) => given.has(key))
+  if (ownKey !== undefined)
+    throw badOption(
+      `the application and its embedded control plane share --${ownKey}; set that instead of --embedded.${ownKey}`,
+    )
+  if (embedding.given.has('tls.ca') && !embedding.given.has('tls.cert'))
+    throw badOption(
+      'with --tls.ca, the embedded control plane needs a certificate; set --tls.cert and --tls.key',
+    )
+  // A client looks for a port on loopback at the address where it has found the HTTP port.
+  const host = given.get('http.host') ?? '127.0.0.1'
+  if (isLoopback(host) || /^[0:.]+$/.test(host) || given.has('host')) return
+  throw badOption(
+    `--embedded.http.host must be 0.0.0.0, :: or a loopback address; to bind every port to ${host}, use --embedded.host`,
+  )
+}
+
+/** `--host` and `--allow-plaintext` are not inherited, because they would open the console. */
+function chooseDefaults(embedding: Embedding, given: Embedding['given']): Record<string, string> {
+  const inherited = [...embedding.given].filter(
+    ([key]) => sharedKeys.includes(key) || key === 'log.level' || key === 'tls.check-every',
+  )
+  return Object.fromEntries(
+    [...Object.entries(defaults), ...inherited].filter(([key]) => !given.has(key)),
+  )
+}
+
+function explainFailure(error: unknown, { data, journal }: Storage): unknown {
+  const isLocked = isSetteeError(error, 'SETTEE_JOURNAL_LOCKED')
+  if (!isLocked && !isSetteeError(error, 'SETTEE_CLUSTER_NOT_SINGLE')) return renameSettings(error)
+  const problem = (error as Error).message.replace(/; [^;]*$/, '')
+  const command = `settee server --data ${data}${journal ? ' --journal URL' : ''}`
+  return serverError(
+    'SETTEE_EMBEDDED_IN_USE',
+    `an embedded control plane serves only one instance, but ${problem}. To run several ` +
+      `instances, stop that one, start "${command}", and set SETTEE_URL in each instance`,
+    { cause: error },
+  )
+}
+
+function withPrefixes<Result>(read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    throw renameSettings(error)
+  }
+}
+
+function renameSettings(error: unknown): unknown {
+  if (!isSetteeError(error) || error.code === 'SETTEE_BOOT_START_ABORTED') return error
+  const { code, retryable, message, details } = error
+  const text = `the embedded control plane cannot start: ${addPrefixes(message)}`
+  return new SetteeError(code, retryable, text, { cause: error, details })
+}
+
+function badOption(message: string): Error {
+  return bootError('SETTEE_BOOT_BAD_OPTION', message)
+}

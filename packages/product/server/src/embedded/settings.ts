@@ -1,0 +1,101 @@
+/**
+ * The settings of an embedded control plane. They are those of `settee server`, with the prefix
+ * `--embedded.` or `SETTEE_EMBEDDED_`.
+ */
+import { readConfig } from '@settee/boot/internal'
+import { environmentName, Secret, type ConfigSchema } from '@settee/kit/internal'
+
+/** The flags and variables of one application. */
+export interface Sources {
+  readonly argv: readonly string[]
+  readonly env: Readonly<Record<string, string | undefined>>
+}
+
+const flagPrefix = '--embedded.'
+const variablePrefix = 'SETTEE_EMBEDDED_'
+
+/**
+ * Separates the control plane's flags and variables, and removes their prefix.
+ * @param ownKeys the application's settings, which may have the same prefix.
+ */
+export function splitSources(
+  { argv, env }: Sources,
+  ownKeys: readonly string[],
+): {
+  readonly application: Sources
+  readonly controlPlane: Sources
+} {
+  const hasPrefix = (flag: string): boolean =>
+    flag.startsWith(flagPrefix) && !ownKeys.includes(flag.slice(2).split('=')[0]!)
+  // An application has no positional arguments, so one that follows a flag is its value.
+  const isOfControlPlane = (argument: string, index: number): boolean =>
+    argument.startsWith('--')
+      ? hasPrefix(argument)
+      : index > 0 && hasPrefix(argv[index - 1]!) && !argv[index - 1]!.includes('=')
+  const ownNames = ownKeys.map(environmentName)
+  const variables = Object.entries(env)
+  const prefixed = variables.filter(
+    ([name]) => name.startsWith(variablePrefix) && !ownNames.includes(name),
+  )
+  // The control plane needs the variables of a proxy, but must not export under the application's name.
+  const general = variables.filter(([name]) => !/^(SETTEE|OTEL)_/.test(name))
+  return {
+    application: {
+      argv: argv.filter((argument, index) => !isOfControlPlane(argument, index)),
+      env: Object.fromEntries(variables.filter((variable) => !prefixed.includes(variable))),
+    },
+    controlPlane: {
+      argv: argv.filter(isOfControlPlane).map((one) => one.replace(/^--embedded\./, '--')),
+      env: Object.fromEntries([
+        ...general,
+        ...prefixed.map(([name, text]) => [name.replace(variablePrefix, 'SETTEE_'), text] as const),
+      ]),
+    },
+  }
+}
+
+/**
+ * Returns the text of each setting that a flag, a variable or the settings file gives, by key.
+ * Values of the type `json` are left out.
+ */
+export function readGivenSettings(
+  schema: ConfigSchema,
+  { argv, env }: Sources,
+): ReadonlyMap<string, string> {
+  const withoutDefaults = Object.entries(schema).map(([key, setting]) => [
+    key,
+    { ...setting, default: undefined, defaultFrom: undefined },
+  ])
+  const config = readConfig(Object.fromEntries(withoutDefaults) as ConfigSchema, argv, env)
+  const texts = Object.keys(schema).map((key): [string, string] => {
+    const value = config[key]
+    if (value instanceof Secret) return [key, value.reveal()]
+    const isScalar =
+      typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean'
+    return [key, isScalar ? String(value) : '']
+  })
+  return new Map(texts.filter(([, text]) => text !== ''))
+}
+
+/** The application is a client of its control plane, so both must have the same of these. */
+export const sharedKeys: readonly string[] = [
+  'token',
+  'token-file',
+  'tls.cert',
+  'tls.key',
+  'tls.ca',
+  'tls.name',
+]
+
+/** Gives the flags and variables in a message of the control plane the names that they have here. */
+export function addPrefixes(message: string): string {
+  const isShared = (name: string): boolean => /^(token|tls|help$)/i.test(name)
+  return message
+    .replaceAll(/(?<![\w-])--([a-z][\w.-]*)/g, (flag, key: string) =>
+      isShared(key) ? flag : flagPrefix + key,
+    )
+    .replaceAll(/\bSETTEE_(\w+)/g, (variable, name: string) =>
+      isShared(name) ? variable : variablePrefix + name,
+    )
+    .replace('--help lists', 'settee server --help lists')
+}
