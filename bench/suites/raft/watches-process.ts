@@ -1,6 +1,6 @@
 /** One node and its client, which holds watches on keys, prefixes and ranges between its writes. */
 import assert from 'node:assert/strict'
-import { fromAsync, inLanes, measure, reportReady } from '@settee/bench'
+import { inLanes, reportReady } from '@settee/bench'
 import { connectKv, startKvServer, type KvWatch } from '@settee/kv'
 import { valueBytes } from './setup.ts'
 
@@ -24,10 +24,14 @@ await inLanes(
 )
 
 let serial = 0
-const start = fromAsync(() => kv.put(`${prefixOf(serial++ * 7919)}x`, value))
+const put = () => kv.put(`${prefixOf(serial++ * 7919)}x`, value)
 reportReady(process.pid, {
-  measure: (warmUpMs: number, durationMs: number) =>
-    measure({ inFlight: 64, start, warmUpMs, durationMs }, { quick: false }),
+  async write(count: number) {
+    const before = process.cpuUsage()
+    await inLanes(64, (at) => at < count, put)
+    const { user, system } = process.cpuUsage(before)
+    return { cpuUsPerOp: (user + system) / count }
+  },
   /** The watches must have stayed open, and must have had no event. */
   async verify() {
     for (let at = 0; at < watchCount; at += 997) {

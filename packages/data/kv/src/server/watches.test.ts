@@ -28,7 +28,7 @@ function createLeader(historyBytes: number) {
   }
 }
 
-test('a write visits few of many unrelated watches, and answers none of them', () => {
+test('a write neither reads nor answers an unrelated watch', () => {
   const { store, watches, connection, watch, write } = createLeader(5000)
   const counts = { visits: 0, answers: 0, progress: 0 }
   class CountedInterval {
@@ -44,7 +44,7 @@ test('a write visits few of many unrelated watches, and answers none of them', (
     }
   }
   const nameOf = (at: number) => `k/${String(at).padStart(6, '0')}/`
-  const [watchCount, writeCount] = [20_000, 1000]
+  const [watchCount, writeCount] = [2000, 1000]
   for (let at = 0; at < watchCount; at++) {
     const start = `${nameOf(at)}a`
     const end = [`${start}\0`, `${start}\xFF`, `${nameOf(at)}m`][at % 3]!
@@ -54,10 +54,10 @@ test('a write visits few of many unrelated watches, and answers none of them', (
     watches.awaitProgress(store, connection, [], () => void (counts.progress++, ask()))
   ask()
   counts.visits = 0
-  for (let at = 0; at < writeCount; at++) write(`${nameOf(at * 19)}x`)
+  for (let at = 0; at < writeCount; at++) write(`${nameOf(at * 2)}x`)
   watches.wake(store, true)
   assert.equal(counts.answers, 0)
-  assert.ok(counts.visits > 0 && counts.visits < 40 * writeCount, `${counts.visits} visits`)
+  assert.equal(counts.visits, 0)
   assert.ok(counts.progress > 50 && counts.progress < 120, `${counts.progress} progress answers`)
   write(`${nameOf(77)}a`)
   assert.deepEqual([counts.answers, watches.count], [1, watchCount - 1])
