@@ -2,10 +2,18 @@
 # The image of the runtime: docker build -f deploy/Dockerfile --target runtime -t settee-runtime:0.3.0 .
 ARG BASE=node:26-slim
 
-FROM $BASE AS build
+# Only a change of these files repeats the installation below.
+FROM $BASE AS manifests
 WORKDIR /src
 COPY . .
-RUN npm ci --ignore-scripts
+RUN find . -type f ! -name package.json ! -name package-lock.json ! -name .npmrc -delete \
+ && find . -type d -empty -delete
+
+FROM $BASE AS build
+WORKDIR /src
+COPY --from=manifests /src .
+RUN npm ci --ignore-scripts --include-workspace-root --workspace settee --workspace @settee/console
+COPY . .
 RUN sh deploy/build.sh /opt/settee
 
 FROM $BASE AS installed

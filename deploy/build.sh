@@ -6,7 +6,7 @@ set -eu
 target=${1:?pass a folder that does not exist yet}
 mkdir "$target"
 
-npm run build -- --noCheck
+# Builds the console, and then all packages.
 npm run prepack --workspace @settee/console
 tar -cf "$target/built.tar" --exclude='*.map' --exclude='*.d.ts' --exclude=.tsbuildinfo \
   LICENSE package.json package-lock.json ./*/package.json examples/*/package.json \
@@ -18,7 +18,8 @@ tar -xof built.tar
 rm built.tar
 # The Jobs of the Helm chart run this code.
 ln -s packages/product/settee/dist/kubernetes kubernetes
-npm ci --workspace settee --omit=dev --omit=optional --omit=peer --ignore-scripts --no-audit --no-fund
+npm ci --workspace settee --omit=dev --omit=optional --omit=peer --ignore-scripts \
+  --prefer-offline --no-audit --no-fund
 # The drivers of the state stores are optional peer dependencies, so check that npm has installed them.
 (cd packages/data/state && node -e "import('pg'); import('ioredis')")
 chmod -R a+rX .

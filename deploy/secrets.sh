@@ -23,4 +23,5 @@ cat > secrets.env <<END
 SETTEE_JOURNAL=$SETTEE_JOURNAL
 SETTEE_TOKEN=$(openssl rand -hex 32)
 SETTEE_CONFIG_KEY=$(openssl rand -hex 32)
+SETTEE_METRICS_TOKEN=$(openssl rand -hex 32)
 END

@@ -51,6 +51,7 @@ spec:
             - { name: SETTEE_TLS_CERT, value: /etc/settee/tls/orders.crt }
             - { name: SETTEE_TLS_KEY, value: /etc/settee/tls/orders.key }
             - { name: SETTEE_TLS_NAME, value: member }
+            - { name: XDG_STATE_HOME, value: /var/lib/settee }
           ports:
             - { name: rpc, containerPort: 12200 }
           # The application starts after this probe. `ready` waits for the application, so it would never succeed here.
@@ -65,8 +66,10 @@ spec:
             timeoutSeconds: 10
           livenessProbe:
             exec: { command: [node, /opt/settee/runtime-hook.js, alive] }
-            periodSeconds: 20
-            timeoutSeconds: 10
+            periodSeconds: 30
+            timeoutSeconds: 20
+            # Each probe starts a process, which is slow on an overloaded machine.
+            failureThreshold: 6
           # The kubelet runs the preStop hooks of both containers at the same time.
           lifecycle:
             preStop:
@@ -82,6 +85,7 @@ spec:
           volumeMounts:
             - { name: resources, mountPath: /etc/settee/resources, readOnly: true }
             - { name: tls, mountPath: /etc/settee/tls, readOnly: true }
+            - { name: cache, mountPath: /var/lib/settee }
       containers:
         - name: orders
           image: orders
@@ -98,5 +102,7 @@ spec:
             capabilities: { drop: [ALL] }
       volumes:
         - { name: resources, configMap: { name: orders-resources } }
+        # With the cached settings, the runtime can restart while the control plane is down.
+        - { name: cache, emptyDir: {} }
         # 288 is the mode 0440.
         - { name: tls, secret: { secretName: orders-tls, defaultMode: 288 } }

@@ -1,5 +1,5 @@
 # An application with a runtime; see docs/guides/runtime-kubernetes.md. It needs Kubernetes 1.33.
-# This example has not been run on a cluster. Run: kubectl apply -k deploy/runtime
+# Run: kubectl apply -k deploy/runtime
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop

@@ -1,5 +1,5 @@
 # An application with a sidecar; see docs/guides/sidecar-interception.md. It needs Kubernetes 1.33.
-# This example has not been run on a cluster. Run: kubectl apply -k deploy/sidecar
+# Run: kubectl apply -k deploy/sidecar
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [deployment.yaml]

@@ -157,6 +157,8 @@ podMonitor:
   labels: {}
 prometheusRule:
   enabled: false
+  # The alerts cover all releases that a Prometheus scrapes, so turn them off in all but one.
+  alerts: true
   labels: {}
 
 # These three cannot be changed after the installation.

@@ -45,7 +45,9 @@ spec:
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            {{- if or (ne .Values.journal.existingSecret (include "settee.envSecret" .)) (ne .Values.journal.existingSecretKey "SETTEE_JOURNAL") }}
             {{- include "settee.journalEnv" $journal | nindent 12 }}
+            {{- end }}
             {{- if .Values.journal.raft }}
             - { name: SETTEE_CLUSTER_NAME, value: $(POD) }
             {{- end }}
@@ -86,18 +88,25 @@ spec:
             - {{ toJson . }}
             {{- end }}
       volumes:
+        {{- $tlsSecret := include "settee.tlsSecret" . }}
+        {{- $databaseCa := include "settee.databaseCaSource" $journal }}
+        {{- $hasAdminSecret := ne (include "settee.adminSecret" .) $tlsSecret }}
+        # 288 is the mode 0440.
         - name: files
+          {{- if or $hasAdminSecret $databaseCa }}
           projected:
-            # 288 is the mode 0440.
             defaultMode: 288
             sources:
-              - secret: { name: {{ include "settee.tlsSecret" . | quote }} }
-              {{- if ne (include "settee.adminSecret" .) (include "settee.tlsSecret" .) }}
+              - secret: { name: {{ quote $tlsSecret }} }
+              {{- if $hasAdminSecret }}
               - secret:
                   name: {{ include "settee.adminSecret" . | quote }}
                   items: [{ key: admin-password, path: admin-password }]
               {{- end }}
-              {{- include "settee.databaseCaSource" $journal | nindent 14 }}
+              {{- $databaseCa | nindent 14 }}
+          {{- else }}
+          secret: { secretName: {{ quote $tlsSecret }}, defaultMode: 288 }
+          {{- end }}
         - { name: tmp, emptyDir: {} }
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}

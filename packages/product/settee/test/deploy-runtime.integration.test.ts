@@ -2,7 +2,7 @@
 /** Starts a real runtime from the manifest in deploy/runtime, in the order that a kubelet follows. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -27,6 +27,7 @@ interface Action {
 interface Container {
   readonly args: readonly string[]
   readonly env: readonly { name: string; value?: string }[]
+  readonly volumeMounts: readonly { name: string; mountPath: string }[]
   readonly lifecycle: { preStop: Action & { sleep: { seconds: number } } }
   readonly [probe: `${string}Probe`]: Action
 }
@@ -80,6 +81,8 @@ test('the containers and the network policy agree on ports and times', async () 
   assert.ok(delayMs > Number(config['runtime.drain-timeout']))
   assert.ok(pod.terminationGracePeriodSeconds * 1000 > delayMs + Number(config['stop-limit']))
   assert.doesNotMatch(image, /SETTEE_/)
+  const cache = sidecar.volumeMounts.find(({ name }) => name === 'cache')
+  assert.deepEqual(cache, { name: 'cache', mountPath: envOf(sidecar)['XDG_STATE_HOME'] })
 })
 
 test('the runtime starts before its application, uses its stores, and drains before a stop', async (t) => {
@@ -111,6 +114,7 @@ test('the runtime starts before its application, uses its stores, and drains bef
   const localize = (text = ''): string =>
     text
       .replace('/etc/settee', authority.dir)
+      .replace('/var/lib/settee', join(authority.dir, 'cache'))
       .replace('$(POD_IP)', podAddress)
       .replace(/(?<=--app-port=)\d+/, String((app.address() as AddressInfo).port))
       .replace(/(?<=--rpc\.port=)\d+/, '0')
@@ -144,6 +148,7 @@ test('the runtime starts before its application, uses its stores, and drains bef
   isAppReady = true
   await runtime.waitFor(/orders is ready/)
   assert.equal(await run(sidecar['readinessProbe']!), 0)
+  await until(() => existsSync(join(authority.dir, 'cache', 'settee')))
   const lock = await post('lock/lockstore', { resourceId: 'a', lockOwner: 'b', expiryInSeconds: 9 })
   assert.partialDeepStrictEqual(await lock.json(), { success: true })
   assert.equal((await post('publish/pubsub/orders', {})).status, 204)

@@ -157,7 +157,9 @@ export class Node implements Membership, PeersOwner, NodeView {
     if (leader === undefined) return 'no node leads'
     if (leader.id === self.id)
       return `${this.raft ? 'Raft' : "the journal's database"} does not confirm the lead in time`
-    const problemText = this.#leadingPeer?.problem ?? 'that is the address of this node too'
+    const peerProblem = this.#leadingPeer?.problem ?? 'that is the address of this node too'
+    // A peer has no problem until the first attempt to connect has ended.
+    const problemText = peerProblem || 'it has not answered yet'
     const loadAdvice = problemText.includes('no answer within')
       ? 'the load of both machines, and '
       : ''

@@ -153,7 +153,7 @@ export class Peers {
       peer.roundsSinceRequest++
       if (peer.isPollingThisNode && peer.silentRounds === 2 * roundsPerLease) {
         this.#ctx.log.warn(
-          `a node runs, but cannot be reached at ${peer.address} (${peer.problem}); check its --cluster.advertise and the firewall`,
+          `a node runs, but cannot be reached at ${peer.address} (${peer.problem || 'it has not answered yet'}); check its --cluster.advertise and the firewall`,
         )
       }
       const isOld = ++peer.silentRounds * this.#roundMs > forgetAfterMs

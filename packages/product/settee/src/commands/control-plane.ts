@@ -90,15 +90,18 @@ function mayListServices(): boolean {
 
 function announce({ listeners, dataDir, context: ctx }: RunningApp): void {
   const rows = listeners.map(({ name, address, protocol }) => [name, address, protocol])
+  const address = listeners.find(({ name }) => name === 'http')?.address
+  const consoleUrl = address?.replace(/\/\/(0\.0\.0\.0|\[::\])(?=:)/, '//localhost')
+  // In a container or under systemd, the server listens on all addresses and has no terminal.
+  const isDeployed = consoleUrl !== address && !process.stdout.isTTY
   print(`
 Settee ${version} is ready ${Math.round(performance.now())} ms after its start
 
 ${formatTable(['module', 'address', 'protocol'], rows)}
 
-  console: ${listeners.find(({ name }) => name === 'http')?.address}
+  console: ${consoleUrl}
   state:   ${describeState(dataDir, ctx.cluster)}
-  stop:    Ctrl-C
-`)
+${isDeployed ? '' : '  stop:    Ctrl-C\n'}`)
 }
 
 function describeState(dataDir: string | null, cluster: Cluster | undefined): string {

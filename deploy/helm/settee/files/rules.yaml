@@ -1,0 +1,94 @@
+# Generated from deploy/monitoring/rules.yaml by npm run deploy:generate.
+groups:
+  # One rule for each control plane: its number of nodes, and the label that its targets have.
+  - name: settee-clusters
+    rules:
+      - record: settee:expected_nodes
+        expr: vector(3)
+        labels:
+          settee_cluster: settee
+
+  - name: settee
+    rules:
+      # Applications report settee_ready too, but only the nodes are targets with an `up` series.
+      - record: settee:ready_nodes
+        expr: |
+          count by (settee_cluster) (settee_ready == 1 and on (job, instance) up{settee_cluster!=""})
+          or 0 * max by (settee_cluster) (settee:expected_nodes)
+
+      # A single server has no settee_cluster_leads, and is its own leader.
+      - alert: SetteeNoLeader
+        expr: |
+          settee:expected_nodes unless on (settee_cluster) (
+            settee_cluster_leads == 1 or (up == 1 unless on (job, instance) settee_cluster_leads)
+          )
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The control plane has no leader.
+          description: The database or all nodes are down, or Prometheus cannot scrape them.
+
+      - alert: SetteeIncident
+        expr: settee_incidents > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: An incident waits for an operator.
+          description: '"settee incidents" shows its cause and remedy.'
+
+      - alert: SetteeTransactionsStuck
+        expr: settee_tx_retrying > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Commits or rollbacks wait for a service or its database.
+          description: '"settee tx list" shows them.'
+
+      - alert: SetteeNodeMissing
+        expr: settee:ready_nodes < on (settee_cluster) settee:expected_nodes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node is stopped or not ready.
+          description: '"settee cluster list" shows the nodes. A graceful stop raises no incident.'
+
+      - alert: SetteeQueueNotReplicated
+        expr: settee_mq_replicas_in_sync < 2 and on (settee_cluster) settee:expected_nodes > 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: New messages are stored on only one disk.
+          description: '"settee mq replicas" shows which nodes are behind.'
+
+      # The epoch grows by one with each takeover. A node that knows no leader reports 0.
+      - alert: SetteeLeaderChangesOften
+        expr: |
+          max by (settee_cluster) (settee_cluster_epoch)
+          - min_over_time((max by (settee_cluster) (settee_cluster_epoch) > 0)[15m:15s]) > 4
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader has changed more than four times in 15 minutes.
+          description: Commits of the database stall, or the nodes lack CPU time.
+
+      - alert: SetteeJournalSlow
+        expr: histogram_quantile(0.99, rate(settee_journal_flush_seconds_bucket[5m])) > 0.25
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: One in a hundred flushes of the journal takes more than 250 ms.
+          description: The database or disk is slow, and every commit and rollback waits for it.
+
+      - alert: SetteeCertificateExpires
+        expr: settee_tls_expiry_seconds < 7 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate expires within seven days.
+          description: Renew it. The process loads the new files without a restart.
