@@ -6,3 +6,4 @@ export { durationMsOf, durationUnits, formatScaled, isDuration } from './setting
 export { readVariable, type Variables } from './settings/variables.ts'
 export { describeError } from './telemetry/error-text.ts'
 export { onNewToken } from './settings/token-list.ts'
+export { documentOwnerOf, type AccessResources } from './request/access.ts'

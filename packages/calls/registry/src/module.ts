@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { defineModule, type AppContext } from '@settee/boot/internal'
 import type { Module, ModuleInstance, Settings } from '@settee/boot/internal'
-import { hostSetting } from '@settee/kit/internal'
+import { hostSetting, type AccessResources } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { registryApi } from './api.ts'
 import { defaultProtection } from './core/losses.ts'
@@ -19,6 +19,7 @@ import { createDrainHandlers } from './admin/drain-handlers.ts'
 import { createRegistryServer, type Directory } from './server/server.ts'
 import type { StaticInstances } from './health/static-instances.ts'
 import { OperatorState } from './server/operator-state.ts'
+import { describeResources } from './server/provider-rights.ts'
 import type { DocumentStore } from './server/stored-document.ts'
 
 export type { StaticInstance, StaticInstanceInput } from './health/instance.ts'
@@ -116,12 +117,23 @@ export function staticInstancesOf(ctx: AppContext): StaticInstances {
 interface Shared {
   readonly directory: Directory
   readonly staticInstances: StaticInstances
+  readonly accessResources: AccessResources
 }
 
 function sharedOf({ modules }: AppContext): Shared {
   const instance = modules.find(({ module }) => module.name === 'registry')?.instance
   assert(instance !== undefined && 'directory' in instance, 'this module needs the registry module')
   return instance as Shared
+}
+
+function protectionOf(settings: Settings<typeof schema>) {
+  return {
+    holdMs: settings.hold,
+    protectPercent: settings['protect-percent'],
+    protectMinEndpoints: settings['protect-min'],
+    protectWindowMs: settings['protect-window'],
+    protectForMs: settings['protect-for'],
+  }
 }
 
 function createInstance(
@@ -138,13 +150,7 @@ function createInstance(
     admission,
     access: () => ctx.access,
     cluster,
-    protection: () => ({
-      holdMs: settings.hold,
-      protectPercent: settings['protect-percent'],
-      protectMinEndpoints: settings['protect-min'],
-      protectWindowMs: settings['protect-window'],
-      protectForMs: settings['protect-for'],
-    }),
+    protection: () => protectionOf(settings),
     warmUpMs,
     checkpointFile: dataDir === null ? undefined : join(dataDir, 'registry.json'),
     restartWaitMs: settings['restart-wait'],
@@ -185,6 +191,7 @@ function createInstance(
       ...findDrainedServices(server.data),
       ...state.incidents(),
     ],
+    accessResources: describeResources(server.data),
     timeline: (key) => listRegistrationEvents(server.data, key),
     recordOf,
     handlers: {

@@ -54,6 +54,13 @@ export const state: Module = defineModule({
     return {
       leaderPorts: [{ name: 'state', host: config.host, port: config.port }],
       handlers: createHandlers(server, readLimits),
+      accessResources: {
+        listNames: {
+          state: () => server.state.values.entries.keys(),
+          locks: () => server.state.locks.entries.keys(),
+          sequences: () => server.state.sequences.keys(),
+        },
+      },
       async start() {
         await listener.start()
         server.start()

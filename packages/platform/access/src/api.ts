@@ -58,6 +58,16 @@ const FileRow = v.object({
 export type FileRow = ShownBy<typeof FileRow>
 const FileChange = v.object({ ...Applied.entries, warnings: v.array(v.string()) })
 
+const UnusedRow = v.object({
+  file: v.string(),
+  /** A section, `contracts.CONTRACT.methods`, or `callers`. */
+  place: v.string(),
+  name: v.string(),
+  /** Why the name is most likely wrong; empty if it looks right. */
+  mistake: v.string(),
+})
+export type UnusedRow = ShownBy<typeof UnusedRow>
+
 const TokenRow = v.object({
   id: v.string(),
   service: v.string(),
@@ -147,7 +157,7 @@ export const accessApi = defineContract('settee.Access', {
     request: v.object({
       caller: text('Name of the caller, or anonymous.', 512),
       action: Action,
-      resource: text('Name of the contract, topic, job, or application with settings.', 512),
+      resource: text('Name of the resource; for keys also PREFIX*, which checks the range.', 512),
       member: v.optional(text('Name of the method.', 512), ''),
     }),
     response: v.object({
@@ -158,6 +168,19 @@ export const accessApi = defineContract('settee.Access', {
         v.object({ path: v.string(), files: v.array(v.string()), callers: v.array(v.string()) }),
       ),
     }),
+  }),
+  unused: method({
+    http: 'GET /unused',
+    summary: 'List the names in rules that have matched nothing.',
+    request: noFields,
+    response: v.array(UnusedRow),
+  }),
+  acceptUnused: method({
+    http: 'POST /rules/:name/accept-unused',
+    role: 'admin',
+    summary: 'Confirm that the unused names in a rule file are right, which ends their incident.',
+    request: v.object({ name }),
+    response: v.array(UnusedRow),
   }),
   traffic: method({
     http: 'GET /traffic',

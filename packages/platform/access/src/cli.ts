@@ -12,6 +12,7 @@ import { usageError, type Fields, type ModuleCli } from '@settee/boot/internal/c
 import { messageOf, printableLine } from '@settee/kit/internal'
 import { parseCertificates, readPemFile } from '@settee/kit/internal/pem'
 import { accessApi, fingerprintPattern, type InstanceRow, type TrafficRow } from './api.ts'
+import type { UnusedRow } from './api.ts'
 import { listRules, pathOf, type RuleFile } from './core/rule-file.ts'
 
 const stateLabels: Readonly<Record<InstanceRow['state'], string>> = {
@@ -56,6 +57,13 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
         ].join('\n'),
     },
     check: { render: ({ message }) => printableLine(message) },
+    unused: { render: (rows) => renderUnused(rows) },
+    acceptUnused: {
+      render: (rows, { name }) =>
+        rows.length === 0
+          ? `The rule file ${quoteName(name)} has no unused names.`
+          : paragraphs('Accepted these names:', renderUnused(rows)),
+    },
     traffic: {
       render: ({ since, overflowCount, rowCount, rows }) =>
         paragraphs(
@@ -156,6 +164,15 @@ function renderRules(file: RuleFile): string {
     columns: { rule: (one) => one.path, callers: (one) => one.callers.join(', ') || '(nobody)' },
     uncut: ['rule', 'callers'],
     empty: 'The file has no rules.',
+  })
+}
+
+function renderUnused(rows: readonly UnusedRow[]): string {
+  return renderTable(rows, {
+    columns: { file: (one) => one.file, place: (one) => one.place, name: (one) => one.name },
+    uncut: ['name'],
+    footnote: ({ name, mistake }) => mistake && `${quoteName(name)}: ${mistake}`,
+    empty: 'Every name in the rules has matched something.',
   })
 }
 

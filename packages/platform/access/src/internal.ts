@@ -1,3 +1,5 @@
 export type { RuleFile } from './core/rule-file.ts'
 export { accessError } from './errors.ts'
 export { createProver } from './tokens.ts'
+export { createRuleFileSchema } from './core/json-schema.ts'
+export { toQueueName } from './core/spellings.ts'

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AccessAction, Caller } from '@settee/kit'
+import { parseDataFile, type AccessAction, type Caller } from '@settee/kit'
 import fc from 'fast-check'
-import type { RuleFile } from './core/rule-file.ts'
+import { draftRules } from './core/draft.ts'
+import { findProblems, type RuleFile } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
+import { TrafficTable } from './core/traffic.ts'
 import { Permissions } from './permissions.ts'
 
 function compile(...files: RuleFile[]): Permissions {
@@ -14,7 +16,7 @@ function compile(...files: RuleFile[]): Permissions {
 const callerOf = (name: string): Caller => ({ name, verifiedBy: 'token', credential: name })
 const bytesOf = (text: string): string => Buffer.from(text).toString('latin1')
 
-test('a name without a key prefix applies to every prefix, and one with a prefix comes first', () => {
+test('a name without a key prefix applies to every prefix, and one with a prefix applies too', () => {
   const permissions = compile({
     state: { 'secret/*': { read: ['vault'] }, 'shop||*': { read: ['shop'] } },
     locks: { nightly: { acquire: ['billing'] } },
@@ -25,7 +27,8 @@ test('a name without a key prefix applies to every prefix, and one with a prefix
     ['vault readState mail||secret/1', true],
     ['mail readState mail||cart/1', true],
     ['mail readState shop||cart/1', false],
-    ['shop readState shop||secret/1', true],
+    ['shop readState shop||secret/1', false],
+    ['vault readState shop||secret/1', false],
     ['mail writeState shop||cart/1', true],
     ['mail acquire billing||nightly', false],
     ['mail acquire billing||nightly2', true],
@@ -98,4 +101,59 @@ test('a range beside a protected key is allowed', () => {
     const error = permissions.getForRange('readKeys', { start, end }).check(callerOf('a'))
     assert.equal(error === undefined, isAllowed, start)
   }
+})
+
+function draftOf(permissions: Permissions): RuleFile {
+  const table = new TrafficTable(0, 10_000)
+  table.add(permissions.collect(), '', 1)
+  return { ...parseDataFile(draftRules(table, permissions.rules, 1).yaml, 'draft.yaml').fields }
+}
+
+test('a draft has prefixes for keys and locks, and names as their users write them', () => {
+  const permissions = compile()
+  for (const attempt of [
+    'shop writeState shop||cart/17',
+    'shop writeState shop||cart/18',
+    'shop readState shop||17',
+    'shop readState shop||totals',
+    'bill acquire bill||invoice-2026',
+    'bill acquire bill||nightly',
+    'bill readKeys config/bill/limit',
+    'shop send orders%2Epaid',
+  ]) {
+    const [caller, action, name] = attempt.split(' ') as [string, AccessAction, string]
+    permissions.get(action, name).check(callerOf(caller))
+  }
+  permissions.getForRange('readKeys', { start: '', end: '\xff' }).check(callerOf('ops'))
+  assert.deepEqual(structuredClone(draftOf(permissions)), {
+    mode: 'monitor',
+    keys: { '*': { read: ['ops'] }, 'config/*': { read: ['bill', 'ops'] } },
+    locks: { 'bill||invoice-*': { acquire: ['bill'] }, 'bill||nightly': { acquire: ['bill'] } },
+    state: { 'shop||*': { read: ['shop'] }, 'shop||cart/*': { write: ['shop'] } },
+    topics: { 'orders.paid': { send: ['shop'] } },
+  })
+})
+
+test('an enforced draft allows the keys and ranges that were served', () => {
+  const use = fc.tuple(fc.constantFrom('a', 'b', 'c'), text(5), fc.boolean())
+  const property = fc.property(fc.array(use, { maxLength: 25, size: 'max' }), (uses) => {
+    const countRefusals = (permissions: Permissions): number =>
+      uses.filter(([caller, name, isRange]) => {
+        const range = { start: bytesOf(name), end: `${bytesOf(name)}\xff` }
+        const key = `b${name}`
+        const ofKeys = isRange
+          ? permissions.getForRange('readKeys', range)
+          : permissions.get('readKeys', key)
+        return (
+          ofKeys.check(callerOf(caller)) ??
+          permissions.get('readState', key).check(callerOf(caller))
+        )
+      }).length
+    const observer = compile()
+    countRefusals(observer)
+    const draft = draftOf(observer)
+    assert.deepEqual(findProblems(draft), [])
+    assert.equal(countRefusals(compile({ ...draft, mode: 'enforce' })), 0)
+  })
+  fc.assert(property, { seed: 1, numRuns: 100 })
 })

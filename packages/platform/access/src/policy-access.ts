@@ -54,7 +54,8 @@ export class PolicyAccess implements Access {
   /** Applies the parts that are not the same objects as before, and notifies the listeners. */
   setPolicy(policy: Policy): void {
     const { rules, credentials } = policy
-    if (rules !== this.policy.rules) this.permissions.setRules(new RuleSet(rules.files))
+    if (rules !== this.policy.rules)
+      this.permissions.setRules(new RuleSet(rules.fullFiles ?? rules.files))
     if (credentials !== this.policy.credentials) {
       this.verifier.setKeys(credentials.keys)
       this.#revoked = new Set(credentials.revoked)

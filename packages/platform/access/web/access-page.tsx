@@ -19,6 +19,7 @@ import type { Column, PageProps } from '@settee/console/internal/web'
 import { printableLine } from '@settee/kit/internal/printable'
 import type { ReactNode } from 'react'
 import type { CertificateRow, FileRow, InstanceRow, TokenRow, TrafficRow } from '../src/api.ts'
+import type { UnusedRow } from '../src/api.ts'
 import { access } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 
@@ -27,6 +28,7 @@ type Key = keyof typeof pageMessages.en
 type Cells<Row> = Partial<Record<Key, Column<Row>['render']>>
 
 const trafficLimit = 50
+const unusedLimit = 50
 const numericColumns = new Set(['rules', 'processes', 'refused', 'wouldRefuse', 'allowed'])
 
 export function AccessPage({ fields }: PageProps): ReactNode {
@@ -60,6 +62,7 @@ export function AccessPage({ fields }: PageProps): ReactNode {
           )}
         </Loaded>
       </Panel>
+      <UnusedNames />
       <Traffic search={fields['search'] ?? ''} />
       <LaggingProcesses />
       <Tokens />
@@ -77,6 +80,45 @@ export function AccessPage({ fields }: PageProps): ReactNode {
         </Loaded>
       </Panel>
     </>
+  )
+}
+
+function UnusedNames(): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const cellsOf = (rows: readonly UnusedRow[]): Cells<UnusedRow> => ({
+    name: ({ name, mistake }) => (
+      <span className="breakable" title={mistake}>
+        <strong>{printableLine(name)}</strong> {mistake && <Label tone="bad">{t('suspect')}</Label>}
+      </span>
+    ),
+    place: ({ place }) => <code className="breakable">{printableLine(place)}</code>,
+    file: ({ file }) => <Breakable text={file} />,
+    action: ({ file }) => (
+      <ReasonDialog
+        api={access}
+        method="acceptUnused"
+        request={{ name: file }}
+        action={t('accept')}
+        title={`${t('accept')} · ${file}`}
+      >
+        <p>{t('acceptHint', { count: rows.filter((one) => one.file === file).length })}</p>
+      </ReasonDialog>
+    ),
+  })
+  return (
+    <Panel title={t('unused')}>
+      <Loaded query={useAnswer(access, 'unused')}>
+        {(rows) => (
+          <Table
+            label="unused"
+            empty="noUnused"
+            cells={cellsOf(rows)}
+            rows={rows.slice(0, unusedLimit)}
+            keyOf={(one) => JSON.stringify([one.file, one.place, one.name])}
+          />
+        )}
+      </Loaded>
+    </Panel>
   )
 }
 

@@ -5,7 +5,7 @@ import { accessMessages } from './messages.ts'
 export const pageMessages = extendMessages(
   accessMessages,
   {
-    hint: 'Which service may use which contract, topic, job and settings. Whatever no rule covers is allowed.',
+    hint: 'Which service may use which contracts, topics, groups, jobs, settings, state, locks, sequences, keys and transactions. Whatever no rule covers is allowed.',
     files: 'Rule files',
     noFiles: 'No rule files. Draft one with settee access draft.',
     file: 'File',
@@ -15,6 +15,14 @@ export const pageMessages = extendMessages(
     rules: 'Rules',
     version: 'Version',
     changed: 'Changed',
+    unused: 'Names that have matched nothing',
+    noUnused: 'Every name in the rules has matched something.',
+    name: 'Name',
+    place: 'Place',
+    suspect: 'Probably a mistake',
+    accept: 'Accept',
+    acceptHint:
+      'This confirms that all unused names in this file are right, such as those of rare work, and ends their incident. Names: {count}.',
     traffic: 'Observed traffic',
     noTraffic: 'No such traffic.',
     search: 'Caller or resource',
@@ -53,7 +61,7 @@ export const pageMessages = extendMessages(
     'state.unsupported': 'Checks no rights',
   },
   {
-    hint: '哪个服务可以使用哪些契约、主题、任务和配置。没有规则覆盖的操作一律允许。',
+    hint: '哪个服务可以使用哪些契约、主题、消费组、任务、配置、状态、锁、序列、键和事务。没有规则覆盖的操作一律允许。',
     files: '规则文件',
     noFiles: '没有规则文件。可用 settee access draft 生成草稿。',
     file: '文件',
@@ -63,6 +71,14 @@ export const pageMessages = extendMessages(
     rules: '规则数',
     version: '版本',
     changed: '修改时间',
+    unused: '从未匹配的名称',
+    noUnused: '规则中的每个名称都已匹配过对象。',
+    name: '名称',
+    place: '位置',
+    suspect: '可能有误',
+    accept: '确认',
+    acceptHint:
+      '确认此文件中所有未使用的名称均无误（例如很少运行的工作），并结束相应的事件。名称数：{count}。',
     traffic: '观察到的流量',
     noTraffic: '没有符合条件的流量。',
     search: '调用方或资源',

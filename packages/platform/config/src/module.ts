@@ -15,6 +15,7 @@ import { findIncidents, listTimelineEvents } from './admin/read-model.ts'
 import { recordOf } from './server/change-log.ts'
 import { tickMs } from './server/rollouts.ts'
 import { createComponents, type Components } from './server/components.ts'
+import { describeResources } from './server/rights.ts'
 import { createStandby } from './server/standby.ts'
 import { isSettings } from './server/values.ts'
 
@@ -69,6 +70,7 @@ export const config: Module = defineModule({
     }
     return {
       documents: createDocuments(components),
+      accessResources: describeResources(allDocuments),
       connectedInstances: () => tracker.allSessions,
       leaderPorts: [{ name: 'config', host, port }],
       async start() {

@@ -20,6 +20,7 @@ import { DamageMonitor } from './server/damage-monitor.ts'
 import { createBoltServer } from './server/bolt-server.ts'
 import { ListenerGroup } from './server/listener-group.ts'
 import { defaultLimits, type QueueLimits } from './server/limits.ts'
+import { describeResources } from './server/topic-access.ts'
 import type { Targets } from './server/targets.ts'
 
 /** The smallest size at which retention can work. It is also the size of an in-memory queue. */
@@ -149,6 +150,7 @@ export const mq: Module = defineModule({
       broker,
       listenerGroup,
       damage,
+      accessResources: describeResources(broker),
       leaderPorts: [{ name: 'mq', host: config.host, port: config.port }],
       async start() {
         if (directory === undefined) return replicated!().start()

@@ -83,6 +83,9 @@ export const scheduler: Module = defineModule({
       engine,
       leaderPorts: [{ name: 'job', host: config.host, port: config.port }],
       ...lazyHandlers(jobApi, 'SETTEE_JOB_NOT_FOUND', serve),
+      accessResources: {
+        listNames: { jobs: () => engine.state.jobs.keys().map((job) => job.split('@', 1)[0]!) },
+      },
       incidents: () => monitor.incidents(),
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,

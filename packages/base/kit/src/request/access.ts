@@ -96,6 +96,14 @@ export interface Access {
   onChange(listener: () => void): () => void
 }
 
+/** What a module of the control plane offers to the module `access`, as `accessResources`. */
+export interface AccessResources {
+  /** Lists the resources that exist, by the section of a rule file. */
+  readonly listNames: Readonly<Record<string, (() => Iterable<string>) | undefined>>
+  /** Checks a use with `access` as the module's listeners do, if it needs more than one right. */
+  check?(access: Access, action: AccessAction, resource: string, member: string): unknown
+}
+
 /** The header or attachment of an rpc call that carries {@link Access.proofFor}. @format */
 export const callerProofHeader = 'settee-caller'
 /** The header or attachment in which a gateway names the caller as `NAME@SITE`. @format */
@@ -120,6 +128,11 @@ export function accessNameOf(serviceName: string): string {
   const start = serviceName.startsWith(runtimeServicePrefix) ? runtimeServicePrefix.length : 0
   const end = serviceName.indexOf(':', start)
   return serviceName.slice(start, end < 0 ? undefined : end)
+}
+
+/** Spring names the document of an application `order.yaml`, and that of a profile `order-dev.yaml`. */
+export function documentOwnerOf(dataId: string): string {
+  return dataId.replace(/\.(ya?ml|properties|json|xml|toml|txt)$/, '')
 }
 
 const openPermission: Permission = { check: () => undefined }

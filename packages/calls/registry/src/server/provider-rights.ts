@@ -1,5 +1,6 @@
 /** Enforces the right `provide` for all protocols, also on the endpoints that are already listed. */
 import { accessNameOf, SetteeError, type Access, type Caller } from '@settee/kit/internal'
+import type { AccessResources } from '@settee/kit/internal'
 import type { Publisher } from '../core/registry.ts'
 import type { PublisherRegister } from '../protocol/messages.ts'
 
@@ -17,6 +18,12 @@ export interface Provider {
  */
 export function resourceOf(dataId: string): string {
   return accessNameOf(/^(?:providers:)?([^@]*)/.exec(dataId)![1]!) || dataId
+}
+
+export function describeResources(
+  data: ReadonlyMap<string, { readonly dataId: string }>,
+): AccessResources {
+  return { listNames: { contracts: () => data.values().map(({ dataId }) => resourceOf(dataId)) } }
 }
 
 export class ProviderRights {

@@ -2,28 +2,24 @@
 import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
-import { describeDecision } from '../core/describe.ts'
 import { draftRules } from '../core/draft.ts'
-import { warnOfLostProxies, warnOfTypos } from '../core/mistakes.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
-import { RuleSet } from '../core/rule-set.ts'
-import type { AccessState, Change, StoredFile, StoredToken } from '../core/state.ts'
+import { findNewFeature, isOutdated } from '../core/spellings.ts'
+import { settleNames, type Change, type StoredFile, type StoredToken } from '../core/state.ts'
 import { accessError } from '../errors.ts'
-import type { PolicyAccess } from '../policy-access.ts'
-import type { Reports } from '../server/reports.ts'
 import { describeToken, generateToken, hashToken } from '../tokens.ts'
+import { checkAttempt } from './check.ts'
+import { toUnusedRows } from './incidents.ts'
+import { warnOfChange, warnOfUnsupported, type WarningSources } from './warnings.ts'
 
-interface Components {
+interface Components extends WarningSources {
   readonly ctx: AppContext
-  readonly state: AccessState
-  readonly access: PolicyAccess
-  readonly reports: Reports
   readonly commit: (change: Change) => Promise<void>
 }
 type Handlers = AdminHandlers<typeof accessApi.methods>
 
 export function createHandlers(components: Components): Handlers {
-  const { ctx, state, access, reports, commit } = components
+  const { ctx, state, access, reports, audit, commit } = components
   const instances = () => ({
     version: state.policy.rules.version,
     instances: reports.listInstances(),
@@ -42,16 +38,19 @@ export function createHandlers(components: Components): Handlers {
     },
     delete: (request, call) =>
       findFile(request.name) && changeFile(components, request, null, call),
-    check(attempt) {
-      const decision = access.permissions.rules.decide(attempt)
-      const { outcome, rule } = decision
-      return {
-        outcome,
-        message: describeDecision(attempt, decision),
-        rule: rule
-          ? { path: rule.path, files: [...rule.files], callers: [...rule.callers.entries] }
-          : null,
-      }
+    check: (attempt) => checkAttempt(ctx, access.permissions.rules, attempt),
+    unused: () => toUnusedRows(audit.review().unused),
+    async acceptUnused({ name }, { describe }) {
+      findFile(name)
+      const { unused, unrecorded } = audit.review()
+      const names = unused.filter(({ file }) => file === name)
+      await commit(settleNames([...names, ...unrecorded].map(({ id }) => id)))
+      const rows = toUnusedRows(names)
+      const list = rows.slice(0, 20).map((row) => JSON.stringify(row.name))
+      describe({
+        message: `accepted ${rows.length} unused names in the access rules "${name}": ${list.join(', ')}`,
+      })
+      return rows
     },
     traffic({ search, outcome, limit }) {
       const { since, overflowCount, rows: allRows } = reports.collectTraffic()
@@ -150,11 +149,15 @@ async function changeFile(
 ) {
   const [{ state, commit }, { name }] = [components, request]
   const { version = 0, rules: before = null } = state.files.get(name) ?? {}
-  const change = { kind: 'setFile', name, rules, ifVersion: request.ifVersion ?? version } as const
+  const feature = findNewFeature(rules ?? {})
+  const kind = feature === undefined ? 'setFile' : 'setFileOfFormat2'
+  const change = { kind, name, rules, ifVersion: request.ifVersion ?? version } as const
   const refusal = state.findRefusal(change)
   if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
-  const changes = compareFiles(before, rules)
-  const warnings = changes.length === 0 ? [] : warnOfChange(components, name, rules)
+  const changes = [...compareFiles(before, rules)]
+  if (feature !== undefined) changes.push(...checkFormat(components, name, feature, changes))
+  const file = { name, rules: rules ?? {}, format: 2 } as const
+  const warnings = changes.length === 0 ? [] : warnOfChange(components, file)
   if (request.dryRun || changes.length === 0) return { version, changes, warnings }
   await commit(change)
   const ifVersion = state.files.get(name)?.version ?? 0
@@ -169,6 +172,27 @@ async function changeFile(
   return { version: ifVersion, changes, warnings }
 }
 
+/**
+ * For a file that needs format 2. Returns the change of its format, if it is stored with format 1.
+ * @throws SETTEE_ACCESS_REFUSED if it changes while a node could not read it.
+ */
+function checkFormat(
+  { ctx, state }: Components,
+  name: string,
+  feature: string,
+  changes: readonly KeyChange[],
+): readonly KeyChange[] {
+  // A node that has stopped gracefully is not listed. It refuses the record if it starts again.
+  const oldNode = ctx.cluster?.peers.find(({ version }) => /^0\.[0-2]\./.test(version))
+  if (oldNode !== undefined && changes.length > 0) {
+    const message = `the node ${oldNode.address} is of release ${oldNode.version}, and would not enforce ${feature}; upgrade all nodes first`
+    throw accessError('SETTEE_ACCESS_REFUSED', message)
+  }
+  const stored = state.files.get(name)
+  if (oldNode !== undefined || stored === undefined || !isOutdated(stored)) return []
+  return [{ key: 'format', before: 'of release 0.2.0', after: 'current' }]
+}
+
 function compareFiles(before: RuleFile | null, after: RuleFile | null): readonly KeyChange[] {
   const write = (callers: readonly string[]): string => `[${callers.toSorted().join(', ')}]`
   const [oldTexts, newTexts] = [before, after].map((file) => {
@@ -180,41 +204,6 @@ function compareFiles(before: RuleFile | null, after: RuleFile | null): readonly
   return [...new Set([...oldTexts.keys(), ...newTexts.keys()])]
     .map((key) => ({ key, before: oldTexts.get(key) ?? null, after: newTexts.get(key) ?? null }))
     .filter((one) => one.before !== one.after)
-}
-
-/** Names the observed traffic that the change would newly refuse, and likely mistakes. */
-function warnOfChange(components: Components, name: string, rules: RuleFile | null): string[] {
-  const { state, access, reports } = components
-  const others = state.policy.rules.files.filter((file) => file.name !== name)
-  const next = new RuleSet(rules === null ? others : [...others, { name, rules }])
-  const { rows } = reports.collectTraffic()
-  const tokenOwners = state.tokens.values().map(({ service }) => service)
-  const refused = rows.flatMap((row) => {
-    const decision = next.decide(row)
-    const isNew =
-      decision.outcome === 'refused' && access.permissions.rules.decide(row).outcome !== 'refused'
-    return isNew ? `refuses observed traffic: ${describeDecision(row, decision)}` : []
-  })
-  const restrictsCalls = listRules(rules ?? {}).some(({ action }) => action === 'call')
-  const aheadCount = reports.listInstances().filter((one) => one.state === 'ahead').length
-  const lossWarning = `${aheadCount} of the processes keep what this control plane has lost, and may ignore this change until you run settee access publish`
-  return [
-    ...(aheadCount > 0 ? [lossWarning] : []),
-    ...warnOfTypos(state.files.get(name)?.rules ?? {}, rules ?? {}, rows, tokenOwners),
-    ...warnOfLostProxies(access.permissions.rules, next, rows),
-    ...refused.slice(0, 5),
-    ...(refused.length > 5 ? [`refuses ${refused.length - 5} more kinds of observed traffic`] : []),
-    ...(restrictsCalls ? warnOfUnsupported(reports, 'enforce the rules for calls') : []),
-  ]
-}
-
-function warnOfUnsupported(reports: Reports, task: string): string[] {
-  const unsupported = reports.listInstances().filter(({ state }) => state === 'unsupported')
-  const names = [...new Set(unsupported.map(({ application }) => JSON.stringify(application)))]
-  if (names.length === 0) return []
-  return [
-    `Processes of ${names.slice(0, 10).join(', ')} are of an earlier release or lack the module access, so they do not ${task}.`,
-  ]
 }
 
 function toFileRow({ name, rules, version, changedAt }: StoredFile): FileRow {

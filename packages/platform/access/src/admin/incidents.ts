@@ -1,20 +1,25 @@
-/** The incidents of `access`: recent refusals, and processes that do not follow the control plane. */
+/** The incidents of `access`: refusals, rules that protect nothing, and processes that lag. */
 import type { Incident } from '@settee/boot/internal'
+import type { UnusedRow } from '../api.ts'
 import { describeDecision } from '../core/describe.ts'
-import type { RuleSet } from '../core/rule-set.ts'
+import { findNewFeature } from '../core/spellings.ts'
 import { refusalWindowMs } from '../core/traffic.ts'
+import type { RuleName } from '../core/unused-names.ts'
 import type { Reports } from '../server/reports.ts'
+import { describeStricter, type WarningSources } from './warnings.ts'
 
 const maxRefusalIncidents = 20
+/** After it has become the leader, a node waits so long for the traffic of rules that it has inherited. */
+const unusedGraceMs = 10 * 60_000
 const page = '/access'
 /** When each of the incidents about processes began, by kind. */
 const beginnings = new WeakMap<Reports, Map<string, number>>()
 
 export function findIncidents(
-  reports: Reports,
-  rules: RuleSet,
+  sources: WarningSources,
   now: number,
 ): readonly Omit<Incident, 'module'>[] {
+  const [{ reports }, { rules }] = [sources, sources.access.permissions]
   const refusals = new Map<string, Omit<Incident, 'module'>>()
   for (const row of reports.collectTraffic().rows) {
     if (refusals.size === maxRefusalIncidents) break
@@ -28,7 +33,59 @@ export function findIncidents(
     const message = describeDecision(row, decision)
     refusals.set(id, { id, kind: 'accessRefused', message, values, since, page })
   }
-  return [...refusals.values(), ...findInstanceIncidents(reports, now)]
+  return [
+    ...refusals.values(),
+    ...findUnusedIncidents(sources, now),
+    ...findFormatIncidents(sources),
+    ...findInstanceIncidents(reports, now),
+  ]
+}
+
+export function toUnusedRows(names: readonly RuleName[]): UnusedRow[] {
+  const rows = names.map(({ file, place, written, mistake = '' }) => {
+    return [`${file} ${place} ${written}`, { file, place, name: written, mistake }] as const
+  })
+  return [...new Map(rows).values()].toSorted((a, b) => Number(!a.mistake) - Number(!b.mistake))
+}
+
+/** One for each enforced file. */
+function findUnusedIncidents(
+  { state, reports, audit }: WarningSources,
+  now: number,
+): Omit<Incident, 'module'>[] {
+  const observedSince = reports.collectTraffic().since
+  const byFile = Map.groupBy(toUnusedRows(audit.review().unused), ({ file }) => file)
+  return [...byFile].flatMap(([file, all]) => {
+    const { rules, changedAt: since } = state.files.get(file)!
+    const isWaiting = since < observedSince && now - observedSince < unusedGraceMs
+    const rows = isWaiting ? all.filter(({ mistake }) => mistake !== '') : all
+    if (rules.mode === 'monitor' || rows.length === 0) return []
+    const { name, place, mistake } = rows[0]!
+    const others =
+      rows.length > 1 ? ` So do ${rows.length - 1} more names; see settee access unused.` : ''
+    const message = `${JSON.stringify(name)} in ${place} of access/${file} has matched nothing, so its rule may protect nothing${mistake && `: ${mistake}`}.${others} Correct the file, or if the names are right, run settee access accept-unused ${file}`
+    const values = { file, name, place, count: rows.length }
+    return { id: `accessUnused ${file}`, kind: 'accessUnused', message, values, since, page }
+  })
+}
+
+/** Files that release 0.2.0 has stored with another meaning, and processes of that release. */
+function findFormatIncidents({ state, reports }: WarningSources): Omit<Incident, 'module'>[] {
+  if (state.policy.rules.fullFiles === undefined) return []
+  const files = [...state.files.values()]
+  const incidents = files.flatMap(({ name: file, rules, format, changedAt: since }) => {
+    const feature = format === undefined ? findNewFeature(rules) : undefined
+    if (feature === undefined || rules.mode === 'monitor') return []
+    const message = `access/${file} has ${feature}, which had no effect in the release that stored it. Its denials now apply, but it admits nobody new, and processes of release 0.2.0 may ignore them. Check the file and apply it again`
+    const id = `accessOldFile ${file}`
+    return { id, kind: 'accessOldFile', message, values: { file }, since, page }
+  })
+  const applications = state.isReducedStricter ? reports.listReducedInstances() : []
+  if (applications.length === 0) return incidents
+  const [kind, message] = ['accessStricter', describeStricter(applications)]
+  const values = { count: applications.length, application: applications[0]! }
+  const since = Math.max(...files.map(({ changedAt }) => changedAt))
+  return [...incidents, { id: kind, kind, message, values, since, page }]
 }
 
 function findInstanceIncidents(reports: Reports, now: number): Omit<Incident, 'module'>[] {

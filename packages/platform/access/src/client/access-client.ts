@@ -255,6 +255,7 @@ export class AccessClient implements ModuleInstance<{}> {
     const lost = rest.length === 0 ? [] : [{ sequence: ++this.#sequence, rows: [], overflowCount }]
     return {
       reporterId: this.#reporterId,
+      readsFullFiles: true,
       version: policy.rules.version,
       ...stampsOf(policy),
       problem: this.#problem.slice(0, maxNameLength),
@@ -319,8 +320,8 @@ function isLost({ lost }: PolicyUpdate): boolean {
 }
 
 /** A newer release may have kinds of rules that this one would silently not enforce. */
-function checkRules({ files }: Policy['rules']): void {
-  for (const { name, rules } of files) {
+function checkRules({ files, fullFiles = files }: Policy['rules']): void {
+  for (const { name, rules } of fullFiles) {
     const [problem] = findProblems(rules)
     if (problem !== undefined) throw new Error(`access/${name}: ${problem}`)
   }

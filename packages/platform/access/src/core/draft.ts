@@ -1,7 +1,16 @@
 /** Drafts a rule file that allows the traffic that was observed and not refused. */
+import { draftPatterns } from './draft-patterns.ts'
 import { shortNameOf } from './resource-names.ts'
-import { anonymous, findVersion, isLiteral, listKeyOf, sectionOf } from './rule-file.ts'
+import {
+  anonymous,
+  findVersion,
+  hasUnboundedNames,
+  isLiteral,
+  listKeyOf,
+  sectionOf,
+} from './rule-file.ts'
 import type { RuleSet } from './rule-set.ts'
+import { checkedMethodOf, checkedNameOf, writtenNameOf } from './spellings.ts'
 import type { TrafficRow, TrafficTable } from './traffic.ts'
 
 export interface Draft {
@@ -18,18 +27,35 @@ export function draftRules(table: TrafficTable, rules: RuleSet, now: number): Dr
   const served = table.rows.filter(({ allowed, wouldRefuse }) => allowed + wouldRefuse > 0)
   const unwritable = new Set<string>()
   const tree: Tree = new Map()
-  for (const [key, rows] of Map.groupBy(served, (row) => `${row.action} ${row.resource}`)) {
+  const families = served.filter(({ action }) => hasUnboundedNames(action))
+  for (const [action, rows] of Map.groupBy(families, (row) => row.action)) {
+    for (const [pattern, callers] of draftPatterns(action, rows, rules)) {
+      const isWritable =
+        (pattern === '*' || isLiteral(pattern.replace(/\*$/, ''), 'resource')) &&
+        callers.values().every((caller) => isLiteral(caller, 'caller'))
+      if (!isWritable) unwritable.add(`${action} ${pattern}`)
+      for (const caller of isWritable ? callers : [])
+        addCaller(tree, [sectionOf[action], pattern, listKeyOf(action)], caller)
+    }
+  }
+  const named = served.filter(({ action }) => !hasUnboundedNames(action))
+  for (const [key, rows] of Map.groupBy(named, (row) => `${row.action} ${row.resource}`)) {
     // Callers of a method that has its own rule get no right to the other methods.
     const methodRows = new Set(rows.filter((row) => rules.hasMethodRule(row)))
     const isWritable = (row: TrafficRow): boolean =>
       isLiteral(row.caller, 'caller') &&
       isLiteral(row.resource, 'resource') &&
       findVersion(sectionOf[row.action], row.resource) < 0 &&
-      (!methodRows.has(row) || isLiteral(row.member, 'resource'))
+      checkedNameOf(row.action, writtenNameOf(row.action, row.resource)) === row.resource &&
+      (!methodRows.has(row) ||
+        (isLiteral(row.member, 'resource') && checkedMethodOf(row.member) === row.member))
     if (!rows.every(isWritable)) unwritable.add(key)
     for (const row of unwritable.has(key) ? [] : rows) {
       const methodPath = methodRows.has(row) ? ['methods', row.member] : []
-      const name = row.action === 'register' ? shortNameOf(row.resource) : row.resource
+      const name =
+        row.action === 'register'
+          ? shortNameOf(row.resource)
+          : writtenNameOf(row.action, row.resource)
       addCaller(
         tree,
         [sectionOf[row.action], name, ...methodPath, listKeyOf(row.action)],

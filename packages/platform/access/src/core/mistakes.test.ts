@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { warnOfLostProxies, warnOfTypos } from './mistakes.ts'
+import { findSimilar, warnOfLostProxies, warnOfTypos } from './mistakes.ts'
 import type { RuleFile } from './rule-file.ts'
 import { describeDecision } from './describe.ts'
 import { RuleSet, type Attempt } from './rule-set.ts'
@@ -10,7 +10,7 @@ const traffic: Attempt[] = [call, { ...call, action: 'send', resource: 'orders',
 const compile = (...files: RuleFile[]) =>
   new RuleSet(files.map((rules, index) => ({ name: `f${index}`, rules })))
 
-test('a new name that is one edit from an observed one is reported once', () => {
+test('a new caller that is one edit from an observed one is reported once', () => {
   const file: RuleFile = {
     contracts: {
       Paymnet: { call: ['ordr'], provide: ['ordr'] },
@@ -20,7 +20,7 @@ test('a new name that is one edit from an observed one is reported once', () => 
     proxies: ['gatewayy'],
   }
   const suggestions = warnOfTypos({}, file, traffic, ['gateway']).map((one) => one.split('"')[3])
-  assert.deepEqual(suggestions, ['Payment', 'order', 'refund', 'orders', 'gateway'])
+  assert.deepEqual(suggestions, ['order', 'gateway'])
   assert.deepEqual(warnOfTypos(file, { ...file, mode: 'monitor' }, traffic, []), [])
 })
 
@@ -31,6 +31,24 @@ test('observed, unrelated and wildcard names are not reported', () => {
     jobs: { order: { run: [] } },
   }
   assert.deepEqual(warnOfTypos({}, file, traffic, ['orders']), [])
+})
+
+test('a name that differs by a letter, in case or by a qualifier is suggested', () => {
+  const known = ['shop.Payment', 'refund', 'orders', 'saga:pay', 'mail||cart/*']
+  const names = ['shop.Paymnet', 'Payment', 'Xefund', 'ORDERS', 'ns%orders', 'pay', 'mail*', 'ay']
+  assert.deepEqual(
+    names.map((name) => findSimilar(name, known)),
+    [
+      'shop.Payment',
+      'shop.Payment',
+      'refund',
+      'orders',
+      'orders',
+      'saga:pay',
+      'mail||*',
+      undefined,
+    ],
+  )
 })
 
 test('a proxy that stops counting is reported if other sites have called', () => {

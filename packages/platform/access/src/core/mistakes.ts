@@ -1,43 +1,86 @@
 /** Finds likely mistakes in a change of a rule file, by comparing it with the observed traffic. */
 import { editDistance } from '@settee/kit/internal'
-import { anonymous, listRules, sectionOf, type RuleFile } from './rule-file.ts'
-import type { Attempt, RuleSet } from './rule-set.ts'
+import { anonymous, listRules, pathOf, splitCallers, type RuleFile } from './rule-file.ts'
+import { listCheckedRules, type Attempt, type NamedRuleFile, type RuleSet } from './rule-set.ts'
+import { translateRule } from './spellings.ts'
 
 /** Each of these names is compared with all observed ones, on the control plane's main thread. */
-const maxComparedNames = 50
+export const maxComparedNames = 50
 const maxWarnings = 5
 
-/**
- * Warns of new names that were not observed, but resemble one that was. A rule for a misspelled
- * resource or method refuses nothing, so neither monitor mode nor an incident would reveal it.
- */
+/** Warns of new callers that were not observed, but resemble one that was. */
 export function warnOfTypos(
   before: RuleFile,
   after: RuleFile,
   traffic: readonly Attempt[],
   tokenOwners: Iterable<string>,
 ): string[] {
-  const observed = new Map([['callers', new Set([anonymous, ...tokenOwners])]])
-  const observe = (place: string, name: string) =>
-    observed.set(place, (observed.get(place) ?? new Set<string>()).add(name))
-  for (const { caller, action, resource, member } of traffic) {
-    observe('callers', caller)
-    observe(sectionOf[action], resource)
-    if (action === 'call') observe(`contracts.${resource}.methods`, member)
-  }
-  const oldNames = listNames(before)
-  return [...listNames(after)]
-    .filter(([key, [place, name]]) => !oldNames.has(key) && !observed.get(place)?.has(name))
+  const observed = new Set([anonymous, ...tokenOwners, ...traffic.map(({ caller }) => caller)])
+  return [...listCallers(after).difference(listCallers(before)).difference(observed)]
     .slice(0, maxComparedNames)
-    .flatMap(([, [place, name]]) => {
-      const similar = observed
-        .get(place)
-        ?.values()
-        .find((one) => isOneEditApart(name, one))
+    .flatMap((name) => {
+      const similar = observed.values().find((one) => isOneEditApart(name, one))
       if (similar === undefined) return []
-      return `no traffic was observed for ${JSON.stringify(name)} in ${place}; did you mean ${JSON.stringify(similar)}?`
+      return `no traffic was observed for ${JSON.stringify(name)} in callers; did you mean ${JSON.stringify(similar)}?`
     })
     .slice(0, maxWarnings)
+}
+
+/**
+ * Returns the known name that was probably meant: one that differs by a letter or in case, or that has
+ * or lacks a qualifier, as `saga:pay` for `pay`, `orders` for `ns%orders` and `shop||*` for `shop`.
+ */
+export function findSimilar(name: string, known: readonly string[]): string | undefined {
+  const stem = name.replace(/\*$/, '')
+  if (known.some((one) => one.startsWith(`${stem}||`))) return `${stem}||*`
+  const isQualified = (long: string, short: string): boolean =>
+    short !== '' && long.endsWith(short) && /[.:%/@]/.test(long.at(-short.length - 1) ?? '')
+  const others = known.filter((one) => one !== name)
+  return (
+    others.find((one) => isOneEditApart(name, one) || one.toLowerCase() === name.toLowerCase()) ??
+    others.find((one) => isQualified(one, name) || isQualified(name, one))
+  )
+}
+
+/** Warns of new names that have a part which rules ignore, such as the parameters of a method. */
+export function warnOfWiderNames(before: RuleFile, after: RuleFile): string[] {
+  const oldPaths = new Set(listRules(before).map(pathOf))
+  const warnings = listRules(after)
+    .filter((rule) => !oldPaths.has(pathOf(rule)) && ['call', 'provide'].includes(rule.action))
+    .flatMap((rule) => {
+      const { resource, method } = translateRule(rule)[0]!
+      if (resource !== rule.resource)
+        return `${JSON.stringify(rule.resource)} covers ${JSON.stringify(resource)} in all groups`
+      if (method === rule.method) return []
+      return `${JSON.stringify(rule.method)} covers all overloads of ${JSON.stringify(method)}`
+    })
+  return [...new Set(warnings)].slice(0, maxWarnings)
+}
+
+/** For a file that release 0.2.0 has stored, in which a list of only denials admits nobody. */
+export function warnOfOpenedLists(file: RuleFile): string[] {
+  return listRules(file)
+    .filter(({ callers }) => callers.length > 0 && splitCallers(callers).admitted.length === 0)
+    .map((rule) => `${pathOf(rule)} has only denials, so it no longer refuses other callers`)
+}
+
+/** Warns of new denials that a caller can avoid by omitting its identity. */
+export function warnOfWeakDenials(before: RuleFile, file: NamedRuleFile, next: RuleSet): string[] {
+  const listDenying = (rules: RuleFile) =>
+    listRules(rules).filter(({ callers }) => splitCallers(callers).denied.length > 0)
+  const oldPaths = new Set(listDenying(before).map(pathOf))
+  return listDenying(file.rules)
+    .filter((rule) => !oldPaths.has(pathOf(rule)))
+    .filter((rule) => {
+      const { action, resource, method = '' } = listCheckedRules(rule, file)[0]!
+      const attempt = { caller: anonymous, action, resource, member: method }
+      return next.decide(attempt).outcome === 'allowed'
+    })
+    .slice(0, maxWarnings)
+    .map(
+      (rule) =>
+        `${pathOf(rule)} admits anonymous callers, and so a denied one that uses the shared token or none; add '!anonymous'`,
+    )
 }
 
 /** Warns if a gateway stops being a proxy although callers at other sites have been observed. */
@@ -53,19 +96,10 @@ export function warnOfLostProxies(
   ]
 }
 
-/** The names without a wildcard, each with its place, by a key that combines both. */
-function listNames(file: RuleFile): Map<string, readonly [place: string, name: string]> {
-  const names = new Map<string, readonly [string, string]>()
-  const add = (place: string, name: string): void => {
-    if (!name.includes('*')) names.set(`${place} ${name}`, [place, name])
-  }
-  for (const { action, resource, method, callers } of listRules(file)) {
-    add(sectionOf[action], resource)
-    if (method !== undefined) add(`contracts.${resource}.methods`, method)
-    for (const caller of callers) add('callers', caller)
-  }
-  for (const proxy of file.proxies ?? []) add('callers', proxy)
-  return names
+/** The admitted callers without a wildcard. */
+function listCallers(file: RuleFile): ReadonlySet<string> {
+  const entries = [...listRules(file).flatMap(({ callers }) => callers), ...(file.proxies ?? [])]
+  return new Set(splitCallers(entries).admitted.filter((name) => !name.includes('*')))
 }
 
 /** Takes linear time, because it passes only the differing parts to `editDistance`. */

@@ -14,7 +14,10 @@ export interface Policy {
     readonly stamp: number
     /** The number of changes, for operators. */
     readonly version: number
+    /** What release 0.2.0 reads. */
     readonly files: readonly NamedRuleFile[]
+    /** Set if that release would misread the files, so that `files` has a reduced form of them. */
+    readonly fullFiles?: readonly NamedRuleFile[]
   }
   readonly credentials: {
     readonly stamp: number

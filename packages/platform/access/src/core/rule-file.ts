@@ -105,8 +105,8 @@ export const anonymous = 'anonymous'
 export const maxNameLength = 512
 const maxProblemCount = 10
 
-const resourcePattern = /^(?!$)[^*\p{Cc}]*\*?$/u
-const callerPattern = /^(?!@|$)[^*@\p{Cc}]*\*?(?:@[^*@\p{Cc}]+)?$/u
+export const resourcePattern = /^(?!$)[^*\p{Cc}]*\*?$/u
+export const callerPattern = /^(?!@|$)[^*@\p{Cc}]*\*?(?:@[^*@\p{Cc}]+)?$/u
 
 /** Whether a rule can contain this name, and then means nothing but this name. */
 export function isLiteral(name: string, kind: 'caller' | 'resource'): boolean {
@@ -184,7 +184,8 @@ function checkResourceName(section: Field, rule: Field): void {
   }
   const versionAt = findVersion(section.key, name)
   if (versionAt < 0) return
-  const advice = `write ${quote(name.slice(0, versionAt))}, which covers all versions`
+  const [unversioned] = name.replace(/^providers:(?=.)/, '').split(name[versionAt]!)
+  const advice = `write ${quote(unversioned)}, which covers all versions`
   rule.refuse(`would match nothing; ${advice}`)
 }
 

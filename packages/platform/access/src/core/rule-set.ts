@@ -12,13 +12,14 @@ import { CallerList, lowerFirst, PatternMap, PatternTree } from './patterns.ts'
 import { shortNameOf } from './resource-names.ts'
 import { findKeyStart, listRules, pathOf, sectionOf, splitCallers } from './rule-file.ts'
 import type { Rule, RuleFile } from './rule-file.ts'
+import { translateRule } from './spellings.ts'
 
 export interface NamedRuleFile {
   readonly name: string
   readonly rules: RuleFile
   /**
-   * Absent if release 0.2.0 could have stored the file. A list that has only denials then admits
-   * nobody, as it did in that release. @format
+   * Absent if release 0.2.0 could have stored the file. It then admits nobody whom that release
+   * refused: a list that has only denials admits nobody, and names are not translated. @format
    */
   readonly format?: 2
 }
@@ -46,10 +47,17 @@ export interface Decision {
 export interface CompiledRule {
   readonly path: string
   readonly isForMethod: boolean
+  /** The pattern of the resource, as the listeners name it. */
+  readonly resource?: string
   /** Whether `callers` are those that it denies. */
   readonly isDenial?: boolean
   readonly files: Set<string>
   readonly callers: CallerList
+}
+
+/** The places at which a rule of the file takes effect. */
+export function listCheckedRules(rule: Rule, { format }: NamedRuleFile): readonly Rule[] {
+  return format === undefined ? [rule] : translateRule(rule)
 }
 
 interface ResourceRules {
@@ -67,14 +75,14 @@ class RuleTable {
     this.#isDenial = kind === 'denies'
   }
 
-  add(file: string, rule: Rule): void {
-    const { action, resource, method, callers } = rule
+  add(file: string, path: string, { action, resource, method, callers }: Rule): void {
     if (!this.byAction.has(action)) this.byAction.set(action, new PatternMap())
     const found = this.byAction
       .get(action)!
       .getOrCreate(resource, () => ({ pattern: resource, methods: new PatternMap() }))
     const create = (): CompiledRule => ({
-      path: pathOf(rule),
+      path,
+      resource,
       isForMethod: method !== undefined,
       isDenial: this.#isDenial,
       files: new Set(),
@@ -94,6 +102,17 @@ class RuleTable {
       ...(member === '' ? [] : methods.match(lowerFirst(member))),
       ...(own === undefined ? [] : [own]),
     ])
+  }
+
+  /**
+   * The most specific rule decides. Under a key prefix, the most specific rule with the prefix and the
+   * most specific without it both do, so that neither opens what the other protects.
+   */
+  findDeciding(target: Target): readonly CompiledRule[] {
+    const rules = this.match(target)
+    if (findKeyStart(target.action, target.resource) === 0) return rules.slice(0, 1)
+    const anyPrefix = rules.find(({ resource }) => resource !== '*' && !resource!.includes('||'))
+    return [...new Set([...rules.slice(0, 1), ...(anyPrefix ? [anyPrefix] : [])])]
   }
 
   matchResource(action: AccessAction, resource: string): readonly ResourceRules[] {
@@ -122,19 +141,23 @@ export class RuleIndex {
   readonly denials = new RuleTable('denies')
 
   constructor(files: readonly NamedRuleFile[]) {
-    for (const { name, rules, format } of files) {
+    for (const file of files) {
+      const { rules } = file
       const proxies = splitCallers(rules.proxies ?? [])
       this.proxies.add(proxies.admitted)
       this.deniedProxies.add(proxies.denied)
       this.#addNames(proxies.admitted)
-      for (const rule of listRules(rules)) {
-        const { admitted, denied } = splitCallers(rule.callers)
-        if (denied.length > 0) this.denials.add(name, { ...rule, callers: denied })
-        const onlyDenies = denied.length > 0 && admitted.length === 0 && format !== undefined
-        if (!onlyDenies) this.admissions.add(name, { ...rule, callers: admitted })
-        this.#addNames(admitted)
-      }
+      for (const written of listRules(rules))
+        for (const rule of listCheckedRules(written, file)) this.#add(file, pathOf(written), rule)
     }
+  }
+
+  #add({ name, format }: NamedRuleFile, path: string, rule: Rule): void {
+    const { admitted, denied } = splitCallers(rule.callers)
+    if (denied.length > 0) this.denials.add(name, path, { ...rule, callers: denied })
+    const onlyDenies = denied.length > 0 && admitted.length === 0 && format !== undefined
+    if (!onlyDenies) this.admissions.add(name, path, { ...rule, callers: admitted })
+    this.#addNames(admitted)
   }
 
   #addNames(entries: readonly string[]): void {
@@ -144,10 +167,8 @@ export class RuleIndex {
   /** Returns the rule that refuses the attempt, if there is one. */
   findRefusal(attempt: Attempt): CompiledRule | undefined {
     const isListed = ({ callers }: CompiledRule): boolean => callers.includes(attempt.caller)
-    const [rule] = this.admissions.match(attempt)
-    return (
-      this.denials.match(attempt).find(isListed) ?? (rule && !isListed(rule) ? rule : undefined)
-    )
+    const denial = this.denials.match(attempt).find(isListed)
+    return denial ?? this.admissions.findDeciding(attempt).find((rule) => !isListed(rule))
   }
 
   covers(action: AccessAction, resource?: string): boolean {

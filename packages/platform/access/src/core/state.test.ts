@@ -29,7 +29,7 @@ test('a snapshot has the whole state, the policy has no hash, and newer data is 
   const keys = [{ id: 'new', service: 'order', publicKey: 'key' }]
   assert.deepEqual(restored.policy.credentials, { stamp: 8, keys, revoked: ['f', 'old'] })
   const newer = { code: 'SETTEE_FORMAT_NEWER' }
-  assert.throws(() => restored.restore({ ...state.toSnapshot(), format: 2 }), newer)
+  assert.throws(() => restored.restore({ ...state.toSnapshot(), format: 3 }), newer)
   assert.throws(() => apply(state, { kind: 'later' } as never), newer)
 })
 

@@ -2,12 +2,14 @@
 import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
 import { emptyPolicy, updateFor, type Lost, type Policy, type PolicyUpdate } from './policy.ts'
 import type { PublicToken, Stamps } from './policy.ts'
+import { reduceRules, type ReducedRules } from './reduced-rules.ts'
 import type { RuleFile } from './rule-file.ts'
+import type { NamedRuleFile } from './rule-set.ts'
+import { findNewFeature } from './spellings.ts'
+import { listNames } from './unused-names.ts'
 
 /** @format */
-export interface StoredFile {
-  readonly name: string
-  readonly rules: RuleFile
+export interface StoredFile extends NamedRuleFile {
   /** The version of all rules that last changed this file, so it is not reused after a deletion. */
   readonly version: number
   readonly changedAt: number
@@ -25,19 +27,33 @@ export type Command = { readonly at: number; readonly stamp: number } & Change
 
 export type Change =
   | {
-      readonly kind: 'setFile'
+      /** Release 0.2.0 refuses the second kind, which is for files that it would misread. */
+      readonly kind: 'setFile' | 'setFileOfFormat2'
       readonly name: string
       /** Null deletes the file. */
       readonly rules: RuleFile | null
       readonly ifVersion: number
+      /** See {@link settleNames}. */
+      readonly settled?: readonly string[]
     }
   | { readonly kind: 'addToken'; readonly token: Omit<StoredToken, 'createdAt' | 'revokedAt'> }
   | { readonly kind: 'revokeToken'; readonly id: string }
   | { readonly kind: 'revokeCertificate' | 'restoreCertificate'; readonly fingerprint: string }
   | { readonly kind: 'publish' }
 
+type FileChange = Extract<Change, { readonly name: string }>
+
+/**
+ * The record that adds to `settledNames`. To release 0.2.0 it is a change at a wrong version, which
+ * has no effect, so it can be written while such a node runs.
+ */
+export function settleNames(ids: readonly string[]): Change {
+  return { kind: 'setFile', name: '', rules: null, ifVersion: -1, settled: ids }
+}
+
 const kinds: Record<Change['kind'], true> = {
   setFile: true,
+  setFileOfFormat2: true,
   addToken: true,
   revokeToken: true,
   revokeCertificate: true,
@@ -45,7 +61,8 @@ const kinds: Record<Change['kind'], true> = {
   publish: true,
 }
 
-const snapshotFormat = 1
+/** A snapshot has format 1 unless a file has format 2. */
+const snapshotFormat = 2
 /** With these limits, the whole policy fits into one frame of the connection for settings. */
 export const limits = {
   maxFiles: 1000,
@@ -70,6 +87,11 @@ export class AccessState {
   /** The stamps that each part has had since the last `publish`, in ascending order. */
   stamps: Record<keyof Policy, number[]> = { rules: [0], credentials: [0] }
 
+  /** The ids of the names in rules that have matched something, or that an operator has accepted. */
+  settledNames = new Set<string>()
+  /** Whether processes of release 0.2.0 refuse callers that the rules admit. */
+  isReducedStricter = false
+
   /** See `PolicyUpdate`. */
   origin = 0
 
@@ -90,7 +112,7 @@ export class AccessState {
 
   /** @returns why the change would be refused; undefined if it would be applied. */
   findRefusal(change: Change): string | undefined {
-    if (change.kind === 'setFile') return this.#findFileRefusal(change)
+    if ('name' in change) return change.settled ? undefined : this.#findFileRefusal(change)
     if (change.kind === 'addToken' && this.policy.credentials.keys.length >= limits.maxTokens)
       return `${limits.maxTokens} service tokens are the limit; revoke those that are not in use`
     const isFull = this.certificates.size >= limits.maxRevokedCertificates
@@ -99,7 +121,7 @@ export class AccessState {
     return undefined
   }
 
-  #findFileRefusal({ name, rules, ifVersion }: Change & { kind: 'setFile' }): string | undefined {
+  #findFileRefusal({ name, rules, ifVersion }: FileChange): string | undefined {
     const version = this.files.get(name)?.version ?? 0
     if (version !== ifVersion)
       return `the rule file "${name}" is at version ${version}, not ${ifVersion}; check its changes, and try again`
@@ -116,6 +138,8 @@ export class AccessState {
     refuseUnknownKind('a record of the access rules', command.kind, kinds)
     const refusal = this.findRefusal(command)
     if (refusal !== undefined) return refusal
+    if ('name' in command && command.settled)
+      return void this.#keepSettled([...this.settledNames, ...command.settled])
     const { rules } = this.policy
     const nextStamp = (part: keyof Policy): number => {
       const [stamps, stamp] = [
@@ -127,17 +151,38 @@ export class AccessState {
       if (stamps.push(stamp) > limits.maxStamps) stamps.shift()
       return stamp
     }
-    if (command.kind === 'setFile') {
+    if ('name' in command) {
       const [{ name, at: changedAt }, version] = [command, rules.version + 1]
+      const format = command.kind === 'setFileOfFormat2' && ({ format: 2 } as const)
       if (command.rules === null) this.files.delete(name)
-      else this.files.set(name, { name, rules: command.rules, version, changedAt })
+      else this.files.set(name, { name, rules: command.rules, version, changedAt, ...format })
+      this.#keepSettled([...this.settledNames])
       this.#publishRules(nextStamp('rules'), version)
       return undefined
     }
     if (command.kind === 'publish') this.#publishRules(nextStamp('rules'), rules.version)
     else this.#changeCredentials(command)
     this.#publishCredentials(nextStamp('credentials'))
+    // The reduced rules list the owners of tokens. With format 2, no node is of release 0.2.0.
+    if (command.kind === 'addToken' && this.isReducedStricter && this.#hasFormat2)
+      this.#publishRules(nextStamp('rules'), rules.version)
     return undefined
+  }
+
+  get #hasFormat2(): boolean {
+    return this.files.values().some(({ format }) => format === 2)
+  }
+
+  /** Forgets the names that no file has. */
+  #keepSettled(ids: readonly string[]): void {
+    const names = ids.length === 0 ? [] : [...this.files.values()].flatMap(listNames)
+    this.settledNames = new Set(ids).intersection(new Set(names.map(({ id }) => id)))
+  }
+
+  /** The form of these files for processes of release 0.2.0. */
+  reduce(files: readonly NamedRuleFile[]): ReducedRules {
+    const services = [...this.tokens.values()].map(({ service }) => service)
+    return reduceRules(files, services, limits.maxRulesLength / 2)
   }
 
   #changeCredentials(command: Command): void {
@@ -156,10 +201,15 @@ export class AccessState {
   }
 
   #publishRules(stamp: number, version: number): void {
-    const files = [...this.files.keys()]
-      .toSorted()
-      .map((name) => ({ name, rules: this.files.get(name)!.rules }))
-    this.policy = { ...this.policy, rules: { stamp, version, files } }
+    const fullFiles = [...this.files.keys()].toSorted().map((name) => {
+      const { rules, format } = this.files.get(name)!
+      return { name, rules, ...(format && { format }) }
+    })
+    const isReadable = fullFiles.every(({ rules }) => findNewFeature(rules) === undefined)
+    const reduced = isReadable ? undefined : this.reduce(fullFiles)
+    const files = reduced ? { files: reduced.files, fullFiles } : { files: fullFiles }
+    this.isReducedStricter = reduced?.isStricter ?? false
+    this.policy = { ...this.policy, rules: { stamp, version, ...files } }
   }
 
   #publishCredentials(stamp: number): void {
@@ -174,12 +224,13 @@ export class AccessState {
 
   toSnapshot() {
     return {
-      format: snapshotFormat,
+      format: this.#hasFormat2 ? snapshotFormat : 1,
       version: this.policy.rules.version,
       rulesStamp: this.policy.rules.stamp,
       credentialsStamp: this.policy.credentials.stamp,
       stamps: this.stamps,
       ...(this.origin > 0 && { origin: this.origin }),
+      ...(this.settledNames.size > 0 && { settledNames: [...this.settledNames] }),
       files: [...this.files.values()],
       tokens: [...this.tokens.values()],
       certificates: [...this.certificates],
@@ -191,6 +242,7 @@ export class AccessState {
     this.files = new Map(snapshot.files.map((file) => [file.name, file]))
     this.tokens = new Map(snapshot.tokens.map((token) => [token.id, token]))
     this.stamps = snapshot.stamps
+    this.settledNames = new Set(snapshot.settledNames)
     // Release 0.2.0 stores no origin.
     const oldest = Object.values(this.stamps).flatMap((list) => list.find((one) => one > 0) ?? [])
     this.origin = snapshot.origin ?? (oldest.length === 0 ? 0 : Math.min(...oldest))

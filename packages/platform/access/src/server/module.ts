@@ -9,11 +9,12 @@ import {
 import type { Timer } from '@settee/kit/internal'
 import { findIncidents } from '../admin/incidents.ts'
 import { accessApi } from '../api.ts'
-import { AccessState, type Change, type Command } from '../core/state.ts'
+import { AccessState, settleNames, type Change, type Command } from '../core/state.ts'
 import { accessError } from '../errors.ts'
 import { measureAccess, metrics } from '../metrics.ts'
 import { PolicyAccess } from '../policy-access.ts'
 import { Reports } from './reports.ts'
+import { RuleAudit } from './rule-audit.ts'
 
 const collectEveryMs = 1000
 
@@ -42,10 +43,21 @@ export const accessServer: Module = defineModule({
       const refusal = await replica.proposeAsync(command, { reserve })
       if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
     }
+    const audit = new RuleAudit(ctx, state, reports)
+    const sources = { state, access, reports, audit }
+    let isRecording = false
+    async function recordUsedNames(): Promise<void> {
+      const ids = audit.review().unrecorded.map(({ id }) => id)
+      if (ids.length === 0 || isRecording) return
+      isRecording = true
+      // The next tick tries again, and the journal reports its own problems.
+      await commit(settleNames(ids)).catch(() => {})
+      isRecording = false
+    }
     let timer: Timer | undefined
     const tick = (): void => {
       timer = clock.after(collectEveryMs, tick)
-      reports.collectTraffic()
+      recordUsedNames().catch((error: unknown) => log.warn(error))
     }
     ctx.admission.followRevocations(access)
     measureAccess(ctx.meter, access)
@@ -56,7 +68,7 @@ export const accessServer: Module = defineModule({
     })
     const { handlers } = lazyHandlers(accessApi, 'SETTEE_ACCESS_NOT_FOUND', async () => {
       const { createHandlers } = await import('../admin/handlers.ts')
-      return createHandlers({ ctx, state, access, reports, commit })
+      return createHandlers({ ...sources, ctx, commit })
     })
     return {
       access,
@@ -64,13 +76,13 @@ export const accessServer: Module = defineModule({
       leaderPorts: [],
       async start() {
         reports.beginObserving()
-        tick()
+        timer = clock.after(collectEveryMs, tick)
       },
       stop: async () => timer?.cancel(),
       onReport: (report, from) => reports.receive(report, from),
       // The change log has the difference instead of the file.
       recordOf: ({ values: _values, ...fields }) => (fields['dryRun'] === true ? null : fields),
-      incidents: () => findIncidents(reports, access.permissions.rules, clock.now()),
+      incidents: () => findIncidents(sources, clock.now()),
     }
   },
 })
@@ -93,8 +105,9 @@ class AccessMachine extends JsonCommands<Command> {
     return this.#idsByTokenHash.get(tokenHash)
   }
   apply(command: Command): string | undefined {
+    const { policy } = this.state
     const refusal = this.state.apply(command)
-    if (refusal === undefined) this.#onChange()
+    if (this.state.policy !== policy) this.#onChange()
     return refusal
   }
   snapshot(): Uint8Array {

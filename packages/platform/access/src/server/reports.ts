@@ -19,6 +19,8 @@ const Report = v.object({
   /** Random, and new for each start of a process. */
   reporterId: name,
   version: count,
+  /** See `Policy.rules`. Release 0.2.0 omits it. */
+  readsFullFiles: v.optional(v.boolean()),
   rulesStamp: count,
   credentialsStamp: count,
   mergedStamp: v.optional(count),
@@ -111,6 +113,14 @@ export class Reports {
       const next = Math.max(rulesStamp, credentialsStamp) + 1
       return next > now + maxStampLeadMs ? stamp : Math.max(stamp, next)
     }, now)
+  }
+
+  /** The application of each connected process that enforces the reduced form of the rules. */
+  listReducedInstances(): readonly string[] {
+    return connectedProcessesOf(this.#ctx)
+      .filter(({ instance }) => this.#latest.has(instance))
+      .filter(({ instance }) => this.#latest.get(instance)!.readsFullFiles !== true)
+      .map(({ instance }) => instance.name)
   }
 
   listInstances(): readonly InstanceRow[] {

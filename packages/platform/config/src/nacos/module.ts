@@ -8,10 +8,10 @@ import type { ConfigKey } from '@settee/nacos/internal'
 import type { ConfigStore, NacosServer, NacosService } from '@settee/nacos/internal/server'
 import { formatAddress } from '@settee/wire/internal'
 import { hostSetting } from '@settee/kit/internal'
-import { settingsGroup } from '../api.ts'
 import { idOf } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import { documentsOf, type DocumentKey } from '../module.ts'
+import { ownerOf } from '../server/rights.ts'
 
 const schema = {
   enabled: {
@@ -126,12 +126,6 @@ function createNacosStore(ctx: AppContext, assertWritable: () => void): ConfigSt
     },
     onChange: (listener) => documents.onChange((key) => listener(idOf(key))),
   }
-}
-
-/** Spring names the document of an application `order.yaml`, and that of a profile `order-dev.yaml`. */
-function ownerOf({ group, dataId }: ConfigKey): string {
-  if (group === settingsGroup) return dataId
-  return dataId.replace(/\.(ya?ml|properties|json|xml|toml|txt)$/, '')
 }
 
 function keyOf({ tenant, group, dataId }: ConfigKey): DocumentKey {

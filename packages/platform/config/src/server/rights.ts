@@ -1,10 +1,30 @@
 /** Decides whether a caller may receive the settings of an application. */
-import { SetteeError, type Access, type Caller } from '@settee/kit/internal'
+import { documentOwnerOf, SetteeError } from '@settee/kit/internal'
+import type { Access, AccessResources, Caller } from '@settee/kit/internal'
+import { settingsGroup } from '../api.ts'
 import type { Document } from '../core/store.ts'
 import { contentOf, isSecret, parseValues } from './values.ts'
 
 /** A changed document is a new object, so thousands of instances share one result. */
 const secretKeys = new WeakMap<Document, readonly string[]>()
+
+/** The application under whose name rules protect a document. */
+export function ownerOf({ group, dataId }: { group: string; dataId: string }): string {
+  return group === settingsGroup ? dataId : documentOwnerOf(dataId)
+}
+
+export function describeResources(listDocuments: () => readonly Document[]): AccessResources {
+  return {
+    listNames: { settings: () => listDocuments().map(({ key }) => ownerOf(key)) },
+    check(access, action, resource, key) {
+      if (action !== 'read' && action !== 'readSecrets') return
+      const document = listDocuments().find((one) => one.key.dataId === resource)
+      const owner = document === undefined ? documentOwnerOf(resource) : ownerOf(document.key)
+      if (action === 'readSecrets') access.permission(action, owner, key).check(undefined)
+      access.permission('read', owner).check(undefined)
+    },
+  }
+}
 
 /**
  * A caller gets all values or none, so that it never runs with the default of a secret.

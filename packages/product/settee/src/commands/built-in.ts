@@ -1,5 +1,11 @@
 /** The commands that belong to no module. Each loads its code only when it is used. */
-import { print, printJson, type ModuleCli, type UnparsedCommand } from '@settee/boot/internal/cli'
+import {
+  print,
+  printJson,
+  usageError,
+  type ModuleCli,
+  type UnparsedCommand,
+} from '@settee/boot/internal/cli'
 import { configJsonSchema } from '@settee/kit/internal'
 import { createControlPlane, version } from '@settee/server/internal'
 import { toRunnable, type RunnableCommand } from '../cli/runnable-command.ts'
@@ -67,8 +73,14 @@ function createApply(loadClis: () => Promise<readonly ModuleCli[]>): RunnableCom
 
 const schema: UnparsedCommand = {
   words: 'schema',
-  summary: 'Print the JSON schema of a file for --config, for your editor.',
-  main: async () => printJson(configJsonSchema(createControlPlane().settings)),
+  arguments: '[access]',
+  summary: 'Print the JSON schema of a --config file or of access rules, for your editor.',
+  async main([kind, ...rest]) {
+    if (kind === undefined) return printJson(configJsonSchema(createControlPlane().settings))
+    if (kind !== 'access' || rest.length > 0)
+      throw usageError('schema takes no argument, or access')
+    printJson((await import('@settee/access/internal')).createRuleFileSchema())
+  },
 }
 
 const showVersion: UnparsedCommand = {

@@ -56,13 +56,3 @@ export class PubsubComponent {
     )
   }
 }
-
-/**
- * Percent-encodes the characters that the queue refuses: `orders.paid` becomes `orders%2Epaid`.
- * Different names stay different, and `%DLQ%shop` stays as it is.
- */
-export function toQueueName(name: string): string {
-  return name.replaceAll(/[^\w%|-]|%(?=[\dA-F]{2})/gu, (character) =>
-    Buffer.from(character).toString('hex').toUpperCase().replaceAll(/../g, '%$&'),
-  )
-}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { toQueueName } from '@settee/access/internal'
 import fc from 'fast-check'
-import { toQueueName } from './component.ts'
 import { parseExactly, parseMatch } from './match.ts'
 
 test('rules are evaluated as in CEL', () => {

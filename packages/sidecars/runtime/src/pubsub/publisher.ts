@@ -1,5 +1,6 @@
 /** Publishes events to the queue, for every protocol. */
 import { hash } from 'node:crypto'
+import { toQueueName } from '@settee/access/internal'
 import { callWithContext, currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
 import { producer, type Producer, type SendOptions, type Topic } from '@settee/mq/internal'
 import { isValid } from '@settee/mq/internal/relay'
@@ -10,7 +11,7 @@ import { readDurationMs, readInstant } from '../protocol/times.ts'
 import type { BlockHost } from '../block-host.ts'
 import { cloudEventType, isEventProperty, mediaTypeOf, parseEvent } from './cloud-event.ts'
 import { setText, storeEvent, toBuffer, type CloudEvent } from './cloud-event.ts'
-import { toQueueName, type PubsubComponent } from './component.ts'
+import type { PubsubComponent } from './component.ts'
 import type { Publication } from './interface.ts'
 
 type Metadata = Readonly<Record<string, string>>

@@ -2,6 +2,7 @@
  * Consumes one subscription: turns each message into a CloudEvent, chooses its route, and turns the
  * application's response into the message's outcome.
  */
+import { toQueueName } from '@settee/access/internal'
 import { isSetteeError, messageOf, sleep } from '@settee/kit/internal'
 import type { Message } from '@settee/mq/internal'
 import { createRelay, OutcomeError, toPlainJson } from '@settee/mq/internal/relay'
@@ -13,7 +14,6 @@ import { asJsonText, splitJsonObject } from '../protocol/json.ts'
 import type { BlockHost } from '../block-host.ts'
 import { binaryType, formatEvent, isEventProperty, jsonType, loadEvent } from './cloud-event.ts'
 import { parseEvent, setText, textOf, toBuffer, type CloudEvent } from './cloud-event.ts'
-import { toQueueName } from './component.ts'
 import { parseExactly } from './match.ts'
 import type { Publisher } from './publisher.ts'
 import type { Subscription } from './subscription.ts'

@@ -1,4 +1,5 @@
 /** Checks a subscription, whether it comes from the application, from a file or from a stream. */
+import { toQueueName } from '@settee/access/internal'
 import { messageOf } from '@settee/kit/internal'
 import type { RelayOptions } from '@settee/mq/internal/relay'
 import * as v from 'valibot'
@@ -7,7 +8,7 @@ import type { ComponentMap } from '../config/components.ts'
 import { formerNameOf, numericName } from '../config/spec-values.ts'
 import { badOption } from '../errors.ts'
 import { readDurationMs } from '../protocol/times.ts'
-import { consumerOptionNames, toQueueName, type PubsubComponent } from './component.ts'
+import { consumerOptionNames, type PubsubComponent } from './component.ts'
 import { parseMatch, type Match } from './match.ts'
 import { readFlag } from './publisher.ts'
 

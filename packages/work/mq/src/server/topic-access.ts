@@ -1,6 +1,6 @@
 /** Applies the access rules to topics and consumer groups, for every protocol that applications use. */
 import { isSameService } from '@settee/bolt/internal'
-import type { Access, Caller, SetteeError } from '@settee/kit/internal'
+import type { Access, AccessResources, Caller, SetteeError } from '@settee/kit/internal'
 import type { QueueState } from '../core/state.ts'
 import { leaseLost } from '../core/subscription.ts'
 import { checkText, deadLetterTopicOf } from '../protocol/message.ts'
@@ -68,5 +68,18 @@ export class TopicAccess {
     if (holder === undefined || holder === consumer) return
     this.requireSubscription(topic, group)
     if (!isSameService(holder, consumer)) throw leaseLost(topic, group)
+  }
+}
+
+export function describeResources(broker: { readonly state: QueueState }): AccessResources {
+  const listGroups = () => broker.state.subscriptions.values().map(({ group }) => group)
+  return {
+    listNames: {
+      topics: () => [...broker.state.topics.keys(), ...listGroups().map(deadLetterTopicOf)],
+      groups: listGroups,
+    },
+    check: (access, action, topic) =>
+      (action === 'send' || action === 'consume') &&
+      new TopicAccess(access, broker.state, undefined).check(action, topic),
   }
 }
