@@ -24,7 +24,12 @@ const Member = v.object({
   lag: numberOrNull,
   problem: textOrNull,
 })
-const Status = v.object({ ranges: v.array(Range), members: v.array(Member) })
+const Status = v.object({
+  storeId: v.optional(text),
+  history: v.optional(number),
+  ranges: v.array(Range),
+  members: v.array(Member),
+})
 const Key = v.object({ key: text, sizeBytes: number, revision: number, expiresAt: numberOrNull })
 const Lock = v.object({ name: text, owner: text, fencingToken: text, waitingCount: number })
 

@@ -9,9 +9,16 @@ import {
   print,
 } from '@settee/boot/internal/cli'
 import { printError, printJson, usageError, write, type ModuleCli } from '@settee/boot/internal/cli'
-import { several, systemClock, TokenList, type Config } from '@settee/kit/internal'
+import { isSetteeError, several, systemClock, TokenList, type Config } from '@settee/kit/internal'
 import type { KvClient } from './types.ts'
-import { clientOptions, serveOptions, throwWithFlagNames } from './cli/options.ts'
+import {
+  backupOptions,
+  clientOptions,
+  recoverOptions,
+  restoreOptions,
+  serveOptions,
+  throwWithFlagNames,
+} from './cli/options.ts'
 import { quoteIfNeeded, renderKeys, renderLocks, renderStatus } from './cli/output.ts'
 import { connect, describeKey, encodeValue, listKeys, listLocks } from './admin/reports.ts'
 import { readStoreStatus } from './admin/reports.ts'
@@ -69,6 +76,8 @@ const watch: Run = async (store, [prefix = ''], { json }) => {
   }
 }
 
+const loadRecovery = () => import('./cli/recovery.ts')
+
 const commands = [
   define('list [PREFIX] --limit', 'List keys.', async (store, [prefix = ''], { limit }) => {
     const answer = await listKeys(store, prefix, limit)
@@ -95,10 +104,10 @@ const commands = [
   }),
   define('watch [PREFIX]', 'Print a line for each change, until Ctrl-C.', watch),
   define('status', 'Show ranges and members. Exit with 1 if one has a problem.', async (store) => {
-    const { ranges, members } = await readStoreStatus(store)
-    if (ranges.some((one) => !one.leader) || members.some((one) => one.problem))
+    const status = await readStoreStatus(store)
+    if (status.ranges.some((one) => !one.leader) || status.members.some((one) => one.problem))
       process.exitCode = 1
-    return [{ ranges, members }, renderStatus({ ranges, members })]
+    return [status, renderStatus(status)]
   }),
   define('locks [PREFIX] --limit', 'List held locks.', async (store, [prefix = ''], { limit }) => {
     const answer = await listLocks(store, prefix, limit)
@@ -114,8 +123,18 @@ const commands = [
     },
   ),
   define('remove-member NAME', 'Remove a member.', async (store, [name]) => {
-    await store.changeMembers({ remove: [name!] })
-    return [{ name }, `Removed "${name}".`]
+    try {
+      await store.changeMembers({ remove: [name!] })
+      return [{ name }, `Removed "${name}".`]
+    } catch (error) {
+      // The command may have been interrupted after its last step.
+      if (!isSetteeError(error, 'SETTEE_RAFT_CHANGE_FAILED')) throw error
+      const { ranges, members } = await readStoreStatus(store)
+      const names = members.map((member) => member.name)
+      if (names.includes(name!) || ranges.some(({ leader }) => leader === null)) throw error
+      const text = `"${name}" is not a member, so nothing was changed. The members are ${names.join(', ')}.`
+      return [{ name, wasMember: false }, text]
+    }
   }),
   define('transfer-leader NAME', 'Make a voter the leader of all ranges.', async (store, [to]) => {
     await store.transferLeadership({ to: to! })
@@ -124,6 +143,35 @@ const commands = [
   define('snapshot [NAME]', 'Take snapshots on a member or the leaders.', async (store, [node]) => {
     const snapshots = await store.takeSnapshot(node === undefined ? {} : { node })
     return [{ snapshots }, `Took ${several(snapshots.length, 'snapshot')}.`]
+  }),
+  defineCommand({
+    words: 'kv backup',
+    arguments: 'FILE',
+    summary: 'Save the keys, locks and sequences in a file.',
+    options: backupOptions,
+    async run({ options, positional }) {
+      if (positional.length !== 1) throw usageError('usage: settee kv backup FILE')
+      await (await loadRecovery()).backUp(positional[0]!, options).catch(throwWithFlagNames)
+    },
+  }),
+  defineCommand({
+    words: 'kv restore',
+    arguments: 'FILE',
+    summary: 'Write a backup into an empty folder, whose node becomes the only member.',
+    options: restoreOptions,
+    async run({ options, positional }) {
+      if (positional.length !== 1) throw usageError('usage: settee kv restore FILE [OPTIONS]')
+      await (await loadRecovery()).restore(positional[0]!, options).catch(throwWithFlagNames)
+    },
+  }),
+  defineCommand({
+    words: 'kv recover',
+    summary: 'Make a stopped node the only member, after a majority is lost for good.',
+    options: recoverOptions,
+    async run({ options, positional }) {
+      if (positional.length > 0) throw usageError('usage: settee kv recover [OPTIONS]')
+      await (await loadRecovery()).recover(options).catch(throwWithFlagNames)
+    },
   }),
   defineCommand({
     words: 'kv serve',

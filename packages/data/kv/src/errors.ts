@@ -28,6 +28,16 @@ export const kvErrors = {
     status: 409,
     summary: 'The node or client has other split keys than the store.',
   },
+  SETTEE_KV_WRONG_STORE: {
+    retryable: false,
+    status: 409,
+    summary: 'The nodes belong to another store than the client, or to an ended history of it.',
+  },
+  SETTEE_KV_BAD_BACKUP: {
+    retryable: false,
+    status: 422,
+    summary: 'The file of a backup is damaged or too new, or cannot be read or written.',
+  },
   SETTEE_KV_UNAVAILABLE: {
     retryable: true,
     status: 503,
@@ -56,7 +66,8 @@ export const kvErrors = {
   SETTEE_KV_REVISION_GONE: {
     retryable: false,
     status: 410,
-    summary: "The range's history does not contain the revision that a watch needs.",
+    summary:
+      'The range no longer has the changes that a watch needs, or a position is from elsewhere.',
   },
   SETTEE_KV_WATCH_TOO_SLOW: {
     retryable: false,

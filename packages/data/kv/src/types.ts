@@ -34,7 +34,10 @@ export type KeySelector =
   | { readonly prefix: string }
   | { readonly start?: string; readonly end?: string }
 
-/** A revision for each range, by the range's number. It can be stored as JSON. */
+/**
+ * A revision for each range, by the range's number. Its further fields `store` and `history` say
+ * where it comes from, so store it whole, for example as JSON.
+ */
 export type KvPosition = Readonly<Record<number, number>>
 
 /** The time limit and the consistency of a read. */
@@ -211,6 +214,10 @@ export interface KvNodeStatus {
 
 /** The ranges and the nodes of a key-value store. */
 export interface KvStatus {
+  /** Drawn when the store was founded. Undefined while only nodes of release 0.2.0 have answered. */
+  readonly storeId?: string
+  /** 0 at first, and higher after each recovery or restore. */
+  readonly history?: number
   /** Each range as its leader reports it; without a leader, as the most advanced member does. */
   readonly ranges: readonly KvRangeStatus[]
   readonly nodes: readonly KvNodeStatus[]

@@ -137,7 +137,7 @@ test('a watch continues a scan, and fails when its history is gone', async (t) =
     events.map(({ type, key }) => `${type} ${key}`).join(),
   )
   assert.deepEqual(summary.toSorted(), ['put b,delete a', 'put z'])
-  assert.deepEqual(changes[1]!.position, { 0: 2, 1: 1 })
+  assert.deepEqual(changes[1]!.position, { ...position, 0: 2, 1: 1 })
   await assert.rejects(kv.watch({}, { after: 1 }), code('BAD_REQUEST'))
 
   const slow = await kv.watch({ key: 'c' }, { maxBufferedBytes: 1 })

@@ -55,12 +55,12 @@ test('a watch after a scan has no gap if a later page comes from a lagging node'
   await cluster.servers.get('c')!.node.groups[0]!.takeSnapshot()
   await cluster.stopNode('c')
   await kv.put('b', 'new')
-  const { cursor } = await kv.scan({}, { limit: 1 })
+  const { cursor, position } = await kv.scan({}, { limit: 1 })
   await Promise.all([cluster.stopNode('a'), cluster.stopNode('b')])
   await cluster.startNode('c')
   const page = await kv.scan({}, { cursor, ...stale })
   assert.equal(textOf(page.entries[0]), 'old')
-  assert.deepEqual(page.position, { 0: 1 })
+  assert.deepEqual(page.position, { ...position, 0: 1 })
 })
 
 test('a renewal does not wait for a connection to a paused node beyond its attempt', async (t) => {

@@ -1,3 +1,6 @@
 /** For Settee's other packages. Nothing here is promised to users. */
 export * from './index.ts'
 export { raftError, type RaftErrorCode } from './errors.ts'
+export { parseClusterId } from './node/histories.ts'
+export { readFolderOwner, useFolder, type RewritableFolder } from './node/rewrite.ts'
+export { startRewritingNode } from './node/start.ts'

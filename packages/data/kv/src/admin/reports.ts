@@ -5,17 +5,21 @@ import type { KvClientOptions } from '../client/client.ts'
 import type { KvClient, KvEntry, KvNodeStatus, KvRangeStatus } from '../types.ts'
 import type { KeyRow, StoreStatus } from '../api.ts'
 
-/** A token in the URL overrides that of the options. */
 export async function connect(url: Secret, options: KvClientOptions): Promise<KvClient> {
-  const token = /[?&]token=/.test(url.reveal()) ? undefined : options.token
-  return (await import('../client/client.ts')).connectKv(url.reveal(), { ...options, token })
+  return (await import('../client/client.ts')).connectKv(url.reveal(), withToken(url, options))
+}
+
+/** A token in the URL overrides that of the options. */
+export function withToken(url: Secret, options: KvClientOptions): KvClientOptions {
+  return { ...options, token: /[?&]token=/.test(url.reveal()) ? undefined : options.token }
 }
 
 export async function readStoreStatus(store: KvClient): Promise<StoreStatus> {
-  const { ranges, nodes } = await store.status()
+  const { ranges, nodes, ...identity } = await store.status()
   // A follower still names its leader for a while after that has failed.
   const led = ranges.filter(({ group }) => group.role === 'leader')
   return {
+    ...identity,
     ranges: ['', ...store.splitKeys].map((start, range) => {
       const { keys = 0, sizeBytes = 0, limits } = ranges.find((one) => one.range === range) ?? {}
       const leader = led.find((one) => one.range === range)?.group.leader ?? null

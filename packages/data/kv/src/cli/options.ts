@@ -103,6 +103,35 @@ export const serveOptions = {
 
 export type ServeOptions = Config<typeof serveOptions>
 
+const historyOptions = {
+  'kv.name': serveOptions['kv.name'],
+  'kv.url': secret('This node as for kv serve: raft://NAME=HOST:PORT,…'),
+  data: serveOptions.data,
+  history: count(0, 'Number of the new history, in place of the clock; 0 means the clock.'),
+  json: clientOptions.json,
+} as const
+const allowMissingRanges = booleanOption('Leave a range empty that the folder has never received.')
+
+export const backupOptions = {
+  ...clientOptions,
+  'from-folder': text('Folder of a stopped node to read in place of the running store.'),
+  'allow-missing-ranges': allowMissingRanges,
+} as const
+
+export const restoreOptions: typeof historyOptions = historyOptions
+
+export const recoverOptions = {
+  ...historyOptions,
+  yes: booleanOption(
+    'Confirm the recovery. Without it, the command only shows what the folder has.',
+  ),
+  'allow-missing-ranges': allowMissingRanges,
+  host: serveOptions.host,
+  token: clientOptions.token,
+  ...tlsSettings,
+  'allow-plaintext': appOptions['allow-plaintext'],
+} as const
+
 export function readLimitFlags(options: Config<typeof limitOptions>): Partial<KvServerOptions> {
   const limits: Record<string, number> = {}
   const others: Record<string, number> = {}
@@ -121,6 +150,8 @@ export function throwWithFlagNames(error: unknown): never {
     error.message = error.message.replaceAll(name, `--${flag}`)
   error.message = error.message
     .replaceAll(/\b(join|replace): true/g, '--kv.$1')
+    .replace('recoverCluster has', 'the recovery has')
+    .replace('set the option on one node only', 'recover one node only')
     .replaceAll('splitKeys', '--kv.split-keys')
     .replace(/^name must/, '--kv.name must')
     .replace(/(?<=names? in )members|members(?= must name)|the URL of a cluster/, '--kv.url')

@@ -36,7 +36,7 @@ export function renderLocks({ locks, hasMore }: { locks: LockRow[]; hasMore: boo
   return paragraphs(renderTable(locks, { columns, empty: 'No locks.' }), hasMore && more)
 }
 
-export function renderStatus({ ranges, members }: StoreStatus): string {
+export function renderStatus({ storeId, history, ranges, members }: StoreStatus): string {
   const rangeTable = renderTable(ranges, {
     columns: {
       range: (one) => one.range,
@@ -63,5 +63,10 @@ export function renderStatus({ ranges, members }: StoreStatus): string {
       findFillingRange(range, sizeBytes, maxBytes),
     )
     .map(({ message }) => `Warning: ${message}.`)
-  return paragraphs(section('Ranges', rangeTable), section('Members', memberTable), ...warnings)
+  return paragraphs(
+    storeId !== undefined && `Store ${storeId}, history ${history}`,
+    section('Ranges', rangeTable),
+    section('Members', memberTable),
+    ...warnings,
+  )
 }

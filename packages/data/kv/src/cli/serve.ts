@@ -1,9 +1,9 @@
 /** Runs one node of the key-value store as the main program of the process. */
 import type { RunningApp } from '@settee/boot/internal'
-import { onStopSignal, print, usageError } from '@settee/boot/internal/cli'
-import { parseRaftUrl } from '@settee/raft/internal'
+import { onStopSignal, print } from '@settee/boot/internal/cli'
 import { startKvNode, type KvNode, type KvServerOptions } from '../server/server.ts'
 import { startNodeApp } from './node-app.ts'
+import { readNodeFlags } from './node-flags.ts'
 import { readLimitFlags, type ServeOptions } from './options.ts'
 
 /** Resolves after SIGTERM or Ctrl-C, and rejects if the node fails. */
@@ -45,22 +45,9 @@ async function runUntilStop(
 }
 
 function readNodeOptions(options: ServeOptions): KvServerOptions {
-  const { data: dir, 'kv.name': name, 'kv.url': url, 'kv.split-keys': splitKeys } = options
-  if (name === '' || dir === '' || url.isEmpty)
-    throw usageError('usage: settee kv serve --kv.name NAME --data DIR --kv.url raft://…')
-  const { entries, options: query } = parseRaftUrl(url.reveal())
-  const members = Object.fromEntries(entries.map((one) => [one.name ?? '', one.address]))
-  if ('' in members || query.size > 0)
-    throw usageError(`--kv.url must have the form raft://${name}=HOST:PORT,NAME=HOST:PORT,…`)
-  if (!Object.hasOwn(members, name)) {
-    const names = Object.keys(members).join(', ')
-    throw usageError(`--kv.url has no entry "${name}"; add it, or set --kv.name to one of ${names}`)
-  }
+  const { 'kv.split-keys': splitKeys } = options
   return {
-    name,
-    dir,
-    members,
-    ...(options.host !== '' && { host: options.host }),
+    ...readNodeFlags('serve', options),
     splitKeys: splitKeys === '' ? undefined : splitKeys.split(','),
     join: options['kv.join'],
     replace: options['kv.replace'],

@@ -1,5 +1,5 @@
 /** The client's calls for operators. */
-import { messageOf } from '@settee/kit/internal'
+import { isSetteeError, messageOf } from '@settee/kit/internal'
 import type { CallOptions } from '@settee/raft/internal'
 import { readConsistency, readInteger, readSelector } from './arguments.ts'
 import { badRequest } from '../errors.ts'
@@ -10,6 +10,12 @@ import type { KvClient, KvLockStatus, KvNodeStatus, KvRangeStatus, KvStatus } fr
 import { estimateExpiry } from './view.ts'
 
 type Options<Name extends 'listLocks' | 'takeSnapshot'> = Parameters<KvClient[Name]>[0]
+
+/** The result of the admin call `status`. */
+interface NodeReport extends Pick<KvNodeStatus, 'name' | 'ranges'> {
+  /** The members that the node has known since its start. Release 0.2.0 does not report them. */
+  readonly knownNames?: readonly string[]
+}
 
 /** A new member first copies the whole range. */
 const defaultTimeoutMs = 60_000
@@ -29,26 +35,28 @@ export async function readStatus(router: Router, options: CallOptions = {}): Pro
     const unknown = { address, name: undefined, problem: undefined, ranges: [] }
     nodes.set(address, unknown)
     const settings = { address, timeoutMs, attemptMs: timeoutMs }
-    const node = await router.admin<KvNodeStatus>(0, { call: 'status' }, settings).then(
-      (report) => ({ ...unknown, ...report }),
+    const node = await router.admin<NodeReport>(0, { call: 'status' }, settings).then(
+      ({ name, ranges }) => ({ ...unknown, name, ranges }),
       (error: unknown) => ({ ...unknown, problem: messageOf(error) }),
     )
     nodes.set(address, node)
     const members = node.ranges.flatMap(({ group }) => group.members)
     await Promise.all(members.map((member) => ask(member.address)))
   }
-  await Promise.all(router.addresses.map(ask))
+  await Promise.all(router.store.addresses.map(ask))
   const reports = [...nodes.values()].flatMap((node) => node.ranges).toSorted(compareReports)
   const ranges = listRanges(router).flatMap((at) => reports.find(({ range }) => range === at) ?? [])
   const members = ranges.flatMap(({ group }) => group.members)
   const names = new Map(members.map(({ address, name }) => [address, name]))
-  for (const address of names.keys()) router.learn(address)
+  for (const address of names.keys()) router.store.learn(address)
   // This drops former members, and second addresses of a member that has answered.
   const isListed = ({ address, name }: KvNodeStatus): boolean =>
     names.size === 0 ||
     names.has(address) ||
     (name !== undefined && ![...names.keys()].some((known) => nodes.get(known)?.name === name))
+  const { identity } = router.store
   return {
+    ...(identity && { storeId: identity.storeId, history: identity.history }),
     ranges,
     nodes: [...nodes.values()]
       .filter(isListed)
@@ -101,6 +109,42 @@ export async function callLeaders(
   for (const at of listRanges(router, range)) {
     await router.admin(at, createRequest(timeoutMs), { timeoutMs: waitMs, attemptMs: waitMs })
   }
+}
+
+/**
+ * A range refuses to remove a name that it does not have. After an interruption some ranges no
+ * longer have it, so such a name is left out there. A name that nobody has known stays an error.
+ */
+export async function changeMembers(
+  router: Router,
+  change: Parameters<KvClient['changeMembers']>[0],
+  options: { range?: number } & CallOptions,
+): Promise<void> {
+  const known = new Set<string>()
+  async function changeRange(range: number, remove: readonly string[]): Promise<void> {
+    try {
+      await callLeaders(router, { ...options, range }, (timeoutMs) => ({
+        call: 'changeMembers',
+        change: { ...change, remove },
+        timeoutMs,
+      }))
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_RAFT_CHANGE_FAILED') || remove.length === 0) throw error
+      const { ranges, knownNames = [] } = await router.admin<NodeReport>(
+        range,
+        { call: 'status' },
+        {},
+      )
+      const names = ranges.map(({ group }) => group.members.map(({ name }) => name))
+      for (const name of [...knownNames, ...names.flat()]) known.add(name)
+      const left = remove.filter((name) => names[range]?.includes(name) !== false)
+      if (left.length === remove.length || !remove.every((name) => known.has(name))) throw error
+      await changeRange(range, left)
+    }
+    for (const name of remove) known.add(name)
+  }
+  for (const range of listRanges(router, options.range))
+    await changeRange(range, change.remove ?? [])
 }
 
 export async function takeSnapshots(

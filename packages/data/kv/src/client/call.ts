@@ -88,10 +88,13 @@ export interface Call {
   problem: string
 }
 
+/** What is sent of a call. */
+export type Frame = Pick<Call, 'id' | 'range' | 'body' | 'session' | 'serial'>
+
 const head = new Output()
 const writeRequest = { type: 'write' } as const
 
-export function writeCall(writer: ByteWriter, call: Call, limitBytes: number): void {
+export function writeCall(writer: ByteWriter, call: Frame, limitBytes: number): void {
   head.length = 0
   uint.write(head, formatVersion)
   uint.write(head, call.id)

@@ -14,15 +14,23 @@ import {
   type Codec,
   type NetworkOptions,
 } from '@settee/raft/internal'
-import { callLeaders, listLocks, listRanges, readStatus, takeSnapshots } from './admin.ts'
+import {
+  callLeaders,
+  changeMembers,
+  listLocks,
+  listRanges,
+  readStatus,
+  takeSnapshots,
+} from './admin.ts'
 import { allowFields, readInteger, readTtl } from './arguments.ts'
+import { connectRouter } from './connect.ts'
 import { maxInt64 } from '../core/commands.ts'
 import { badRequest } from '../errors.ts'
 import { decodeText, encodeKey, encodeText, findRange } from '../protocol/keys.ts'
 import { Lease } from './lease.ts'
 import { lockTimeout, takeLock } from './lock.ts'
-import { lockOutcomes, type StoreDescription } from '../protocol/messages.ts'
-import { Router } from './router.ts'
+import { lockOutcomes } from '../protocol/messages.ts'
+import type { Router } from './router.ts'
 import type * as api from '../types.ts'
 import { bytesFormat, createFormat, View } from './view.ts'
 
@@ -55,6 +63,10 @@ const checkTransferOptions = allowFields('transferLeadership()', 'to range timeo
 
 /** Connects to `raft://HOST:PORT,…`, and resolves when one node has described the store. */
 export async function connectKv(url: string, options: KvClientOptions = {}): Promise<api.KvClient> {
+  return new Client(await openRouter(url, options))
+}
+
+export async function openRouter(url: string, options: KvClientOptions): Promise<Router> {
   checkOptions(options)
   const { entries, options: query } = parseRaftUrl(url)
   checkUrlOptions(Object.fromEntries(query))
@@ -73,16 +85,7 @@ export async function connectKv(url: string, options: KvClientOptions = {}): Pro
   const limits = { timeoutMs: numbers.attemptTimeoutMs, maxMessageBytes: maxReplyBytes }
   const network = { token, tls, admission, clock, ...limits }
   const seeds = entries.map(({ address }) => address)
-  const router = new Router(seeds, { ...numbers, clock, network })
-  try {
-    const store = await router.admin<StoreDescription>(0, { call: 'describe' }, {})
-    router.splitKeys = store.splitKeys
-    for (const address of store.addresses) router.learn(address)
-    return new Client(router)
-  } catch (error) {
-    await router.close()
-    throw error
-  }
+  return connectRouter(seeds, { ...numbers, clock, network })
 }
 
 class Client extends View<Uint8Array, Uint8Array | string> implements api.KvClient {
@@ -187,12 +190,11 @@ class Client extends View<Uint8Array, Uint8Array | string> implements api.KvClie
     return listLocks(this.#router, options)
   }
 
-  changeMembers(change: object, options: CallOptions = {}): Promise<void> {
-    return callLeaders(this.#router, options, (timeoutMs) => ({
-      call: 'changeMembers',
-      change,
-      timeoutMs,
-    }))
+  changeMembers(
+    change: Parameters<Method<'changeMembers'>>[0],
+    options: CallOptions = {},
+  ): Promise<void> {
+    return changeMembers(this.#router, change, options)
   }
 
   async transferLeadership(

@@ -8,43 +8,30 @@ import {
   numberOption,
   runWithContext,
   systemRandom,
-  type Clock,
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
-import { dialService, sendLimitOf, type ServiceOptions } from '@settee/raft/internal'
-import type { ByteReader, ByteWriter, Connection } from '@settee/wire/internal'
-import { errorOf, Session, writeCall, type Answer, type Call, type CallSettings } from './call.ts'
+import { errorOf, Session, type Answer, type Call, type CallSettings } from './call.ts'
 import { badRequest, kvError } from '../errors.ts'
-import { encode, uint } from '../protocol/fields.ts'
+import { encode, uint, type Input } from '../protocol/fields.ts'
 import {
   commandField,
   replyField,
   requestField,
-  serviceName,
   type AdminRequest,
   type Command,
   type Reply,
   type Request,
 } from '../protocol/messages.ts'
+import type { NodeDescription } from '../protocol/node-description.ts'
+import { KnownStore } from './known-store.ts'
+import { Link, type LinkOptions, type LinkOwner } from './link.ts'
 import { WatchProgress } from './watch-progress.ts'
 
-export interface RouterOptions {
-  readonly network: ServiceOptions
-  readonly clock: Clock
+export interface RouterOptions extends LinkOptions {
   readonly timeoutMs: number
-  readonly attemptTimeoutMs: number
   readonly maxPendingCalls: number
   readonly maxWatches: number
-}
-
-interface Link {
-  readonly address: string
-  connection: Connection | undefined
-  encode: (writer: ByteWriter, call: Call) => void
-  lastReplyMs: number
-  /** By range. */
-  readonly progress: WatchProgress[]
 }
 
 const sweepIntervalMs = 50
@@ -54,8 +41,7 @@ const noSettings: CallSettings = {}
 
 export class Router {
   readonly options: RouterOptions
-  /** The nodes that this client knows. */
-  readonly addresses: string[]
+  readonly store: KnownStore
   splitKeys: readonly string[] = []
   /** The open watches, which `maxWatches` limits. */
   watchCount = 0
@@ -68,17 +54,21 @@ export class Router {
   readonly #sessions = new Map<number, Session | Promise<void>>()
   /** The nodes whose last handshake has refused this client. */
   readonly #refusing = new Set<string>()
+  readonly #linkOwner: LinkOwner = {
+    checkNode: (link, node) => this.#checkNode(link, node),
+    onDescribed: (link, isFirst) => this.#onDescribed(link, isFirst),
+    onReply: (link, id, input) => this.#onReply(link, id, input),
+    onLost: (link, reason) => this.#onLost(link, reason),
+  }
+  /** The nodes that `#stayInformed` has not tried since a node last described itself. */
+  #untried: string[] = []
   #nextId = 0
   #sweepTimer: Timer | undefined
   #isClosed = false
 
   constructor(addresses: readonly string[], options: RouterOptions) {
-    this.addresses = [...addresses]
+    this.store = new KnownStore(addresses)
     this.options = options
-  }
-
-  learn(address: string): void {
-    if (!this.addresses.includes(address)) this.addresses.push(address)
   }
 
   /** Starts a timer that does not keep the caller's request context. */
@@ -109,11 +99,8 @@ export class Router {
 
   /** Frees the sessions on the server, if it answers soon. Pending calls fail. */
   async close(): Promise<void> {
-    const failAll = (): void => {
-      const closed = kvError('SETTEE_KV_CLOSED', 'the client was closed')
-      for (const call of this.#listCalls()) this.#fail(call, closed)
-    }
-    failAll()
+    const closed = kvError('SETTEE_KV_CLOSED', 'the client was closed')
+    for (const call of this.#listCalls()) this.#fail(call, closed)
     const closing = [...this.#sessions]
       .filter(([, session]) => session instanceof Session)
       .map(([range]) => {
@@ -123,8 +110,7 @@ export class Router {
     this.#isClosed = true
     await Promise.allSettled(closing)
     this.#sweepTimer?.cancel()
-    for (const { connection } of this.#links.values()) connection?.destroy(connection.closeReason)
-    this.#links.clear()
+    for (const link of this.#links.values()) link.close(closed)
   }
 
   #start<Result>(range: number, body: Uint8Array, isWrite: boolean, settings: CallSettings) {
@@ -194,9 +180,9 @@ export class Router {
       call.session = session
       call.serial = session.begin()
     }
-    call.target = call.address ?? (this.#leaders[call.range] ??= this.addresses[0]!)
+    call.target = call.address ?? (this.#leaders[call.range] ??= this.store.addresses[0]!)
     const link = this.#links.get(call.target) ?? this.#connect(call.target)
-    if (link.connection !== undefined) this.#send(link, call)
+    if (link.node !== undefined) this.#send(link, call)
     else call.dialMs = this.options.clock.monotonic()
   }
 
@@ -216,7 +202,7 @@ export class Router {
 
   #send(link: Link, call: Call): void {
     try {
-      link.connection!.send(link.encode, call, true)
+      link.send(call)
       call.sentMs = this.options.clock.monotonic()
       if (call.watch === undefined || call.address !== undefined) return
       link.progress[call.range] ??= new WatchProgress(this, call.range, link.address)
@@ -228,55 +214,56 @@ export class Router {
   }
 
   #connect(address: string): Link {
-    const link: Link = {
-      address,
-      connection: undefined,
-      encode: () => {},
-      lastReplyMs: 0,
-      progress: [],
-    }
+    const link = new Link(address, this.options, this.#linkOwner)
     this.#links.set(address, link)
-    const handler = {
-      onFrame: (reader: ByteReader) => this.#onReply(link, reader),
-      onClose: (reason: SetteeError) => this.#onLost(link, reason),
-    }
-    const onOpen = (connection: Connection): void => {
-      if (this.#links.get(address) !== link) return connection.destroy(connection.closeReason)
-      const limitBytes = sendLimitOf(connection)
-      link.connection = connection
-      link.encode = (writer, call) => writeCall(writer, call, limitBytes)
-      this.#refusing.delete(address)
-      for (const call of this.#listCalls()) if (call.target === address) this.#send(link, call)
-    }
-    runWithContext({}, () => {
-      dialService(address, serviceName, this.options.network, () => handler).then(
-        onOpen,
-        handler.onClose,
-      )
-    })
     return link
+  }
+
+  #checkNode(link: Link, node: NodeDescription): SetteeError | undefined {
+    const { identity } = this.store
+    const refusal = this.store.accept(link.address, node)
+    if (this.store.identity === identity || this.store.identity!.history === 0) return refusal
+    const ended = kvError('SETTEE_KV_UNAVAILABLE', 'the store has started a new history')
+    const outdated = [...this.#links.values()].filter((one) => one !== link && one.node)
+    for (const other of outdated) other.close(ended)
+    return undefined
+  }
+
+  #onDescribed(link: Link, isFirst: boolean): void {
+    this.#refusing.delete(link.address)
+    if (isFirst) {
+      for (const call of this.#listCalls()) if (call.target === link.address) this.#send(link, call)
+    }
+    this.#untried = [...this.store.addresses]
+    this.#stayInformed()
+  }
+
+  /** Keeps a link to a member even without calls, because only members report changes of members. */
+  #stayInformed(): void {
+    if (this.#isClosed || this.#links.values().some(({ node }) => node?.isMember !== false)) return
+    const address = this.#untried.find((one) => !this.#links.has(one))
+    if (address === undefined) return
+    this.#untried = this.#untried.filter((one) => one !== address)
+    this.#connect(address)
   }
 
   #onLost(link: Link, reason: SetteeError): void {
     const { address } = link
-    if (this.#links.get(address) !== link) return
     this.#links.delete(address)
-    for (const progress of link.progress) progress?.close()
-    if (link.connection === undefined && !reason.retryable) this.#refusing.add(address)
-    const isRefused = this.addresses.every((known) => this.#refusing.has(known))
+    if (link.node === undefined && !reason.retryable) this.#refusing.add(address)
+    const isRefused = this.store.addresses.every((known) => this.#refusing.has(known))
     for (const call of this.#listCalls()) {
       if (call.target !== address) continue
       call.mayTakeEffect ||= call.sentMs !== Infinity
       if (isRefused) this.#fail(call, reason)
       else this.#retry(call, reason.message)
     }
+    this.#untried = this.#untried.filter((one) => one !== address)
+    this.#stayInformed()
   }
 
-  #onReply(link: Link, { chunk: bytes, offset, remaining }: ByteReader): void {
-    const input = { bytes, offset, end: offset + remaining }
-    const id = uint.read(input)
+  #onReply(link: Link, id: number, input: Input): void {
     const call = this.#calls.get(id) ?? this.#watchCalls.get(id)
-    link.lastReplyMs = this.options.clock.monotonic()
     if (call?.target !== link.address) return
     const clockMs = uint.read(input)
     const reply = replyField.read(input)
@@ -309,11 +296,11 @@ export class Router {
       return this.#fail(call, kvError('SETTEE_KV_UNAVAILABLE', problem))
     }
     if (leader !== '') {
-      this.learn(leader)
+      this.store.learn(leader)
       this.#leaders[range] = leader
     } else if (target !== undefined && this.#leaders[range] === target) {
-      const next = (this.addresses.indexOf(target) + 1) % this.addresses.length
-      this.#leaders[range] = this.addresses[next]!
+      const { addresses } = this.store
+      this.#leaders[range] = addresses[(addresses.indexOf(target) + 1) % addresses.length]!
     }
     call.target = undefined
     call.sentMs = Infinity
@@ -354,9 +341,7 @@ export class Router {
     call.attemptMs = Math.max(call.attemptMs, Math.min(call.attemptMs * 2, maxAttemptMs))
     if (link.lastReplyMs > call.sentMs) return this.#retry(call, message)
     // The node has answered nothing since, so the other calls need not wait for it either.
-    const reason = kvError('SETTEE_KV_UNAVAILABLE', message)
-    this.#onLost(link, reason)
-    link.connection!.destroy(reason)
+    link.close(kvError('SETTEE_KV_UNAVAILABLE', message))
   }
 
   /** Ends a call without the state machine's decision. */

@@ -159,12 +159,17 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
         ? { ...interval, position: {} as Cursor['position'] }
         : decodeCursor(options.cursor, interval)
     const pieces = splitInterval(this.#router.splitKeys, rest)
+    const { store } = this.#router
+    const first = pieces.at(reverse ? -1 : 0)!.range
     let entries: api.KvEntry<Value>[] = []
     for (const { range, start, end } of reverse ? pieces.toReversed() : pieces) {
       let edge = reverse ? end : start
       if (entries.length < limit) {
         const query = { type: 'scan', start, end, limit: limit - entries.length, reverse } as const
         const reply = await this.#read(range, query, options)
+        // The client may learn of a new history with this read, and a first page then belongs to it.
+        if (options.cursor === undefined && range === first) Object.assign(position, store.stamp)
+        store.checkPosition('scan', position)
         // With stale reads, a later page can be older than the first.
         position[range] = Math.min(position[range] ?? Infinity, reply.revision)
         entries = entries.concat((await this.#decode(reply)) as api.KvEntry<Value>[])

@@ -5,7 +5,7 @@ import { badRequest, kvError } from '../errors.ts'
 import { splitInterval, type Interval } from '../protocol/keys.ts'
 import { sizeOf, type Item } from '../protocol/messages.ts'
 import type { Router } from './router.ts'
-import type { KvChange, KvEvent, KvWatch, WatchOptions } from '../types.ts'
+import type { KvChange, KvEvent, KvPosition, KvWatch, WatchOptions } from '../types.ts'
 import { createWatchSlot, type WatchSlot } from './watch-progress.ts'
 
 type Piece = Interval & { readonly range: number }
@@ -18,6 +18,7 @@ interface Batch {
   readonly sizeBytes: number
 }
 
+const readRevision = { type: 'read', consistency: 0, query: { type: 'get', keys: [] } } as const
 const checkOptions = allowFields('watch()', 'after signal maxBufferedBytes timeoutMs')
 
 export async function openWatch<Value>(
@@ -35,14 +36,14 @@ export async function openWatch<Value>(
   }
   async function findStart({ range }: Piece): Promise<[number, number]> {
     if (after === undefined) {
-      const request = { type: 'read', consistency: 0, query: { type: 'get', keys: [] } } as const
       const settings = { timeoutMs, isEssential: true }
-      return [range, (await router.request<'items'>(range, request, settings)).revision]
+      return [range, (await router.request<'items'>(range, readRevision, settings)).revision]
     }
     const revision = typeof after === 'number' ? after : after[range]
     if (revision !== undefined) return [range, readInteger('after', revision, 0)]
     throw badRequest(`the position lacks range ${range}; use that of a scan's last page`)
   }
+  if (typeof after === 'object') await checkOrigin(router, after, timeoutMs)
   if (router.watchCount >= router.options.maxWatches) {
     const message = `the client has ${router.watchCount} open watches (maxWatches); close some, or watch a prefix instead of its keys`
     throw kvError('SETTEE_KV_BUSY', message)
@@ -52,10 +53,20 @@ export async function openWatch<Value>(
     router.watchCount--
     throw error
   })
-  const position = Object.fromEntries(starts)
+  const position = { ...Object.fromEntries(starts), ...router.store.stamp }
   const watch = new Watch(router, position, maxBufferedBytes, decode)
   runWithContext({}, () => watch.start(pieces, signal))
   return watch
+}
+
+/** Another client may have seen a later history first, so a difference is confirmed with a leader. */
+async function checkOrigin(router: Router, after: KvPosition, timeoutMs?: number): Promise<void> {
+  try {
+    router.store.checkPosition('position', after)
+  } catch {
+    await router.request(0, readRevision, { timeoutMs, isEssential: true })
+    router.store.checkPosition('position', after)
+  }
 }
 
 class Watch<Value> implements KvWatch<Value> {
@@ -145,6 +156,9 @@ class Watch<Value> implements KvWatch<Value> {
       const { revision, events } = await this.#router
         .request<'events'>(range, { type: 'watch', start, end, after }, settings)
         .catch((cause: unknown) => {
+          if (isSetteeError(cause, 'SETTEE_KV_REVISION_GONE')) {
+            this.#router.store.checkPosition('watch', this.#position)
+          }
           if (!hasWaited || !isSetteeError(cause, 'SETTEE_KV_REVISION_GONE')) throw cause
           const message = `the watch's consumer is too slow: ${cause.message}`
           throw kvError('SETTEE_KV_WATCH_TOO_SLOW', message, { cause })

@@ -291,7 +291,9 @@ export class Commands {
     const growthBytes = previous === undefined ? sizeOfSequence(name) : 0
     const refusal = this.#checkKey(name) ?? this.#checkRoom(growthBytes)
     if (refusal !== undefined) return refusal
-    const base = previous !== undefined && previous > above ? previous : above
+    // An ended history may have counted from the same `above`, even for a name that is new here.
+    const base =
+      previous !== undefined && previous >= above ? previous : above + BigInt(store.floor)
     const last = base + BigInt(count)
     if (last > maxInt64) {
       return refuse('SETTEE_KV_TOO_LARGE', `the sequence ${quoteKey(name)} would exceed 2^63 - 1`)

@@ -14,7 +14,6 @@ import {
 } from '../protocol/fields.ts'
 import {
   configField,
-  formatVersion,
   itemField,
   replyField,
   type RangeConfig,
@@ -29,6 +28,8 @@ export interface RangeState {
   readonly sessions: Sessions
 }
 
+/** Version 2 has the floor after the version. Only a recovered or restored store writes it. */
+const formatVersion = 2
 const chunkBytes = 256 * 1024
 
 const headerField = struct({
@@ -61,7 +62,8 @@ const sessionField = struct<
 /** Copies the references now, and encodes the records as the chunks are read. */
 export function captureSnapshot({ config, store, sessions }: RangeState): Iterable<Uint8Array> {
   const output = new Output()
-  uint.write(output, formatVersion)
+  uint.write(output, store.floor === 0 ? 1 : formatVersion)
+  if (store.floor > 0) uint.write(output, store.floor)
   const { revision, lastToken, clockMs, history } = store
   const { oldestRevision } = history
   headerField.write(output, { config, revision, oldestRevision, lastToken, clockMs })
@@ -108,9 +110,11 @@ export function decodeSnapshot(bytes: Uint8Array): RangeState {
 
 function readSnapshot(bytes: Uint8Array, keepsRecords: boolean): RangeState {
   const input = inputOf(bytes)
-  refuseNewerVersion('the snapshot of a key range', uint.read(input), formatVersion, badFormat)
+  const version = uint.read(input)
+  refuseNewerVersion('the snapshot of a key range', version, formatVersion, badFormat)
+  const floor = version < 2 ? 0 : uint.read(input)
   const { config, revision, oldestRevision, lastToken, clockMs } = headerField.read(input)
-  const store = Object.assign(new Store(), { revision, lastToken, clockMs })
+  const store = Object.assign(new Store(), { floor, revision, lastToken, clockMs })
   const sessions = new Sessions()
   store.history.oldestRevision = oldestRevision
   function readSection<Value>(field: Field<Value>, add: (value: Value) => void): void {

@@ -44,6 +44,8 @@ function deadlineKey(lease: Lease): string {
 export class Store {
   revision = 0
   lastToken = 0
+  /** From where this history of the store counts; 0 in the first. See new-history.ts. */
+  floor = 0
   /** The time that has passed on the leaders' monotonic clocks. Only `tick` changes it. */
   clockMs = 0
   sizeBytes = 0

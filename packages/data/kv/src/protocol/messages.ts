@@ -130,9 +130,16 @@ export type Request =
 export const pollMs = 5000
 export const serviceName = 'kv'
 
+/** @format The name of a range's Raft group. */
+export function groupOf(range: number): string {
+  return `kv-${range}`
+}
+
 /** The JSON of an `admin` request. */
 export type AdminRequest =
   | { readonly call: 'describe' | 'status' | 'takeSnapshot' }
+  /** Asks for the chunks of a range in order, from 0. The client draws `id` for each copy. */
+  | { readonly call: 'backup'; readonly id: string; readonly number: number }
   /**
    * Any client with watches sends this. It drops the watch requests with the ids `ended`. The answer
    * comes within `pollMs`, and is a revision up to which no unanswered watch of the connection in
@@ -146,6 +153,17 @@ export type AdminRequest =
 export interface StoreDescription {
   readonly splitKeys: readonly string[]
   readonly addresses: readonly string[]
+}
+
+/** The result of `backup`. */
+export interface BackupChunk {
+  /** In base64. Undefined after the last chunk. */
+  readonly data: string | undefined
+  readonly summary: {
+    readonly revision: number
+    readonly keyCount: number
+    readonly lockCount: number
+  }
 }
 
 /** A version of a key. In the history, a `createRevision` of 0 marks a delete. */
@@ -202,6 +220,10 @@ export type Reply =
     }
 
 export type ReplyOf<Type extends Reply['type']> = Extract<Reply, { type: Type }>
+
+export function jsonReply(value: unknown): ReplyOf<'json'> {
+  return { type: 'json', json: JSON.stringify(value) }
+}
 
 export const configField: Field<RangeConfig> = struct<RangeConfig>({
   range: uint,

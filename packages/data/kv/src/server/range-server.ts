@@ -14,6 +14,7 @@ import { afterAllKeys, decodeText, intervalOfRange } from '../protocol/keys.ts'
 import { encodeServerCommand, KvMachine } from '../core/machine.ts'
 import {
   consistencies,
+  groupOf,
   pollMs,
   type RangeConfig,
   type Reply,
@@ -83,7 +84,7 @@ export class RangeServer {
         this.#scheduleUpdate()
       },
     }
-    this.group = await node.openGroup(`kv-${config.range}`, stateMachine, {
+    this.group = await node.openGroup(groupOf(config.range), stateMachine, {
       codec: sameBytes,
       ...(snapshotAfterBytes === undefined ? {} : { snapshotAfterBytes }),
     })

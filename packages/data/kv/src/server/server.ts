@@ -9,10 +9,12 @@ import {
   systemClock,
   type SetteeError,
 } from '@settee/kit/internal'
-import { startRaftNode, type RaftNode, type RaftNodeOptions } from '@settee/raft/internal'
+import { startRewritingNode, type RaftNode, type RaftNodeOptions } from '@settee/raft/internal'
 import { badRequest, kvError } from '../errors.ts'
 import { decodeText, encodeKey } from '../protocol/keys.ts'
 import { serviceName } from '../protocol/messages.ts'
+import { recoverFolder } from '../recovery/recover.ts'
+import { Announcer } from './announcer.ts'
 import { readLimits, readNodeLimits } from './limits.ts'
 import { NodeMonitor } from './monitor.ts'
 import { RangeServer, type RangeOptions } from './range-server.ts'
@@ -87,9 +89,20 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
     snapshotAfterBytes,
   }
   const monitor = new NodeMonitor({ clock, log: log.component('kv'), meter })
-  return runWithContext({}, async () =>
-    serve(await startRaftNode({ ...nodeOptions, maxEntryBytes }), settings, monitor),
-  )
+  return runWithContext({}, async () => {
+    const node = await startRewritingNode({ ...nodeOptions, maxEntryBytes }, async (folder) => {
+      const { history } = await recoverFolder(folder, {
+        clock,
+        allowMissingRanges: true,
+        onProgress: (text) => log.warn(text),
+      })
+      log.warn(
+        `this node is now the only member of the store's history ${history}; remove ` +
+          'recoverCluster, and add the other nodes with empty folders, join: true and changeMembers',
+      )
+    })
+    return serve(node, settings, monitor)
+  })
 }
 
 /**
@@ -99,6 +112,7 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
 async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): Promise<KvNode> {
   const created: RangeServer[] = []
   const ranges: RangeServer[] = []
+  const announcer = new Announcer(node)
   const ready = Promise.withResolvers<void>()
   let failure: SetteeError | undefined
   let opening: Promise<void> | undefined
@@ -127,6 +141,7 @@ async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): 
   function addRange(range: RangeServer): void {
     ranges.push(range)
     monitor.add(range)
+    announcer.add(range)
   }
   function onApplied(): void {
     monitor.onChange()
@@ -147,7 +162,7 @@ async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): 
   onApplied()
   await opening
   if (failure !== undefined) throw failure
-  node.serve(serviceName, (connection) => new KvService(connection, node, ranges))
+  node.serve(serviceName, (connection) => new KvService(connection, node, ranges, announcer))
   const status = () => ranges.map((range) => range.status())
   return {
     node,

@@ -6,6 +6,7 @@ import { Output, uint } from '../protocol/fields.ts'
 import { encodeServerCommand } from '../core/machine.ts'
 import {
   formatVersion,
+  jsonReply,
   origins,
   replyField,
   requestField,
@@ -13,6 +14,9 @@ import {
   type Reply,
   type StoreDescription,
 } from '../protocol/messages.ts'
+import { followId } from '../protocol/node-description.ts'
+import type { Announcer } from './announcer.ts'
+import { Backups } from './backups.ts'
 import type { RangeServer } from './range-server.ts'
 
 const output = new Output()
@@ -34,8 +38,17 @@ export class KvService implements ConnectionHandler {
   readonly #connection: Connection
   readonly #node: RaftNode
   readonly #ranges: readonly RangeServer[]
+  readonly #announcer: Announcer
+  readonly #backups = new Backups()
+  #stopFollowing: (() => void) | undefined
 
-  constructor(connection: Connection, node: RaftNode, ranges: readonly RangeServer[]) {
+  constructor(
+    connection: Connection,
+    node: RaftNode,
+    ranges: readonly RangeServer[],
+    announcer: Announcer,
+  ) {
+    this.#announcer = announcer
     this.#connection = connection
     this.#node = node
     this.#ranges = ranges
@@ -49,6 +62,10 @@ export class KvService implements ConnectionHandler {
     if (version > formatVersion) {
       const message = `the client uses protocol version ${version}, and this node ${formatVersion}; upgrade the nodes first`
       return this.#respond(id, undefined, { type: 'failed', code: 'SETTEE_KV_FORMAT', message })
+    }
+    if (id === followId) {
+      this.#stopFollowing ??= this.#announcer.follow((reply) => this.#respond(id, undefined, reply))
+      return
     }
     const range = this.#ranges[uint.read(input)]
     const request = requestField.read(input)
@@ -75,6 +92,7 @@ export class KvService implements ConnectionHandler {
 
   /** Lock requests end at their next answer, at most `pollMs` later. */
   onClose(): void {
+    this.#stopFollowing?.()
     for (const range of this.#ranges) range.dropWatches(this)
   }
 
@@ -89,8 +107,11 @@ export class KvService implements ConnectionHandler {
     const request = JSON.parse(json) as AdminRequest
     const { group, machine } = range
     if (request.call === 'status') {
-      return jsonReply({ name: this.#node.name, ranges: this.#ranges.map((one) => one.status()) })
+      const ranges = this.#ranges.map((one) => one.status())
+      const knownNames = [...this.#announcer.knownNames]
+      return jsonReply({ name: this.#node.name, ranges, knownNames })
     }
+    if (request.call === 'backup') return this.#backups.read(range, request.id, request.number)
     if (request.call === 'takeSnapshot') return jsonReply(await group.takeSnapshot())
     if (machine.commands === undefined) return range.redirect()
     if (request.call === 'describe') {
@@ -130,8 +151,4 @@ function readWatchProgress(json: string): readonly number[] | undefined {
   } catch {
     return undefined
   }
-}
-
-function jsonReply(value: unknown): Reply {
-  return { type: 'json', json: JSON.stringify(value) }
 }

@@ -39,6 +39,17 @@ export class KvCluster {
     return `raft://${Object.values(this.members).join()}`
   }
 
+  /** The path of a node's folder, or of another file of the test. */
+  pathOf(name: string): string {
+    return join(this.#dir, name)
+  }
+
+  /** What a recovery or restore needs to know of a node. */
+  describeNode(name: string, folder: string = name): KvServerOptions {
+    const { splitKeys: _splitKeys, ...options } = this.#options
+    return { name, dir: this.pathOf(folder), members: this.members, ...options }
+  }
+
   async startNode(name: string, options: Partial<KvServerOptions> = {}): Promise<KvServer> {
     const server = await startKvServer({
       name,

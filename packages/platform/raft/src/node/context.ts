@@ -29,6 +29,8 @@ export interface NodeContext {
   /** Settles when the snapshots that have been requested so far are saved. */
   snapshotsSaved: Promise<unknown>
   onConfiguration(group: string, configuration: Configuration): void
+  /** The group has opened without a leader, or has lost it. */
+  onLeaderless(group: string): void
   onFailed(error: SetteeError): void
   /** Stops the node, and prepares its folder for a repair at the next start. */
   onStateLost(error: SetteeError): void

@@ -55,6 +55,8 @@ export class GroupDriver implements Task {
   appliedConfiguration: Configuration
   /** Whether an applied configuration has had this node as the only member with its name. */
   hasBeenMember = false
+  /** The leader has answered that this node is no member, although its own log says so. */
+  hasMissedRemoval = false
   /** The leader's reason for not accepting this node as a replacement. */
   claimProblem: string | undefined
   /** The group refuses new calls, and finishes the others. */
@@ -126,9 +128,17 @@ export class GroupDriver implements Task {
     return role.kind === 'leader' && this.appliedTerm === term && this.stopReason === undefined
   }
 
+  /** Whether this node was a member and is one no longer, so that its state is frozen. */
+  get isRemoved(): boolean {
+    const { configuration, leader } = this.core
+    if (this.hasMissedRemoval && leader === undefined) return true
+    return this.hasBeenMember && findMember(configuration, this.node.id) === undefined
+  }
+
   /** Continues a message that starts with the group's name. */
   get problem(): string | undefined {
     if (this.stopReason !== undefined) return `has stopped: ${this.stopReason.message}`
+    if (this.isRemoved) return 'does not have this node as a member any more'
     if (this.node.storage.isFull) return 'cannot write, as the disk is full'
     return this.claimProblem ?? this.snapshots.problem
   }
@@ -368,6 +378,8 @@ export class GroupDriver implements Task {
       const isDown = id !== node.id && !node.peers.connected.has(id)
       if (isDown) this.core.onPeerDown(id, -Infinity, node.settings.clock.monotonic())
     }
+    if (leader !== undefined) this.hasMissedRemoval = false
+    else if (!this.isStopped && this.name !== directoryName) node.onLeaderless(this.name)
     if (leader !== old.leader && leader !== undefined && this.name !== directoryName) {
       node.leaderChanges.add()
       node.settings.log.info(`"${nameOf(leader)}" leads group "${this.name}" in term ${term}`)

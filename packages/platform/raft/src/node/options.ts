@@ -155,7 +155,7 @@ export function readOptions(options: RaftNodeOptions): NodeSettings {
 }
 
 function checkClusterId(id: unknown): void {
-  if (typeof id === 'string' && /^[\da-f]{16}$/.test(id)) return
+  if (typeof id === 'string' && /^[\da-f]{16}(\.\d+\.[\da-f]{8})?$/.test(id)) return
   throw badOption(
     'recoverCluster must be the cluster id of 16 hexadecimal digits that the node logs at each ' +
       `start, not ${JSON.stringify(id)}`,

@@ -9,11 +9,20 @@ import { directoryName } from './directory-state.ts'
 import type { Directory, DirectoryRequest } from './directory.ts'
 import { listFounderNames, type Hello } from './founding.ts'
 import type { GroupDriver } from './group-driver.ts'
+import { isLaterHistory } from './histories.ts'
 import { takeStep } from './leader-steps.ts'
 import type { NodeSettings } from './options.ts'
 import { Peers } from './peers.ts'
 import { decodeJson, decodeRequest, encodeJson, type NodeRequest } from './requests.ts'
 import type { ChunkRequest } from './snapshots.ts'
+
+/** The details of a refused greeting. */
+interface Refusal {
+  readonly callerId?: MemberId
+  readonly expectedId?: MemberId
+  readonly actualId?: MemberId
+  readonly clusterIds?: readonly string[]
+}
 
 export class Port implements TransportOwner {
   settings: NodeSettings
@@ -27,6 +36,10 @@ export class Port implements TransportOwner {
   /** Undefined until the node has started. */
   directory: Directory | undefined
   onNewPeer: (() => void) | undefined
+  /** A node of a later history of this cluster has refused this node, or was refused by it. */
+  onSuperseded: (() => void) | undefined
+  /** A member of some cluster has dialled this address, to reach an earlier node with this name. */
+  onMistaken: ((name: string, address: string) => void) | undefined
 
   constructor(settings: NodeSettings, transport: Transport) {
     this.settings = settings
@@ -102,6 +115,17 @@ export class Port implements TransportOwner {
   onRefused(address: string, error: SetteeError): void {
     this.peers.refusal = error.message
     this.settings.log.warn(error, { address })
+    const { id, clusterId } = this.greeting
+    const {
+      callerId = '',
+      expectedId = id,
+      actualId,
+      clusterIds = [],
+    } = (error.details ?? {}) as Refusal
+    if (clusterIds.some((other) => isLaterHistory(other, clusterId))) this.onSuperseded?.()
+    else if (actualId === id && expectedId !== id && nameOf(expectedId) === nameOf(id)) {
+      this.onMistaken?.(nameOf(callerId), address)
+    }
   }
 
   #handle(from: Greeting, request: NodeRequest): Uint8Array | Promise<Uint8Array> {

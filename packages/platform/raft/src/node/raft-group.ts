@@ -100,7 +100,7 @@ function describeGroup(driver: GroupDriver): GroupStatus {
     isReachable: member.id === node.id || node.peers.connected.has(member.id),
     matchIndex: matchIndexes.get(member.id),
   }))
-  const own = members.find(({ id }) => id === node.id)
+  const own = driver.isRemoved ? undefined : members.find(({ id }) => id === node.id)
   const passiveRole = own === undefined ? 'outside' : 'learner'
   const activeRole = own?.isVoter === true || role.kind === 'leader' ? role.kind : passiveRole
   return {

@@ -14,8 +14,10 @@ import { directoryName } from './directory-state.ts'
 import { Directory } from './directory.ts'
 import { cannotRepair } from './founding.ts'
 import { GroupDriver } from './group-driver.ts'
+import { describeMark, parseClusterId, withMark } from './histories.ts'
 import type { Port } from './port.ts'
 import { createRaftGroup } from './raft-group.ts'
+import { Removals } from './removals.ts'
 import { Scheduler } from './scheduler.ts'
 import type { GroupOptions, RaftGroup, RaftNode, StateMachine } from './types.ts'
 
@@ -31,6 +33,7 @@ export class RunningNode implements RaftNode {
   readonly #context: NodeContext
   readonly #claims: Claims
   readonly #directory: Directory
+  readonly #removals: Removals
   readonly #discard: () => Promise<unknown>
   readonly #handles = new Map<GroupDriver, RaftGroup<unknown, unknown>>()
   readonly #releases = new Map<GroupDriver, Promise<void>>()
@@ -69,17 +72,21 @@ export class RunningNode implements RaftNode {
         scheduler.wake(peers)
         if (name !== directoryName) this.#claims.check(groups.get(name)!)
       },
+      onLeaderless: (name) => this.#removals.check(groups.get(name)!),
       onFailed: (error) => void this.#stop(error, false),
       onStateLost: (error) => this.#stopForRepair(error),
     }
     this.#claims = new Claims(this.#context)
+    this.#removals = new Removals(this.#context)
     this.#directory = port.directory = new Directory(this.#context, groups)
     if (storage.groups.includes(directoryName)) this.#directory.start()
     storage.onFailed = (error) => void this.#stop(error, false)
     port.onNewPeer = () => {
       scheduler.wake(peers)
       this.#claims.hurry()
+      this.#removals.hurry()
     }
+    this.#watchRefusals()
     peers.run()
     const sum = (read: (group: GroupDriver) => number | boolean) => (): number =>
       port.listGroups().reduce((total, group) => total + Number(read(group)), 0)
@@ -181,6 +188,29 @@ export class RunningNode implements RaftNode {
     this.#handles.delete(driver)
     if (!this.#releases.has(driver)) this.#releases.set(driver, release())
     return this.#releases.get(driver)!
+  }
+
+  /** Stops the node when a refused connection shows that it serves the wrong cluster. */
+  #watchRefusals(): void {
+    const { settings, storage, peers } = this.#context
+    this.#port.onSuperseded = () => {
+      if (this.#isStopping) return
+      // Closing the storage waits for this write.
+      const identity = withMark(storage.identity, 'superseded', this.clusterId)
+      storage.saveIdentity(identity).catch((error: unknown) => settings.log.error(error))
+      void this.#stop(describeMark(settings.dir, 'superseded'), false)
+    }
+    this.#port.onMistaken = (name, address) => {
+      const { founders } = storage.identity
+      const isAlone = peers.configurations.values().every(({ members }) => members.length <= 1)
+      const isFounded = founders.length === 1 && parseClusterId(this.clusterId).history === 0
+      if (settings.replace !== true || !isFounded || !isAlone) return
+      const message =
+        `this node has founded a cluster of its own, but "${name}" at ${address} knows it as a ` +
+        'member of another. To replace that member, add the others to members, and start this ' +
+        'node with an empty folder; otherwise start it without replace: true'
+      void this.#stop(raftError('SETTEE_RAFT_STATE_LOST', message), false)
+    }
   }
 
   #stopForRepair(cause: SetteeError): void {

@@ -1,19 +1,23 @@
 /** Turns one survivor into a new cluster, after a majority of the old one is lost for good. */
-import type { Configuration } from '../core/types.ts'
 import { raftError } from '../errors.ts'
 import type { RaftStorage } from '../storage/types.ts'
 import { badOption } from '../transport/options.ts'
 import { configurationOf, quoteNames } from './configurations.ts'
 import { askNodes, hashIds } from './founding.ts'
+import { describeMark, readMark } from './histories.ts'
 import type { NodeSettings } from './options.ts'
 import type { Port } from './port.ts'
+import { appendConfiguration, RewritableFolder, type Rewrite } from './rewrite.ts'
 
 /** @format The cluster id while the groups are rewritten. A start that finds it continues. */
 const recovering = 'recovering'
 
 export function needsRecovery(settings: NodeSettings, storage: RaftStorage): boolean {
   const { recoverCluster: oldId, dir, log } = settings
-  const { clusterId } = storage.identity
+  const { clusterId, state } = readMark(storage.identity)
+  // A node that restarts with the option still set must not revive an ended history.
+  const isRepeated = state === 'recovering' && oldId === clusterId
+  if (state !== undefined && !isRepeated) throw describeMark(dir, state)
   if (clusterId === recovering) return true
   if (oldId === undefined) return false
   if (clusterId !== '' && clusterId !== oldId) {
@@ -27,10 +31,21 @@ export function needsRecovery(settings: NodeSettings, storage: RaftStorage): boo
 }
 
 /** The new cluster id makes this node and the old members refuse each other. */
-export async function recoverCluster(port: Port, storage: RaftStorage): Promise<void> {
+export async function recoverCluster(
+  port: Port,
+  storage: RaftStorage,
+  rewrite: Rewrite | undefined,
+): Promise<void> {
   const { address, priority, random, clock, log } = port.settings
   const { identity } = storage
   if (identity.clusterId !== recovering) await checkOthersAreStopped(port)
+  if (rewrite !== undefined) {
+    await rewrite(new RewritableFolder(storage, port.settings))
+    const alone = configurationOf(storage.identity.founders)
+    for (const name of storage.groups) port.peers.setConfiguration(name, alone)
+    port.isRecovering = false
+    return
+  }
   const founders = [{ id: identity.id, address, priority }]
   const configuration = configurationOf(founders)
   await storage.saveIdentity({ ...identity, clusterId: recovering })
@@ -59,27 +74,4 @@ async function checkOthersAreStopped({ settings, transport }: Port): Promise<voi
     `recoverCluster has changed nothing, because other nodes with data are running: ` +
       `${quoteNames(running)}. Stop them, and set the option on one node only`,
   )
-}
-
-/** The entry has a new term, and commits the whole log before it once this node leads. */
-async function appendConfiguration(
-  storage: RaftStorage,
-  name: string,
-  configuration: Configuration,
-): Promise<void> {
-  const written = Promise.withResolvers<unknown>()
-  storage.onFailed = written.reject
-  const group = storage.openGroup(name, { index: 0, term: 0, configuration }, written.resolve)
-  const { vote, snapshot, entries, commitIndex } = group.stored
-  const last = entries.at(-1) ?? snapshot
-  const term = Math.max(vote.term, last.term) + 1
-  group.write({
-    id: 1,
-    vote: { term, votedFor: storage.identity.id },
-    snapshot: undefined,
-    entries: [{ index: last.index + 1, term, data: new Uint8Array(0), configuration }],
-    commitIndex,
-  })
-  await written.promise
-  await group.close()
 }

@@ -1,5 +1,5 @@
 /** Starts a node: it opens the folder and the port, and repairs, founds or joins as needed. */
-import { isSetteeError, type SetteeError } from '@settee/kit/internal'
+import { isSetteeError, sleep, type SetteeError } from '@settee/kit/internal'
 import { formatAddress } from '@settee/wire/internal'
 import { discardDamagedState, openRaftStorage } from '../storage/raft-storage.ts'
 import type { RaftStorage } from '../storage/types.ts'
@@ -12,6 +12,7 @@ import { checkAddress, readOptions, type NodeSettings, type RaftNodeOptions } fr
 import { Port } from './port.ts'
 import { RunningNode } from './raft-node.ts'
 import { needsRecovery, recoverCluster } from './recovery.ts'
+import type { Rewrite } from './rewrite.ts'
 import type { RaftNode } from './types.ts'
 
 /**
@@ -19,12 +20,20 @@ import type { RaftNode } from './types.ts'
  * otherwise it waits for nobody.
  */
 export function startRaftNode(options: RaftNodeOptions): Promise<RaftNode> {
+  return startRewritingNode(options, undefined)
+}
+
+/** Like `startRaftNode`, for a service that changes its state when `recoverCluster` takes effect. */
+export function startRewritingNode(
+  options: RaftNodeOptions,
+  rewrite: Rewrite | undefined,
+): Promise<RaftNode> {
   return runDetached(async () => {
     const settings = readOptions(options)
     settings.signal?.throwIfAborted()
     const port = new Port(settings, settings.transport ?? createTransport(settings))
     try {
-      return await start(port)
+      return await start(port, rewrite)
     } catch (error) {
       await Promise.allSettled([port.transport.close(), port.storage?.close()])
       throw error
@@ -32,7 +41,7 @@ export function startRaftNode(options: RaftNodeOptions): Promise<RaftNode> {
   })
 }
 
-async function start(port: Port): Promise<RaftNode> {
+async function start(port: Port, rewrite: Rewrite | undefined): Promise<RaftNode> {
   const damage = await openFolder(port)
   const { host, port: wanted } = checkAddress('address', port.settings.address)
   const bound = await port.transport.start(port)
@@ -47,9 +56,10 @@ async function start(port: Port): Promise<RaftNode> {
     if (nextDamage !== undefined) throw nextDamage
   }
   const storage = port.storage!
-  if (port.isRecovering) await recoverCluster(port, storage)
+  if (port.isRecovering) await recoverCluster(port, storage, rewrite)
   else if (storage.identity.clusterId === '') {
-    await storage.saveIdentity(await enterCluster(settings, transport, storage.identity))
+    await waitForCaller(port)
+    await storage.saveIdentity(await enterCluster(port.settings, transport, storage.identity))
   } else warnOfChangedMembers(port, storage)
   const { id, clusterId } = storage.identity
   settings.log.info(`node ${id} of the cluster ${clusterId} listens on ${settings.address}`)
@@ -74,6 +84,25 @@ async function openFolder(port: Port): Promise<SetteeError | undefined> {
     await group.close()
   }
   return undefined
+}
+
+/**
+ * A replacement whose `members` name only itself would found a second cluster. If its cluster has
+ * grown since, the other members dial it twice in each election timeout, and it joins the caller.
+ */
+async function waitForCaller(port: Port): Promise<void> {
+  const { name, members, replace, clock, signal, electionTimeoutMs, heartbeatMs } = port.settings
+  if (replace !== true || Object.keys(members).some((member) => member !== name)) return
+  let caller: Record<string, string> | undefined
+  port.onMistaken = (callerName, address) => (caller = { [callerName]: address })
+  // Counted in steps, so that a pause of this process does not use up the time.
+  for (let waitedMs = 0; waitedMs < 2 * electionTimeoutMs; waitedMs += heartbeatMs) {
+    await sleep(heartbeatMs, clock)
+    signal?.throwIfAborted()
+    if (caller !== undefined) break
+  }
+  port.onMistaken = undefined
+  port.settings = { ...port.settings, members: { ...members, ...caller } }
 }
 
 function warnOfChangedMembers(port: Port, { identity }: RaftStorage): void {

@@ -4,7 +4,8 @@ import { raftError } from '../errors.ts'
 import type { Greeting } from './types.ts'
 
 /**
- * Both sides receive the same error. Its `details` are `callerId`, `expectedId` and `actualId`.
+ * Both sides receive the same error. Its `details` are `callerId`, `expectedId` and `actualId`,
+ * and `clusterIds` if those differ.
  * @param expectedId undefined for `ask`.
  */
 export function findRefusal(
@@ -14,8 +15,10 @@ export function findRefusal(
 ): SetteeError | undefined {
   const details = { callerId: caller.id, expectedId, actualId: own.id }
   const from = `"${caller.id}" at ${caller.address}`
-  const wrongCluster = (problem: string): SetteeError =>
-    raftError('SETTEE_RAFT_WRONG_CLUSTER', `${from} ${problem}`, { details })
+  const wrongCluster = (problem: string, more?: object): SetteeError =>
+    raftError('SETTEE_RAFT_WRONG_CLUSTER', `${from} ${problem}`, {
+      details: { ...details, ...more },
+    })
   const found = `"${own.id}" at ${own.address}`
   if (caller.cluster !== own.cluster) {
     return wrongCluster(
@@ -28,6 +31,7 @@ export function findRefusal(
     return wrongCluster(
       `has the cluster id "${caller.clusterId}", but ${found} has "${own.clusterId}", so they ` +
         'were founded separately; correct the address, or start the node with its own folder',
+      { clusterIds: [caller.clusterId, own.clusterId] },
     )
   }
   if (nameOf(expectedId) !== nameOf(own.id))

@@ -143,6 +143,9 @@ for (const kind of ['tcp', 'memory'] as const) {
           callerId: 'a#1',
           expectedId: 'b#1',
           actualId: id,
+          ...(![a.greeting.clusterId, ''].includes(b.greeting.clusterId) && {
+            clusterIds: [a.greeting.clusterId, b.greeting.clusterId],
+          }),
         })
         assert.match(b.refusals[0]!.message, new RegExp(`"a#1".*"${id}"`))
       })
