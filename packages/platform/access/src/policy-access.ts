@@ -91,6 +91,9 @@ export class PolicyAccess implements Access {
   readonly callerOfProof = (proof: string, contract: string): Caller | undefined =>
     this.verifier.callerOfProof(proof, contract)
 
+  readonly callerOfSignature = (signature: string, challenge: string): Caller | undefined =>
+    this.verifier.callerOfProof(signature, challenge)
+
   readonly checkProofLimit: NonNullable<Access['checkProofLimit']> = (proof) => {
     if (!this.verifier.isUnchecked(proof)) return undefined
     const message = "too many wrong proofs have arrived, so the caller's was not checked; try again"

@@ -23,6 +23,9 @@ import {
   sendLimitOf,
   type ServiceOptions,
 } from '../src/index.ts'
+import { dialAndGreet } from '../src/transport/handshake.ts'
+import { readSettings } from '../src/transport/options.ts'
+import { createTcpDial } from '../src/transport/tcp-network.ts'
 import { createTcpTransport } from '../src/transport/tcp-transport.ts'
 import {
   append,
@@ -357,4 +360,45 @@ test("callbacks do not run in a caller's request context", async (t) => {
   })
   await until(() => xids.length === 2)
   assert.deepEqual(xids, [undefined, undefined])
+})
+
+test('a signature admits the client of a service that asks for it, and never a node', async (t) => {
+  const { node } = await startEcho(t, { token: 'of the cluster' })
+  const handler = { onFrame() {}, onClose() {} }
+  const caller = { name: 'order', verifiedBy: 'token', credential: '1' } as const
+  const seen: unknown[] = []
+  node.transport.serve(
+    'own',
+    (_connection, verified) => (seen.push(verified), handler),
+    async ({ challenge, signature }) => (signature === `signed ${challenge}` ? caller : undefined),
+  )
+  const settings = readSettings({ token: 'of the client', silenceMs: 60_000 })
+  const signed: string[] = []
+  const signChallenge = (challenge: string): string => (
+    signed.push(challenge),
+    `signed ${challenge}`
+  )
+  const dial = (purpose: object, sign = signChallenge): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      dialAndGreet(createTcpDial({}, settings), settings, {
+        address: node.greeting.address,
+        timeoutMs: 60_000,
+        getPurpose: () => purpose,
+        signChallenge: sign,
+        open: (channel) => (resolve(channel), handler),
+        onFailure: reject,
+      })
+    })
+  const refused = { code: 'SETTEE_RAFT_REFUSED' }
+  const asNode = { greeting: { ...node.greeting, id: 'a#1' }, expectedId: 'b#1' }
+  await dial({ service: 'own' })
+  await assert.rejects(
+    dial({ service: 'own' }, () => `signed ${signed[0]}`),
+    refused,
+  )
+  await assert.rejects(dial({ service: 'echo' }), refused)
+  await assert.rejects(dial(asNode), refused)
+  await assert.rejects(dial({ greeting: asNode.greeting }), refused)
+  await dial({ ...asNode, service: 'own' })
+  assert.deepEqual([seen, node.events], [[caller, caller], []])
 })

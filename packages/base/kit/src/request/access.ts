@@ -72,6 +72,11 @@ export interface Access {
    */
   callerOfProof(proof: string, contract: string): Caller | undefined
   /**
+   * The service that has signed `challenge`. The challenge must be new for each connection, because
+   * this signature does not expire.
+   */
+  callerOfSignature?(signature: string, challenge: string): Caller | undefined
+  /**
    * Call this directly after {@link callerOfProof} has found nobody. Returns a retryable error if
    * the proof may be correct, because too many wrong proofs have suspended the signature checks.
    */

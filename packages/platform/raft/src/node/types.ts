@@ -1,7 +1,8 @@
 /** The API of a Raft node and its groups. */
-import type { SetteeError } from '@settee/kit/internal'
+import type { Caller, SetteeError } from '@settee/kit/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
 import type { ReadMode } from '../core/types.ts'
+import type { IdentifyClient } from '../transport/service-identity.ts'
 
 /** Converts commands to the bytes in the log, and back. */
 export interface Codec<Value> {
@@ -130,8 +131,15 @@ export interface RaftNode {
     options?: GroupOptions<Command>,
   ): Promise<RaftGroup<Command, Result>>
   readonly groups: readonly RaftGroup<never, unknown>[]
-  /** Accepts the clients that call `dialService` with this name, on the node's port. */
-  serve(service: string, accept: (connection: Connection) => ConnectionHandler): void
+  /**
+   * Accepts the clients that call `dialService` with this name, on the node's port.
+   * @param identify admits clients without the cluster's token. `accept` gets a `caller` only for those.
+   */
+  serve(
+    service: string,
+    accept: (connection: Connection, caller?: Caller) => ConnectionHandler,
+    identify?: IdentifyClient,
+  ): void
   /** Resolves when the node has stopped: with the cause, or with undefined after `close`. */
   readonly stopped: Promise<SetteeError | undefined>
   /** Transfers the leaderships of this node, and releases the port and the folder. */

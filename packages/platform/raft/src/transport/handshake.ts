@@ -7,14 +7,25 @@
  *                                      <-    { version, nonce }
  *     { body: Hello, proof }           ->
  *                                      <-    { body: Hello, proof }
+ *
+ * A client with its own token adds a `signature` to its proof; see service-identity.ts.
  */
-import { printableLine, type SetteeError, type Timer } from '@settee/kit/internal'
+import {
+  isServiceToken,
+  messageOf,
+  printableLine,
+  Secret,
+  type Caller,
+  type SetteeError,
+  type Timer,
+} from '@settee/kit/internal'
 import { wireError, type ByteReader, type ConnectionHandler } from '@settee/wire/internal'
 import { raftError } from '../errors.ts'
 import { badFrame, formatError, parseError, prefixBytes, writeTextFrame } from './frames.ts'
 import type { Channel, Dial } from './network.ts'
 import { messageRange, type Settings } from './options.ts'
-import { createNonce, createProofScope, isSigned, sign } from './proof.ts'
+import { createNonce, createProofScope, isSigned, sign, type ProofScope } from './proof.ts'
+import { challengeOf, type IdentifyClient } from './service-identity.ts'
 import type { Greeting } from './types.ts'
 
 /** A node states its `greeting`, and a client its `service`. */
@@ -35,6 +46,9 @@ type Fields = Readonly<Record<string, unknown>>
 const version = 1
 const minHeartbeatMs = 5
 const tokenAdvice = 'the tokens differ; give all nodes and clients the same `token`'
+const identityAdvice =
+  "the client's own token is unknown or revoked, or this node does not get tokens from a control plane"
+const noToken = new Secret('')
 const proxyAdvice = 'and check that no proxy between them terminates TLS'
 /** The time that an accepted connection has to authenticate, in ms. */
 export const acceptTimeoutMs = 10_000
@@ -118,6 +132,8 @@ export interface DialRequest {
   readonly timeoutMs: number
   /** Called at the moment when the purpose is sent. */
   readonly getPurpose: () => Purpose
+  /** Returns undefined unless the token is the client's own. */
+  readonly signChallenge?: ((challenge: string) => string | undefined) | undefined
   readonly open: (channel: Channel, peer: Hello) => ConnectionHandler
   /** Receives a refusal or SETTEE_RAFT_UNREACHABLE, unless `open` has been called. */
   readonly onFailure: (error: SetteeError) => void
@@ -159,9 +175,12 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
       if (challenge.version !== version) return failUnproven(challenge)
       const scope = createProofScope(opened, [nonce, challenge.nonce])
       const body = formatHello(settings, request.getPurpose())
-      handshake.send({ body, proof: sign(settings.token, scope, 'dial', [body]) })
+      const signature = request.signChallenge?.(challengeOf(scope, body))
+      handshake.send({ body, proof: sign(settings.token, scope, 'dial', [body]), signature })
       handshake.step = (answer) => {
-        if (!isSigned(answer.proof, settings.token, scope, 'accept', [answer.body, answer.error]))
+        const isSignedWith = (token: Secret): boolean =>
+          isSigned(answer.proof, token, scope, 'accept', [answer.body, answer.error])
+        if (!isSignedWith(settings.token) && !(signature !== undefined && isSignedWith(noToken)))
           return failUnproven(answer)
         if (typeof answer.error === 'string') return fail(parseError(answer.error))
         const peer = parseHello(answer.body)
@@ -181,7 +200,10 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
 export interface Acceptor {
   /** Returns a refusal, or this side's purpose. */
   check(peer: Hello): Purpose | SetteeError
-  open(channel: Channel, peer: Hello): ConnectionHandler
+  /** @param caller set for a client that lacks the cluster's token. */
+  open(channel: Channel, peer: Hello, caller?: Caller): ConnectionHandler
+  /** Undefined if the service admits only clients with the cluster's token. */
+  findIdentify?(service: string): IdentifyClient | undefined
   /** Receives the failures before the peer has authenticated. */
   onRefused(ip: string, error: SetteeError): void
   onWrongToken(ip: string): void
@@ -218,27 +240,76 @@ export function acceptAndGreet(
     const ownNonce = createNonce(settings.token)
     const scope = createProofScope(channel, [nonce, ownNonce])
     handshake.send({ version, nonce: ownNonce })
-    handshake.step = ({ body, proof }) => {
-      const token = settings.token.accepted.find((one) =>
-        isSigned(proof, one, scope, 'dial', [body]),
-      )
-      if (token === undefined) {
-        refuse(scope.binding === undefined ? tokenAdvice : `${tokenAdvice}, ${proxyAdvice}`)
-        return acceptor.onWrongToken(ip)
-      }
-      const peer = parseHello(body)
-      const verdict = acceptor.check(peer)
-      const error = 'code' in verdict ? formatError(verdict) : undefined
-      const own = 'code' in verdict ? undefined : formatHello(settings, verdict)
-      handshake.send({ body: own, error, proof: sign(token, scope, 'accept', [own, error]) })
-      if (error !== undefined) return channel.close()
-      // A client chooses the silence for both directions, so it may pause for longer than a node.
-      const { silenceMs } = peer.service === undefined ? settings : peer
-      sendLimits.set(channel, peer.maxMessageBytes)
-      handshake.complete(acceptor.open(channel, peer), peer, silenceMs)
-    }
+    handshake.step = (fields) =>
+      checkProof({ channel, settings, acceptor, handshake, scope, refuse }, fields)
   }
   return handshake
+}
+
+/** An accepted connection whose dialler has got the nonce. */
+interface Greeted {
+  readonly channel: Channel
+  readonly settings: Settings
+  readonly acceptor: Acceptor
+  readonly handshake: Handshake
+  readonly scope: ProofScope
+  readonly refuse: (refusal: string) => void
+}
+
+function checkProof(greeted: Greeted, { body, proof, signature }: Fields): void {
+  const { channel, settings, acceptor, handshake, scope } = greeted
+  const isSignedWith = (token: Secret): boolean => isSigned(proof, token, scope, 'dial', [body])
+  const hasSignature = typeof signature === 'string'
+  // A failure with a signature is not counted, so it must not test a guess of the cluster's token.
+  const token = settings.token.accepted.find(
+    (one) => (!hasSignature || isServiceToken(one.reveal())) && isSignedWith(one),
+  )
+  if (token !== undefined) return admit(greeted, parseHello(body), token)
+  const refuse = (): void => {
+    const advice = hasSignature ? identityAdvice : tokenAdvice
+    greeted.refuse(scope.binding === undefined ? advice : `${advice}, ${proxyAdvice}`)
+    // A signature cannot be guessed, and a revoked service must not block others at its address.
+    if (!hasSignature) acceptor.onWrongToken(channel.remoteAddress.replace(/:\d+$/, ''))
+  }
+  const peer = hasSignature || isSignedWith(noToken) ? parseHello(body) : undefined
+  // Only the cluster's token admits a node.
+  const identify = peer?.service === undefined ? undefined : acceptor.findIdentify?.(peer.service)
+  // A node offers its services only some time after it has begun to listen.
+  const verdict: Purpose | SetteeError =
+    hasSignature && peer?.service !== undefined ? acceptor.check(peer) : {}
+  if ('code' in verdict) return sendVerdict(greeted, verdict, noToken)
+  if (identify === undefined) return refuse()
+  handshake.step = () => {
+    throw badFrame('a frame has arrived before the end of the greeting')
+  }
+  const challenge = challengeOf(scope, body)
+  identify({ socket: channel.socket!, challenge, signature: hasSignature ? signature : undefined })
+    .then((caller) => {
+      if (!channel.isOpen) return
+      if (caller === undefined) refuse()
+      else admit(greeted, peer!, noToken, caller)
+    })
+    .catch((error: unknown) => channel.destroy(wireError('SETTEE_WIRE_CLOSED', messageOf(error))))
+}
+
+function admit(greeted: Greeted, peer: Hello, token: Secret, caller?: Caller): void {
+  const { channel, settings, acceptor, handshake } = greeted
+  const verdict = acceptor.check(peer)
+  sendVerdict(greeted, verdict, token)
+  if ('code' in verdict) return
+  // A client chooses the silence for both directions, so it may pause for longer than a node.
+  const { silenceMs } = peer.service === undefined ? settings : peer
+  sendLimits.set(channel, peer.maxMessageBytes)
+  handshake.complete(acceptor.open(channel, peer, caller), peer, silenceMs)
+}
+
+/** Closes the connection after a refusal. */
+function sendVerdict(greeted: Greeted, verdict: Purpose | SetteeError, token: Secret): void {
+  const { channel, settings, handshake, scope } = greeted
+  const error = 'code' in verdict ? formatError(verdict) : undefined
+  const own = 'code' in verdict ? undefined : formatHello(settings, verdict)
+  handshake.send({ body: own, error, proof: sign(token, scope, 'accept', [own, error]) })
+  if (error !== undefined) channel.close()
 }
 
 export function refused(message: string): SetteeError {

@@ -6,6 +6,7 @@ import {
   backoffMs,
   messageOf,
   runWithContext,
+  type Caller,
   type Random,
   type SetteeError,
   type Timer,
@@ -26,6 +27,7 @@ import type { Channel, Network } from './network.ts'
 import type { Settings } from './options.ts'
 import { Session, type Done, type SessionHost } from './session.ts'
 import type { Transport, TransportOwner } from './types.ts'
+import type { IdentifyClient } from './service-identity.ts'
 
 /** A member that this node dials. */
 interface Target {
@@ -51,7 +53,8 @@ export class PeerTransport implements Transport {
   readonly #targets = new Map<MemberId, Target>()
   readonly #sessions = new Map<MemberId, Session>()
   readonly #dialled = new WeakSet<Session>()
-  readonly #services = new Map<string, (connection: Connection) => ConnectionHandler>()
+  readonly #services = new Map<string, Parameters<Transport['serve']>[1]>()
+  readonly #identifiers = new Map<string, IdentifyClient | undefined>()
   readonly #cancelAsks = new Set<() => void>()
   readonly #reportedMs = new Map<string, number>()
   #host: SessionHost | undefined
@@ -69,7 +72,8 @@ export class PeerTransport implements Transport {
     this.#host = { owner, settings, wheel, onEnd: (session, why) => this.#onEnd(session, why) }
     const acceptor: Acceptor = {
       check: (hello) => this.#check(hello),
-      open: (channel, hello) => this.#accept(channel, hello),
+      open: (channel, hello, caller) => this.#accept(channel, hello, caller),
+      findIdentify: (service) => this.#identifiers.get(service),
       onRefused: (ip, error) => this.#report(ip, error),
       onWrongToken: (ip) => this.#network.countFailure?.(ip),
     }
@@ -144,8 +148,13 @@ export class PeerTransport implements Transport {
     })
   }
 
-  serve(service: string, accept: (connection: Connection) => ConnectionHandler): void {
+  serve(
+    service: string,
+    accept: (connection: Connection, caller?: Caller) => ConnectionHandler,
+    identify?: IdentifyClient,
+  ): void {
     this.#services.set(service, accept)
+    this.#identifiers.set(service, identify)
   }
 
   close(): Promise<void> {
@@ -223,9 +232,9 @@ export class PeerTransport implements Transport {
     return unreachable(`"${greeting.id}" has dialled at the same time`)
   }
 
-  #accept(channel: Channel, hello: Hello): ConnectionHandler {
+  #accept(channel: Channel, hello: Hello, caller: Caller | undefined): ConnectionHandler {
     if (hello.service !== undefined)
-      return this.#services.get(hello.service)!(channel as Connection)
+      return this.#services.get(hello.service)!(channel as Connection, caller)
     const session = new Session(channel, hello, hello.expectedId !== undefined, this.#host!)
     return session.isMember ? this.#adopt(session) : session
   }

@@ -39,6 +39,8 @@ export interface ServiceOptions extends NetworkOptions {
    */
   readonly silenceMs?: number | undefined
   readonly clock?: Clock | undefined
+  /** Signs the node's challenge, if `token` is the client's own; see `RaftNode.serve`. */
+  readonly signChallenge?: ((challenge: string) => string | undefined) | undefined
 }
 
 /**
@@ -65,6 +67,7 @@ export function dialService(
       address,
       timeoutMs: numberOption('timeoutMs', options.timeoutMs, 5000, durationRange, badOption),
       getPurpose: () => ({ service }),
+      signChallenge: options.signChallenge,
       open(channel) {
         try {
           const handler = accept(channel as Connection)

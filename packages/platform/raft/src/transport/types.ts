@@ -1,7 +1,8 @@
 /** The interface between a node and its network. A simulation replaces the TCP implementation. */
-import type { SetteeError } from '@settee/kit/internal'
+import type { Caller, SetteeError } from '@settee/kit/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
 import type { MemberId, Message } from '../core/types.ts'
+import type { IdentifyClient } from './service-identity.ts'
 
 /** What each side states when a connection opens. */
 export interface Greeting {
@@ -70,6 +71,10 @@ export interface Transport {
    */
   ask(address: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array>
   /** Accepts the clients of a named service on the same port, after they have authenticated. */
-  serve(service: string, accept: (connection: Connection) => ConnectionHandler): void
+  serve(
+    service: string,
+    accept: (connection: Connection, caller?: Caller) => ConnectionHandler,
+    identify?: IdentifyClient,
+  ): void
   close(): Promise<void>
 }
