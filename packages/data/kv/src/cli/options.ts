@@ -98,6 +98,15 @@ export const serveOptions = {
   host: text("Interface to listen on. Empty means the node's host in --kv.url."),
   ...appOptions,
   ...limitOptions,
+  'kv.control-plane': text(
+    'URL of the control plane whose access rules and service tokens apply; empty means none.',
+  ),
+  'kv.control-plane-token': secret('Token for that control plane; empty means --token.'),
+  'access.without-rules': {
+    type: 'string',
+    default: 'auto',
+    summary: 'What happens to requests while the access rules are unknown: allow, refuse or auto.',
+  },
   'kv.max-lag': count(10_000, 'Maximum committed entries of a range that a ready node lacks.'),
 } as const
 

@@ -2,6 +2,7 @@
 import type { RunningApp } from '@settee/boot/internal'
 import { onStopSignal, print } from '@settee/boot/internal/cli'
 import { startKvNode, type KvNode, type KvServerOptions } from '../server/server.ts'
+import { startAccessApp } from './access-app.ts'
 import { startNodeApp } from './node-app.ts'
 import { readNodeFlags } from './node-flags.ts'
 import { readLimitFlags, type ServeOptions } from './options.ts'
@@ -14,15 +15,20 @@ export async function serve(options: ServeOptions): Promise<void> {
   onStopSignal(['SIGTERM', 'SIGINT'], () => stopRequest.abort())
   let server: KvNode | undefined
   const app = await startNodeApp(options, () => server?.monitor)
+  let accessApp: RunningApp | undefined
   try {
     const { admission, token, meter, log } = app.context
     log.info(`/ready and /metrics are at ${app.listeners[0]!.address}`)
-    server = await startKvNode({ ...nodeOptions, admission, token, meter, log, signal })
+    accessApp = await startAccessApp(options, log)
+    const access = accessApp?.context.access
+    if (access !== undefined) admission.followRevocations(access)
+    server = await startKvNode({ ...nodeOptions, access, admission, token, meter, log, signal })
     await runUntilStop(server, app, options, signal)
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
     await server?.close()
+    await accessApp?.stop()
     await app.stop()
   }
 }

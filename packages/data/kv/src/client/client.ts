@@ -33,6 +33,7 @@ import { lockOutcomes } from '../protocol/messages.ts'
 import type { Router } from './router.ts'
 import type * as api from '../types.ts'
 import { bytesFormat, createFormat, View } from './view.ts'
+import { signWith } from './own-token.ts'
 
 /** The credentials and the time limits of a key-value client. */
 export interface KvClientOptions extends Pick<NetworkOptions, 'token' | 'tls' | 'admission'> {
@@ -83,7 +84,7 @@ export async function openRouter(url: string, options: KvClientOptions): Promise
     badRequest,
   )
   const limits = { timeoutMs: numbers.attemptTimeoutMs, maxMessageBytes: maxReplyBytes }
-  const network = { token, tls, admission, clock, ...limits }
+  const network = { token, signChallenge: signWith(token), tls, admission, clock, ...limits }
   const seeds = entries.map(({ address }) => address)
   return connectRouter(seeds, { ...numbers, clock, network })
 }

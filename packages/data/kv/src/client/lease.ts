@@ -141,7 +141,12 @@ export class Lease implements KvLease {
       } catch (error) {
         if (this.signal.aborted) return
         this.hasExpired = isSetteeError(error, 'SETTEE_KV_LEASE_LOST')
-        if (this.hasExpired || (this.#isWaiting && !isOutage(error))) return this.abandon(error)
+        if (
+          this.hasExpired ||
+          isSetteeError(error, 'SETTEE_ACCESS_DENIED') ||
+          (this.#isWaiting && !isOutage(error))
+        )
+          return this.abandon(error)
         await new Promise<void>((resolve) => this.#router.after(attemptMs / 10, resolve))
       }
     }

@@ -7,17 +7,21 @@ import {
   runWithContext,
   silentMeter,
   systemClock,
+  type Access,
   type SetteeError,
 } from '@settee/kit/internal'
 import { startRewritingNode, type RaftNode, type RaftNodeOptions } from '@settee/raft/internal'
+import { callerOfSocket } from '@settee/wire/internal'
 import { badRequest, kvError } from '../errors.ts'
 import { decodeText, encodeKey } from '../protocol/keys.ts'
 import { serviceName } from '../protocol/messages.ts'
 import { recoverFolder } from '../recovery/recover.ts'
 import { Announcer } from './announcer.ts'
+import { Authenticator } from './authentication.ts'
 import { readLimits, readNodeLimits } from './limits.ts'
 import { NodeMonitor } from './monitor.ts'
 import { RangeServer, type RangeOptions } from './range-server.ts'
+import { KeyRights } from './rights.ts'
 import { KvService } from './service.ts'
 import type { KvLimits, KvRangeStatus } from '../types.ts'
 
@@ -32,6 +36,8 @@ export interface KvServerOptions extends RaftNodeOptions {
   /** The limit for the watches in one range. Default: `maxWaiters` if it is given, or 250,000. */
   readonly maxWatches?: number | undefined
   readonly snapshotAfterBytes?: number | undefined
+  /** `ctx.access` of an application. The node then accepts service tokens, and enforces `keys` rules. */
+  readonly access?: Access | undefined
 }
 
 /** A running node of the key-value store. */
@@ -57,6 +63,7 @@ export interface KvNode extends KvServer {
 type Settings = Omit<RangeOptions, 'config' | 'onApplied'> & {
   readonly splitKeys: readonly string[] | undefined
   readonly limits: KvLimits
+  readonly access: Access | undefined
 }
 
 const maxRanges = 256
@@ -76,7 +83,7 @@ export function startKvServer(options: KvServerOptions): Promise<KvServer> {
 }
 
 export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
-  const { splitKeys, limits: given = {}, snapshotAfterBytes, ...rest } = options
+  const { splitKeys, limits: given = {}, snapshotAfterBytes, access, ...rest } = options
   const { maxWaiters: _maxWaiters, maxWatches: _maxWatches, ...nodeOptions } = rest
   const { clock = systemClock, log = processLogger, meter = silentMeter } = options
   const limits = readLimits(given)
@@ -87,6 +94,7 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
     ...waitLimits,
     clock,
     snapshotAfterBytes,
+    access,
   }
   const monitor = new NodeMonitor({ clock, log: log.component('kv'), meter })
   return runWithContext({}, async () => {
@@ -162,7 +170,7 @@ async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): 
   onApplied()
   await opening
   if (failure !== undefined) throw failure
-  node.serve(serviceName, (connection) => new KvService(connection, node, ranges, announcer))
+  acceptClients(node, ranges, announcer, settings)
   const status = () => ranges.map((range) => range.status())
   return {
     node,
@@ -173,6 +181,23 @@ async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): 
     close,
     [Symbol.asyncDispose]: close,
   }
+}
+
+function acceptClients(
+  node: RaftNode,
+  ranges: readonly RangeServer[],
+  announcer: Announcer,
+  { access, clock }: Settings,
+): void {
+  node.serve(
+    serviceName,
+    (connection, caller) => {
+      const rights =
+        access && new KeyRights(access, caller ?? callerOfSocket(connection.socket), !caller)
+      return new KvService(connection, node, ranges, announcer, rights)
+    },
+    access && new Authenticator(access, clock).identify,
+  )
 }
 
 function checkSplitKeys(given: readonly string[], recorded: readonly string[]): void {

@@ -18,6 +18,7 @@ import { followId } from '../protocol/node-description.ts'
 import type { Announcer } from './announcer.ts'
 import { Backups } from './backups.ts'
 import type { RangeServer } from './range-server.ts'
+import { replyOfDenial, type KeyRights } from './rights.ts'
 
 const output = new Output()
 
@@ -38,6 +39,8 @@ export class KvService implements ConnectionHandler {
   readonly #connection: Connection
   readonly #node: RaftNode
   readonly #ranges: readonly RangeServer[]
+  /** Undefined if the node has no access rules. */
+  readonly #rights: KeyRights | undefined
   readonly #announcer: Announcer
   readonly #backups = new Backups()
   #stopFollowing: (() => void) | undefined
@@ -47,7 +50,9 @@ export class KvService implements ConnectionHandler {
     node: RaftNode,
     ranges: readonly RangeServer[],
     announcer: Announcer,
+    rights?: KeyRights,
   ) {
+    this.#rights = rights
     this.#announcer = announcer
     this.#connection = connection
     this.#node = node
@@ -68,19 +73,25 @@ export class KvService implements ConnectionHandler {
       return
     }
     const range = this.#ranges[uint.read(input)]
-    const request = requestField.read(input)
+    const sent = requestField.read(input)
     if (range === undefined) return this.#respond(id, range, starting)
+    const request = this.#rights?.admitRequest(sent) ?? sent
+    if (request instanceof Error) return this.#respond(id, range, replyOfDenial(request))
     if (request.type === 'write') {
       // A command that some replica cannot read would stop that replica.
       if (input.end - input.offset < 2 || bytes[input.offset] !== formatVersion) {
         throw badFormat("the command does not have the request's version")
       }
       if (bytes[input.offset + 1] !== origins.client) throw badFormat('not a command of a client')
-      return this.#propose(id, range, Buffer.from(bytes.subarray(input.offset, input.end)))
+      const copy = Buffer.from(bytes.subarray(input.offset, input.end))
+      const entry = this.#rights?.admitCommand(copy, range.machine.store) ?? copy
+      if (entry instanceof Error) return this.#respond(id, range, replyOfDenial(entry))
+      return this.#propose(id, range, entry)
     }
     if (request.type === 'openSession')
       return this.#propose(id, range, encodeServerCommand(request))
-    const respond = (reply: Reply): void => this.#respond(id, range, reply)
+    const respond = (reply: Reply): void =>
+      this.#respond(id, range, this.#rights?.filterEvents(request, reply) ?? reply)
     if (request.type === 'read') return range.read(request, respond)
     if (request.type !== 'admin') return range.wait(request, respond, { connection: this, id })
     const progress = readWatchProgress(request.json)

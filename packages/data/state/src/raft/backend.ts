@@ -74,7 +74,7 @@ function toOperation(operation: WriteOperation) {
 }
 
 function toStateError(error: unknown): unknown {
-  if (!isSetteeError(error)) return error
+  if (!isSetteeError(error) || error.code === 'SETTEE_ACCESS_DENIED') return error
   const { code, message } = error
   if (code === 'SETTEE_KV_OUTCOME_UNKNOWN') return outcomeUnknown(server, error)
   if (code === 'SETTEE_KV_FULL') return stateError('SETTEE_STATE_FULL', message)

@@ -1,0 +1,98 @@
+/** Service tokens and access rules at the port of the key-value store. */
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { TestAccess } from '@settee/access/internal/testing'
+import { systemClock } from '@settee/kit'
+import { until } from '@settee/test-support/until'
+import { signWith } from '../src/client/own-token.ts'
+import { Router } from '../src/client/router.ts'
+import { KvCluster, textOf } from './support/kv-cluster.ts'
+
+const denied = { code: 'SETTEE_ACCESS_DENIED', retryable: false }
+const storeToken = 'the-token-of-the-store'
+const keys = { 'é/*': { read: ['order', 'audit'], write: ['order'] } }
+
+async function startStore(t: TestContext) {
+  const site = new TestAccess({ keys })
+  const cluster = await KvCluster.start(t, 'a', { token: storeToken, access: site.access })
+  const connect = (service: string) => cluster.connect({ token: site.createToken(service).token })
+  return { site, cluster, connect, order: await connect('order'), other: await connect('other') }
+}
+
+test('each way to read or change a key needs the right to it', async (t) => {
+  const { cluster, connect, order, other } = await startStore(t)
+  const [audit, anonymous] = [await connect('audit'), await cluster.connect({ token: storeToken })]
+  await order.put('é/1', 'a')
+  assert.equal(textOf(await audit.get('é/1')), 'a')
+  for (const kv of [other, anonymous]) {
+    await kv.put('news', 'b')
+    await assert.rejects(kv.get('é/1', { consistency: 'stale' }), denied)
+    await assert.rejects(kv.getMany(['news', 'é/1']), denied)
+    await assert.rejects(kv.scan({ prefix: '' }), denied)
+    await assert.rejects(kv.transaction({ if: [{ key: 'é/1', value: 'a' }], do: [] }), denied)
+    await assert.rejects(kv.transaction({ do: [], else: [{ get: 'é/1' }] }), denied)
+    await assert.rejects(async () => Array.fromAsync(await kv.watch({ prefix: 'é' })), denied)
+    assert.equal((await kv.scan({ prefix: 'n' })).entries.length, 1)
+  }
+  await assert.rejects(other.listLocks(), denied)
+  assert.deepEqual(await anonymous.listLocks(), [])
+  await assert.rejects(audit.put('é/1', 'c'), { ...denied, message: /"audit".*"é\/1"/ })
+  await assert.rejects(audit.delete('é/1'), denied)
+  await assert.rejects(audit.delete({ prefix: '' }), denied)
+  await assert.rejects(audit.lock('é/lock'), denied)
+  await assert.rejects(audit.releaseLock('é/lock', 'owner'), denied)
+  await assert.rejects(audit.reserve('é/ids', 1, 0n), denied)
+  assert.equal(textOf(await order.get('é/1')), 'a')
+})
+
+test("neither bytes that are no UTF-8 nor another service's lease get past a rule", async (t) => {
+  const { site, cluster, order } = await startStore(t)
+  const { token } = site.createToken('other')
+  const network = { token, signChallenge: signWith(token) }
+  const limits = { timeoutMs: 60_000, attemptTimeoutMs: 60_000, maxPendingCalls: 9, maxWatches: 9 }
+  const router = new Router([cluster.members['a']!], { ...limits, clock: systemClock, network })
+  t.after(() => router.close())
+  const put = { type: 'put', key: '\xC3\xA9/\xFE', value: '', ttlMs: 0, lease: '' } as const
+  await assert.rejects(router.write(0, put), denied)
+  await assert.rejects(router.write(0, { type: 'deleteSome', start: '\xC3', end: '\xC4' }), denied)
+  const lease = await order.grantLease({ ttlMs: 60_000 })
+  await order.put('é/leased', 'a', { lease })
+  await order.put('é/expiring', 'b', { ttlMs: 60_000 })
+  const watch = { type: 'watch', start: 'a', end: 'b', after: 0 } as const
+  await order.put('a', '', { lease })
+  const [{ lease: storedId = '' } = {}] = (await router.request<'events'>(0, watch)).events
+  assert.ok(storedId.endsWith(lease.id))
+  for (const id of [lease.id, storedId, '\xFF\xC3\xA9/expiring'])
+    await router.write(0, { type: 'revoke', lease: id })
+  assert.equal((await order.scan({ prefix: 'é/' })).entries.length, 2)
+  await lease.revoke()
+  assert.equal(await order.get('é/leased'), undefined)
+})
+
+test('a withdrawn right ends watches and locks, and a revoked token its connection', async (t) => {
+  const { site, cluster, order } = await startStore(t)
+  const { token, id } = site.createToken('audit')
+  const audit = await cluster.connect({ token })
+  const events = (await audit.watch({ prefix: 'é/' }))[Symbol.asyncIterator]()
+  await order.put('é/0', 'a')
+  assert.equal((await events.next()).done, false)
+  const next = assert.rejects(events.next(), denied)
+  const held = await order.lock('é/lock', { ttlMs: 60_000 })
+  const waiting = order.lock('é/lock', { ttlMs: 600 })
+  await until(async () => (await order.listLocks({ prefix: 'é/' }))[0]!.waiting === 1)
+  const isRefused = assert.rejects(waiting, denied)
+  site.setRules({ keys: { 'é/*': { read: ['order'] }, 'é/lock': { write: [] } } })
+  await order.put('é/1', 'a')
+  await Promise.all([next, isRefused])
+  await held.release()
+  assert.deepEqual(await order.listLocks({ prefix: 'é/' }), [])
+  site.revoke(id)
+  await assert.rejects(audit.get('news'), { code: 'SETTEE_RAFT_REFUSED', message: /revoked/ })
+})
+
+test("a service's token does not open the operator's calls", async (t) => {
+  const { order } = await startStore(t)
+  await assert.rejects(order.takeSnapshot(), denied)
+  await assert.rejects(order.transferLeadership(), denied)
+  await assert.rejects(order.changeMembers({ remove: ['a'] }), denied)
+})

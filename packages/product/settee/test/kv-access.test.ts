@@ -1,0 +1,62 @@
+// covers: kv access
+/** Tests `settee kv serve` with the rules and tokens of a control plane. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { freePort } from '@settee/databases/free-port'
+import { connectKv } from '@settee/kv'
+import { createTemporaryFolder } from '@settee/test-support/folder'
+import { until } from '@settee/test-support/until'
+import { AccessSite } from '../../server/test/support/access-site.ts'
+import { startSettee } from './process.ts'
+
+const denied = { code: 'SETTEE_ACCESS_DENIED' }
+
+test('a node follows the rules and revocations of its control plane, and caches them', async (t) => {
+  const stack = new AsyncDisposableStack()
+  t.after(() => stack.disposeAsync())
+  const [dir, url] = [createTemporaryFolder(stack), `raft://a=127.0.0.1:${await freePort()}`]
+  const site = await AccessSite.start()
+  stack.defer(() => site.stop())
+  const [order, other, own] = await Promise.all(
+    ['order', 'other', 'kv'].map((name) => site.createToken(name)),
+  )
+  await site.applyRules({ keys: { 'orders/*': { write: ['order'] } } })
+  async function startNode(): Promise<() => Promise<unknown>> {
+    const flags = [
+      '--kv.name=a',
+      `--kv.url=${url}`,
+      `--data=${dir}`,
+      `--kv.control-plane=${site.url}`,
+    ]
+    const env = { SETTEE_TOKEN: 'of-the-store', SETTEE_KV_CONTROL_PLANE_TOKEN: own!.token }
+    const node = startSettee(['kv', 'serve', ...flags], { env })
+    const stop = (): Promise<unknown> => (node.child.kill('SIGTERM'), node.ended)
+    stack.defer(async () => void (await stop()))
+    await node.waitFor(/is ready/)
+    return stop
+  }
+  const connect = async (token: string) =>
+    stack.use(await connectKv(url, { token, timeoutMs: 60_000 }))
+  const stopNode = await startNode()
+  const [orderKv, otherKv] = [await connect(order!.token), await connect(other!.token)]
+  await orderKv.put('orders/1', 'a')
+  await assert.rejects(otherKv.put('orders/1', 'b'), denied)
+  await otherKv.put('news/1', 'b')
+  const readDraft = async () => (await site.get<{ yaml: string }>('/access/draft')).yaml
+  await until(async () => /news.*\n.*write: \[other\]/.test(await readDraft()))
+  await site.post(`/access/tokens/${other!.id}/revoke`)
+  const refused = 'SETTEE_RAFT_REFUSED'
+  await until(() =>
+    otherKv.get('news/1').then(
+      () => false,
+      ({ code }) => code === refused,
+    ),
+  )
+
+  await stopNode()
+  await site.stop()
+  await startNode()
+  await orderKv.put('orders/2', 'a')
+  await assert.rejects((await connect('of-the-store')).put('orders/2', 'b'), denied)
+  await assert.rejects(connect(other!.token), { code: refused })
+})
