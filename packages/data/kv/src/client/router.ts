@@ -128,7 +128,7 @@ export class Router {
     if (this.#calls.size >= maxPendingCalls && !signal && !watch && !isEssential) {
       throw kvError('SETTEE_KV_BUSY', `${maxPendingCalls} calls are pending (maxPendingCalls)`)
     }
-    const call: Call = {
+    const fields: Call = {
       id: this.#nextId++,
       range,
       body,
@@ -148,6 +148,8 @@ export class Router {
       failures: 0,
       problem: 'no node has answered',
     }
+    // If the objects of a literal live long, V8 allocates all of them in the old generation.
+    const call = watch === undefined ? fields : { ...fields }
     this.#tableOf(call).set(call.id, call)
     this.#sweepTimer ??= this.after(sweepIntervalMs, this.#sweep)
     this.#attempt(call)
