@@ -73,6 +73,7 @@ export function callersOfSocket(access: Access, socket: Socket): ConnectionCalle
  * ignores them.
  *
  * @param contract the interface name, without version and group.
+ * @param isRunning whether the request was admitted before. Its proof may then have expired.
  * @returns SETTEE_WIRE_BAD_PROOF or the error of `checkProofLimit`, if the request must be refused.
  */
 export function findCaller(
@@ -80,17 +81,17 @@ export function findCaller(
   contract: string,
   request: RequestHeaders,
   connection: ConnectionCallers,
+  isRunning = false,
 ): Caller | SetteeError | undefined {
   if (access === openAccess) return connection.certificate
   const proof = request.header(callerProofHeader)
-  const owner = proof === undefined ? undefined : access.callerOfProof(proof, contract)
+  const owner = proof === undefined ? undefined : access.callerOfProof(proof, contract, isRunning)
   if (owner === undefined && proof !== undefined) {
     const limitError = access.checkProofLimit?.(proof)
     if (limitError !== undefined) return limitError
     const provenContract = request.header(proofContractHeader) ?? ''
     if (provenContract === '' || provenContract === encodeURI(contract)) {
-      const message = `the call of "${contract}" is refused, because the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane`
-      return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401 })
+      return badProof(access, contract, proof)
     }
     // This caches a proof that was passed on, so that its next use is not a failed signature check.
     access.callerOfProof(proof, decodePercent(provenContract))
@@ -99,6 +100,14 @@ export function findCaller(
   const caller = owner ?? connection.certificate
   const forwardedName = caller && request.header(forwardedCallerHeader)
   return forwardedName === undefined ? caller : access.callerBehind(caller!, forwardedName)
+}
+
+function badProof(access: Access, contract: string, proof: string): SetteeError {
+  const reason =
+    access.explainProof?.(proof) ??
+    "the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane"
+  const message = `the call of "${contract}" is refused, because ${reason}`
+  return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401 })
 }
 
 /** Processes learn of a new token once a second. This is below the default timeout of a call. */

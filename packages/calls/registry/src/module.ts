@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { defineModule, type AppContext } from '@settee/boot/internal'
 import type { Module, ModuleInstance, Settings } from '@settee/boot/internal'
-import { hostSetting, type AccessResources } from '@settee/kit/internal'
+import { hostSetting, type Access, type AccessResources, type Secret } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { registryApi } from './api.ts'
 import { defaultProtection } from './core/losses.ts'
@@ -39,6 +39,12 @@ const schema = {
     default: 15_000,
     summary:
       'After a restart, how long subscribers keep the endpoints of providers that have not registered again.',
+  },
+  'check-token': {
+    type: 'secret',
+    default: '',
+    summary:
+      "A service's token, as which the health checks of static instances identify themselves.",
   },
   'push-pause': {
     type: 'durationMs',
@@ -160,7 +166,7 @@ function createInstance(
     log,
     meter,
   })
-  const state = new OperatorState(ctx, server, storeOf)
+  const state = new OperatorState(ctx, server, storeOf, findCheckAccess(ctx))
   const readListVersion = createListVersion(ctx, server)
   measureRegistry(meter, server)
   return {
@@ -201,4 +207,10 @@ function createInstance(
       ...createInstanceHandlers(server, state),
     },
   }
+}
+
+function findCheckAccess({ settings, access }: AppContext): Pick<Access, 'proofFor'> | undefined {
+  const token = (settings.values['registry.check-token'] as Secret | undefined)?.reveal()
+  const proofFor = token ? access.proverOf?.(token) : undefined
+  return proofFor && { proofFor }
 }

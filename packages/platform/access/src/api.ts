@@ -105,6 +105,8 @@ const InstanceRow = v.object({
   /** The verified identity, and the token id or fingerprint; null for an anonymous process. */
   caller: v.nullable(v.string()),
   credential: v.nullable(v.string()),
+  /** Whether it is of release 0.2.0, which sends and reads only proofs that do not expire. */
+  needsOldProofs: v.optional(v.boolean()),
   /**
    * `ahead`: it has changes that the control plane has lost. `unsupported`: it is of an earlier
    * release or lacks the module `access`. `refused`: it cannot read the update; see `problem`.
@@ -115,7 +117,12 @@ const InstanceRow = v.object({
   problem: v.string(),
 })
 export type InstanceRow = ShownBy<typeof InstanceRow>
-const Instances = v.object({ version: v.number(), instances: v.array(InstanceRow) })
+const OldProofs = v.object({ acceptsOldProofs: v.boolean() })
+const Instances = v.object({
+  acceptsOldProofs: v.optional(v.boolean()),
+  version: v.number(),
+  instances: v.array(InstanceRow),
+})
 
 export const accessApi = defineContract('settee.Access', {
   list: method({
@@ -261,6 +268,25 @@ export const accessApi = defineContract('settee.Access', {
     summary: 'Accept a revoked certificate again.',
     request: v.object({ fingerprint }),
     response: v.array(CertificateRow),
+  }),
+  revokeOldProofs: method({
+    http: 'POST /old-proofs/revoke',
+    role: 'admin',
+    summary: 'Send and accept only proofs that expire. Release 0.2.0 does not know these.',
+    request: v.object({
+      force: v.optional(
+        v.pipe(v.boolean(), v.description('Go on although processes of 0.2.0 are connected.')),
+        false,
+      ),
+    }),
+    response: OldProofs,
+  }),
+  restoreOldProofs: method({
+    http: 'POST /old-proofs/restore',
+    role: 'admin',
+    summary: 'Accept the proofs of release 0.2.0 again, which do not expire.',
+    request: noFields,
+    response: OldProofs,
   }),
   policy: method({
     http: 'GET /policy',

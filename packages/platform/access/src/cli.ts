@@ -75,7 +75,16 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
         ),
     },
     draft: { render: ({ yaml }) => yaml.trimEnd() },
-    instances: { render: renderInstances },
+    instances: {
+      render: ({ instances, acceptsOldProofs }) =>
+        paragraphs(
+          renderInstances(instances),
+          acceptsOldProofs === true &&
+            'Proofs that do not expire are accepted. When no process needs them, run settee access revoke-old-proofs.',
+        ),
+    },
+    revokeOldProofs: { render: () => 'Only proofs that expire are sent and accepted now.' },
+    restoreOldProofs: { render: () => 'Proofs that do not expire are accepted again.' },
     publish: {
       render: ({ version }) =>
         `Processes now replace their rules and revocations with those of version ${version}. Follow them with settee access instances.`,
@@ -194,14 +203,14 @@ function renderTraffic(rows: readonly TrafficRow[]): string {
   })
 }
 
-function renderInstances({ instances }: { readonly instances: readonly InstanceRow[] }): string {
+function renderInstances(instances: readonly InstanceRow[]): string {
   return renderTable(instances, {
     columns: {
       application: (one) => one.application,
       address: (one) => one.ip,
       caller: (one) => one.caller ?? 'anonymous',
       version: (one) => one.version,
-      state: (one) => stateLabels[one.state],
+      state: (one) => stateLabels[one.state] + (one.needsOldProofs ? ', needs old proofs' : ''),
     },
     footnote: ({ application, problem }) => problem && `${quoteName(application)}: ${problem}`,
     empty: 'No processes are connected.',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { ConnectionCallers, findCaller } from '@settee/wire/internal'
-import { emptyPolicy } from './core/policy.ts'
+import { emptyPolicy, oldProofsCredential } from './core/policy.ts'
 import { Permissions } from './permissions.ts'
 import { PolicyAccess } from './policy-access.ts'
 import { TestAccess } from './testing.ts'
@@ -113,4 +113,85 @@ test('only a listed proxy names callers, and only at other sites', () => {
   assert.equal(site.access.callerBehind(order, 'teller@bank'), order)
   for (const name of ['support', '@bank', 'a@b@c', '*@bank'])
     assert.equal(site.access.callerBehind(gateway, name), gateway)
+})
+
+/** A caller and a provider, each with its own clock. The caller's wall clock is a year behind. */
+function createPair() {
+  const token = generateToken()
+  const keys = [{ ...describeToken(token), service: 'order' }]
+  const start = (now: number) => {
+    const clock = createManualClock()
+    const shifted = {
+      ...clock,
+      now: () => now + clock.monotonic(),
+      monotonic: () => clock.monotonic(),
+    }
+    const access = new PolicyAccess({
+      clock: shifted as typeof clock,
+      token,
+      onError: assert.ifError,
+    })
+    const setRevoked = (...revoked: string[]) =>
+      access.setPolicy({ ...emptyPolicy, credentials: { stamp: 1, keys, revoked } })
+    setRevoked()
+    access.time.receive(planeTime)
+    return { clock, access, setRevoked }
+  }
+  const [caller, provider] = [start(planeTime - 365 * 86_400_000), start(planeTime)]
+  const isAccepted = (proof = caller.access.proofFor('A', true)!) =>
+    provider.access.callerOfProof(proof, 'A') !== undefined
+  let time = planeTime
+  /** Lets minutes pass, in which `listeners` reach the control plane. */
+  const pass = (minutes: number, listeners: readonly (typeof caller)[], jumpMs = 0): void => {
+    time += jumpMs
+    for (let count = 0; count < minutes; count++) {
+      time += 60_000
+      for (const { clock } of [caller, provider]) clock.advance(60_000)
+      for (const { access } of listeners) {
+        access.time.receive(time)
+        assert.ok(isAccepted())
+      }
+    }
+  }
+  return { caller, provider, isAccepted, pass }
+}
+
+const planeTime = Date.UTC(2030, 0)
+
+test("a proof expires by the control plane's time, except for a request that is running", () => {
+  const { caller, provider, isAccepted, pass } = createPair()
+  const proof = caller.access.proofFor('A', true)!
+  pass(14, [caller, provider])
+  assert.ok(isAccepted(proof))
+  pass(3, [caller, provider])
+  assert.equal(isAccepted(proof), false)
+  assert.match(provider.access.explainProof(proof)!, /expired/)
+  assert.equal(provider.access.callerOfProof(proof, 'A', true)?.name, 'order')
+  const [, id, epoch, signature] = proof.split('.')
+  for (const form of [`1.${id}`, `1.${id}.${epoch}`, `2.${id}`, `2.${id}.${Number(epoch) + 3}`])
+    assert.equal(isAccepted(`${form}.${signature}`), false, form)
+})
+
+test('calls go on without the control plane, and when its time jumps', () => {
+  const { caller, provider, isAccepted, pass } = createPair()
+  for (const listeners of [[], [provider], [caller]]) {
+    pass(60, listeners)
+    assert.ok(isAccepted())
+  }
+  for (const jumpMs of [86_400_000, -2 * 86_400_000, 86_400_000])
+    pass(5, [provider, caller], jumpMs)
+  pass(5, [caller, provider], -86_400_000)
+})
+
+test('old proofs are sent to unknown providers and accepted, until they are revoked', () => {
+  const { caller, provider, isAccepted } = createPair()
+  const old = caller.access.proofFor('A')!
+  assert.match(old, /^1\./)
+  for (const { setRevoked } of [caller, provider]) setRevoked(oldProofsCredential)
+  assert.match(caller.access.proofFor('A')!, /^2\./)
+  assert.ok(isAccepted(old))
+  provider.clock.advance(5000)
+  assert.equal(isAccepted(old), false)
+  provider.setRevoked()
+  assert.ok(isAccepted(old))
 })

@@ -1,11 +1,18 @@
 /** The implementation of `ctx.access`, in the control plane and in every other process. */
 import { callWithContext, isServiceToken } from '@settee/kit/internal'
 import type { Access, Caller, Clock, Secret } from '@settee/kit/internal'
-import { emptyPolicy, type Policy } from './core/policy.ts'
+import { emptyPolicy, oldProofsCredential, type Policy } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
 import { createError, Permissions } from './permissions.ts'
-import { createProver, hashToken, ProofVerifier } from './tokens.ts'
+import { ProofTime, type Epochs } from './proof-time.ts'
+import {
+  createEpochProver,
+  hashToken,
+  oldProofRefusal,
+  parseProof,
+  ProofVerifier,
+} from './tokens.ts'
 
 export interface PolicyAccessOptions {
   readonly clock: Clock
@@ -17,6 +24,7 @@ export interface PolicyAccessOptions {
   readonly onError: (error: unknown) => void
 }
 
+const oldProofGraceMs = 5000
 const forwardedNamePattern = /^[^*@\p{Cc}]+@[^*@\p{Cc}]+$/u
 
 /** Its methods do not depend on `this`, so they may be passed as functions. */
@@ -24,16 +32,23 @@ export class PolicyAccess implements Access {
   policy: Policy = emptyPolicy
   readonly permissions = new Permissions()
   readonly verifier: ProofVerifier
+  readonly time: ProofTime
+  /** `time`, or in a worker thread a copy of it. */
+  epochs: Epochs
   /** The hashes of the control plane's tokens for `/metrics`. */
   metricsTokenHashes: readonly string[] = []
   readonly #options: PolicyAccessOptions
   readonly #listeners = new Set<{ readonly listener: () => void }>()
   #revoked = new Set<string>()
-  #prover = { token: '', prove: createProver('') }
+  #services = new Set<string>()
+  #sendsOldProofs = true
+  #oldProofsUntilMs = -Infinity
+  #prover = { token: '', prove: createEpochProver('') }
 
   constructor(options: PolicyAccessOptions) {
     this.#options = options
     this.verifier = new ProofVerifier(options.clock)
+    this.epochs = this.time = new ProofTime(options.clock)
   }
 
   /** The current token of this process. */
@@ -42,10 +57,40 @@ export class PolicyAccess implements Access {
     return typeof token === 'string' ? token : token.reveal()
   }
 
-  readonly proofFor: Access['proofFor'] = (contract) => {
+  readonly proofFor: Access['proofFor'] = (contract, mayExpire = false) => {
     const { token } = this
-    if (token !== this.#prover.token) this.#prover = { token, prove: createProver(token) }
-    return this.#prover.prove(contract)
+    if (token !== this.#prover.token) this.#prover = { token, prove: createEpochProver(token) }
+    return this.#prover.prove(contract, this.#epochToSign(mayExpire))
+  }
+
+  readonly proverOf = (token: string): Access['proofFor'] => {
+    const prove = createEpochProver(token)
+    return (contract, mayExpire = false) => prove(contract, this.#epochToSign(mayExpire))
+  }
+
+  /** Undefined for an old proof. */
+  #epochToSign(mayExpire: boolean): number | undefined {
+    const { epochs } = this
+    return this.#sendsOldProofs && !(mayExpire && epochs.isKnown) ? undefined : epochs.current
+  }
+
+  /** Call this when old proofs have just been revoked, because callers learn of it a little later. */
+  acceptOldProofsBriefly(): void {
+    this.#oldProofsUntilMs = this.#options.clock.monotonic() + oldProofGraceMs
+  }
+
+  #hasExpired(epoch: number | undefined): boolean {
+    if (epoch !== undefined) return epoch < this.epochs.oldest
+    return !this.#sendsOldProofs && this.#options.clock.monotonic() >= this.#oldProofsUntilMs
+  }
+
+  readonly explainProof = (proof: string): string | undefined => {
+    const parsed = parseProof(proof)
+    if (parsed === undefined || !this.verifier.callerOfId(parsed.id)) return undefined
+    if (!this.#hasExpired(parsed.epoch)) return undefined
+    return parsed.epoch === undefined
+      ? `${oldProofRefusal}; upgrade the caller, or run settee access restore-old-proofs`
+      : "the caller's proof has expired; check that the caller reaches the control plane"
   }
 
   readonly isMetricsToken = (token: string): boolean =>
@@ -59,6 +104,12 @@ export class PolicyAccess implements Access {
     if (credentials !== this.policy.credentials) {
       this.verifier.setKeys(credentials.keys)
       this.#revoked = new Set(credentials.revoked)
+      this.#services = new Set(credentials.keys.map(({ service }) => service))
+      const sendsOldProofs = !this.#revoked.has(oldProofsCredential)
+      const isChange = this.policy.credentials.stamp > 0 && this.#sendsOldProofs && !sendsOldProofs
+      // The control plane passes through this change again whenever it reads its journal.
+      if (isChange && this.#options.idOfTokenHash === undefined) this.acceptOldProofsBriefly()
+      this.#sendsOldProofs = sendsOldProofs
     }
     this.policy = policy
     // A copy, because a listener may add another.
@@ -88,8 +139,14 @@ export class PolicyAccess implements Access {
     return isServiceToken(token) ? this.#options.idOfTokenHash?.(hashToken(token)) : undefined
   }
 
-  readonly callerOfProof = (proof: string, contract: string): Caller | undefined =>
-    this.verifier.callerOfProof(proof, contract)
+  readonly callerOfProof: Access['callerOfProof'] = (proof, contract, ignoresExpiry = false) => {
+    const verified = this.verifier.verify(proof, contract)
+    return verified && (ignoresExpiry || !this.#hasExpired(verified.epoch))
+      ? verified.caller
+      : undefined
+  }
+
+  readonly hasToken = (service: string): boolean => this.#services.has(service)
 
   readonly callerOfSignature = (signature: string, challenge: string): Caller | undefined =>
     this.verifier.callerOfProof(signature, challenge)

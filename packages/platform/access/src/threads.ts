@@ -1,8 +1,10 @@
 /** Lets worker threads check rights with a copy of the main thread's policy. */
+import { isDeepStrictEqual } from 'node:util'
 import { Secret, systemClock, TokenList, type Access } from '@settee/kit/internal'
 import type { Policy } from './core/policy.ts'
 import type { TrafficBatch } from './core/traffic.ts'
 import { PolicyAccess } from './policy-access.ts'
+import type { Epochs } from './proof-time.ts'
 
 /** Plain data that can be sent to a thread. */
 export interface AccessUpdate {
@@ -10,6 +12,7 @@ export interface AccessUpdate {
   readonly unknownReason: string | undefined
   /** The current token of the process. */
   readonly token?: string
+  readonly epochs?: Epochs
 }
 
 export type { TrafficBatch }
@@ -33,12 +36,17 @@ export class AccessFeed {
     const {
       policy,
       token,
+      time: { current, oldest, isKnown },
       permissions: { unknownReason },
     } = this.#access
     const sent = this.#sent
-    if (sent?.policy === policy && sent.unknownReason === unknownReason && sent.token === token)
-      return undefined
-    return (this.#sent = { policy, unknownReason, token })
+    const epochs = { current, oldest, isKnown }
+    const isSame =
+      sent?.policy === policy &&
+      sent.unknownReason === unknownReason &&
+      sent.token === token &&
+      isDeepStrictEqual(sent.epochs, epochs)
+    return isSame ? undefined : (this.#sent = { policy, unknownReason, token, epochs })
   }
 
   /** Adds the attempts that the thread has checked to those that the process reports. */
@@ -61,7 +69,8 @@ export class ThreadAccess extends PolicyAccess {
     this.permissions.unknownReason = 'the process is loading its access rules; try again'
   }
 
-  apply({ policy, unknownReason, token }: AccessUpdate): void {
+  apply({ policy, unknownReason, token, epochs = this.epochs }: AccessUpdate): void {
+    this.epochs = epochs
     if (token !== undefined) this.#token.replace(new Secret(token))
     this.permissions.unknownReason = unknownReason
     this.setPolicy(policy)

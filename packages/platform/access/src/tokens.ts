@@ -1,8 +1,9 @@
 /**
  * Service tokens, and the proofs by which a caller identifies itself to a provider.
  *
- *     token   settee_svc1_SEED      SEED: the 32 bytes of an Ed25519 private key, in base64url
- *     proof   1.ID.SIGNATURE        ID: of the token; the signature covers the contract's name
+ *     token       settee_svc1_SEED       SEED: the 32 bytes of an Ed25519 private key, in base64url
+ *     proof       2.ID.EPOCH.SIGNATURE   ID: of the token; it signs the epoch and the contract's name
+ *     old proof   1.ID.SIGNATURE         the only form that release 0.2.0 reads; it never expires
  */
 import {
   createPrivateKey,
@@ -25,11 +26,14 @@ import { maxNameLength } from './core/rule-file.ts'
 
 /** The PKCS #8 encoding of an Ed25519 key, up to its seed (RFC 8410). */
 const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex')
-const proofPattern = /^1\.([0-9a-f]{16})\.([\w-]{86})$/
+const proofPattern = /^([12])\.([0-9a-f]{16})\.(?:(0|[1-9]\d{0,11})\.)?([\w-]{86})$/
 const maxCachedProofs = 20_000
 /** The signature checks that may fail in a second, for one token and in total. */
 const maxFailuresPerToken = 50
 const maxFailures = 500
+
+/** Part of the message with which a provider refuses an old proof. */
+export const oldProofRefusal = 'proofs that do not expire are turned off'
 
 export function generateToken(): string {
   return serviceTokenPrefix + randomBytes(32).toString('base64url')
@@ -51,29 +55,67 @@ function privateKeyOf(token: string): KeyObject {
   return createPrivateKey({ key, format: 'der', type: 'pkcs8' })
 }
 
-function signedBytesOf(contract: string): Buffer {
-  return Buffer.from(`settee-caller 1 ${contract}`)
+/** The two forms begin differently, so the signature of one is never valid for the other. */
+function signedBytesOf(contract: string, epoch: number | undefined): Buffer {
+  const form = epoch === undefined ? '1' : `2 ${epoch}`
+  return Buffer.from(`settee-caller ${form} ${contract}`)
 }
 
-/** Returns `Access.proofFor` for a process with this token, which need not be a service token. */
+/** Makes a proof for an epoch, or without one an old proof. Undefined without a service token. */
+export type Prove = (contract: string, epoch?: number) => string | undefined
+
+/** Returns a function that makes the old proofs of this token, which need not be a service token. */
 export function createProver(token: string): (contract: string) => string | undefined {
+  const prove = createEpochProver(token)
+  return (contract) => prove(contract)
+}
+
+/** Like {@link createProver}, for both forms of proofs. */
+export function createEpochProver(token: string): Prove {
   if (!isServiceToken(token) || !/^[\w-]{43}$/.test(token.slice(serviceTokenPrefix.length)))
     return () => undefined
   const [key, { id }] = [privateKeyOf(token), describeToken(token)]
-  const proofs = new Map<string, string>()
-  return (contract) => {
+  const oldProofs = new Map<string, string>()
+  const latest = { epoch: -1, proofs: new Map<string, string>() }
+  return (contract, epoch) => {
+    if (epoch !== undefined && epoch !== latest.epoch) {
+      latest.epoch = epoch
+      latest.proofs.clear()
+    }
+    const proofs = epoch === undefined ? oldProofs : latest.proofs
     let proof = proofs.get(contract)
     if (proof !== undefined) return proof
-    proof = `1.${id}.${sign(null, signedBytesOf(contract), key).toString('base64url')}`
+    const signature = sign(null, signedBytesOf(contract, epoch), key).toString('base64url')
+    proof = epoch === undefined ? `1.${id}.${signature}` : `2.${id}.${epoch}.${signature}`
     if (contract.length <= maxNameLength) remember(proofs, maxCachedProofs, contract, proof)
     return proof
   }
 }
 
+interface ParsedProof {
+  readonly id: string
+  /** Undefined for an old proof. */
+  readonly epoch: number | undefined
+  readonly signature: string
+}
+
+/** Does not check the signature. */
+export function parseProof(proof: string): ParsedProof | undefined {
+  const [, form, id, epoch, signature] = proofPattern.exec(proof) ?? []
+  if (form !== (epoch === undefined ? '1' : '2')) return undefined
+  return { id: id!, epoch: epoch === undefined ? undefined : Number(epoch), signature: signature! }
+}
+
+/** A proof whose signature is correct. It may have expired. */
+export interface VerifiedProof extends Pick<ParsedProof, 'epoch'> {
+  readonly contract: string
+  readonly caller: Caller
+}
+
 interface Signer {
   readonly caller: Caller
   readonly publicKey: string
-  /** The contracts for which the cache has this token's proof. */
+  /** The epochs and contracts for which the cache has this token's proof. */
   readonly provenContracts: Set<string>
 }
 
@@ -82,7 +124,7 @@ export class ProofVerifier {
   /** The number of signatures that have been checked. */
   checkCount = 0
   readonly #clock: Clock
-  readonly #proofs = new Map<string, { readonly contract: string; readonly caller: Caller }>()
+  readonly #proofs = new Map<string, VerifiedProof>()
   #signers = new Map<string, Signer>()
   #failures = { untilMs: -Infinity, count: 0, countsById: new Map<string, number>() }
 
@@ -106,27 +148,34 @@ export class ProofVerifier {
     return this.#signers.get(id)?.caller
   }
 
+  /** Checks only the signature, and not the expiry. */
   callerOfProof(proof: string, contract: string): Caller | undefined {
+    return this.verify(proof, contract)?.caller
+  }
+
+  verify(proof: string, contract: string): VerifiedProof | undefined {
     const cached = this.#proofs.get(proof)
-    if (cached !== undefined) return cached.contract === contract ? cached.caller : undefined
-    const [, id = '', signature = ''] = proofPattern.exec(proof) ?? []
+    if (cached !== undefined) return cached.contract === contract ? cached : undefined
+    const { id = '', epoch, signature = '' } = parseProof(proof) ?? {}
     const signer = this.#signers.get(id)
-    // Ed25519 is deterministic, so a token has only one proof for a contract.
-    if (signer === undefined || signer.provenContracts.has(contract)) return undefined
-    if (contract.length > maxNameLength || !this.#verify(signer, contract, signature))
-      return undefined
+    // Ed25519 is deterministic, so a token has only one proof for an epoch and a contract.
+    const subject = `${epoch} ${contract}`
+    if (signer === undefined || signer.provenContracts.has(subject)) return undefined
+    if (contract.length > maxNameLength) return undefined
+    if (!this.#verify(signer, signedBytesOf(contract, epoch), signature)) return undefined
     if (this.#proofs.size >= maxCachedProofs) {
       this.#proofs.clear()
       for (const { provenContracts } of this.#signers.values()) provenContracts.clear()
     }
-    this.#proofs.set(proof, { contract, caller: signer.caller })
-    signer.provenContracts.add(contract)
-    return signer.caller
+    const verified = { contract, epoch, caller: signer.caller }
+    this.#proofs.set(proof, verified)
+    signer.provenContracts.add(subject)
+    return verified
   }
 
   /** Does not read the clock, so that it agrees with the preceding `callerOfProof`. */
   isUnchecked(proof: string): boolean {
-    const [, id = ''] = proofPattern.exec(proof) ?? []
+    const { id = '' } = parseProof(proof) ?? {}
     return this.#signers.has(id) && !this.#proofs.has(proof) && this.#isAtLimit(id)
   }
 
@@ -135,7 +184,7 @@ export class ProofVerifier {
     return count >= maxFailures || (countsById.get(id) ?? 0) >= maxFailuresPerToken
   }
 
-  #verify({ caller: { credential: id }, publicKey }: Signer, contract: string, text: string) {
+  #verify({ caller: { credential: id }, publicKey }: Signer, signed: Buffer, text: string) {
     const signature = Buffer.from(text, 'base64url')
     // Another spelling of a correct signature would take the place of the real proof in the cache.
     if (signature.toString('base64url') !== text) return false
@@ -145,7 +194,7 @@ export class ProofVerifier {
     if (this.#isAtLimit(id)) return false
     this.checkCount++
     const key = { key: { kty: 'OKP', crv: 'Ed25519', x: publicKey }, format: 'jwk' } as const
-    if (verify(null, signedBytesOf(contract), key, signature)) return true
+    if (verify(null, signed, key, signature)) return true
     const failures = this.#failures
     failures.count++
     failures.countsById.set(id, (failures.countsById.get(id) ?? 0) + 1)

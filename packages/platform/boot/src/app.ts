@@ -32,7 +32,8 @@ import { RunningProcess } from './running-process.ts'
 import { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 import { StartupRecorder } from './startup/recorder.ts'
 import { systemModule } from './system.ts'
-import { openTokens, tokenSettings } from './tokens.ts'
+import { tokenSettings } from './token-settings.ts'
+import { openTokens } from './tokens.ts'
 
 const appOptionNames: OptionNames<AppOptions> = {
   name: true,

@@ -46,7 +46,7 @@ import { ProcessSettings } from './settings.ts'
 import type { StartupRecorder } from './startup/recorder.ts'
 import { ProcessStartup } from './startup/startup.ts'
 import { listenersOf } from './system.ts'
-import type { Tokens } from './tokens.ts'
+import type { Tokens } from './token-settings.ts'
 
 export interface ProcessOptions {
   readonly identity: Identity

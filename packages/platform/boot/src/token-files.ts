@@ -13,7 +13,7 @@ import { FileWatch } from '@settee/kit/internal/file-watch'
 import type { Incident } from './api.ts'
 import { badOption } from './errors.ts'
 import { defineModule, type Module } from './module.ts'
-import type { TokenConfig, Tokens } from './tokens.ts'
+import type { TokenConfig, Tokens } from './token-settings.ts'
 
 /** A change is taken when the file has then stayed the same for this time. */
 const checkEveryMs = 200

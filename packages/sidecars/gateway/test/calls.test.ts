@@ -86,6 +86,14 @@ test('the home gateway enforces the local rule', async (t) => {
   await home.findEntry({ outcome: 'refused', code: 'SETTEE_ACCESS_DENIED', method: 'reserve' })
 })
 
+test('the home gateway ends a stream whose right is withdrawn', async (t) => {
+  const { shop, callerFor } = await startCallSites(t)
+  const items = callerFor('tri', 'order').watch('wait')[Symbol.asyncIterator]()
+  await items.next()
+  shop.access.setRules({ contracts: { 'bank.Account': { call: [] } } })
+  await assert.rejects(items.next(), /may not call/)
+})
+
 test('the trace and what both sites list cross, and the xid and the rest do not', async (t) => {
   const { shop, bank, home, provider, callerFor } = await startCallSites(t, {
     atShop: { baggage: ['user', 'onlyshop', 'routing-tag'], headers: ['X-Tenant', 'onlyshop'] },

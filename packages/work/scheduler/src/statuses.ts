@@ -51,6 +51,7 @@ export const reasonTemplates = {
   noHandler: 'no worker of application "{app}" has the handler "{handler}"',
   noMatch: 'no worker of application "{app}" has {wanted}',
   denied: 'the access rules allow no connected worker of application "{app}" to run it',
+  stopped: 'the application that has stored its schedule has lost the right to it',
   busyWorkers: 'all workers of application "{app}" are busy',
   concurrency: 'the job is at its concurrency limit of {limit}',
   isolation: 'a worker died, and its runs are retried one at a time',

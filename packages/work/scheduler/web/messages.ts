@@ -46,6 +46,8 @@ export const jobMessages = defineMessages(
       '任务 {jobs} 无法运行：应用 {app} 没有满足 {wanted} 的执行器；请启动符合条件的执行器，或修改任务',
     'incident.denied':
       '任务 {jobs} 无法运行：访问规则不允许应用 {app} 的任何在线执行器运行该任务；请授予 run 权限，或启动有该权限的执行器',
+    'incident.stopped':
+      '任务 {jobs} 无法运行：保存其调度计划的应用已失去相应权限（“{problem}”）；请恢复权限，或删除该任务',
     'incident.undeclared':
       '任务 {jobs} 已入队，但没有应用声明该任务；请部署其代码、用 settee job add 创建任务，或取消其触发',
     'incident.unplanned':

@@ -63,14 +63,26 @@ export interface Access {
   isMetricsToken?(token: string): boolean
   /**
    * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
-   * token. It does not reveal the token, and is valid for that contract only.
+   * token. It does not reveal the token, and is valid for that contract only. Ask for each call,
+   * because it expires.
+   *
+   * @param mayExpire whether the provider is known to read proofs that expire. Other providers get
+   *   the proof of release 0.2.0, until an operator turns that off.
    */
-  proofFor(contract: string): string | undefined
+  proofFor(contract: string, mayExpire?: boolean): string | undefined
+  /** Returns {@link proofFor} for another token than that of the process. */
+  proverOf?(token: string): Access['proofFor']
+  /** Whether the service has a token that is not revoked. */
+  hasToken?(service: string): boolean
   /**
    * The service that has made `proof`, unless it is wrong, or its token is unknown or revoked. The
    * result is cached, so it can be called for each request.
+   *
+   * @param ignoresExpiry for checking a request again that is already running.
    */
-  callerOfProof(proof: string, contract: string): Caller | undefined
+  callerOfProof(proof: string, contract: string, ignoresExpiry?: boolean): Caller | undefined
+  /** Why {@link callerOfProof} has found nobody, if the reason is the age or form of the proof. */
+  explainProof?(proof: string): string | undefined
   /**
    * The service that has signed `challenge`. The challenge must be new for each connection, because
    * this signature does not expire.

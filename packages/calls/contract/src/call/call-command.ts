@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
-import { createProver } from '@settee/access/internal'
+import { createEpochProver, oldProofRefusal, ProofTime } from '@settee/access/internal'
 import { openAdmission } from '@settee/boot/internal'
 import { cliError, print, printError, usageError, write } from '@settee/boot/internal/cli'
 import { readToken } from '@settee/boot/internal/token-files'
@@ -55,14 +55,26 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
     token: new Secret(readVariable('SETTEE_TOKEN') ?? ''),
     'token-file': readVariable('SETTEE_TOKEN_FILE') ?? '',
   })
-  const access = { proofFor: createProver(token.reveal()) }
+  const [prove, time] = [createEpochProver(token.reveal()), new ProofTime(systemClock)]
+  let needsExpiry = false
+  const access = {
+    proofFor: (contract: string, mayExpire = false) =>
+      prove(contract, mayExpire || needsExpiry ? time.current : undefined),
+  }
   const settings = { admission, access, connectWaitMs, maxAttempts: 1 }
   const rpc = createRpcClient({ application: 'settee-cli', ...settings })
   try {
     const client = rpc.client(found.contract, { addresses: [address] })
     const call = client[found.key] as (request: unknown, options: CallOptions) => unknown
     const context = flags.xid === '' ? {} : { xid: flags.xid }
-    await runWithContext(context, () => printResults(method, call(request, options)))
+    const send = () => runWithContext(context, () => printResults(method, call(request, options)))
+    // The command has no control plane to tell it which proofs the provider accepts.
+    await send().catch((error: unknown) => {
+      needsExpiry =
+        isSetteeError(error, 'SETTEE_WIRE_BAD_PROOF') && error.message.includes(oldProofRefusal)
+      if (needsExpiry && !streamsRequest) return send()
+      throw error
+    })
   } catch (error) {
     throw input.error ?? explainFailure(error, found)
   } finally {

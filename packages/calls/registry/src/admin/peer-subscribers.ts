@@ -55,7 +55,9 @@ function respond({ data, overrides }: RegistryView, query: Query, node: string):
 export async function askPeers(ctx: Context, query: Query): Promise<PeerResponses> {
   const peers = ctx.cluster?.peers ?? []
   const responses = await Promise.all(
-    peers.map(async (peer) => (peer.isReachable ? ask(ctx, peer, query) : undefined)),
+    peers.map(async (peer) =>
+      peer.isReachable ? askNode<Response>(ctx, peer, channel, query) : undefined,
+    ),
   )
   return {
     services: responses.flatMap((one) => one?.services ?? []),
@@ -65,15 +67,20 @@ export async function askPeers(ctx: Context, query: Query): Promise<PeerResponse
 }
 
 /** Resolves with undefined if the node is too slow, or is of a release without this channel. */
-function ask({ cluster, clock }: Context, peer: ClusterNode, query: Query) {
-  const { promise, resolve } = Promise.withResolvers<Response | undefined>()
+export function askNode<Result>(
+  { cluster, clock }: Context,
+  peer: ClusterNode,
+  channelName: string,
+  query: object,
+): Promise<Result | undefined> {
+  const { promise, resolve } = Promise.withResolvers<Result | undefined>()
   const timer = clock.after(timeoutMs, () => resolve(undefined))
-  const exchange = async (socket: Socket): Promise<Response> => {
+  const exchange = async (socket: Socket): Promise<Result> => {
     void promise.then(() => socket.destroy())
-    return (await sendNodeQuery(socket, query)) as Response
+    return (await sendNodeQuery(socket, query)) as Result
   }
   cluster!
-    .connect(peer, channel)
+    .connect(peer, channelName)
     .then(exchange)
     .then(resolve, () => resolve(undefined))
   return promise.finally(() => timer.cancel())

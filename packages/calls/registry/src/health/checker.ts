@@ -4,7 +4,16 @@
  * it, and a change of the leader has no effect. A failed check loses the publication like a closed
  * connection, so mass-offline protection applies. Only the removal of an instance unregisters it.
  */
-import { messageOf, type Clock, type Logger, type Random, type Timer } from '@settee/kit/internal'
+import { resourceOf } from '../server/provider-rights.ts'
+import { CheckIdentity } from './check-identity.ts'
+import {
+  type Access,
+  messageOf,
+  type Clock,
+  type Logger,
+  type Random,
+  type Timer,
+} from '@settee/kit/internal'
 import { instanceAddressOf } from '../core/drains.ts'
 import type { ServiceName } from '../protocol/names.ts'
 import type { Directory, DirectorySession } from '../server/directory.ts'
@@ -27,6 +36,7 @@ export interface Target extends Health {
   /** The number of checks in a row whose result differs from the state. */
   streak: number
   session?: DirectorySession | undefined
+  identity?: CheckIdentity | undefined
   timer?: Timer
   running?: AbortController | undefined
 }
@@ -36,6 +46,8 @@ export interface CheckerOptions {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
+  /** Makes the proofs that the checks carry. Default: they are anonymous. */
+  readonly access?: Pick<Access, 'proofFor'> | undefined
 }
 
 /** Unhealthy instances have their own lane, so that their timeouts do not delay the others. */
@@ -164,8 +176,9 @@ export class HealthChecker {
   }
 
   async #check(target: Target): Promise<void> {
-    const { clock, random } = this.#options
+    const { clock, random, access } = this.#options
     const { instance } = target
+    target.identity ??= access && new CheckIdentity(access, () => [resourceOf(target.service.name)])
     const running = (target.running = new AbortController())
     let timer: Timer | undefined
     let error: string | undefined
@@ -173,7 +186,7 @@ export class HealthChecker {
       const { probe } = await import('./probes.ts')
       running.signal.throwIfAborted()
       timer = clock.after(instance.timeoutMs, () => running.abort())
-      await probe(instance, running.signal)
+      await probe({ ...instance, identity: target.identity }, running.signal)
     } catch (cause) {
       const timeout = `no response within ${instance.timeoutMs} ms`
       error = running.signal.aborted ? timeout : describeFailure(cause)

@@ -4,11 +4,13 @@ import { get as getHttp, type IncomingMessage } from 'node:http'
 import { get as getHttps } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { boltV1, encodeHeartbeat, frameType } from '@settee/bolt/internal'
-import { GrpcClient } from '@settee/grpc/internal'
+import { GrpcClient, statusOf } from '@settee/grpc/internal'
+import { messageOf } from '@settee/kit/internal'
 import { encodeMessage } from '@settee/protobuf/internal'
 import { ByteWriter } from '@settee/wire/internal'
 import { probeTcp } from '@settee/wire/internal/tcp-probe'
 import { formatEndpoint, parseEndpoint } from '../protocol/endpoint.ts'
+import { CheckRefusal, grpcHealthContract, type CheckIdentity } from './check-identity.ts'
 import type { StaticInstance } from './instance.ts'
 
 export type Probed = Pick<
@@ -17,6 +19,8 @@ export type Probed = Pick<
 > & {
   /** Opens the connection instead of the check, for example with the caller's own TLS settings. */
   readonly open?: ((signal: AbortSignal) => Promise<Socket>) | undefined
+  /** Default: the check is anonymous. */
+  readonly identity?: CheckIdentity | undefined
 }
 
 interface Target {
@@ -26,13 +30,18 @@ interface Target {
   readonly timeoutMs: number
   readonly signal: AbortSignal
   readonly open: Probed['open']
+  readonly headers: Readonly<Record<string, string>>
 }
 
 /** Rejects if the instance is unhealthy. Aborting `signal` closes the connection. */
 export function probe(instance: Probed, signal: AbortSignal): Promise<unknown> {
-  const { address, check, checkPort, checkPath: path, timeoutMs, open } = instance
+  const { address, check, checkPort, checkPath: path, timeoutMs, open, identity } = instance
   const { host, port } = parseEndpoint(address)!
-  return probes[check]({ host, port: checkPort || port, path, timeoutMs, signal, open })
+  const target = { host, port: checkPort || port, path, timeoutMs, signal, open }
+  const send = async (headers: Target['headers']) =>
+    void (await probes[check]({ ...target, headers }))
+  const hasHeaders = check === 'http' || check === 'https' || check === 'grpc'
+  return identity && hasHeaders ? identity.run(check === 'grpc', send) : send({})
 }
 
 const probes: Record<StaticInstance['check'], (target: Target) => Promise<unknown>> = {
@@ -58,12 +67,14 @@ async function probeHttp(get: typeof getHttp, target: Target): Promise<void> {
     host,
     port,
     path: path.startsWith('/') ? path : `/${path}`,
-    headers: { 'user-agent': 'settee-health-check' },
+    headers: { ...target.headers, 'user-agent': 'settee-health-check' },
     ...(socket === undefined ? { agent: false } : { createConnection: () => socket.resume() }),
     signal,
   }).on('error', () => {})
   const [{ statusCode = 0 }] = (await once(request, 'response', { signal })) as [IncomingMessage]
-  if (statusCode < 200 || statusCode > 299) throw new Error(`the HTTP status is ${statusCode}`)
+  const problem = `the HTTP status is ${statusCode}`
+  if (statusCode === 401 || statusCode === 403) throw new CheckRefusal(problem)
+  if (statusCode < 200 || statusCode > 299) throw new Error(problem)
 }
 
 /** OpenSSL's own message consists mostly of memory addresses and source paths. */
@@ -80,15 +91,21 @@ const grpcStates = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN']
 const grpcStateTag = 0x08
 
 async function probeGrpc(target: Target): Promise<void> {
-  const { host, port, path, timeoutMs } = target
+  const { host, port, path, timeoutMs, headers: metadata } = target
   const socket = await openSocket(target)
   const origin = `http://${formatEndpoint({ host, port })}`
   const client = new GrpcClient(origin, { socket, maxMessageBytes: 4096 })
   const request = encodeMessage((writer) => writer.text(1, path))
   try {
-    const [tag, value] = await client.unary('/grpc.health.v1.Health/Check', request, { timeoutMs })
+    const [tag, value] = await client.unary(`/${grpcHealthContract}/Check`, request, {
+      timeoutMs,
+      metadata,
+    })
     const state = (tag === grpcStateTag && grpcStates[value!]) || 'UNKNOWN'
     if (state !== 'SERVING') throw new Error(`the gRPC health status is ${state}`)
+  } catch (error) {
+    const isRefusal = ['PERMISSION_DENIED', 'UNAUTHENTICATED'].includes(statusOf(error) ?? '')
+    throw isRefusal ? new CheckRefusal(messageOf(error)) : error
   } finally {
     client.close()
   }

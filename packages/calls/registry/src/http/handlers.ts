@@ -6,12 +6,14 @@ import { describeWildcard } from '../protocol/instance-checks.ts'
 import { createServiceName, type ServiceName } from '../protocol/names.ts'
 import type { ClientInfo, Directory, ServiceList, SubscribeRequest } from '../server/directory.ts'
 import type { discoveryApi, InstanceList } from './api.ts'
+import type { TokenUsers } from './token-users.ts'
 
 export interface HandlerOptions {
   readonly directory: Directory
   /** The time after a restart in which providers must register again, in ms. */
   readonly warmUpMs: number
   readonly maxWatches: () => number
+  readonly users?: TokenUsers
 }
 
 interface ServiceFields {
@@ -24,7 +26,7 @@ interface ServiceFields {
 const minRenewalMs = 1000
 
 export function createHandlers(options: HandlerOptions): ApiHandlers<typeof discoveryApi.methods> {
-  const { directory, warmUpMs, maxWatches } = options
+  const { directory, warmUpMs, maxWatches, users } = options
   let watchCount = 0
   return {
     register(request, call) {
@@ -35,19 +37,27 @@ export function createHandlers(options: HandlerOptions): ApiHandlers<typeof disc
       const urls = [formatEndpoint({ scheme, host, port, metadata })]
       const publication = { ...key, urls, application, ...(zone && { zone }) }
       directory.leases.grant(clientOf(call), publication, ttlMs)
+      users?.add(JSON.stringify(key), call, ttlMs, key.id)
       // A restarted registry knows no leases. A renewal must reach it before its first list is due.
       const renewAfterMs = Math.floor(Math.min(ttlMs / 3, Math.max(warmUpMs / 2, minRenewalMs)))
       return { ttlMs, renewAfterMs }
     },
     unregister(request, call) {
-      directory.leases.revoke(clientOf(call), readInstance(request).key)
+      const { key } = readInstance(request)
+      directory.leases.revoke(clientOf(call), key)
+      users?.remove(JSON.stringify(key))
       return {}
     },
-    services: ({ namespace }) =>
-      requireComplete(directory.listNames(createServiceName('', '', namespace).namespace)).map(
-        ({ name, group }) => ({ service: name, group }),
-      ),
-    instances: (request) => toInstanceList(requireComplete(directory.read(nameOf(request)))),
+    services({ namespace }, call) {
+      users?.addReader(call)
+      return requireComplete(
+        directory.listNames(createServiceName('', '', namespace).namespace),
+      ).map(({ name, group }) => ({ service: name, group }))
+    },
+    instances(request, call) {
+      users?.addReader(call)
+      return toInstanceList(requireComplete(directory.read(nameOf(request))))
+    },
     watch(request, call) {
       if (watchCount >= maxWatches()) {
         throw bootError(
@@ -56,8 +66,13 @@ export function createHandlers(options: HandlerOptions): ApiHandlers<typeof disc
         )
       }
       const subscription = { service: nameOf(request), application: request.application ?? '' }
-      const lists = watch(directory, clientOf(call), subscription, () => watchCount--)
+      const use = Symbol('watch')
+      const lists = watch(directory, clientOf(call), subscription, () => {
+        watchCount--
+        users?.remove(use)
+      })
       watchCount++
+      users?.add(use, call, Infinity)
       return lists
     },
   }

@@ -3,6 +3,7 @@ import { defineModule, type Module } from '@settee/boot/internal'
 import { directoryOf } from '../module.ts'
 import { discoveryApi } from './api.ts'
 import { createHandlers } from './handlers.ts'
+import { TokenUsers } from './token-users.ts'
 
 /** Add it after the registry, and before `http`. */
 export const discovery: Module = defineModule({
@@ -18,11 +19,14 @@ export const discovery: Module = defineModule({
   },
   api: discoveryApi,
   isClientApi: true,
-  create: (ctx, settings) => ({
-    handlers: createHandlers({
+  create(ctx, settings) {
+    const users = new TokenUsers(ctx)
+    const handlers = createHandlers({
+      users,
       directory: directoryOf(ctx),
       warmUpMs: ctx.settings.values['registry.warm-up'] as number,
       maxWatches: () => settings['max-watches'],
-    }),
-  }),
+    })
+    return { handlers, start: async () => users.start(), countTokenUsers: () => users.count() }
+  },
 })

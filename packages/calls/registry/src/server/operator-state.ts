@@ -6,7 +6,7 @@ import type { ApiCall, AppContext, Incident } from '@settee/boot/internal'
 import { runWithContext, type Timer } from '@settee/kit/internal'
 import * as v from 'valibot'
 import type { ProviderName } from '../core/drains.ts'
-import { HealthChecker } from '../health/checker.ts'
+import { HealthChecker, type CheckerOptions } from '../health/checker.ts'
 import { staticFormat, StaticInstances, type StaticDocument } from '../health/static-instances.ts'
 import type { RegistryServer } from './server.ts'
 import { StoredDocument, type DocumentFormat, type DocumentStore } from './stored-document.ts'
@@ -80,6 +80,7 @@ export class OperatorState {
     { clock, random, log }: Context,
     server: RegistryServer,
     storeOf?: (name: string) => DocumentStore,
+    access?: CheckerOptions['access'],
   ) {
     const open = <Value extends object>(format: DocumentFormat<Value>, onChange: () => void) =>
       new StoredDocument(format, storeOf?.(format.name), clock, onChange)
@@ -91,7 +92,7 @@ export class OperatorState {
     }
     this.#clock = clock
     this.#isLoaded = storeOf === undefined
-    this.checker = new HealthChecker({ directory: server.directory, clock, random, log })
+    this.checker = new HealthChecker({ directory: server.directory, clock, random, log, access })
     // The pause is read first, so that no other document causes a push during it.
     this.overrides = open(overrideFormat, apply)
     this.drains = open(drainFormat, apply)

@@ -45,13 +45,14 @@ import {
 import { cancelTemplate, errorHeader, proofHeader, RemoteFailure, xidHeader } from './protocol.ts'
 
 /** What a call needs to know of its method. */
-type MeasuredMethod = Pick<CalledMethod, 'where'> & Partial<Pick<CalledMethod, 'metrics' | 'proof'>>
+type MeasuredMethod = Pick<CalledMethod, 'where'> & Partial<Pick<CalledMethod, 'metrics'>>
 
 export class ClientCall extends BoltCall implements OutgoingCall {
   readonly response: Promise<unknown>
   readonly template: RequestTemplate
   readonly timeoutMs: number
   content: unknown
+  proof: string | undefined
   readonly #context: CallContext
   readonly #method: MeasuredMethod
   /** Resolves the promise that waits for the response. */
@@ -98,7 +99,7 @@ export class ClientCall extends BoltCall implements OutgoingCall {
     if (attachments !== undefined) {
       for (const [name, value] of Object.entries(attachments)) encoder.header(keyOf(name), value)
     }
-    const { proof } = this.#method
+    const { proof } = this
     if (proof !== undefined) encoder.header(proofHeader, proof)
     if (xid !== undefined) encoder.header(xidHeader, xid)
     if (span !== undefined) encoder.header(sofaHeader.traceContext, formatSpan(span))

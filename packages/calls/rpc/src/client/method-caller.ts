@@ -146,6 +146,10 @@ export class MethodCaller implements CalledMethod {
     this.#needsSlowPath = isIdempotent || responseSchema !== undefined
   }
 
+  get expiringProof(): string | undefined {
+    return this.#options.access.proofFor(this.#accessName, true)
+  }
+
   get proof(): string | undefined {
     return this.#options.access.proofFor(this.#accessName)
   }

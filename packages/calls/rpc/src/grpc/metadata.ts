@@ -37,9 +37,10 @@ const maxAttachmentsLength = 32 * 1024
 
 /** @throws SETTEE_RPC_BAD_OPTION for an attachment that metadata cannot carry. */
 export function writeMetadata(
-  { application, contract, proof }: CalledMethod,
+  { application, contract }: CalledMethod,
   context: CallContext,
   isSettee: boolean,
+  proof?: string,
 ): OutgoingHttpHeaders {
   const { interfaceName, version, uniqueId } = serviceIdOf(contract)
   const { xid, tccTryXid, attachments } = context

@@ -31,6 +31,9 @@ export interface ProviderAttributes {
 
 export const sidecarParameter = 'settee.sidecar'
 
+/** Set by a provider that reads proofs that expire. @format */
+export const expiringProofsParameter = 'proofs'
+
 export const defaultWeight = 100
 const dubboWarmUpMs = 600_000
 const maxJavaInt = 2 ** 31 - 1

@@ -14,9 +14,13 @@ export class Authorizer {
   }
 
   /** Puts the caller into the call's context. Returns the error if the call must be refused. */
-  check({ accessName, permission }: ServedMethod, call: ServerCall): SetteeError | undefined {
+  check(
+    { accessName, permission }: ServedMethod,
+    call: ServerCall,
+    isRunning = false,
+  ): SetteeError | undefined {
     if (permission === undefined) return undefined
-    const caller = findCaller(this.#access, accessName, call, call.callers)
+    const caller = findCaller(this.#access, accessName, call, call.callers, isRunning)
     if (caller instanceof Error) return caller
     if (caller !== undefined) call.context.caller = caller
     return permission.check(caller)
@@ -31,7 +35,7 @@ export class Authorizer {
   /** Aborts a stream when its caller loses the right. Returns a function that ends the watch. */
   watch(method: ServedMethod, call: ServerCall): () => void {
     return this.#access.onChange(() => {
-      const refusal = this.check(method, call)
+      const refusal = this.check(method, call, true)
       if (refusal !== undefined) call.withdraw(refusal)
     })
   }

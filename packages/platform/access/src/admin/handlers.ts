@@ -3,6 +3,7 @@ import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
+import { oldProofsCredential } from '../core/policy.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
 import { findNewFeature, isOutdated } from '../core/spellings.ts'
 import { settleNames, type Change, type StoredFile, type StoredToken } from '../core/state.ts'
@@ -11,6 +12,7 @@ import { describeToken, generateToken, hashToken } from '../tokens.ts'
 import { checkAttempt } from './check.ts'
 import { toUnusedRows } from './incidents.ts'
 import { warnOfChange, warnOfUnsupported, type WarningSources } from './warnings.ts'
+import { createOldProofHandlers } from './old-proofs.ts'
 
 interface Components extends WarningSources {
   readonly ctx: AppContext
@@ -22,12 +24,14 @@ export function createHandlers(components: Components): Handlers {
   const { ctx, state, access, reports, audit, commit } = components
   const instances = () => ({
     version: state.policy.rules.version,
+    acceptsOldProofs: !state.certificates.has(oldProofsCredential),
     instances: reports.listInstances(),
   })
   const findFile = (name: string): StoredFile =>
     state.files.get(name) ?? refuseUnknown(`there is no rule file "${name}"`)
   return {
     ...createCredentialHandlers(components),
+    ...createOldProofHandlers(components),
     timeline: () => [],
     list: () => [...state.files.keys()].toSorted().map((name) => toFileRow(findFile(name))),
     show: ({ name }) => ({ ...toFileRow(findFile(name)), values: findFile(name).rules }),
@@ -84,18 +88,23 @@ export function createHandlers(components: Components): Handlers {
 }
 
 function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
-  const listTokens = (tokens: Iterable<StoredToken>): readonly TokenRow[] => {
+  const listTokens = async (tokens: Iterable<StoredToken>): Promise<readonly TokenRow[]> => {
+    const others = await countOtherUsers(ctx)
     const users = Map.groupBy(reports.listInstances(), ({ credential }) => credential)
     return [...tokens].map(({ id, service, createdAt, revokedAt }) => {
-      return { id, service, createdAt, revokedAt, instanceCount: users.get(id)?.length ?? 0 }
+      const otherCount = revokedAt === null ? (others?.get(id) ?? 0) : 0
+      const instanceCount = (users.get(id)?.length ?? 0) + otherCount
+      return { id, service, createdAt, revokedAt, instanceCount }
     })
   }
   const certificates = () =>
-    [...state.certificates].map(([fingerprint, revokedAt]) => ({ fingerprint, revokedAt }))
+    [...state.certificates]
+      .filter(([fingerprint]) => fingerprint !== oldProofsCredential)
+      .map(([fingerprint, revokedAt]) => ({ fingerprint, revokedAt }))
   const normalize = (text: string): string => text.replaceAll(':', '').toLowerCase()
   return {
-    tokens: () =>
-      listTokens(state.tokens.values()).toSorted(
+    tokens: async () =>
+      (await listTokens(state.tokens.values())).toSorted(
         (a, b) => a.service.localeCompare(b.service, 'en') || a.createdAt - b.createdAt,
       ),
     async createToken({ service }, { describe }) {
@@ -111,7 +120,7 @@ function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
       const { service } = state.tokens.get(id) ?? refuseUnknown(`there is no token ${id}`)
       await commit({ kind: 'revokeToken', id })
       describe({ message: `revoked the token ${id} of the service "${service}"` })
-      return listTokens([state.tokens.get(id)!])[0]!
+      return (await listTokens([state.tokens.get(id)!]))[0]!
     },
     certificates,
     async revokeCertificate(request, { describe }) {
@@ -138,6 +147,18 @@ function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
       return certificates()
     },
   } satisfies Partial<Handlers>
+}
+
+/** What a module instance has whose clients use tokens without a connection for settings. */
+interface TokenUserSource {
+  countTokenUsers(): Promise<ReadonlyMap<string, number>>
+}
+
+async function countOtherUsers({
+  modules,
+}: AppContext): Promise<ReadonlyMap<string, number> | undefined> {
+  const source = modules.find(({ instance }) => 'countTokenUsers' in instance)?.instance
+  return (source as TokenUserSource | undefined)?.countTokenUsers()
 }
 
 /** @param rules null deletes the file. */

@@ -37,6 +37,7 @@ const maxBatchRows = 400
 /** For a process without a connection for settings. */
 const pollMs = 2000
 const retryMs = 100
+const maxOffsetDriftMs = 60_000
 const loadingReason = 'the process is loading its access rules; try again'
 /** So many reports without a response suggest a control plane of an earlier release. */
 const silentReportCount = 3
@@ -58,6 +59,7 @@ export class AccessClient implements ModuleInstance<{}> {
   #isAhead = false
   /** The origin of the control plane from which the policy has come. */
   #origin: number | undefined
+  #timeOffsetMs: number | undefined
   /** The cached policy, until a control plane has answered that may be the one that has sent it. */
   #unconfirmed: CachedPolicy | undefined
   /** Set from the removal of another control plane's policy until the right one has arrived. */
@@ -114,6 +116,9 @@ export class AccessClient implements ModuleInstance<{}> {
       this.access.setPolicy({ rules: policy.rules, credentials: policy.credentials })
       this.#unconfirmed = policy
       this.#origin = policy.origin
+      this.#timeOffsetMs = policy.timeOffsetMs
+      if (policy.timeOffsetMs !== undefined)
+        this.access.time.assume(this.#ctx.clock.now() + policy.timeOffsetMs)
       this.#isKnown = this.#needsCache = true
       return ''
     } catch (error) {
@@ -256,6 +261,7 @@ export class AccessClient implements ModuleInstance<{}> {
     return {
       reporterId: this.#reporterId,
       readsFullFiles: true,
+      hasExpiringProofs: true,
       version: policy.rules.version,
       ...stampsOf(policy),
       problem: this.#problem.slice(0, maxNameLength),
@@ -273,6 +279,7 @@ export class AccessClient implements ModuleInstance<{}> {
   #apply(update: PolicyUpdate): void {
     this.access.metricsTokenHashes = update.metricsTokenHashes ?? []
     if (!this.#checkOrigin(update)) return
+    if (update.time !== undefined) this.#receiveTime(update.time)
     const { policy } = this.access
     try {
       refuseNewerVersion("the control plane's response", update.format, policyFormat)
@@ -297,6 +304,16 @@ export class AccessClient implements ModuleInstance<{}> {
     }
   }
 
+  /** The cache keeps the offset, so that a start without the control plane can make valid proofs. */
+  #receiveTime(time: number): void {
+    this.access.time.receive(time)
+    const offsetMs = Math.round(time - this.#ctx.clock.now())
+    if (Math.abs(offsetMs - (this.#timeOffsetMs ?? Infinity)) < maxOffsetDriftMs) return
+    this.#timeOffsetMs = offsetMs
+    const { policy } = this.access
+    if (this.#isKnown && policy.credentials.keys.length > 0) this.#save(policy)
+  }
+
   #accept(policy: Policy, previous = this.access.policy, origin?: number): void {
     const isChanged = policy.rules !== previous.rules || policy.credentials !== previous.credentials
     this.access.permissions.unknownReason = undefined
@@ -311,7 +328,7 @@ export class AccessClient implements ModuleInstance<{}> {
   }
 
   #save(policy: Policy): void {
-    void this.#cache?.save({ ...policy, origin: this.#origin })
+    void this.#cache?.save({ ...policy, origin: this.#origin, timeOffsetMs: this.#timeOffsetMs })
   }
 }
 

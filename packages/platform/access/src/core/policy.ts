@@ -34,6 +34,8 @@ export interface Policy {
 export interface CachedPolicy extends Policy {
   /** See {@link PolicyUpdate}. Absent if release 0.2.0 has sent the policy or written the file. */
   readonly origin?: number | undefined
+  /** How far the control plane's time was ahead of this machine's wall clock, in ms. */
+  readonly timeOffsetMs?: number | undefined
 }
 
 /** What every process may know of a service token. @format */
@@ -43,6 +45,12 @@ export interface PublicToken {
   /** An Ed25519 key in base64url. */
   readonly publicKey: string
 }
+
+/**
+ * While this is among the revoked credentials, proofs that do not expire are neither sent nor
+ * accepted. It is stored like a certificate's fingerprint, which release 0.2.0 can read. @format
+ */
+export const oldProofsCredential = 'old-proofs'
 
 export const emptyPolicy: Policy = {
   rules: { stamp: 0, version: 0, files: [] },
@@ -69,6 +77,8 @@ export interface PolicyUpdate extends Partial<Policy>, Stamps {
    * stays the same after a restore. Release 0.2.0 omits it.
    */
   readonly origin?: number
+  /** The control plane's time, by which proofs expire. Release 0.2.0 omits it. */
+  readonly time?: number
   /** The SHA-256 hashes of the control plane's `--metrics-token`, which processes accept too. */
   readonly metricsTokenHashes?: readonly string[]
   /** The sequence number of the last batch of traffic that has been counted. */

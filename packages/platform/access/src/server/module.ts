@@ -13,6 +13,7 @@ import { AccessState, settleNames, type Change, type Command } from '../core/sta
 import { accessError } from '../errors.ts'
 import { measureAccess, metrics } from '../metrics.ts'
 import { PolicyAccess } from '../policy-access.ts'
+import { changePeriodMs } from '../proof-time.ts'
 import { Reports } from './reports.ts'
 import { RuleAudit } from './rule-audit.ts'
 
@@ -55,7 +56,11 @@ export const accessServer: Module = defineModule({
       isRecording = false
     }
     let timer: Timer | undefined
+    let leadsSinceMs = 0
     const tick = (): void => {
+      access.time.assume(clock.now())
+      // Clients must first receive the time of a new leader.
+      if (clock.monotonic() - leadsSinceMs >= changePeriodMs) access.time.receive(clock.now())
       timer = clock.after(collectEveryMs, tick)
       recordUsedNames().catch((error: unknown) => log.warn(error))
     }
@@ -75,6 +80,7 @@ export const accessServer: Module = defineModule({
       handlers: handlers!,
       leaderPorts: [],
       async start() {
+        leadsSinceMs = clock.monotonic()
         reports.beginObserving()
         timer = clock.after(collectEveryMs, tick)
       },

@@ -24,6 +24,8 @@ const Report = v.object({
   rulesStamp: count,
   credentialsStamp: count,
   mergedStamp: v.optional(count),
+  /** Release 0.2.0 omits it. */
+  hasExpiringProofs: v.optional(v.boolean()),
   /** Why the process has refused the last update; empty if it has not. */
   problem: name,
   /** A batch is repeated until a response confirms its sequence number. */
@@ -99,6 +101,7 @@ export class Reports {
     const metricsTokens = metricsToken?.isEmpty === false ? metricsToken.accepted : []
     return {
       ...this.#state.updateFor(known),
+      time: Math.floor(this.#ctx.clock.now()),
       ...(metricsTokens.length > 0 && {
         metricsTokenHashes: metricsTokens.map((one) => hashToken(one.reveal())),
       }),
@@ -150,6 +153,7 @@ export class Reports {
           state: stateOf(),
           version: report?.version ?? null,
           problem: report?.problem ?? '',
+          needsOldProofs: report !== undefined && report.hasExpiringProofs !== true,
         }
       })
   }

@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os'
 import type { ConfigSchema } from '@settee/kit/internal'
 import { processSettings, tlsSettings } from '../index.ts'
-import { tokenSettings } from '../tokens.ts'
+import { tokenSettings } from '../token-settings.ts'
 
 /** For commands that call the control plane. */
 export const connectionOptions: ConfigSchema = {

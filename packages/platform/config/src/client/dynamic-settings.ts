@@ -2,6 +2,7 @@
 import { frameLength } from '@settee/bolt/internal'
 import {
   defineModule,
+  tokenRefusals,
   type AppContext,
   type Module,
   type ModuleInstance,
@@ -27,6 +28,7 @@ import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
 import { statusReportKey } from '../protocol/status.ts'
 import { minKeyLength } from '../server/vault.ts'
+import { hasSameUrl, matchOrigin, originOf } from './cache-origin.ts'
 import { findCache, type SettingsCache, type CachedSettings } from './settings-cache.ts'
 import { SettingsReceiver } from './settings-receiver.ts'
 import { StatusReporter } from './status-reporter.ts'
@@ -61,7 +63,8 @@ const settings = {
  * with the cached values.
  *
  * Startup rejects with SETTEE_CONFIG_UNREACHABLE if the control plane provides no settings and the
- * cache is unreadable, lacks a secret, or is missing while `--config.required` is set. It rejects
+ * cache is unreadable, lacks a secret, or is missing while `--config.required` is set or the
+ * control plane refuses the token. It rejects
  * with SETTEE_ACCESS_DENIED if access rules forbid the settings or one of their secrets.
  */
 export const dynamicSettings: Module = defineModule({
@@ -71,6 +74,10 @@ export const dynamicSettings: Module = defineModule({
   create: (ctx, options) => new ConfigClient(ctx, options),
 })
 
+/** The refusals of the HTTP port and of the listener, also in release 0.2.0. */
+const tokenRefusalPattern = new RegExp(
+  `${tokenRefusals.wrong}|the token is wrong; set SETTEE_TOKEN`,
+)
 const reportPeriodMs = 1000
 /**
  * The number of consecutive failures after which a warning is logged. A normal restart of the
@@ -101,6 +108,8 @@ class ConfigClient implements ModuleInstance<{}> {
   #startupBlocker = ''
   #denial: SetteeError | undefined
   #cachedSettings: CachedSettings | undefined
+  /** Whether the cache may be of another control plane. It then serves only during an outage. */
+  #isCacheUncertain = false
   #link: Link | undefined
   #timer: Timer | undefined
   #stopFollowingToken: (() => void) | undefined
@@ -183,7 +192,14 @@ class ConfigClient implements ModuleInstance<{}> {
 
   async #readCache(): Promise<void> {
     try {
-      this.#cachedSettings = await this.#cache?.read()
+      const cached = await this.#cache?.read()
+      const match = cached?.origin && matchOrigin(cached.origin, originOf(this.#ctx))
+      if (match === 'other') {
+        this.#ctx.log.warn(
+          `the settings cache ${this.#cache!.path} is not used, because it was written with another --url and another token`,
+        )
+      } else this.#cachedSettings = cached
+      this.#isCacheUncertain = match === 'uncertain'
       if (this.#options.required && !this.#cachedSettings)
         this.#startupBlocker = 'settings are required'
       this.#requireSecrets(this.#cachedSettings?.secretKeys ?? [])
@@ -198,7 +214,15 @@ class ConfigClient implements ModuleInstance<{}> {
    */
   async #fallBackToCache(): Promise<void> {
     if (this.#startupBlocker !== '') return
-    if (this.#cachedSettings !== undefined) {
+    const origin = this.#cachedSettings?.origin
+    const isTokenRefused = tokenRefusalPattern.test(this.#problem)
+    const hasMoved = origin !== undefined && !hasSameUrl(origin, originOf(this.#ctx))
+    if (
+      isTokenRefused &&
+      (this.#cachedSettings === undefined || this.#isCacheUncertain || hasMoved)
+    ) {
+      this.#startupBlocker = 'there is no cache of the settings for this token and control plane'
+    } else if (this.#cachedSettings !== undefined) {
       const { refusal } = await this.#receiver.applyCached(this.#cachedSettings.state)
       if (refusal !== '') this.#rejectCache(refusal)
     } else if (this.#link !== undefined) {
@@ -256,7 +280,7 @@ class ConfigClient implements ModuleInstance<{}> {
   async #sendHello(link: Link): Promise<void> {
     const { refusal, isDenied } = await link.request(
       'hello',
-      this.#receiver.buildHello(this.#cachedSettings?.state),
+      this.#receiver.buildHello(this.#isCacheUncertain ? undefined : this.#cachedSettings?.state),
     )
     this.#link = link
     this.#denial = isDenied

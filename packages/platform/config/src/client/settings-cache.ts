@@ -16,6 +16,7 @@ import { hashText, messageOf, Secret } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { State } from '../protocol/messages.ts'
 import { minKeyLength, Vault } from '../server/vault.ts'
+import { CacheOrigin, originOf } from './cache-origin.ts'
 
 const CacheFile = v.object({
   /** The state without the values of `secretKeys`. */
@@ -23,22 +24,25 @@ const CacheFile = v.object({
   secretKeys: v.array(v.string()),
   /** The complete state, including secrets, in encrypted form. */
   sealed: v.optional(v.string()),
+  /** Absent if release 0.2.0 has written the file, or the settings come from Nacos. */
+  origin: v.optional(CacheOrigin),
 })
 
 export interface CachedSettings {
   readonly state: State
   /** The keys of published values that were left out of `state`. */
   readonly secretKeys: readonly string[]
+  readonly origin?: CacheOrigin | undefined
 }
 
 /** Returns undefined if the process has no cache folder. */
 export function findCache(ctx: AppContext, nacos: Secret): SettingsCache | undefined {
   const folder = findCopyFolder(ctx)
   if (folder === undefined) return undefined
-  if (!folder.isShared) return new SettingsCache(ctx, folder.dir, [])
+  if (!folder.isShared) return new SettingsCache(ctx, folder.dir, [], nacos.isEmpty)
   const url = URL.parse(nacos.reveal())
   const sources = url ? [url.origin + url.search] : ctx.controlPlane.urls.toSorted()
-  return new SettingsCache(ctx, folder.dir, sources)
+  return new SettingsCache(ctx, folder.dir, sources, nacos.isEmpty)
 }
 
 /**
@@ -57,18 +61,21 @@ function createTokenVault({ token }: AppContext): Vault | undefined {
 export class SettingsCache {
   readonly path: string
   readonly #ctx: AppContext
+  readonly #hasOrigin: boolean
   readonly #file: FileCache<State, CachedSettings>
 
   /**
    * @param sources the addresses that the settings come from, if `dir` is the shared default
    *   folder; otherwise empty.
+   * @param hasOrigin whether the file records the control plane that the settings come from.
    */
-  constructor(ctx: AppContext, dir: string, sources: readonly string[]) {
+  constructor(ctx: AppContext, dir: string, sources: readonly string[], hasOrigin = false) {
     const { name, namespace, zone, labels } = ctx.identity
     // A canary instance may share the folder with other instances, but must not share their cache
     // file.
     const identityHash = hashText(JSON.stringify([namespace, zone, labels, ...sources]))
     this.#ctx = ctx
+    this.#hasOrigin = hasOrigin
     this.#file = new FileCache({
       path: join(dir, `settings-${encodeURIComponent(name)}-${identityHash}.json`),
       layout: flatLayout,
@@ -102,7 +109,9 @@ export class SettingsCache {
   #decode(content: unknown): CachedSettings {
     const { sealed, ...plain } = v.parse(CacheFile, content)
     const decrypted = sealed && this.#vault?.decrypt(this.#ctx.identity.name, sealed)
-    return decrypted ? { state: v.parse(State, JSON.parse(decrypted.text)), secretKeys: [] } : plain
+    return decrypted
+      ? { ...plain, state: v.parse(State, JSON.parse(decrypted.text)), secretKeys: [] }
+      : plain
   }
 
   async #encode(state: State): Promise<object> {
@@ -120,6 +129,7 @@ export class SettingsCache {
     const sealed = hasNoSecrets
       ? undefined
       : await this.#vault?.encrypt(this.#ctx.identity.name, JSON.stringify(state))
-    return { state: { ...state, texts, trial }, secretKeys, sealed }
+    const origin = this.#hasOrigin ? originOf(this.#ctx) : undefined
+    return { state: { ...state, texts, trial }, secretKeys, sealed, origin }
   }
 }

@@ -81,6 +81,56 @@ describe('access rules for jobs', { concurrency: 2 }, () => {
     assert.ok(access.traffic().some((row) => row.resource === 'invoice' && row.wouldRefuse > 0))
   })
 
+  test('a stored schedule stops while its owner lacks the right or every token', async (t) => {
+    const { startService, access, ctx, incidents } = await startSite(t, {})
+    const { state, catalog } = schedulerOf(ctx)
+    const counts = { declared: 0, managed: 0, operated: 0 }
+    await startService('billing', noClients, [
+      schedule('declared', { fixedRateMs: 100 }, () => void counts.declared++),
+      schedule('work', {}, ({ job: name }) => void counts[name as 'managed']++),
+    ])
+    await catalog.edit('operated', { app: 'billing', handler: 'work', fixedRateMs: 100 })
+    const { clients: link, tokenId } = await startService('order', createLink)
+    t.after(() => link.close())
+    const never = { at: 0, delayMs: 0 }
+    const job = { app: 'billing', job: 'managed', handler: 'work', options: '{"fixedRateMs":100}' }
+    await link.putJob({
+      ...job,
+      requestId: '1',
+      payload: '1',
+      start: never,
+      end: never,
+      count: 0,
+      overwrites: true,
+    })
+    const untilRunning = async (...names: (keyof typeof counts)[]) => {
+      const before = { ...counts }
+      await until(() => names.every((name) => counts[name] > before[name] + 1))
+    }
+    const assertStopped = async (name: string, reason: RegExp) => {
+      await until(() =>
+        new RegExp(`job "${name}" cannot run: .*${reason.source}`).test(incidents()),
+      )
+      const { firedAt } = state.jobs.get(name)!
+      await untilRunning('operated')
+      assert.equal(state.jobs.get(name)!.firedAt, firedAt)
+    }
+    await untilRunning('declared', 'managed')
+    access.setRules({ jobs: { '*': { enqueue: [] } } })
+    await assertStopped('declared', /"billing" may not/)
+    await assertStopped('managed', /"order" may not/)
+    access.setRules({})
+    await untilRunning('declared', 'managed')
+    const second = access.createToken('order')
+    access.revoke(tokenId)
+    await untilRunning('managed')
+    access.revoke(second.id)
+    await assertStopped('managed', /all tokens of "order"/)
+    access.createToken('order')
+    await untilRunning('managed')
+    assert.doesNotMatch(incidents(), /cannot run/)
+  })
+
   test('a managed job cannot reach a protected job through its handler or its next', async (t) => {
     const { startService } = await startSite(t, rules)
     await startService('billing', noClients, [schedule(invoice, {}, () => {})])

@@ -183,3 +183,22 @@ test('a certificate identifies the providers of Settee, SOFARegistry and Nacos',
   await site.post(`/access/certificates/${payment.fingerprint}/revoke`)
   assert.equal(countEndpoints(site), 0)
 })
+
+test('the list of tokens counts the clients of the HTTP registry', async (t) => {
+  const site = await startSite(t)
+  const [first, second] = [await site.createToken('payment'), await site.createToken('payment')]
+  const send = async (method: string, token: string, path: string) => {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+    const options = { method, headers, ...(method === 'PUT' && { body: '{}' }) }
+    const { status } = await ask(site.url, `/api/v1/discovery/services/${path}`, options)
+    assert.equal(status, 200)
+    const tokens = await site.get<{ id: string; instanceCount: number }[]>('/access/tokens')
+    return [first, second].map(({ id }) => tokens.find((one) => one.id === id)!.instanceCount)
+  }
+  assert.deepEqual(await send('PUT', first.token, 'a/instances/127.0.0.1:1'), [1, 0])
+  assert.deepEqual(await send('PUT', first.token, 'b/instances/127.0.0.1:1'), [1, 0])
+  assert.deepEqual(await send('PUT', first.token, 'a/instances/127.0.0.1:2'), [2, 0])
+  assert.deepEqual(await send('PUT', second.token, 'a/instances/127.0.0.1:2'), [1, 1])
+  assert.deepEqual(await send('DELETE', second.token, 'a/instances/127.0.0.1:2'), [1, 0])
+  assert.deepEqual(await send('GET', second.token, 'a'), [1, 1])
+})

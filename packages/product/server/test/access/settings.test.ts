@@ -5,6 +5,7 @@ import { defineModule } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import type { Secret } from '@settee/kit'
 import { NacosConfigClient } from '@settee/nacos/internal'
+import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { connectedInstancesOf } from '@settee/config/internal/module'
 import { addressOf, startTlsSite } from '../support/certificates.ts'
@@ -36,11 +37,12 @@ async function startPayment(site: AccessSite, token: string, flags: readonly str
     }),
   })
   const app = createApp({ name: 'payment' }).use(pay)
-  const { context } = await site.startApp(app, token, { argv: ['--log.level=off', ...flags] })
-  const read = (key: string) => context.settings.values[`pay.${key}`]
+  const running = await site.startApp(app, token, { argv: ['--log.level=off', ...flags] })
+  const read = (key: string) => running.context.settings.values[`pay.${key}`]
   return {
     seen,
     denials,
+    stop: () => running.stop(),
     readLimit: () => read('limit'),
     readKey: () => (read('key') as Secret).reveal(),
   }
@@ -203,4 +205,23 @@ test("a process without the right to an application's settings cannot report for
     await until(() => shows('/access/traffic', contract))
   }
   assert.equal(await shows('/guard/resources', 'impostor'), false)
+})
+
+test('a refused token needs its own cache, and a cache of another control plane is not used', async (t) => {
+  const [site, other] = [await startSite(t), await startSite(t)]
+  const flags = [`--config.copy-dir=${createTemporaryFolder(t)}`]
+  const { id, token } = await site.createToken('payment')
+  const first = await startPayment(site, token, flags)
+  await site.post('/config/applications/payment/set', { values: { 'pay.limit': '7' } })
+  await until(() => first.readLimit() === 7)
+  await first.stop()
+  await site.post(`/access/tokens/${id}/revoke`)
+  const refusal = { code: 'SETTEE_CONFIG_UNREACHABLE', message: /no cache.*refuses this process/ }
+  await assert.rejects(startPayment(site, token), refusal)
+  await assert.rejects(startPayment(other, token, flags), refusal)
+  const cached = await startPayment(site, token, flags)
+  assert.equal(cached.readLimit(), 7)
+  await cached.stop()
+  const moved = await startPayment(other, (await other.createToken('payment')).token, flags)
+  assert.equal(moved.readLimit(), 1)
 })

@@ -1,15 +1,22 @@
-// covers: access mq
+// covers: access mq registry
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
 import { createApp, http } from '@settee/boot'
+import { ask } from '@settee/boot/internal/testing'
+import { dynamicSettings } from '@settee/config/internal'
+import { sidecarModule } from '@settee/mesh/internal/module'
 import { producer, queueSettings, topic } from '@settee/mq'
 import { brokerOf, mq } from '@settee/mq/internal/module'
 import { log } from '@settee/observe/log'
 import { registry } from '@settee/registry/module'
 import { defineContract, method, serve } from '@settee/rpc'
-import { startControlPlane } from '@settee/test-support/control-plane'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
+import { createControlPlane } from '../../src/control-plane.ts'
 
 const mail = defineContract('shop.Mail', { thank: method<string, void>() })
 const contracts = { 'shop.Mail': { call: ['queue'] } }
@@ -54,4 +61,59 @@ test('the queue calls a target with its token, but not for a topic to which anyo
   await send(orders, 'monitored')
   await until(() => calls.length === 2)
   assert.deepEqual(calls, ['enforced queue', 'monitored queue'])
+})
+
+test('deliveries over HTTP and checks of static instances identify themselves to a sidecar', async (t) => {
+  const access = new TestAccess({
+    contracts: { '127.0.0.1': { call: ['settee'] } },
+    topics: { orders: { send: ['anonymous'] } },
+  })
+  const paths = new Set<string>()
+  const application = createServer(({ url }, response) => void (paths.add(url!), response.end()))
+  t.after(() => void application.close().closeAllConnections())
+  await once(application.listen(0, '127.0.0.1'), 'listening')
+  const target = `127.0.0.1:${(application.address() as AddressInfo).port}`
+  const document = JSON.stringify({
+    listeners: { main: { address: 0, to: 'application' } },
+    upstreams: { application: target },
+    application: {
+      address: target,
+      inbound: 'main',
+      services: [{ name: '127.0.0.1', protocol: 'http' }],
+      withdrawWaitMs: 0,
+    },
+  })
+  const { token } = access.createToken('settee')
+  const app = createControlPlane()
+  const modules = app.modules.slice(1).map((one) => (one.name === 'access' ? access.module : one))
+  const plane = await startControlPlane(t, createApp({ name: 'settee' }).use(modules), {
+    argv: ['--mq.min-free=0', `--mq.target-token=${token}`, `--registry.check-token=${token}`],
+  })
+  const sidecar = await createApp({ name: 'web' })
+    .use([log, access.module, sidecarModule({ hasControlPlane: true }), dynamicSettings])
+    .start({ argv: ['--url', plane.url, '--log.level=off', '--mesh.document', document] })
+  t.after(() => sidecar.stop())
+  const address = listenerAddressOf(sidecar, 'mesh')
+  const post = async (path: string, fields: object) => {
+    const headers = { 'content-type': 'application/json' }
+    const body = JSON.stringify({ by: 'test', ...fields })
+    const { status, text } = await ask(plane.url, `/api/v1${path}`, {
+      method: 'POST',
+      headers,
+      body,
+    })
+    assert.equal(status, 200, text)
+  }
+  await brokerOf(plane.context).admin.subscribe('orders', 'hook', {
+    target: `http://${address}/hook`,
+    maxAttempts: 1,
+  })
+  await post('/mq/topics/orders/messages', { body: '{}' })
+  await post('/registry/add-instance', {
+    dataId: '127.0.0.1',
+    address,
+    check: 'http',
+    checkPath: '/health',
+  })
+  await until(() => paths.has('/hook') && paths.has('/health'))
 })

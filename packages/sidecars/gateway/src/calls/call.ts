@@ -1,4 +1,5 @@
 /** What a gateway knows of one call, and what it needs from the code for each protocol. */
+import type { Caller, Permission } from '@settee/kit/internal'
 import type { Exchange, Failure } from '@settee/mesh/internal/embed'
 import type { RequestHeaders } from '@settee/wire/internal'
 import type { ServiceProtocol } from '../config/model.ts'
@@ -9,6 +10,9 @@ export class Call {
   /** The other site; empty until it is known. */
   site = ''
   caller = ''
+  /** On the home side, for checking a stream again: the verified caller, and the right it needs. */
+  identity: Caller | undefined
+  permission: Permission | undefined
   /** The name in the request, and after the lookup the one in the gateway's file. */
   service = ''
   /** For a generic call, the method that it names. */

@@ -1,7 +1,7 @@
 /** The home side of calls: accepts local callers, checks their right, and sends the call over a link. */
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { nameAddressSettings } from '@settee/boot/internal'
-import { forwardedCallerHeader, type Permission } from '@settee/kit/internal'
+import { SetteeError, forwardedCallerHeader, type Permission } from '@settee/kit/internal'
 import { keepAlive, quote } from '@settee/mesh/internal/embed'
 import type { Exchange, Failure, FrameCall } from '@settee/mesh/internal/embed'
 import {
@@ -29,6 +29,7 @@ const noHeaders: readonly string[] = []
 export class HomeSide extends Side {
   readonly #imports: Imports
   readonly #proofWaiter: ProofWaiter
+  #stopWatchingAccess: (() => void) | undefined
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
 
   constructor(gateway: GatewayContext, imports: Imports) {
@@ -60,7 +61,32 @@ export class HomeSide extends Side {
     this.#imports.configure({ host, port: this.port!, advertise })
   }
 
+  override async start(): Promise<void> {
+    await super.start()
+    const { access } = this.gateway.ctx
+    this.proxy.listeners.get(this.name)!.accessControl = {
+      admit: () => undefined,
+      checkAgain: (request) => this.#checkAgain(request as Exchange),
+    }
+    this.#stopWatchingAccess = access.onChange(() => void this.proxy.runtime.accessVersion++)
+  }
+
+  /** Ends a stream whose caller has lost its right or its credential. */
+  #checkAgain(request: Exchange): void {
+    const { identity, permission } = this.callOf(request)
+    const isRevoked =
+      identity !== undefined && this.gateway.ctx.access.isRevoked(identity.credential)
+    const denial = isRevoked
+      ? new SetteeError('SETTEE_ACCESS_DENIED', false, "the caller's credential has been revoked", {
+          status: 403,
+        })
+      : permission?.check(identity)
+    if (denial?.retryable === false)
+      request.fail({ ...toFailure(denial), cause: 'DENIED', mayHaveRun: true })
+  }
+
   override async close(): Promise<void> {
+    this.#stopWatchingAccess?.()
     await this.#imports.withdraw()
     this.#server.close()
     await super.close()
@@ -158,7 +184,9 @@ export class HomeSide extends Side {
       return undefined
     }
     call.caller = caller?.name ?? anonymous
-    const denial = this.#permissionOf(found, call.method).check(caller)
+    call.identity = caller
+    call.permission = this.#permissionOf(found, call.method)
+    const denial = call.permission.check(caller)
     if (denial !== undefined) return toFailure(denial, denial.retryable ? 'OVERLOADED' : undefined)
     if (callerPattern.test(call.caller)) return undefined
     throw new Error('the name of its caller must be printable ASCII without "@"')

@@ -152,8 +152,11 @@ class CallSite {
       confirm: record,
       plain: record,
       echo: (value) => value,
-      async *watch(value) {
-        yield* [value, value]
+      async *watch(value, { signal }) {
+        yield value
+        if (value === 'wait')
+          await new Promise((resolve) => signal.addEventListener('abort', resolve))
+        yield value
       },
     })
     await server.start()

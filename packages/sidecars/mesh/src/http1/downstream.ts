@@ -1,7 +1,6 @@
 /** A client's HTTP/1.1 connection. It runs one request at a time, so responses keep their order. */
 import { BodyDecoder, HeadParser, isBadMessage } from '@settee/http1/internal'
 import type { Timer } from '@settee/kit/internal'
-import type { LogEntry } from '../access-log/entry.ts'
 import { createFailure } from '../core/failure.ts'
 import type { LinkHandler } from '../net/link.ts'
 import { LinkDownstream, type Downstream } from '../proxy/downstream.ts'
@@ -26,7 +25,8 @@ class Http1Downstream extends LinkDownstream implements Client {
   readonly #body = new BodyDecoder(this.#parser)
   #exchange: Http1Exchange | undefined
   #tunnel: LinkHandler | undefined
-  #tunnelLogEntry: LogEntry | undefined
+  /** The request that has opened the tunnel. */
+  #tunnelExchange: Http1Exchange | undefined
   #isHeld = false
   #isDraining = false
   #drainedCount = 0
@@ -89,7 +89,7 @@ class Http1Downstream extends LinkDownstream implements Client {
   }
 
   startTunnel(upstream: UpstreamConnection): void {
-    const entry = (this.#tunnelLogEntry = this.#exchange?.logEntry)
+    const entry = (this.#tunnelExchange = this.#exchange)?.logEntry
     this.#exchange = undefined
     this.#tunnel = copyBytes(this.link, upstream.link, entry?.received)
     upstream.tunnel(copyBytes(upstream.link, this.link, entry?.sent))
@@ -132,13 +132,15 @@ class Http1Downstream extends LinkDownstream implements Client {
     this.#exchange?.cancel()
     this.#tunnel?.onClose(error)
     this.bindings?.close()
-    this.#tunnelLogEntry?.write()
+    this.#tunnelExchange?.logEntry?.write()
   }
 
   override sweep(nowMs: number): void {
     super.sweep(nowMs)
     const { link } = this
-    if (link.isClosed || this.#tunnel !== undefined) return
+    if (link.isClosed) return
+    if (this.#tunnel !== undefined)
+      return this.endIfWithdrawn(this.#tunnelExchange?.findWithdrawal())
     this.bindings?.markUsed(nowMs)
     if (this.bindings?.isOutdated && !this.#isDraining) this.drain()
     if (this.#exchange !== undefined) return this.#exchange.sweep(nowMs)

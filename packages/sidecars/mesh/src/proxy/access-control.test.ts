@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
 import { createRpcClient, createRpcServer, defineContract, method, serverStream } from '@settee/rpc'
@@ -11,6 +12,7 @@ import { openClient, startServer, wires } from '../../test/support/frames.ts'
 import { listenFor, startSidecar, type TestConfig } from '../../test/support/sidecar.ts'
 import { createAuthority } from '../../test/support/tls.ts'
 import type { ApplicationConfig } from '../config/model.ts'
+import { defaultHealthCheck } from '../config/upstreams.ts'
 
 const timeoutMs = 30_000
 const bank = defineContract('shop.Bank', {
@@ -197,3 +199,47 @@ test('a route that responds itself answers only a caller who has the right', asy
   assert.equal(await get(await startOutbound(t, site, 'order', port)), '200 own')
   assert.match(await get(await startOutbound(t, site, 'mail', port)), /^403 SETTEE_ACCESS_DENIED/)
 })
+
+test('a WebSocket ends when its right is withdrawn, and outlasts other changes', async (t) => {
+  const site = new TestAccess(rulesFor('order', 'mail'))
+  const echo = createServer().on('upgrade', (_, socket) => {
+    socket.write('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n')
+    socket.on('error', () => {}).pipe(socket)
+  })
+  const config = { upstreams: { web: [await listenFor(t, echo)] }, application: inbound }
+  const { port } = await startSidecar(t, config, { access: site.access })
+  const open = async (name: string): Promise<Duplex> => {
+    const proof = site.createToken(name).access.proofFor('web')!
+    const headers = { connection: 'upgrade', upgrade: 'websocket', 'settee-caller': proof }
+    const [, socket] = await once(request({ port, headers, agent: false }).end(), 'upgrade')
+    t.after(() => (socket as Duplex).destroy())
+    return (socket as Duplex).on('error', () => {}).resume()
+  }
+  const [order, mail] = [await open('order'), await open('mail')]
+  site.setRules(rulesFor('order'))
+  await until(() => mail.destroyed)
+  order.write('still open')
+  assert.equal(String(await once(order, 'data')), 'still open')
+})
+
+for (const [check, allowed] of [
+  ['http', 'order'],
+  ['http', 'anonymous'],
+  ['grpc', 'order'],
+] as const) {
+  test(`a ${check} health check passes a rule that admits only ${allowed}`, async (t) => {
+    const site = new TestAccess({
+      contracts: { '*': { call: [] }, 'shop.Bank': { call: [allowed] } },
+    })
+    const protocol = check === 'http' ? 'http' : 'tri'
+    const application = { ...inbound, services: [{ ...services[0], name: 'shop.Bank', protocol }] }
+    const { port } = await setUp(t, site, { application } as Partial<TestConfig>)
+    const healthCheck = { ...defaultHealthCheck, check, path: check === 'http' ? '/' : '' }
+    const upstreams = { 'shop.Bank': { endpoints: [port], healthCheck } }
+    const { access } = site.createToken('order')
+    const { sidecar } = await startSidecar(t, { upstreams, application: outbound }, { access })
+    const [endpoint] = sidecar.proxy.runtime.endpoints
+    await until(() => endpoint!.isChecked)
+    assert.equal(endpoint!.problem, undefined)
+  })
+}

@@ -6,6 +6,7 @@ import { unescape } from 'node:querystring'
 import { accessNameOf, callerProofHeader, forwardedCallerHeader } from '@settee/kit/internal'
 import { messageOf, openAccess } from '@settee/kit/internal'
 import type { Access, Caller, SetteeError } from '@settee/kit/internal'
+import { grpcHealthContract } from '@settee/registry/internal/check-identity'
 import { ConnectionCallers, findCaller } from '@settee/wire/internal'
 import { proofContractHeader, ProofWaiter } from '@settee/wire/internal'
 import type { ApplicationConfig } from '../config/model.ts'
@@ -20,6 +21,7 @@ export interface CheckedRequest extends FilterRequest {
   readonly runtime: Pick<Runtime, 'access'>
   readonly isDone: boolean
   caller: Caller | undefined
+  provenContract?: string | undefined
   readCalledMethod?(isEnforced: boolean): string
   fail(failure: Failure): void
 }
@@ -30,8 +32,11 @@ export interface AccessControl {
   admit(request: CheckedRequest): Failure | Promise<Failure | undefined> | undefined
   /** Ends a running request whose caller has lost the right to it. */
   checkAgain?(request: CheckedRequest): void
+  /** Returns why the connection that a request has opened, such as a WebSocket, must end. */
+  findWithdrawal?(request: CheckedRequest): Failure | undefined
 }
 
+const healthPath = `/${grpcHealthContract}/Check`
 const identifierPattern = /^[\p{L}\p{N}_$]*/u
 const callersBySource = new WeakMap<ClientConnection, ConnectionCallers>()
 
@@ -84,11 +89,15 @@ class InboundControl implements AccessControl {
   }
 
   checkAgain(request: CheckedRequest): void {
-    const failure = this.#check(request)
+    const failure = this.findWithdrawal(request)
     if (failure !== undefined) request.fail({ ...failure, cause: 'DENIED', mayHaveRun: true })
   }
 
-  #check(request: CheckedRequest): Failure | undefined {
+  findWithdrawal(request: CheckedRequest): Failure | undefined {
+    return this.#check(request, true)
+  }
+
+  #check(request: CheckedRequest, isRunning = false): Failure | undefined {
     const access = this.#access
     let contract: string, method: string, others: readonly string[] | undefined
     try {
@@ -96,7 +105,7 @@ class InboundControl implements AccessControl {
     } catch (error) {
       return createFailure('BAD_REQUEST', `access rules cannot be applied: ${messageOf(error)}`)
     }
-    const caller = findCaller(access, contract, request, callersOf(request.source))
+    const caller = findCaller(access, contract, request, callersOf(request.source), isRunning)
     if (caller instanceof Error) return toFailure(caller)
     request.caller = caller
     let refusal = access.permission('call', contract, method).check(caller)
@@ -119,12 +128,14 @@ class InboundControl implements AccessControl {
     const [, first = '', segment = ''] = path.split('/', 3)
     if (service === '' && !this.#interfaceNames.includes(first)) {
       const services = this.#httpServices
-      return [
-        services.includes(request.host) ? request.host : services[0]!,
-        request.method,
-        services,
-      ]
+      // The rules of all these services apply, so the client may choose the one that it proves.
+      const named = findProvenName(request, services)
+      const contract = services.includes(request.host) ? request.host : (named ?? services[0]!)
+      return [contract, request.method, services]
     }
+    // Whoever may call one of the services may check their health.
+    const checked = path === healthPath ? findProvenName(request, this.#interfaceNames) : undefined
+    if (checked !== undefined) return [checked, '']
     // Triple's REST paths may have a suffix after the method, as in `refund.json`.
     const method = identifierPattern.exec(unescape(segment))![0]
     const isHidden = method.startsWith('$invoke') || (service !== '' && segment !== request.method)
@@ -138,10 +149,17 @@ class InboundControl implements AccessControl {
   }
 }
 
+/** Returns the contract that the request's proof claims to be for, if it is one of `names`. */
+function findProvenName(request: CheckedRequest, names: readonly string[]): string | undefined {
+  const name = request.header(proofContractHeader)
+  return name === undefined ? undefined : names.find((one) => encodeURI(one) === name)
+}
+
 function addProof(request: CheckedRequest): Failure | undefined {
   const contract = accessNameOf(request.service) || request.host
   const proof = contract === '' ? undefined : request.runtime.access.proofFor(contract)
   if (proof === undefined) return undefined
+  request.provenContract = contract
   try {
     request.setHeader(callerProofHeader, proof)
     if (request.protocol !== 'bolt') request.setHeader(proofContractHeader, encodeURI(contract))

@@ -36,6 +36,8 @@ const retryBackoff: BackoffOptions = { minMs: 37.5, maxMs: Infinity, jitter: 2 /
 const minRetryTimeMs = 50
 
 export abstract class Attempts extends TimedRequest implements MeshRequest {
+  /** The contract for which the sidecar has added its proof. */
+  provenContract?: string | undefined
   abstract readonly protocol: Protocol
   abstract readonly service: string
   abstract readonly method: string
@@ -198,6 +200,7 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
     if (!(cluster instanceof Cluster)) return this.fail(cluster)
     this.#cluster = cluster
     cluster.lastUsedMs = nowMs
+    cluster.provenContract = this.provenContract ?? cluster.provenContract
     if (cluster.isResolved) this.#attempt(cluster, nowMs)
     else this.#awaitEndpoints(cluster)
   }

@@ -1,4 +1,5 @@
 /** A client's connection, in any protocol. */
+import type { Failure } from '../core/failure.ts'
 import type { Protocol } from '../config/model.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 import type { Source } from './listener-state.ts'
@@ -80,6 +81,11 @@ export abstract class LinkDownstream implements Downstream, LinkHandler {
 
   destroy(): void {
     this.link.destroy()
+  }
+
+  /** Closes a tunnel whose caller has lost the right to it. */
+  protected endIfWithdrawn(withdrawal: Failure | undefined): void {
+    if (withdrawal !== undefined) this.refuse(withdrawal.message)
   }
 
   /** Closes the connection at once, and tells the operator why. */

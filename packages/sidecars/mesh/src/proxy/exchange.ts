@@ -123,6 +123,16 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     this.source.listener.accessControl?.checkAgain?.(this)
   }
 
+  /** For a request that has become a tunnel: returns why its caller may no longer use it. */
+  findWithdrawal(): Failure | undefined {
+    if (this.#accessVersion === this.runtime.accessVersion) return undefined
+    const failure = this.source.listener.accessControl?.findWithdrawal?.(this)
+    // Such a refusal only means that the check must be repeated.
+    if (failure?.cause === 'OVERLOADED') return undefined
+    this.#accessVersion = this.runtime.accessVersion
+    return failure
+  }
+
   #runFilters(nowMs: number): void {
     const { runtime } = this
     if (this.filters.length === 0) return this.#findRoute(nowMs)

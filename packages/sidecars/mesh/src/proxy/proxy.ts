@@ -152,6 +152,7 @@ export class MeshProxy {
     this.#prepared = prepared
     runtime.limits = config.limits
     runtime.tracing = config.tracing
+    runtime.addsProofs = config.application?.outbound !== undefined
     const upstreams = config.upstreams.map((one) => {
       const known = this.upstreams.get(one.name)
       const tls = prepared.connectors.get(one.name)

@@ -87,6 +87,8 @@ export class Runtime<
   unsentBytes = 0
   /** Grows with each change of access rules, tokens or revocations. */
   accessVersion = 0
+  /** Whether the proxy calls others on behalf of an application, with the proof of its token. */
+  addsProofs?: boolean
   /** The lines of access logs that were lost. */
   droppedLogLines?: number
   /** Set once a listener has had an access log. Resolves when no line waits any more. */

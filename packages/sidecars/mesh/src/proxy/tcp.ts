@@ -62,6 +62,12 @@ class TcpDownstream extends LinkDownstream {
     this.#upstream!.socket.once('close', () => timer.cancel())
   }
 
+  override sweep(nowMs: number): void {
+    super.sweep(nowMs)
+    if (this.#copy !== undefined && !this.link.isClosed)
+      this.endIfWithdrawn(this.#exchange.findWithdrawal())
+  }
+
   /** The proxy cannot know where a message ends, so the connection lives until the drain ends. */
   drain(): void {}
 }

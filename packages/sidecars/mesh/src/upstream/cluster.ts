@@ -1,4 +1,5 @@
 /** A list of endpoints that serve the same requests, with the balancing of `rpc`. */
+import { accessNameOf } from '@settee/kit/internal'
 import { parseEndpoint } from '@settee/registry/internal'
 import {
   defaultRouting,
@@ -28,6 +29,8 @@ export class Cluster {
   /** False until the first list has arrived. */
   isResolved = false
   lastUsedMs: number
+  /** The contract for which the latest request to this cluster had the sidecar's proof. */
+  provenContract?: string | undefined
   stopWatching: (() => void) | undefined
   readonly #upstream: EndpointOwner
 
@@ -95,8 +98,16 @@ export class Cluster {
       onChange: () => this.router.invalidate(),
       onOutdated: (outdated) => this.#replace((endpoint) => endpoint === outdated),
       isJoining: this.members.length > 0,
+      listContracts: () => this.#listContracts(),
       predecessor,
     })
+  }
+
+  #listContracts(): readonly string[] {
+    const { runtime, config } = this.#upstream
+    if (runtime.addsProofs !== true) return []
+    const name = config.source.kind === 'registry' ? accessNameOf(this.name) : config.name
+    return [this.provenContract ?? '', name]
   }
 
   #createRouter(): Router<Member> {

@@ -4,6 +4,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { messageOf, type Timer } from '@settee/kit/internal'
 import type { RoutedEndpoint } from '@settee/rpc/internal/routing'
 import { formatAddress } from '@settee/wire/internal'
+import { CheckIdentity } from '@settee/registry/internal/check-identity'
 import type { HealthCheckConfig, Protocol, UpstreamConfig } from '../config/model.ts'
 import { createPlaceholder, dialledEvent } from '../net/dialled.ts'
 import { Link } from '../net/link.ts'
@@ -37,6 +38,8 @@ export interface EndpointOptions {
   readonly onOutdated: (endpoint: Endpoint) => void
   /** Whether other endpoints are already serving, so that requests need not rely on this one. */
   readonly isJoining: boolean
+  /** The names under which the endpoint's access rules may admit this sidecar. */
+  readonly listContracts?: () => readonly string[]
   /** The endpoint that this one replaces. Its last health check still counts. */
   readonly predecessor?: Endpoint | undefined
 }
@@ -98,7 +101,7 @@ export class Endpoint implements RoutedEndpoint {
       })
     }
     const { healthCheck } = upstream.config
-    if (healthCheck !== undefined) this.#startChecks(healthCheck, predecessor)
+    if (healthCheck !== undefined) this.#startChecks(healthCheck, options)
   }
 
   get isReading(): boolean {
@@ -199,7 +202,7 @@ export class Endpoint implements RoutedEndpoint {
     this.#onChange()
   }
 
-  #startChecks(config: HealthCheckConfig, predecessor: Endpoint | undefined): void {
+  #startChecks(config: HealthCheckConfig, { predecessor, listContracts }: EndpointOptions): void {
     const { host, upstream } = this
     const { tls } = upstream
     const hasResult = predecessor?.isChecked === true && predecessor.#stopChecks !== undefined
@@ -220,9 +223,10 @@ export class Endpoint implements RoutedEndpoint {
     }
     // Another port is usually a plain one for management.
     const usesTls = config.check === 'https' || (config.check !== 'tcp' && port === this.port)
+    const identity = listContracts && new CheckIdentity(this.#runtime.access, listContracts)
     this.#stopChecks = watchHealth(
       this.address,
-      { ...config, open: tls !== undefined && usesTls ? open : undefined },
+      { ...config, identity, open: tls !== undefined && usesTls ? open : undefined },
       this.#runtime.clock,
       onResult,
       hasResult ? lastProblem === undefined : undefined,

@@ -14,12 +14,12 @@ const firstThresholds = { healthyAfter: 1, unhealthyAfter: 1 }
  */
 export function watchHealth(
   address: string,
-  config: HealthCheckConfig & Pick<Probed, 'open'>,
+  config: HealthCheckConfig & Pick<Probed, 'open' | 'identity'>,
   clock: Clock,
   onChange: (problem: string | undefined) => void,
   wasHealthy?: boolean,
 ): () => void {
-  const { check, path: checkPath, port: checkPort, timeoutMs, open } = config
+  const { check, path: checkPath, port: checkPort, timeoutMs, open, identity } = config
   let health: Streak = { state: 'unknown', streak: 0 }
   if (wasHealthy !== undefined) health = { state: wasHealthy ? 'healthy' : 'unhealthy', streak: 0 }
   let isStopped = false
@@ -33,7 +33,10 @@ export function watchHealth(
       const { probe } = await import('@settee/registry/internal/probes')
       if (isStopped) return undefined
       timer = clock.after(timeoutMs, () => controller.abort())
-      await probe({ address, check, checkPath, checkPort, timeoutMs, open }, controller.signal)
+      await probe(
+        { address, check, checkPath, checkPort, timeoutMs, open, identity },
+        controller.signal,
+      )
       return undefined
     } catch (error) {
       const reason = controller.signal.aborted ? `no answer in ${timeoutMs} ms` : messageOf(error)

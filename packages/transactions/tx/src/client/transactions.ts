@@ -1,6 +1,7 @@
 /** The transaction client that all modules of an application share. */
 import type { AppContext } from '@settee/boot/internal'
 import { isServiceToken, onNewToken } from '@settee/kit/internal'
+import { proofAudience } from '../protocol/proof.ts'
 import { createTx, type Tx, type TxOptions } from './tx.ts'
 
 const sharedKey = Symbol.for('settee.transactions')
@@ -33,7 +34,7 @@ export function transactions(
       address: controlPlane.addressOf('tx'),
       access: {
         proofFor: (audience) => ctx.access.proofFor(audience) ?? findOwnToken(ctx),
-        onNewToken: (listener) => onNewToken(ctx.token, listener),
+        onNewToken: (listener) => onNewIdentity(ctx, listener),
       },
       clock,
       random,
@@ -51,4 +52,22 @@ export function transactions(
  */
 function findOwnToken({ token }: AppContext): string | undefined {
   return isServiceToken(token.reveal()) ? token.reveal() : undefined
+}
+
+/**
+ * Also calls `listener` when old proofs are turned off, because a follower repeats the client's last
+ * registration to each new leader.
+ */
+function onNewIdentity({ token, access }: AppContext, listener: () => void): () => void {
+  const findForm = () => access.proofFor(proofAudience)?.split('.', 1)[0]
+  let form = findForm()
+  const stops = [
+    onNewToken(token, listener),
+    access.onChange(() => {
+      if (form === findForm()) return
+      form = findForm()
+      listener()
+    }),
+  ]
+  return () => stops.forEach((stop) => stop())
 }

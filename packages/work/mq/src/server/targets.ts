@@ -9,6 +9,8 @@ import { once } from 'node:events'
 import { createProver } from '@settee/access/internal'
 import { contextHeaders, type AppContext } from '@settee/boot/internal'
 import {
+  callerProofHeader,
+  type Access,
   defineContract,
   isSetteeError,
   messageOf,
@@ -18,7 +20,7 @@ import {
 import type { Secret } from '@settee/kit/internal'
 import { createRegistryClient, type RegistryClient } from '@settee/registry/internal'
 import { createRpcClient, type RpcClient } from '@settee/rpc/internal'
-import { fetchOutside } from '@settee/wire/internal'
+import { proofContractHeader, fetchOutside } from '@settee/wire/internal'
 import { Consumer, type Handler, type Source } from '../client/consumer.ts'
 import { toPlainJson } from '../client/exact-json.ts'
 import { decodeBody } from '../client/topic.ts'
@@ -123,7 +125,10 @@ export class Targets {
   #createHttpHandler(url: string): Handler<unknown> {
     // Errors show only the origin, because path and query may hold secrets. For the same reason
     // this avoids `createFetch`, which puts the path into traces.
-    const { origin } = new URL(url)
+    const { origin, hostname } = new URL(url)
+    const prove = this.#createProver(this.#token.reveal())
+    /** Set when a sidecar has refused an anonymous delivery. Other targets never get a proof. */
+    let needsProof = false
     return async (content, { idempotencyKey, id, topic, tag, attempt, signal }) => {
       const body = content as Uint8Array<ArrayBuffer>
       const headers = {
@@ -136,16 +141,37 @@ export class Targets {
         'settee-attempt': String(attempt),
       }
       const request = { method: 'POST', headers, body, signal }
-      const response = await fetchOutside(url, request, this.#ctx.env).catch((error: unknown) => {
-        const cause = (error as Error).cause ?? error
-        const reason = `${origin}: ${messageOf(cause)}`
-        const isConnectionLost = connectionLostCodes.has((cause as { code: string }).code)
-        throw mqError('SETTEE_MQ_REFUSED', isConnectionLost ? lossReason(reason) : reason)
-      })
-      await response.body?.cancel()
+      // If anyone may send to the topic, the token would let anyone call the target.
+      const proof = this.#ctx.access.isEnforced?.('send', topic) ? prove(hostname) : undefined
+      const identity = proof && {
+        [callerProofHeader]: proof,
+        [proofContractHeader]: encodeURI(hostname),
+      }
+      const send = (isIdentified: boolean) =>
+        this.#post(url, { ...request, headers: { ...headers, ...(isIdentified && identity) } })
+      const wasIdentified = needsProof
+      let response = await send(wasIdentified)
+      if (identity && response.headers.get('settee-error') === 'SETTEE_ACCESS_DENIED')
+        response = await send((needsProof = !wasIdentified))
       if (!response.ok)
         throw mqError('SETTEE_MQ_REFUSED', `${origin} responded with status ${response.status}`)
     }
+  }
+
+  /** Discards the body of the response. */
+  async #post(url: string, request: Parameters<typeof fetchOutside>[1]): Promise<Response> {
+    const response = await fetchOutside(url, request, this.#ctx.env).catch((error: unknown) => {
+      const cause = (error as Error).cause ?? error
+      const reason = `${new URL(url).origin}: ${messageOf(cause)}`
+      const isConnectionLost = connectionLostCodes.has((cause as { code: string }).code)
+      throw mqError('SETTEE_MQ_REFUSED', isConnectionLost ? lossReason(reason) : reason)
+    })
+    await response.body?.cancel()
+    return response
+  }
+
+  #createProver(token: string): Access['proofFor'] {
+    return this.#ctx.access.proverOf?.(token) ?? createProver(token)
   }
 
   #createRpcHandler(topic: string, target: string): Handler<unknown> {
@@ -201,7 +227,7 @@ export class Targets {
       tracer,
       meter,
       admission,
-      access: { proofFor: createProver(usesToken ? this.#token.reveal() : '') },
+      access: { proofFor: this.#createProver(usesToken ? this.#token.reveal() : '') },
     })
     this.#rpcClients.set(usesToken, rpc)
     return rpc

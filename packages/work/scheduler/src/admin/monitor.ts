@@ -19,7 +19,7 @@ import {
 import type { WhyKind } from '../statuses.ts'
 
 type ModuleIncident = Omit<Incident, 'module'>
-type Problem = 'dead' | 'unserved' | 'undeclared' | 'unplanned' | 'ahead' | 'crowded'
+type Problem = 'dead' | 'unserved' | 'undeclared' | 'unplanned' | 'ahead' | 'crowded' | 'stopped'
 
 /**
  * A group of jobs with the same problem and cause. `job` and `firing` describe the first job in the
@@ -66,6 +66,7 @@ const remedies: Readonly<Record<string, string>> = {
   noHandler: 'deploy the handler, or remove the job if it was deleted from the code',
   noMatch: 'start a matching worker, or edit the job',
   denied: 'grant the right "run" in the access rules, or start a worker that has it',
+  stopped: 'restore the right, or remove the job',
   undeclared: 'deploy its code, create it with "settee job add", or cancel its firings',
   unplanned: 'create the calendar with "settee job set-calendar", or edit the job',
   ahead: 'if the clock is correct now, run "settee job replay NAME now"',
@@ -176,12 +177,13 @@ export class JobMonitor {
     if (job.cursor > now + incidentDelayMs) return 'ahead'
     const needsWorker = job.plan === 'due' || (job.backlog?.activeCount ?? 0) > 0
     if (needsWorker && roster.workersOf(job).length === 0) return 'unserved'
+    if (this.#scheduler.findStopReason(job) !== undefined) return 'stopped'
     return job.plan === 'crowded' && job.dueAt < now - incidentDelayMs ? 'crowded' : undefined
   }
 
   #causeKeyOf(problemKind: Problem, job: Job): string {
     const { roster, catalog } = this.#scheduler
-    if (problemKind === 'undeclared') return job.name
+    if (problemKind === 'undeclared' || problemKind === 'stopped') return job.name
     if (problemKind === 'unplanned') return catalog.unplanned.get(job)!
     if (problemKind === 'unserved' && roster.isRestricted(job)) return job.name
     return problemKind === 'ahead' ? '' : roster.poolOf(job.policy).key
@@ -330,7 +332,10 @@ export class JobMonitor {
     const kind =
       problemKind === 'unserved' ? findMissingWorkerCause(this.#scheduler, job) : problemKind
     const why = buildReason(kind, job, { problem: cause })
-    const message = `${subject} cannot run: ${why.message}; ${remedies[kind]!.replace('NAME', job.name)}`
-    return { id, kind, values: { jobs, ...why.values }, message, since: this.#scheduler.now, page }
+    const problem = kind === 'stopped' ? this.#scheduler.findStopReason(job) : undefined
+    const reason = problem === undefined ? why.message : `${why.message} (${problem})`
+    const message = `${subject} cannot run: ${reason}; ${remedies[kind]!.replace('NAME', job.name)}`
+    const values = { jobs, ...why.values, ...(problem !== undefined && { problem }) }
+    return { id, kind, values, message, since: this.#scheduler.now, page }
   }
 }

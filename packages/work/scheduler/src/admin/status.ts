@@ -126,6 +126,7 @@ export function delayCauseOf(scheduler: Scheduler, job: Job, firing?: Firing): W
   if (job.isPaused && firing?.phase === 'queued' && isQueuedBehindPausedFiring(firing))
     return 'overlapPaused'
   if (scheduler.roster.workersOf(job).length === 0) return findMissingWorkerCause(scheduler, job)
+  if (firing === undefined && scheduler.findStopReason(job) !== undefined) return 'stopped'
   if (firing === undefined) return job.plan === 'crowded' ? 'crowded' : 'behind'
   if (firing.phase === 'queued') return 'overlap'
   const run = firing.runs.find(({ phase }) => phase === 'ready')

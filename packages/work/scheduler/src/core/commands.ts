@@ -52,6 +52,7 @@ export const policy = cachedJsonField(defaultPolicy, {
   ...defaultPolicy,
   pastShards: undefined,
   heldAt: undefined,
+  owner: undefined,
 })
 export const specFields = { timing, policy, payload: text, declared: text, edits: text }
 const attempt = { run: uint, token: uint }

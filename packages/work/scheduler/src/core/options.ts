@@ -102,6 +102,19 @@ export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backof
    * firing; see `findRepeatedTime`.
    */
   readonly heldAt?: number | undefined
+  /**
+   * Written by the scheduler; not an option. The application that has stored the schedule. Absent if
+   * an operator or release 0.2.0 has stored it.
+   */
+  readonly owner?: ScheduleOwner | undefined
+}
+
+/** @format */
+export interface ScheduleOwner {
+  /** The name in access rules, which may be `anonymous`. */
+  readonly name: string
+  /** The fingerprint, if a certificate has identified the owner. */
+  readonly certificate?: string
 }
 
 /** All options that code or an operator can set for a job. */
@@ -249,11 +262,15 @@ export function definitionOf({ timing, policy, payload }: Spec): Definition {
 /** Changes to a definition; null removes an option. */
 export type Edits = { readonly [Name in keyof Definition]?: Definition[Name] | null }
 
+export function setsSchedule(edits: Edits): boolean {
+  return scheduleOptionNames.some((name) => (edits[name] ?? null) !== null)
+}
+
 /** Merges edits. A new kind of schedule, such as `cron` after `at`, replaces the old one. */
 export function mergeEdits(before: Edits, after: Edits): Edits {
-  const setsSchedule = scheduleOptionNames.some((name) => (after[name] ?? null) !== null)
+  const isNewSchedule = setsSchedule(after)
   const keptEntries = Object.entries(before).filter(
-    ([name]) => !(setsSchedule && scheduleOptionNames.includes(name as 'at')),
+    ([name]) => !(isNewSchedule && scheduleOptionNames.includes(name as 'at')),
   )
   return { ...Object.fromEntries(keptEntries), ...after }
 }

@@ -29,6 +29,8 @@ export interface Ports {
   readonly decide: Decide
   /** Returns undefined if the job's schedule cannot be computed. */
   readonly timetableOf: (job: Job) => Timetable | undefined
+  /** Whether the owner of the job's schedule still has the right to it. Default: true. */
+  readonly mayFire?: (job: Job) => boolean
 }
 
 /**
@@ -51,7 +53,7 @@ export class Planner {
   /** The queues for which a worker may be available, in round-robin order. */
   readonly #roundRobin = new Queue<DueQueue>()
   #jobsAtLimit: Job[] = []
-  /** Due jobs that no connected worker has the right to run. They wait as if there were none. */
+  /** Due jobs whose workers or owner lack a right. They wait as if there were no worker. */
   readonly #deniedJobs = new Set<Job>()
   #rosterVersion = 0
 
@@ -92,7 +94,7 @@ export class Planner {
 
   /** Processes up to about `budget` deferred firings, and up to about `budget` scheduled times. */
   step(now: number, budget: number): void {
-    const { roster, decide } = this.#ports
+    const { roster, decide, mayFire } = this.#ports
     for (
       let remaining = budget;
       remaining > 0 && this.#deferredFirings.minKey <= now;
@@ -109,7 +111,8 @@ export class Planner {
       if (members.length === 0) continue
       const job = queue.jobs.shift()!
       if (job.plan === 'due' && roster.poolOf(job.policy).key === key) {
-        if (roster.workersOf(job).length === 0) this.#deniedJobs.add(job)
+        if (roster.workersOf(job).length === 0 || mayFire?.(job) === false)
+          this.#deniedJobs.add(job)
         else remaining -= this.#fire(job, now)
       }
       if (queue.jobs.length > 0) this.#roundRobin.push(queue)

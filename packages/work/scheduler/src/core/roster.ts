@@ -1,10 +1,13 @@
 /** The known workers. They register again after a restart, so the journal does not store them. */
 import { anyHandler, type Offer, type Profile } from '../protocol/worker-api.ts'
-import type { Policy } from './options.ts'
+import type { Policy, ScheduleOwner } from './options.ts'
 import type { Job, Run } from './state.ts'
 
 /** Returns the refusal, or undefined if the access rules allow the action. */
-export type JobRights = (action: 'enqueue' | 'run', job: string) => Error | undefined
+export type JobRights = ((action: 'enqueue' | 'run', job: string) => Error | undefined) & {
+  /** Whose rights they are. Absent for the control plane itself. */
+  readonly owner?: ScheduleOwner
+}
 
 export const allRights: JobRights = () => undefined
 

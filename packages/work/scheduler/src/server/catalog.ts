@@ -13,6 +13,7 @@ import {
   definitionOf,
   hasSchedule,
   mergeEdits,
+  setsSchedule,
   specOf,
   timingOf,
 } from '../core/options.ts'
@@ -26,6 +27,7 @@ import {
   planScheduleChange,
   type ScheduleChangePlan,
 } from '../core/reschedule.ts'
+import type { JobRights } from '../core/roster.ts'
 import type { Job } from '../core/state.ts'
 import type { Timetable } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -33,7 +35,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
 import type { Offer } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
-import { checkDeclaration } from './job-access.ts'
+import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 type Dependencies = Pick<
@@ -126,7 +128,11 @@ export class Catalog {
     replacesEdits = false,
     pauses = false,
   ): Promise<void> {
-    await this.#define({ ...this.draft(name, edits, replacesEdits), pauses })
+    const draft = { ...this.draft(name, edits, replacesEdits), pauses }
+    // A schedule that an operator has set needs no application's right.
+    await this.#define(
+      edits !== 'reset' && setsSchedule(edits) ? withOwner(draft, undefined) : draft,
+    )
     this.#reconciledVersion = 0
   }
 
@@ -336,7 +342,7 @@ export class Catalog {
         }
         newestOptions.set(`${job}/${app}`, offer.options)
         try {
-          this.#declare(app, offer, drafts)
+          this.#declare(app, offer, rights, drafts)
         } catch (error) {
           refuse(job, app, error)
         }
@@ -350,6 +356,7 @@ export class Catalog {
   #declare(
     app: string,
     { name, options, payload }: Offer,
+    rights: JobRights,
     drafts: Map<string, Content<'define'>>,
   ): void {
     const job = this.#scheduler.state.jobs.get(name)
@@ -365,8 +372,14 @@ export class Catalog {
       handler: name,
       payload,
     })
-    if (declared !== job?.declared)
-      drafts.set(name, this.#buildDefinition(name, declared, job ? editsOf(job) : {}, drafts))
+    const [edits, isUnchanged] = [job ? editsOf(job) : {}, declared === job?.declared]
+    const ownsSchedule = setsSchedule(JSON.parse(options) as Edits) && !setsSchedule(edits)
+    const scheduleOwner = ownsSchedule ? findOwner(job, rights, isUnchanged) : undefined
+    if (!isUnchanged || JSON.stringify(scheduleOwner) !== JSON.stringify(job?.policy.owner))
+      drafts.set(
+        name,
+        withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner),
+      )
   }
 
   #buildDefinition(
@@ -395,7 +408,7 @@ export class Catalog {
       job && (job.policy.shards === policy.shards ? job.policy.pastShards : this.#recordShards(job))
     const spec = {
       timing: timings.share({ ...timing, window: job?.timing.window }),
-      policy: policies.share({ ...policy, pastShards }),
+      policy: policies.share({ ...policy, pastShards, owner: job?.policy.owner }),
       payload: payload.toWellFormed(),
     }
     return {

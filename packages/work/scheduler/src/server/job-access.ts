@@ -1,17 +1,60 @@
 /** Applies the access rules to jobs, for every protocol that applications use. */
 import type { Access, Caller } from '@settee/kit/internal'
-import { hasSchedule, timingOf, type JobOptions } from '../core/options.ts'
+import { policy as policies, type Content } from '../core/commands.ts'
+import { hasSchedule, timingOf, type JobOptions, type ScheduleOwner } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
-import type { State } from '../core/state.ts'
+import type { Job, State } from '../core/state.ts'
 import type { PutRequest } from '../protocol/managed.ts'
 import type { Offer } from '../protocol/worker-api.ts'
 
+const anonymous = 'anonymous'
+
 /** Rules name a job without its version, so `saga:deliver` covers all versions of that saga. */
 export function rightsOf(access: Access, caller: Caller | undefined): JobRights {
-  return (action, job) => {
+  const check: JobRights = (action, job) => {
     const end = job.indexOf('@')
     return access.permission(action, end < 0 ? job : job.slice(0, end)).check(caller)
   }
+  const certificate = caller?.verifiedBy === 'certificate' && { certificate: caller.credential }
+  return Object.assign(check, { owner: { name: caller?.name ?? anonymous, ...certificate } })
+}
+
+/** Returns why the job's schedule must not fire; undefined if it may. */
+export function findScheduleDenial(
+  access: Access,
+  { name, policy, timing }: Job,
+): string | undefined {
+  const { owner, app, handler, next } = policy
+  if (owner === undefined) return undefined
+  const caller = callerOf(owner)
+  if (owner.certificate !== undefined && access.isRevoked(owner.certificate))
+    return `the certificate of "${owner.name}" has been revoked`
+  // The schedule belongs to the service and not to one token, so that a token can be replaced.
+  if (caller?.verifiedBy === 'token' && access.hasToken?.(owner.name) === false)
+    return `all tokens of "${owner.name}" have been revoked`
+  const rights = rightsOf(access, caller)
+  for (const one of [name, ...(timing.window ? [`${app}:${handler}`] : []), ...next]) {
+    const denial = rights('enqueue', one)
+    if (denial !== undefined) return denial.message
+  }
+  return undefined
+}
+
+function callerOf({ name, certificate }: ScheduleOwner): Caller | undefined {
+  if (certificate !== undefined) return { name, verifiedBy: 'certificate', credential: certificate }
+  return name === anonymous ? undefined : { name, verifiedBy: 'token', credential: '' }
+}
+
+/** Returns the owner that a job has after a worker has declared it. */
+export function findOwner(
+  job: Job | undefined,
+  { owner }: JobRights,
+  isUnchanged: boolean,
+): ScheduleOwner | undefined {
+  const current = job?.policy.owner
+  // The same declaration from a process without an identity takes nothing over.
+  if (isUnchanged && (owner === undefined || (owner.name === anonymous && !current))) return current
+  return owner
 }
 
 /** @throws SETTEE_ACCESS_DENIED. */
@@ -44,4 +87,11 @@ export function namesReachedBy({ jobs }: State, request: PutRequest): string[] {
   for (const { name, policy, timing } of jobs.values())
     if (policy.app === app && policy.handler === handler && !timing.window) names.push(name)
   return names
+}
+
+export function withOwner(
+  draft: Content<'define'>,
+  owner: ScheduleOwner | undefined,
+): Content<'define'> {
+  return { ...draft, policy: policies.share({ ...draft.policy, owner }) }
 }

@@ -1,6 +1,12 @@
 /** The scheduler's side of protocol/managed.ts. */
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
-import { hasSchedule, specOf, type JobOptions, type Spec } from '../core/options.ts'
+import {
+  hasSchedule,
+  specOf,
+  type JobOptions,
+  type ScheduleOwner,
+  type Spec,
+} from '../core/options.ts'
 import { allRights } from '../core/roster.ts'
 import type { Job } from '../core/state.ts'
 import type { TimeWindow, Timing } from '../core/timing.ts'
@@ -11,7 +17,7 @@ import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.t
 import { batchLength } from '../protocol/worker-api.ts'
 import { timetableOf } from '../time/timetable.ts'
 import type { Catalog } from './catalog.ts'
-import { namesReachedBy, requireEnqueue } from './job-access.ts'
+import { findOwner, namesReachedBy, requireEnqueue } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 type Dependencies = Pick<SchedulerCore, 'state' | 'writer' | 'log' | 'now'> & {
@@ -49,10 +55,12 @@ export class ManagedJobs {
       const options = JSON.parse(request.options) as JobOptions
       const spec = specOf(name, { ...options, app, handler, payload })
       // Every replica may put the same job at each start. That must not drop due or running times.
-      if (exists && isUnlimited(request) && job!.payload === payload) return true
+      if (exists && isUnlimited(request) && job!.payload === payload)
+        return this.#changeOwner(job!, findOwner(job, rights, true)).then(() => true)
+      const policy = { ...spec.policy, owner: rights.owner }
       const window = planWindow(spec.timing, request, this.#scheduler.now, job?.firedAt ?? 0)
       const at = hasSchedule(spec.timing) ? 0 : window.first
-      await this.#replace(name, { ...spec, timing: { ...spec.timing, at, window } })
+      await this.#replace(name, { ...spec, policy, timing: { ...spec.timing, at, window } })
       return true
     })
   }
@@ -111,6 +119,20 @@ export class ManagedJobs {
   #hasEnded(job: Job): boolean {
     if (job.timing.window === undefined || job.backlog !== undefined) return false
     return this.#scheduler.catalog.timetableOf(job)?.next(job.cursor) === Infinity
+  }
+
+  async #changeOwner(job: Job, owner: ScheduleOwner | undefined): Promise<void> {
+    if (JSON.stringify(owner) === JSON.stringify(job.policy.owner)) return
+    const { name, version, timing, payload, declared, edits } = job
+    const policy = policies.share({ ...job.policy, owner })
+    const spec = { timing, policy, payload, declared, edits }
+    await this.#scheduler.writer.submit('define', {
+      job: name,
+      version,
+      ...spec,
+      cursor: 0,
+      pauses: false,
+    })
   }
 
   /** Cancels the open firings, because they would run with the new payload. */

@@ -9,6 +9,8 @@
 import type { AppContext } from '@settee/boot/internal'
 import type { Replica } from '@settee/journal/internal'
 import {
+  openAccess,
+  type Access,
   isSetteeError,
   runRequest,
   type Clock,
@@ -22,7 +24,7 @@ import { totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
 import { allRights, Roster } from '../core/roster.ts'
-import { keyOf, type Firing, type Observer, type State } from '../core/state.ts'
+import { keyOf, type Firing, type Job, type Observer, type State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
@@ -30,6 +32,7 @@ import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
+import { findScheduleDenial } from './job-access.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
@@ -37,7 +40,11 @@ import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
 import { JournalWriter } from './journal-writer.ts'
 
-export type SchedulerContext = Pick<AppContext, 'clock' | 'random' | 'log' | 'meter' | 'replicate'>
+export type SchedulerContext = Pick<
+  AppContext,
+  'clock' | 'random' | 'log' | 'meter' | 'replicate'
+> &
+  Partial<Pick<AppContext, 'access'>>
 
 export interface SchedulerLimits extends Limits {
   /** A worker is declared dead after this long without a request. */
@@ -81,6 +88,9 @@ export class Scheduler {
   #planner!: Planner
   readonly #workers = new WorkerRegistry(this)
   readonly #measures: Measures
+  readonly #access: Access
+  /** Why each schedule has not fired at its last attempt, if its owner lacked the right. */
+  readonly #stoppedSchedules = new WeakMap<Job, string>()
   #steadyBaseMs = 0
   #warmUpEndMs = 0
   #isRunning = false
@@ -90,7 +100,11 @@ export class Scheduler {
   #sweepTimer: Timer | undefined
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined
 
-  constructor({ clock, random, log, meter, replicate }: SchedulerContext, limits: SchedulerLimits) {
+  constructor(
+    { clock, random, log, meter, replicate, access = openAccess }: SchedulerContext,
+    limits: SchedulerLimits,
+  ) {
+    this.#access = access
     const machine = createMachine(limits.rememberedCalls)
     this.clock = clock
     this.random = random
@@ -121,7 +135,7 @@ export class Scheduler {
   start(): void {
     const { state, roster, limits, writer, catalog } = this
     const ports = { state, roster, limits, decide: writer.decide, timetableOf: catalog.timetableOf }
-    this.#planner = new Planner(ports)
+    this.#planner = new Planner({ ...ports, mayFire: this.#mayFire })
     this.dispatcher = new Dispatcher(ports)
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
     this.#warmUpEndMs = state.jobs.size === 0 ? 0 : state.steadyMs + warmUpMs
@@ -177,6 +191,18 @@ export class Scheduler {
   reviewRights(): void {
     this.roster.version++
     this.wake()
+  }
+
+  readonly #mayFire = (job: Job): boolean => {
+    const denial = findScheduleDenial(this.#access, job)
+    if (denial === undefined) this.#stoppedSchedules.delete(job)
+    else this.#stoppedSchedules.set(job, denial)
+    return denial === undefined
+  }
+
+  /** Returns why a due time of the job waits for a right of the schedule's owner. */
+  findStopReason(job: Job): string | undefined {
+    return job.plan === 'due' ? this.#stoppedSchedules.get(job) : undefined
   }
 
   leave(worker: string): void {
