@@ -7,6 +7,7 @@ import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { skipsPropagation, type Access, type PeerCertificate } from '@settee/kit/internal'
 import { formatAddress, type AddressFinder } from './address.ts'
+import { dialedSockets } from './refused-connection.ts'
 
 /** Where a connection comes from, even if another process has forwarded it. */
 export interface Origin {
@@ -117,7 +118,9 @@ export class Admission {
    * @param _kind the name under which `--allow-plaintext` may list such servers.
    */
   connect(options: TcpNetConnectOpts, _kind?: string): Socket {
-    return connect({ noDelay: true, ...options })
+    const socket = connect({ noDelay: true, ...options })
+    dialedSockets.set(socket, undefined)
+    return socket
   }
 
   /** Sends an HTTP request to another process. Rejects as `fetch` does. */

@@ -22,6 +22,7 @@ import { DeprecatedConnection, warnOfDeprecatedLimits, type DeprecatedLimits } f
 import { badOption, wireError } from './errors.ts'
 import { FrameSplitter, type FrameLength } from './frame-splitter.ts'
 import { originOf, type Origin } from './admission.ts'
+import { withRefusal } from './refused-connection.ts'
 
 export interface ConnectionLimits extends DeprecatedLimits {
   /** Largest frame that is accepted, in bytes. Default 8 MiB. */
@@ -96,13 +97,13 @@ export class Connection extends DeprecatedConnection {
     },
     end(this: Socket) {
       const ownerConnection = connectionsBySocket.get(this)!
-      ownerConnection.close(closedError(`${ownerConnection.remoteAddress} closed the connection`))
+      const message = `${ownerConnection.remoteAddress} closed the connection`
+      ownerConnection.close(closedError(withRefusal(message, this)))
     },
     error(this: Socket, error: Error) {
       const ownerConnection = connectionsBySocket.get(this)!
-      ownerConnection.destroy(
-        closedError(`the connection to ${ownerConnection.remoteAddress} broke`, error),
-      )
+      const message = `the connection to ${ownerConnection.remoteAddress} broke`
+      ownerConnection.destroy(closedError(withRefusal(message, this, error), error))
     },
     close(this: Socket) {
       connectionsBySocket.get(this)!.#onSocketClosed()

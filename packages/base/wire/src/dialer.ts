@@ -28,6 +28,7 @@ import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
 import { Admission } from './admission.ts'
 import { admissionOf } from './compat.ts'
+import { explainRefusal } from './refused-connection.ts'
 
 export interface DialerOptions extends ConnectionLimits, DialTarget {
   readonly clock: Clock
@@ -181,7 +182,10 @@ export class Dialer {
     const onFailed = (error: Error): void => {
       socket.destroy()
       this.#socket = undefined
-      this.#onFailed(error)
+      const refusal = explainRefusal(socket, error)
+      this.#onFailed(
+        refusal ? new Error(`${error.message.trim()}; ${refusal}`, { cause: error }) : error,
+      )
     }
     const timeoutMs =
       this.#connectTimeoutMs * 2 ** Math.min(this.#timeoutCount, maxTimeoutDoublings)

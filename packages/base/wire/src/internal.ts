@@ -62,3 +62,4 @@ export {
 export { listEquivalents } from './equivalent-certificates.ts'
 export { spiffeIdOf } from './caller.ts'
 export { closeWhenLatestRevoked } from './caller.ts'
+export { explainRefusal } from './refused-connection.ts'

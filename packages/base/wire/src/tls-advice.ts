@@ -1,3 +1,5 @@
+const refusal = "this process refuses the server's certificate"
+
 /**
  * Advice by error pattern. The patterns match the message texts of Node and OpenSSL instead of
  * error codes, because the failures of several addresses arrive as one text.
@@ -5,17 +7,23 @@
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
     /self.signed certificate|unable to (verify the first|get (local )?issuer) certificate/,
-    'name the authority of its certificate with --tls.ca or SETTEE_TLS_CA',
+    `${refusal}, whose issuer it does not trust; name the authority of its certificate with --tls.ca or SETTEE_TLS_CA`,
   ],
   [
     /does not match certificate/,
-    'call it by a name in its certificate, or by IP address with such a name as --tls.name',
+    `${refusal}, which is for another name; call it by a name in its certificate, or by IP address with such a name as --tls.name`,
   ],
-  [/certificate (has expired|is not yet valid)/, 'renew its certificate, or correct the clock'],
-  [/wrong version number/, 'it does not use TLS: enable TLS at both ends, or at neither'],
+  [
+    /certificate (has expired|is not yet valid)/,
+    `${refusal}, which is not valid now; renew its certificate, or correct the clock`,
+  ],
+  [
+    /wrong version number|packet length too long/,
+    'the server does not use TLS: enable TLS at both ends, or at neither',
+  ],
   [
     /http:\/\/\S+ (other side closed|socket hang up|read ECONNRESET)/,
-    'if it runs with TLS, use https:// and --tls.ca',
+    'the server has stopped, or refuses plain text; if it runs with TLS, use https:// and --tls.ca',
   ],
 ]
 

@@ -27,6 +27,7 @@ import type { Credentials } from './credentials.ts'
 import { createAgent, fetchOver } from './fetch-over.ts'
 import { Networks } from './networks.ts'
 import { peekFirstByte } from '../peek.ts'
+import { dialedSockets } from '../refused-connection.ts'
 import { proxyHeaderLength } from './proxy-header.ts'
 import type { TlsRole } from './tls-trial.ts'
 
@@ -427,6 +428,7 @@ export class StrictAdmission extends Admission {
           : checkServerIdentity(name, peerCertificate)
       },
     })
+    dialedSockets.set(socket, credentials.own)
     return socket.setNoDelay(true).setMaxListeners(maxListeners)
   }
 

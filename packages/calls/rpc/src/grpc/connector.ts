@@ -11,7 +11,7 @@ import {
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
-import { Admission, formatAddress, wireError } from '@settee/wire/internal'
+import { Admission, explainRefusal, formatAddress, wireError } from '@settee/wire/internal'
 import type { TransportOptions } from '../client/transport.ts'
 import { http2Options } from './limits.ts'
 
@@ -75,6 +75,9 @@ export class Connector {
     const isEncrypted = 'encrypted' in socket
     const opened = Promise.withResolvers<Http2Connection>()
     let explain = (reason: string): string => `${address}: ${reason}`
+    let refusal: string | undefined
+    socket.once('error', (error) => (refusal ??= explainRefusal(socket, error)))
+    socket.once('end', () => (refusal ??= explainRefusal(socket)))
     const timer = clock.after(connectLimitMs, () =>
       socket.destroy(new Error(`no answer within ${connectLimitMs} ms`)),
     )
@@ -98,7 +101,10 @@ export class Connector {
       },
       onEnd: (reason) => {
         timer.cancel()
-        const error = wireError('SETTEE_WIRE_CLOSED', explain(reason))
+        const error = wireError(
+          'SETTEE_WIRE_CLOSED',
+          explain(reason) + (refusal ? `; ${refusal}` : ''),
+        )
         opened.reject(error)
         this.#onEnd(error)
       },
