@@ -24,6 +24,7 @@ import {
   type PoolClass,
 } from '@settee/drivers/internal/postgres-routed'
 import { checkDriver } from '@settee/drivers/internal/versions'
+import { tolerateLostPgConnections } from '@settee/kit/internal'
 import { mapPools, type Pools } from './shards/given-pools.ts'
 import { createEngine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
@@ -95,7 +96,10 @@ function openEngine(options: EngineOptions<PgPool>): OpenedEngine {
   const userPools = new Set<DriverPool>()
   mapPools(options.pools, (pool) => userPools.add(checkPool(pool)))
   const engine = createEngine(postgresDialect, options)
-  for (const pool of userPools) pool.on('error', ignore)
+  for (const pool of userPools) {
+    pool.on('error', ignore)
+    tolerateLostPgConnections(pool)
+  }
   return {
     engine,
     userPools,

@@ -47,7 +47,10 @@ const definitionNames: OptionNames<ResourceDefinition<unknown>> = {
  * ```ts
  * const pool = defineResource({
  *   name: 'pool',
- *   create: (ctx) => at(transactions(ctx), new pg.Pool()),
+ *   create(ctx) {
+ *     const pool = new pg.Pool().on('error', (error) => ctx.log.warn(error))
+ *     return at(transactions(ctx), pool)
+ *   },
  *   stop: (pool) => pool.end(),
  * })
  * serve(stockContract, fromContext((ctx) => {

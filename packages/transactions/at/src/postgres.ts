@@ -5,6 +5,7 @@
  * import { at } from '@settee/at/postgres'
  *
  * const pool = at(tx, new pg.Pool({ database: 'order' }))
+ * pool.on('error', (error) => console.warn(error.message))
  * await tx.run({ name: 'purchase' }, () => pool.query('UPDATE …')) // undone when the work throws
  * ```
  */
@@ -56,6 +57,7 @@ const optionNames: OptionNames<PostgresAtOptions> = {
  *
  * ```ts
  * const pool = at(tx, new pg.Pool({ database: 'orders' }))
+ * pool.on('error', (error) => console.warn(error.message))
  * await tx.run({ name: 'purchase' }, () => pool.query('INSERT INTO orders VALUES ($1)', [id]))
  * ```
  *

@@ -30,6 +30,7 @@ export type XaPool<Pool extends PgPool> = AtPool<Pool>
  *
  * ```ts
  * const pool = xa(tx, new pg.Pool({ database: 'orders' }))
+ * pool.on('error', (error) => console.warn(error.message))
  * await tx.run({ name: 'purchase' }, () => pool.query('INSERT INTO orders VALUES ($1)', [id]))
  * ```
  *

@@ -3,6 +3,7 @@
  * The pool is modified in place. Only `getConnection` and `releaseConnection` are replaced, because
  * all other methods call them.
  */
+import { tolerateLostConnection } from '@settee/kit/internal'
 import { keepContext, runOutside, trackStatement } from '../caller-context.ts'
 import { interceptConnection, type Mysql2Interception } from './mysql2-connection.ts'
 import type {
@@ -39,6 +40,8 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
     const call = (): void =>
       getConnection.call(pool, (error, connection) => {
         if (connection !== undefined) {
+          // The driver's own listener takes only the first error of a connection.
+          tolerateLostConnection(connection)
           interceptions.set(connection, interceptConnection(connection, connectAt))
         }
         boundCallback(error, connection)

@@ -7,6 +7,7 @@ import {
   branchXid,
   callWithContext,
   currentContext,
+  tolerateLostPgConnections,
   type RequestContext,
   type SetteeError,
 } from '@settee/kit/internal'
@@ -104,6 +105,7 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
     )
   }
   interceptedPools.add(pool)
+  tolerateLostPgConnections(pool)
   const {
     newClient,
     connect,

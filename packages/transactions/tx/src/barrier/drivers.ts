@@ -2,7 +2,7 @@
  * Runs a local transaction on each supported driver. Drivers are recognised by their shape; none is
  * imported.
  */
-import { systemClock, type SetteeError } from '@settee/kit/internal'
+import { systemClock, tolerateLostPgConnections, type SetteeError } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import { dialects, hasCode, isTableMissing, type Dialect } from './table.ts'
 
@@ -128,6 +128,7 @@ async function queryPgRows(client: PgClient, sql: string): Promise<unknown> {
 }
 
 function adaptPg(pool: { connect(): Promise<PgClient> }): DriverDatabase<PgClient> {
+  tolerateLostPgConnections(pool)
   async function withClient<Result>(run: (client: PgClient) => Promise<Result>): Promise<Result> {
     const client = await pool.connect()
     let isBroken = false

@@ -13,6 +13,7 @@ const sharedKey = Symbol.for('settee.transactions')
  * serve(orderContract, fromContext((ctx) => {
  *   const tx = transactions(ctx)
  *   const pool = at(tx, new pg.Pool({ database: 'orders' }))
+ *   pool.on('error', (error) => console.warn(error.message))
  *   return { place: (order) => tx.run({ name: 'purchase' }, () => …) }
  * }))
  * ```

@@ -176,6 +176,7 @@ const timeoutRange = { ...durationRange, allowsFractions: false }
  * ```ts
  * const tx = createTx({ applicationId: 'order' })
  * const pool = at(tx, new pg.Pool({ database: 'order' })) // at: from @settee/at/postgres
+ * pool.on('error', (error) => console.warn(error.message))
  *
  * await tx.run({ name: 'purchase' }, async () => {
  *   await pool.query('INSERT INTO purchase (id, sku) VALUES ($1, $2)', [id, sku])
