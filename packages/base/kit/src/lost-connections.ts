@@ -29,10 +29,9 @@ export function tolerateLostConnection(target: object): void {
 
 /** Covers a pool of `pg`, which reports for its idle clients, and its clients that are checked out. */
 export function tolerateLostPgConnections(target: object): void {
-  const pool = target as EventEmitter & { readonly _clients?: readonly object[] }
   // A pool of another library has the same methods, but may have no events.
-  if (pool._clients === undefined || guardedEmitters.has(pool)) return
-  tolerateLostConnection(pool)
-  for (const client of pool._clients) tolerateLostConnection(client)
-  pool.on('connect', tolerateLostConnection)
+  if (!('emit' in target) || guardedEmitters.has(target)) return
+  tolerateLostConnection(target)
+  const pool = target as EventEmitter
+  pool.on('acquire', tolerateLostConnection)
 }

@@ -48,7 +48,7 @@ async function start(t: TestContext, settings: Settings, app: App = createApp({ 
 }
 
 /** Repeats the call, because one that times out on a slow machine has no reason yet. */
-async function assertSays(call: () => Promise<unknown>, expected: RegExp): Promise<void> {
+async function assertReports(call: () => Promise<unknown>, expected: RegExp): Promise<void> {
   let message = ''
   await until(async () => {
     message = await call().then(
@@ -88,14 +88,14 @@ test('the clients of the control plane', { concurrency: true }, async (t) => {
   await Promise.all([
     ...forAll.map(async ([settings, expected]) => {
       const { context: ctx } = await start(t, settings)
-      await Promise.all(clients.map((create) => assertSays(create(ctx), expected)))
+      await Promise.all(clients.map((create) => assertReports(create(ctx), expected)))
     }),
     // Only the ports without a token of their own need a certificate.
     start(t, { ...caOnly, url, token }).then(({ context }) =>
-      assertSays(begin(context), noCertificate),
+      assertReports(begin(context), noCertificate),
     ),
     start(t, { ...foreign, url, token }).then(({ context }) =>
-      assertSays(begin(context), unknownIssuer),
+      assertReports(begin(context), unknownIssuer),
     ),
   ])
 })
@@ -132,7 +132,7 @@ for (const protocol of ['bolt', 'dubbo', 'tri']) {
       cases.map(async ([settings, address, expected]) => {
         const { context: ctx } = await start(t, settings)
         const echo = client(ctx, contract, { addresses: [`${protocol}://${address}`] })
-        await assertSays(() => echo.echo('a'), expected)
+        await assertReports(() => echo.echo('a'), expected)
       }),
     )
   })

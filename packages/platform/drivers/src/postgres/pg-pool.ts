@@ -7,7 +7,7 @@ import {
   branchXid,
   callWithContext,
   currentContext,
-  tolerateLostPgConnections,
+  tolerateLostConnection,
   type RequestContext,
   type SetteeError,
 } from '@settee/kit/internal'
@@ -105,7 +105,7 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
     )
   }
   interceptedPools.add(pool)
-  tolerateLostPgConnections(pool)
+  tolerateLostConnection(pool)
   const {
     newClient,
     connect,
@@ -114,7 +114,9 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
     _release: release,
   } = pool as unknown as Record<'newClient' | 'connect' | 'end' | 'query' | '_release', Method>
   const intercept = (client: PgClientLike | undefined): void => {
-    if (client !== undefined) interceptClient(client, environmentOf)
+    if (client === undefined) return
+    tolerateLostConnection(client)
+    interceptClient(client, environmentOf)
   }
   for (const client of pool._clients) intercept(client)
   override(pool, 'newClient', (pending: unknown) => {

@@ -1,7 +1,7 @@
 /** Starts the control plane for one application, inside that application's process. */
 import { resolve } from 'node:path'
 import { bootError, type RunningApp, type StartOptions } from '@settee/boot/internal'
-import { callWithContext, isSetteeError, SetteeError } from '@settee/kit/internal'
+import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../control-plane.ts'
 import { serverError } from '../errors.ts'
@@ -136,7 +136,7 @@ function chooseDefaults(embedding: Embedding, given: Embedding['given']): Record
 function explainFailure(error: unknown, { data, journal }: Storage): unknown {
   const isLocked = isSetteeError(error, 'SETTEE_JOURNAL_LOCKED')
   if (!isLocked && !isSetteeError(error, 'SETTEE_CLUSTER_NOT_SINGLE')) return renameSettings(error)
-  const problem = (error as Error).message.replace(/; [^;]*$/, '')
+  const problem = messageOf(error).replace(/; [^;]*$/, '')
   const command = `settee server --data ${data}${journal ? ' --journal URL' : ''}`
   return serverError(
     'SETTEE_EMBEDDED_IN_USE',

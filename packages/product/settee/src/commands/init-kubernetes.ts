@@ -30,7 +30,7 @@ const probePorts = {
 
 export function createKubernetesManifest({ services }: Template, image: string): string {
   const secrets = services.flatMap(({ name, database }) => [
-    `${name}-token: the key "token", from "settee access create-token ${name}"`,
+    `${name}-settee-token: the key "token", from "settee access create-token ${name}"`,
     `${name}-settee-tls: the chart creates it with --set applications.${name}.namespace=NAMESPACE`,
     ...(database === 'postgres' ? [`${name}-database: the key "url", with postgres://…`] : []),
   ])
@@ -85,7 +85,7 @@ ${replicas}
 ${createContainer(service, image)}
       volumes:
         # 288 is the mode 0440.
-        - { name: token, secret: { secretName: ${name}-token, defaultMode: 288 } }
+        - { name: token, secret: { secretName: ${name}-settee-token, defaultMode: 288 } }
         - { name: tls, secret: { secretName: ${name}-settee-tls, defaultMode: 288 } }
         # With its cached settings, rules and addresses, a container restarts without the control plane.
         - { name: cache, emptyDir: { sizeLimit: 256Mi } }

@@ -1,9 +1,9 @@
 // covers: settee scripts
 /** Tests the tarball of `npm pack` in the root, installed in an empty folder. */
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
+import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { before, suite, test } from 'node:test'
 import { until } from '@settee/test-support/until'
@@ -58,6 +58,47 @@ test('the installation is under 60 MB, and has no Node, driver, tool or test', (
   )
   assert.ok(files.includes('settee/LICENSE'))
   assert.ok(files.includes('settee/bundle/THIRD-PARTY-LICENSES.md'))
+})
+
+test('it has the manual, the chart and the other files of deploy/, but no secrets', () => {
+  const installed = join(modules, 'settee')
+  const listed = execFileSync('git', ['ls-files', '-coz', '--exclude-standard', 'deploy', 'docs'], {
+    cwd: root,
+  })
+  const expected = listed.toString().split('\0').slice(0, -1)
+  assert.ok(expected.includes('deploy/helm/settee/Chart.yaml'))
+  const files = globSync('{deploy,docs}/**/{*,.*}', { cwd: installed })
+  const isFile = (path: string): boolean => lstatSync(join(installed, path)).isFile()
+  assert.deepEqual(files.filter(isFile).toSorted(), expected.toSorted())
+})
+
+test('no relative link in its READMEs is dead', () => {
+  for (const name of ['README.md', 'README.zh-CN.md']) {
+    const text = readFileSync(join(modules, 'settee', name), 'utf8')
+    const targets = Array.from(
+      text.matchAll(/(?:\]\(|(?:src|href)=")(?!\w+:)([^)"#]+)/g),
+      ([, path]) => path!,
+    )
+    assert.ok(targets.length > 5)
+    assert.deepEqual(
+      targets.filter((path) => !existsSync(join(modules, 'settee', path))),
+      [],
+    )
+  }
+})
+
+test('an application runs its embedded control plane, with the console', async () => {
+  project.write({
+    'embedded.mjs': `
+      import { createApp, transactions } from 'settee'
+      const argv = ['--embedded.http.port=0', '--log.level=error']
+      const app = await createApp({ name: 'shop', embedded: 'state' }).start({ argv })
+      await transactions(app.context).run({ name: 'pay' }, async () => {})
+      const page = await fetch(app.listeners.find(({ name }) => name === 'console').address)
+      console.log((await page.text()).includes('<script'))
+      await app.stop()`,
+  })
+  assert.equal((await project.run('node', 'embedded.mjs')).stdout, 'true\n')
 })
 
 test('settee demo --once kills processes and passes its audit', async () => {

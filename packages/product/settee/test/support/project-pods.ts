@@ -138,7 +138,7 @@ export class PodRunner {
     const { token } = (await response.json()) as { token: string }
     const { cert, key } = this.authority.issue(name, { hosts: ['member'] })
     return {
-      [`${name}-token`]: { token: `${token}\n` },
+      [`${name}-settee-token`]: { token: `${token}\n` },
       [`${name}-settee-tls`]: {
         'tls.crt': cert,
         'tls.key': key,
