@@ -12,7 +12,10 @@ type Operation = (this: unknown, ...args: unknown[]) => unknown
 const lastStep = Number(new URL(import.meta.url).searchParams.get('step'))
 const { closeSync, openSync, writeSync } = fs
 const changes = 'appendFile copyFile link mkdir rename rm rmdir symlink truncate unlink writeFile'
+/** A large file is written in many pieces of at least this size. Only the first two are steps. */
+const bulkBytes = 256 * 1024
 let stepCount = 0
+let bulkCount = 0
 
 /** @param prepare leaves the files as they are in the middle of an operation. */
 function countStep(description: string, prepare?: () => void): void {
@@ -29,7 +32,9 @@ function watch(target: object, name: string, before: Operation, after?: Operatio
   const methods = target as Record<string, Operation>
   const original = methods[name]!
   methods[name] = function (...args) {
-    before.apply(this, args)
+    const isBulk = args.some((one) => ArrayBuffer.isView(one) && one.byteLength >= bulkBytes)
+    bulkCount = isBulk && target !== Socket.prototype ? bulkCount + 1 : 0
+    if (bulkCount <= 2) before.apply(this, args)
     const result = original.apply(this, args)
     after?.apply(this, args)
     return result

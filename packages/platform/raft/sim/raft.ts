@@ -15,7 +15,7 @@ const situations = [
   'snapshots loaded first', 'snapshots loaded later', 'membership changes completed', 'transfers completed',
   'lease reads on leaders', 'lease reads on other members', 'quorum reads on other members', 'writes on other members',
   'calls refused', 'unanswered commands that took effect', 'calls while two nodes think they lead', 'groups that became idle',
-  'idle leaders replaced',
+  'idle leaders replaced', 'groups opened late',
 ]
 
 /** Whether all seeds passed. */

@@ -31,6 +31,7 @@ import { Lease } from './lease.ts'
 import { lockTimeout, takeLock } from './lock.ts'
 import { lockOutcomes } from '../protocol/messages.ts'
 import type { Router } from './router.ts'
+import { systemPorts, type ClientPorts } from './ports.ts'
 import type * as api from '../types.ts'
 import { bytesFormat, createFormat, View } from './view.ts'
 import { signWith } from './own-token.ts'
@@ -64,10 +65,22 @@ const checkTransferOptions = allowFields('transferLeadership()', 'to range timeo
 
 /** Connects to `raft://HOST:PORT,…`, and resolves when one node has described the store. */
 export async function connectKv(url: string, options: KvClientOptions = {}): Promise<api.KvClient> {
-  return new Client(await openRouter(url, options))
+  return connectKvWith(url, options, systemPorts)
 }
 
-export async function openRouter(url: string, options: KvClientOptions): Promise<Router> {
+export async function connectKvWith(
+  url: string,
+  options: KvClientOptions,
+  ports: ClientPorts,
+): Promise<api.KvClient> {
+  return new Client(await openRouter(url, options, ports))
+}
+
+export async function openRouter(
+  url: string,
+  options: KvClientOptions,
+  ports: ClientPorts = systemPorts,
+): Promise<Router> {
   checkOptions(options)
   const { entries, options: query } = parseRaftUrl(url)
   checkUrlOptions(Object.fromEntries(query))
@@ -86,7 +99,7 @@ export async function openRouter(url: string, options: KvClientOptions): Promise
   const limits = { timeoutMs: numbers.attemptTimeoutMs, maxMessageBytes: maxReplyBytes }
   const network = { token, signChallenge: signWith(token), tls, admission, clock, ...limits }
   const seeds = entries.map(({ address }) => address)
-  return connectRouter(seeds, { ...numbers, clock, network })
+  return connectRouter(seeds, { ...numbers, clock, network, ports })
 }
 
 class Client extends View<Uint8Array, Uint8Array | string> implements api.KvClient {
@@ -132,7 +145,7 @@ class Client extends View<Uint8Array, Uint8Array | string> implements api.KvClie
   async acquireLock(name: string, owner: string, ttlMs: number): Promise<bigint | undefined> {
     const { value } = await this.#router.write<'number'>(this.rangeOf(name), {
       type: 'grant',
-      lease: crypto.randomUUID(),
+      lease: this.#router.options.ports.createId(),
       ttlMs: readTtl(ttlMs),
       lock: encodeKey('lock', name),
       owner: encodeKey('owner', owner),

@@ -1,5 +1,4 @@
 /** A lease that the client keeps renewing. */
-import { randomUUID } from 'node:crypto'
 import { isSetteeError, longestTimerMs, type Timer } from '@settee/kit/internal'
 import { readInteger } from './arguments.ts'
 import { kvError } from '../errors.ts'
@@ -12,7 +11,7 @@ import type { KvLease } from '../types.ts'
 const trustedShare = 0.9
 
 export class Lease implements KvLease {
-  readonly id: string = randomUUID()
+  readonly id: string
   /** Whether the store has refused a renewal, because the lease had ended there. */
   hasExpired = false
   readonly #router: Router
@@ -30,6 +29,7 @@ export class Lease implements KvLease {
   #revoking: Promise<void> | undefined
 
   constructor(router: Router, ranges: readonly number[], ttlMs: number, active: Set<Lease>) {
+    this.id = router.options.ports.createId()
     this.#router = router
     this.#ranges = ranges
     this.#ttlMs = readInteger('ttlMs', ttlMs, 100, longestTimerMs)

@@ -1,6 +1,6 @@
 /** The connection to one node. It carries calls only after the node has described itself. */
 import { runWithContext, type Clock, type SetteeError, type Timer } from '@settee/kit/internal'
-import { dialService, sendLimitOf, type ServiceOptions } from '@settee/raft/internal'
+import { dialServiceWith, sendLimitOf, type ServiceOptions } from '@settee/raft/internal'
 import type { ByteReader, ByteWriter, Connection } from '@settee/wire/internal'
 import { kvError } from '../errors.ts'
 import { encode, uint, type Input } from '../protocol/fields.ts'
@@ -8,9 +8,11 @@ import { replyField, requestField, serviceName, type AdminRequest } from '../pro
 import { followId, parseDescription, type NodeDescription } from '../protocol/node-description.ts'
 import { errorOf, writeCall, type Call, type Frame } from './call.ts'
 import type { WatchProgress } from './watch-progress.ts'
+import type { ClientPorts } from './ports.ts'
 
 export interface LinkOptions {
   readonly network: ServiceOptions
+  readonly ports: ClientPorts
   readonly clock: Clock
   readonly attemptTimeoutMs: number
 }
@@ -51,7 +53,7 @@ export class Link {
       onClose: (reason: SetteeError) => this.close(reason),
     }
     runWithContext({}, () => {
-      dialService(address, serviceName, options.network, () => handler)
+      dialServiceWith(options.ports.dial, address, serviceName, options.network, () => handler)
         .then((connection) => this.#onOpen(connection))
         .catch(handler.onClose)
     })

@@ -1,5 +1,4 @@
 /** Sends each call to its range's leader, and repeats it after a lost connection or leader. */
-import { randomInt } from 'node:crypto'
 import {
   backoffMs,
   durationRange,
@@ -7,7 +6,6 @@ import {
   messageOf,
   numberOption,
   runWithContext,
-  systemRandom,
   type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
@@ -189,7 +187,7 @@ export class Router {
   }
 
   #openSession(range: number): Promise<void> {
-    const nonce = randomInt(2 ** 28)
+    const nonce = this.options.ports.random.below(2 ** 28)
     const request = { type: 'openSession', nonce } as const
     const opening = this.request<'number'>(range, request, { isEssential: true }).then(
       ({ value }) => void this.#sessions.set(range, new Session(value, nonce)),
@@ -313,7 +311,9 @@ export class Router {
       call.watch.progress.remove(call.watch, undefined)
       if (answer !== undefined && this.#end(call)) return call.resolve(answer as never)
     }
-    this.after(backoffMs(++call.failures, backoff, systemRandom), () => this.#attempt(call))
+    this.after(backoffMs(++call.failures, backoff, this.options.ports.random), () =>
+      this.#attempt(call),
+    )
   }
 
   readonly #sweep = (): void => {

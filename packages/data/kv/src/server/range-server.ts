@@ -1,11 +1,12 @@
 /** Serves one range on one node. On the leader, it also drives the range's clock. */
-import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import {
   isSetteeError,
   messageOf,
   runWithContext,
+  systemRandom,
   type Clock,
+  type Random,
   type Timer,
 } from '@settee/kit/internal'
 import type { Codec, RaftGroup, RaftNode } from '@settee/raft/internal'
@@ -29,6 +30,7 @@ export interface RangeOptions {
   /** What this node proposes when it leads. */
   readonly config: RangeConfig
   readonly clock: Clock
+  readonly random?: Random | undefined
   readonly maxWaiters: number
   readonly maxWatches: number
   readonly snapshotAfterBytes: number | undefined
@@ -50,7 +52,7 @@ export class RangeServer {
   })
   group!: RaftGroup<Uint8Array, Reply>
   readonly #options: RangeOptions
-  readonly #author = randomInt(2 ** 47)
+  readonly #author: number
   readonly #watches = new Watches()
   readonly #lockWaiters = new LockWaiters()
   #state: 'opening' | 'open' | 'closed' = 'opening'
@@ -65,6 +67,8 @@ export class RangeServer {
   #pollTimer: Timer | undefined
 
   constructor(options: RangeOptions) {
+    const { random = systemRandom } = options
+    this.#author = random.u32() * 2 ** 15 + random.below(2 ** 15)
     this.#options = options
     this.#adoptClock()
   }

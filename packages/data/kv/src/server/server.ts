@@ -93,6 +93,7 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
     limits,
     ...waitLimits,
     clock,
+    random: options.random,
     snapshotAfterBytes,
     access,
   }

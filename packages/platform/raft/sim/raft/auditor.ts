@@ -5,7 +5,7 @@ import {
   registerModel,
   type RegisterOperation,
 } from '@settee/test-support/linearizability/registers'
-import type { MemberId, Message } from '../../src/core/types.ts'
+import type { Entry, MemberId, Message } from '../../src/core/types.ts'
 import { initialState, type State } from './state.ts'
 import type { World } from './world.ts'
 
@@ -22,6 +22,7 @@ export class GroupAuditor {
   readonly #leaders = new Map<number, MemberId>()
   /** The candidate by term and voter. */
   readonly #votes = new Map<string, MemberId>()
+  #firstVoters: string | undefined
 
   constructor(world: World, name: string) {
     this.#world = world
@@ -29,6 +30,7 @@ export class GroupAuditor {
   }
 
   onSent({ from, to, term, body }: Message): void {
+    if (body.type === 'append' && body.previousIndex === 0) this.#checkFirstEntry(body.entries[0])
     if (body.type === 'append' || body.type === 'heartbeat') {
       const leader = this.#leaders.get(term)
       if (leader === from) return
@@ -99,6 +101,13 @@ export class GroupAuditor {
     }
     const { kind, explanation } = checkLinearizability(registerModel, history)
     if (kind !== 'linearizable') this.#fail('the history is linearizable', explanation)
+  }
+
+  /** The directory's choice is the entry at index 1. With the founders, that entry lists them. */
+  #checkFirstEntry(entry: Entry | undefined): void {
+    const voters = entry?.configuration?.voters.toSorted().join()
+    if (voters === undefined || voters === (this.#firstVoters ??= voters)) return
+    this.#fail('a group starts once', `with ${this.#firstVoters} and with ${voters}`)
   }
 
   #checkRefusal(id: number): void {

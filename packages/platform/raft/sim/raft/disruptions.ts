@@ -1,21 +1,30 @@
 /** Starts faults of processes, disks, clocks and the network. Each of them ends by itself. */
-import type { Clients } from './clients.ts'
-import type { Host } from './host.ts'
 import type { Network } from './network.ts'
+import type { NodeHost } from './node-host.ts'
 import { electionTimeoutMs, type World } from './world.ts'
 
 /** Lease reads assume that each clock runs at most 10 % slow or fast. */
 const [slowRate, fastRate] = [0.9, 1.1]
 
-export class Disruptions {
+/** What the faults need of the clients. */
+export interface Workload<Host> {
+  idleUntilMs: number
+  /** Called when a node pauses. */
+  readOnWaking?(host: Host): void
+}
+
+/** `reopen` is needed for the fault `reopened groups`. */
+type DisruptedHost = NodeHost & { reopen?(group: string, closedMs: number): void }
+
+export class Disruptions<Host extends DisruptedHost> {
   /** Before this, no node may lose its data, because the cluster may not have been founded. */
   mayLoseData = false
   readonly #world: World
   readonly #hosts: readonly Host[]
   readonly #network: Network
-  readonly #clients: Clients
+  readonly #clients: Workload<Host>
 
-  constructor(world: World, hosts: readonly Host[], network: Network, clients: Clients) {
+  constructor(world: World, hosts: readonly Host[], network: Network, clients: Workload<Host>) {
     this.#world = world
     this.#hosts = hosts
     this.#network = network
@@ -36,9 +45,7 @@ export class Disruptions {
   /** Prefers leaders. */
   #pickHost(): Host {
     const { chance } = this.#world
-    const leaders = this.#hosts.filter(({ replicas }) =>
-      replicas.values().some(({ group }) => group.isLeader),
-    )
+    const leaders = this.#hosts.filter(({ isLeading }) => isLeading)
     return chance.pick(leaders.length > 0 && chance.happens(0.4) ? leaders : this.#hosts)
   }
 
@@ -53,9 +60,9 @@ export class Disruptions {
       world.note(`${host.name} pauses for ${Math.round(forMs)} ms`)
       host.freezer.freeze(forMs)
       this.#network.holdFramesFor(host.name, forMs)
-      this.#clients.readOnWaking(host)
+      this.#clients.readOnWaking?.(host)
     } else if (host.isServing && world.strikes('reopened groups', 0.05)) {
-      host.reopen(world.chance.pick(world.groups), forMs)
+      host.reopen?.(world.chance.pick(world.groups), forMs)
     } else if (world.strikes('crashes of all nodes', 0.02)) {
       for (const one of this.#hosts) one.crash('power loss', world.chance.between(1, 300))
     }

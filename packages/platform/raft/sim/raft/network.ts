@@ -3,8 +3,8 @@ import type { Freezer } from '@settee/sim/freezer'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { Message } from '../../src/core/types.ts'
 import { createMemoryNetwork, type MemoryNetwork } from '../../src/transport/memory-network.ts'
+import { dialsOf, type Dial } from '../../src/transport/network.ts'
 import type { Transport, TransportOwner } from '../../src/transport/types.ts'
-import type { GroupAuditor } from './auditor.ts'
 import type { DriftingClock } from './drifting-clock.ts'
 import { electionTimeoutMs, type World } from './world.ts'
 
@@ -20,6 +20,9 @@ interface ConnectedHost {
   mayCrash(share: number): void
 }
 
+/** Sees each message of a group. */
+type Auditors = ReadonlyMap<string, { onSent(message: Message): void }>
+
 interface LinkFault {
   readonly from: readonly string[]
   readonly to: readonly string[]
@@ -29,17 +32,19 @@ interface LinkFault {
 
 export class Network {
   readonly #world: World
-  readonly #auditors: ReadonlyMap<string, GroupAuditor>
+  readonly #auditors: Auditors
+  readonly #names: readonly string[]
   readonly #memory: MemoryNetwork
   readonly #usualDelayMs: number
   readonly #faults = new Set<LinkFault>()
   /** The transport of each running process. */
   readonly #transports = new Map<string, Transport>()
 
-  constructor(world: World, auditors: ReadonlyMap<string, GroupAuditor>) {
+  constructor(world: World, auditors: Auditors = new Map()) {
     const { clock } = new SimulatedProcess('network', world.queue)
     this.#world = world
     this.#auditors = auditors
+    this.#names = [...world.names, ...world.clientNames]
     this.#memory = createMemoryNetwork({ clock, random: world.chance.random })
     this.#usualDelayMs = world.chance.pick([1, 5, 20])
     this.#applyFaults()
@@ -65,12 +70,12 @@ export class Network {
 
   /** The frames for a paused process wait, as they would in its sockets. */
   holdFramesFor(name: string, forMs: number): void {
-    this.#addFault({ from: this.#world.names, to: [name] }, forMs)
+    this.#addFault({ from: this.#names, to: [name] }, forMs)
   }
 
   /** @param silentMs a machine without power resets no connection until it has restarted. */
   disconnect(name: string, silentMs: number): void {
-    const { names, chance } = this.#world
+    const [names, { chance }] = [this.#names, this.#world]
     const transport = this.#transports.get(name)
     this.#transports.delete(name)
     if (silentMs > 0) {
@@ -78,6 +83,11 @@ export class Network {
       this.#addFault({ from: [name], to: names }, silentMs)
     } else if (chance.happens(0.5)) this.#memory.disconnect(addressOf(name))
     if (transport !== undefined) this.#world.spawn(transport.close())
+  }
+
+  /** Opens connections from a machine that has no node. */
+  dialFrom(name: string): Dial {
+    return dialsOf.get(this.#memory)!(addressOf(name))
   }
 
   /** The real transport, which reaches the node only while the host's current process runs. */
@@ -120,7 +130,12 @@ export class Network {
         new Promise((resolve, reject) => {
           inner.ask(address, request, timeoutMs).then(inProcess(resolve), inProcess(reject))
         }),
-      serve: (service, accept) => inner.serve(service, accept),
+      serve: (service, accept) =>
+        inner.serve(service, (connection) => {
+          const handler = accept(connection)
+          const onFrame = inProcess(handler.onFrame.bind(handler))
+          return { onFrame, onClose: inProcess(handler.onClose.bind(handler)) }
+        }),
       close: () => inner.close(),
     }
   }
@@ -149,7 +164,7 @@ export class Network {
   }
 
   #applyFaults(): void {
-    const { names } = this.#world
+    const names = this.#names
     const usual: LinkFault = { from: names, to: names, maxDelayMs: this.#usualDelayMs }
     this.#memory.heal()
     for (const { from, to, maxDelayMs } of [usual, ...this.#faults]) {

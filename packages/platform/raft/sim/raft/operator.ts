@@ -23,7 +23,7 @@ export function operate(world: World, hosts: readonly Host[]): void {
 }
 
 /** Names enough voters that the result is valid even if `members` is outdated. */
-function drawChange(
+export function drawChange(
   world: World,
   members: readonly MemberStatus[],
 ): { set: MemberChange[]; remove: string[] } {

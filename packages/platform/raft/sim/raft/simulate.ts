@@ -9,7 +9,7 @@ import { Disruptions } from './disruptions.ts'
 import { Host, type Replica } from './host.ts'
 import { Network } from './network.ts'
 import { operate } from './operator.ts'
-import { electionTimeoutMs, World } from './world.ts'
+import { electionTimeoutMs, lateGroupName, World } from './world.ts'
 
 const maxWaitMs = 100 * electionTimeoutMs
 const idleLeaderDownMs = 8 * electionTimeoutMs
@@ -29,8 +29,9 @@ class Scenario {
   constructor(world: World) {
     this.#world = world
     this.#auditors = new Map(world.groups.map((name) => [name, new GroupAuditor(world, name)]))
-    this.#network = new Network(world, this.#auditors)
-    this.#hosts = world.names.map((name) => new Host(name, world, this.#network, this.#auditors))
+    const all = new Map(this.#auditors).set(lateGroupName, new GroupAuditor(world, lateGroupName))
+    this.#network = new Network(world, all)
+    this.#hosts = world.names.map((name) => new Host(name, world, this.#network, all))
     this.#clients = new Clients(world, this.#hosts)
     world.count(`seeds with ${world.names.length} nodes`)
   }
@@ -46,6 +47,11 @@ class Scenario {
     this.#clients.idleUntilMs = Infinity
     for (const { time } of this.#hosts) time.change(1)
     await this.#recover()
+    if (world.lateGroupMs < Infinity) {
+      const hasLeader = (): boolean => this.#hosts.some(({ lateGroup }) => lateGroup?.isLeader)
+      await this.#until('a group that is opened late elects a leader', hasLeader)
+      world.count('groups opened late')
+    }
     if (world.faults.has('idle periods')) await this.#loseIdleLeader()
     await this.#until('every call is answered', () => !this.#clients.isWaiting)
     for (const auditor of this.#auditors.values()) auditor.checkHistory()

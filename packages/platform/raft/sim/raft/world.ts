@@ -13,6 +13,7 @@ export const faults = [
 export type Fault = (typeof faults)[number]
 
 export const electionTimeoutMs = 300
+export const lateGroupName = 'late'
 const stormMs = 20 * electionTimeoutMs
 
 export class World extends SeededWorld<Fault> {
@@ -48,11 +49,19 @@ export class World extends SeededWorld<Fault> {
   readonly snapshotBytes: number = this.chance.happens(0.06)
     ? 140_000
     : this.chance.pick([0, 0, 1500])
+  /** From this time on, each node opens one more group. The members may have changed by then. */
+  readonly lateGroupMs: number =
+    this.faults.has('membership changes') || this.unreliable !== undefined
+      ? this.chance.between(0.2, 1) * stormMs
+      : Infinity
   /** These faults occur several times as often, if they are enabled. */
   readonly #frequent: readonly Fault[] = [this.chance.pick(faults), this.chance.pick(faults)]
 
-  constructor(seed: number) {
-    super(seed, 'raft', faults, stormMs)
+  /** The machines without a node, which connect to the nodes' services. */
+  readonly clientNames: readonly string[] = []
+
+  constructor(seed: number, name = 'raft', possibleFaults: readonly Fault[] = faults) {
+    super(seed, name, possibleFaults, stormMs)
   }
 
   override strikes(fault: Fault, share: number): boolean {

@@ -8,7 +8,7 @@ import type { Clock, Random, SetteeError, Timer } from '@settee/kit/internal'
 import { ByteReader, ByteWriter, parseAddress, wireError } from '@settee/wire/internal'
 import type { ConnectionHandler, Encoder } from '@settee/wire/internal'
 import { badFrame } from './frames.ts'
-import type { Channel, Network, OpenChannel } from './network.ts'
+import { dialsOf, type Channel, type Network, type OpenChannel } from './network.ts'
 import { messageRange, readSettings, type NetworkOptions } from './options.ts'
 import { PeerTransport } from './peer-transport.ts'
 import type { Transport } from './types.ts'
@@ -76,6 +76,15 @@ class End implements Channel {
     const bytes = Buffer.from(writer.bytes())
     this.#hasWritten = true
     this.transmit(() => this.other.#receive(bytes))
+  }
+
+  /** Services answer with this. No connection is ever full. */
+  respond<Message>(encode: Encoder<Message>, message: Message): void {
+    this.send(encode, message)
+  }
+
+  get closeReason(): SetteeError {
+    return closedError()
   }
 
   flushNow(): void {}
@@ -166,7 +175,7 @@ export function createMemoryNetwork({
       return range === undefined ? 1 : range[0] + random.float() * (range[1] - range[0])
     },
   }
-  return {
+  const network: MemoryNetwork = {
     createTransport(options) {
       const settings = readSettings({ ...options, clock: options.clock ?? clock })
       return new PeerTransport(attach(routes, listeners, options.address), settings, random)
@@ -188,6 +197,8 @@ export function createMemoryNetwork({
       }
     },
   }
+  dialsOf.set(network, (address) => attach(routes, listeners, address).dial)
+  return network
 }
 
 function attach(routes: Routes, listeners: Map<string, OpenChannel>, address: string): Network {

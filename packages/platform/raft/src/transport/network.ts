@@ -27,6 +27,9 @@ export type Dial = (
   onFailure: (error: SetteeError) => void,
 ) => Timer
 
+/** For each memory network, how a client at a given address connects. Simulations use it. */
+export const dialsOf: WeakMap<object, (address: string) => Dial> = new WeakMap()
+
 export interface Network {
   readonly dial: Dial
   /** Resolves with the port. `onRefused` receives failed TLS handshakes. */

@@ -24,6 +24,7 @@
 import { durationRange, numberOption, type Clock } from '@settee/kit/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
 import { dialAndGreet, sendLimits } from './handshake.ts'
+import type { Dial } from './network.ts'
 import { badOption, readSettings, type NetworkOptions } from './options.ts'
 import { createTcpDial } from './tcp-network.ts'
 
@@ -54,6 +55,14 @@ export function dialService(
   options: ServiceOptions,
   accept: (connection: Connection) => ConnectionHandler,
 ): Promise<Connection> {
+  return dialServiceWith(undefined, address, service, options, accept)
+}
+
+/** @param dial replaces TCP in a simulation. */
+export function dialServiceWith(
+  dial: Dial | undefined,
+  ...[address, service, options, accept]: Parameters<typeof dialService>
+): Promise<Connection> {
   return new Promise((resolve, reject) => {
     const keepaliveMs = numberOption(
       'keepaliveMs',
@@ -63,7 +72,7 @@ export function dialService(
       badOption,
     )
     const settings = readSettings({ ...options, silenceMs: options.silenceMs ?? 5 * keepaliveMs })
-    dialAndGreet(createTcpDial(options, settings), settings, {
+    dialAndGreet(dial ?? createTcpDial(options, settings), settings, {
       address,
       timeoutMs: numberOption('timeoutMs', options.timeoutMs, 5000, durationRange, badOption),
       getPurpose: () => ({ service }),
