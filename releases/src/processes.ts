@@ -38,7 +38,7 @@ interface ReadyMessage {
   readonly doors: readonly { readonly name: string; readonly address: string }[]
 }
 
-function binOf(root = rootDirectory): string {
+export function binOf(root = rootDirectory): string {
   return join(findMainPackage(root), 'bin', 'settee.js')
 }
 

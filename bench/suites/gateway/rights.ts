@@ -78,7 +78,9 @@ async function startPair(
   { scheme, hasTls, identity }: Variant,
 ): Promise<() => Promise<number>> {
   const name = { none: 'anonymous', certificate: 'service', token: 'order' }[identity]
-  const rules = new TestAccess({ contracts: { 'bench.Echo': { call: [name] } } })
+  const rules = new TestAccess({
+    contracts: { 'bench.Echo': { call: [name, '!reports'] }, '*': { call: ['!test*', '!*@bank'] } },
+  })
   const tls = hasTls && { admission: await createAdmission(createTls()) }
   const ofServer = identity !== 'none' && { access: rules.access }
   const server = createRpcServer({ application: 'echo', drainLimitMs: 0, ...tls, ...ofServer })
