@@ -74,7 +74,11 @@ test('a provider and a sidecar of release 0.2.0 refuse a denied caller, and admi
     application: { address: server.address, inbound: 'main', services: ['shop.Bank:1.0'] },
   }
   writeFileSync(sidecarFile, JSON.stringify(config))
-  const variables = { SETTEE_URL: controlPlane.url, SETTEE_TOKEN: own!, XDG_STATE_HOME: folder.path }
+  const variables = {
+    SETTEE_URL: controlPlane.url,
+    SETTEE_TOKEN: own!,
+    XDG_STATE_HOME: folder.path,
+  }
   const options = { cwd: join(old.path, 'releases'), env: environmentWith(variables) }
   const addresses = await Promise.all(
     [
@@ -82,7 +86,10 @@ test('a provider and a sidecar of release 0.2.0 refuse a denied caller, and admi
       [binOf(old.path), 'mesh', 'run', sidecarFile, '--name=sidecar', '--workers=1'],
     ].map(async (words) => {
       const ready = /(?:rpc|main) at ([\d.]+:\d+)\D/
-      const output = await startProcess(t, process.execPath, words, options).waitFor(ready, 'output')
+      const output = await startProcess(t, process.execPath, words, options).waitFor(
+        ready,
+        'output',
+      )
       return ready.exec(output)![1]!
     }),
   )
@@ -90,7 +97,9 @@ test('a provider and a sidecar of release 0.2.0 refuse a denied caller, and admi
     const access = { ...openAccess, proofFor: createProver(token) }
     const rpc = createRpcClient({ application: 'test', access })
     const calls = addresses.map((address) => rpc.client(bank, { addresses: [address] }).pay(''))
-    return Promise.all(calls.map((call) => call.catch(({ code }) => code))).finally(() => rpc.close())
+    return Promise.all(calls.map((call) => call.catch(({ code }) => code))).finally(() =>
+      rpc.close(),
+    )
   }
 
   const values = { contracts, locks: { '*': { acquire: ['order'] } } }

@@ -108,3 +108,13 @@ test('rules name an application by its app id, and it sees the verified caller',
   const provided = access.traffic().filter(({ action }) => action === 'provide')
   assert.deepEqual(new Set(provided.map((row) => row.resource)), new Set(['bank', 'news', 'shop']))
 })
+
+test('a rule names a topic as the application writes it, although the queue has another name', async (t) => {
+  const access = new TestAccess({ topics: { 'orders.paid': { send: ['*', '!shop'] } } })
+  const { startRuntime } = await startEnvironment(t, [], [access.module])
+  const argv = ['--token', access.createToken('shop').token]
+  const { request } = await startRuntime('shop', {}, { argv })
+  const publish = async (topic: string) =>
+    (await request('POST', `/v1.0/publish/pubsub/${topic}`, {})).status
+  assert.deepEqual([await publish('orders.paid'), await publish('orders.sent')], [403, 204])
+})

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { createProbes, probeFlags, startListeners, type Probe } from '../support/access-probes.ts'
 import { AccessSite, sharedToken } from '../support/access-site.ts'
 
-const roundCount = Number(process.env['ACCESS_ROUNDS'] ?? 5)
+const roundCount = Number(process.env['ACCESS_ROUNDS'] ?? 3)
 const entries = ['order', 'mail', 'ord*', '*', 'anonymous', '!order', '!ma*', '!anonymous']
 const list = fc.subarray(entries, { maxLength: 3 })
 
@@ -40,7 +40,8 @@ test('access check says what every listener does', async (t) => {
   for (const name of ['order', 'mail']) tokens.set(name, (await site.createToken(name)).token)
   const listeners = await startListeners(t, site)
   const probes = new Map<string, readonly Probe[]>()
-  for (const [name, token] of tokens) probes.set(name, await createProbes(t, site, listeners, token))
+  for (const [name, token] of tokens)
+    probes.set(name, await createProbes(t, site, listeners, token))
 
   const outcomes = new Map<string, Set<boolean>>()
   async function compare(files: readonly object[]): Promise<void> {

@@ -369,8 +369,16 @@ describe('the console in Chromium', () => {
     await rowOf('billing')
       .getByText(/^Revoked/)
       .waitFor()
-    // This ends the incident.
-    await post('rules/shop', { values: { mode: 'monitor', topics: { audit: { send: [] } } } })
+    await post('rules/shop', { values: { locks: { 'daily, weekly': { acquire: [] } } } })
+    await open('/access')
+    await expectText(/"daily, weekly" in locks of access\/shop has matched nothing/)
+    await rowOf('daily, weekly').getByRole('button', { name: 'Accept' }).click()
+    for (const field of await page.getByRole('dialog').getByRole('textbox').all())
+      await field.fill('Ann')
+    await page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click()
+    await expectText(/Every name in the rules has matched/)
+    // This leaves no incident, and a row for the check of the layout.
+    await post('rules/shop', { values: { mode: 'monitor', topics: { 'orders.>': { send: [] } } } })
   })
 
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {

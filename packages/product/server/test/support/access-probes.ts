@@ -39,10 +39,14 @@ export const probeFlags: readonly string[] = [
 
 const timeoutMs = 60_000
 const shapes = { timeoutMs, request: v.object({}), response: v.string() }
-const payment = defineContract('shop.Payment', {
-  charge: method({ ...shapes, http: 'POST /charge' }),
-  refund: method({ ...shapes, http: 'POST /refund' }),
-}, { version: '2.0', uniqueId: 'eu' })
+const payment = defineContract(
+  'shop.Payment',
+  {
+    charge: method({ ...shapes, http: 'POST /charge' }),
+    refund: method({ ...shapes, http: 'POST /refund' }),
+  },
+  { version: '2.0', uniqueId: 'eu' },
+)
 const handlers = { charge: () => 'done', refund: () => 'done' }
 
 /** For a client that throws. Any other error fails the test. */
@@ -79,7 +83,11 @@ export async function startListeners(t: TestContext, site: AccessSite) {
   const application = { inbound: 'main', services: [], withdrawWaitMs: 0 }
   const config = { upstreams: { pay: [plain!.address] }, application }
   const { port } = await startSidecar(t, config, { access })
-  const rules = defineModule({ name: 'rules', summary: 'Shares rules.', create: () => ({ access }) })
+  const rules = defineModule({
+    name: 'rules',
+    summary: 'Shares rules.',
+    create: () => ({ access }),
+  })
   const api = await site.startApp(
     createBareApp({ name: 'pay' }).use([rules, serveHttp(payment, handlers)]),
   )
@@ -128,8 +136,15 @@ function probeCalls(t: TestContext, { access }: AppContext, listeners: Listeners
     )
     const overHttp = probe('JSON API', right, async () => {
       const proof = access.proofFor('shop.Payment')
-      const headers = { 'content-type': 'application/json', ...(proof && { 'settee-caller': proof }) }
-      const { status } = await ask(listeners.api, `/${name}`, { method: 'POST', headers, body: '{}' })
+      const headers = {
+        'content-type': 'application/json',
+        ...(proof && { 'settee-caller': proof }),
+      }
+      const { status } = await ask(listeners.api, `/${name}`, {
+        method: 'POST',
+        headers,
+        body: '{}',
+      })
       expectStatus(status, 200, 403)
     })
     return [...overRpc, overHttp]
@@ -184,7 +199,11 @@ function probeRegistries(
     probe('registry over HTTP', 'provide stock', async () => {
       const path = '/api/v1/discovery/services/stock/instances/127.0.0.1:1'
       const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-      expectStatus((await ask(site.url, path, { method: 'PUT', headers, body: '{}' })).status, 200, 403)
+      expectStatus(
+        (await ask(site.url, path, { method: 'PUT', headers, body: '{}' })).status,
+        200,
+        403,
+      )
     }),
     ...['SHOP@@stock', 'providers:shop.Payment:2.0:eu'].map((name) =>
       probe('Nacos naming', `provide ${name}`, () =>
