@@ -1,6 +1,6 @@
 /** Backups, and the new histories that a restore or a recovery starts. */
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { test, type TestContext } from 'node:test'
 import { nodeFiles, type JournalFiles } from '@settee/journal/internal'
 import { systemClock } from '@settee/kit'
@@ -60,8 +60,13 @@ test('a recovery passes all that the lost majority has issued, and ends its hist
   )
   const before = await kv.status()
   await assert.rejects(recoverKvStore(cluster.describeNode('a')), /are running: "b", "c"/)
+  const withToken = { ...cluster.describeNode('a'), token: 'mistyped' }
+  await assert.rejects(recoverKvStore(withToken), /"b" may be running/)
   await Promise.all([cluster.stopNode('b'), cluster.stopNode('c')])
+  // Another store at a former member's address is no obstacle.
+  await cluster.startNode('x', { members: { x: cluster.members.c! } })
   const { history } = await recoverKvStore(cluster.describeNode('a'))
+  await cluster.stopNode('x')
   await cluster.startNode('a')
 
   await watching
@@ -162,6 +167,13 @@ test('a backup that is cut or changed at any byte is refused, and replaces no ot
   assert.equal(existsSync(cluster.pathOf('typo')), false)
 })
 
+/** The end of a process loses no name of a file, so folders need no flush here. */
+const quickFiles: JournalFiles = {
+  ...nodeFiles,
+  makeDir: async (dir) => void mkdirSync(dir, { recursive: true }),
+  syncDir: async () => {},
+}
+
 /** Files that change no more from a step on, as if the process had ended there. */
 function createDyingFiles(lastStep: number): JournalFiles {
   let stepCount = 0
@@ -175,7 +187,7 @@ function createDyingFiles(lastStep: number): JournalFiles {
   }
   const { create, open, rename, remove } = nodeFiles
   return {
-    ...nodeFiles,
+    ...quickFiles,
     create: count(wrap(create)),
     open: wrap(open),
     rename: count(rename),
@@ -191,7 +203,7 @@ for (const verb of ['recover', 'restore']) {
     const file = cluster.pathOf('backup')
     await backUpFolder(cluster.pathOf('a'), file)
     for (let step = 1, isDone = false; !isDone; step++) {
-      const node = cluster.describeNode('a', `step-${step}`)
+      const node = { ...cluster.describeNode('a', `step-${step}`), files: quickFiles }
       const run = (files: JournalFiles, history: number) =>
         verb === 'recover'
           ? recoverKvStore({ ...node, files }, { history })
@@ -209,7 +221,7 @@ for (const verb of ['recover', 'restore']) {
         await assert.rejects(cluster.startNode('a', node), /was interrupted; repeat it/)
       if (isDone) assert.ok(step > 10)
       const history = isDone ? 9 : 7
-      await run(nodeFiles, history)
+      await run(quickFiles, history)
       const server = await cluster.startNode('a', node)
       const ranges = server.status().map(({ keys, locks, revision }) => [keys, locks, revision])
       assert.deepEqual(ranges, [

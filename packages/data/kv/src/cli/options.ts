@@ -127,7 +127,14 @@ export const backupOptions = {
   'allow-missing-ranges': allowMissingRanges,
 } as const
 
-export const restoreOptions: typeof historyOptions = historyOptions
+export const restoreOptions = {
+  ...historyOptions,
+  'kv.cluster': {
+    type: 'string',
+    default: 'default',
+    summary: 'The option cluster of a node that your own program starts.',
+  },
+} as const
 
 export const recoverOptions = {
   ...historyOptions,

@@ -3,6 +3,7 @@ import { openAdmission } from '@settee/boot/internal'
 import { formatBytes, print, printError, printJson, usageError } from '@settee/boot/internal/cli'
 import { messageOf, several, systemClock, TokenList } from '@settee/kit/internal'
 import type { Config, Logger } from '@settee/kit/internal'
+import { readFolderOwner } from '@settee/raft/internal'
 import { withToken } from '../admin/reports.ts'
 import { openRouter } from '../client/client.ts'
 import { backUpFolder, backUpStore, type BackupSummary } from '../recovery/backup.ts'
@@ -48,13 +49,15 @@ async function backUpRunningStore(
 }
 
 export async function restore(file: string, options: Config<typeof restoreOptions>): Promise<void> {
-  const node = { ...readNodeFlags('restore FILE', options), log }
+  const node = { ...readNodeFlags('restore FILE', options), cluster: options['kv.cluster'], log }
   const history = options.history === 0 ? undefined : options.history
   printHistory(await restoreKvStore(file, node, { history, onProgress }), node.name, options.json)
 }
 
 export async function recover(options: Config<typeof recoverOptions>): Promise<void> {
-  const node = { ...readNodeFlags('recover', options), log }
+  const flags = readNodeFlags('recover', options)
+  const { cluster = 'default' } = (await readFolderOwner(flags)) ?? {}
+  const node = { ...flags, cluster, log }
   const history = options.history === 0 ? undefined : options.history
   const settings = { history, onProgress, allowMissingRanges: options['allow-missing-ranges'] }
   if (!options.yes) {

@@ -1,6 +1,6 @@
 /** Takes a backup from a running store, or from the folder of a stopped node. */
 import { randomUUID } from 'node:crypto'
-import { isSetteeError, systemClock } from '@settee/kit/internal'
+import { isSetteeError, messageOf, systemClock } from '@settee/kit/internal'
 import { parseClusterId, readFolderOwner } from '@settee/raft/internal'
 import { listRanges } from '../client/admin.ts'
 import type { Router } from '../client/router.ts'
@@ -18,6 +18,8 @@ type Progress = (message: string) => void
 
 /** A change of leader ends the copy of a range, and the backup starts again. */
 const maxAttempts = 3
+/** @format The answer of release 0.2.0. */
+const unknownCall = 'does not know the admin call'
 const progressBytes = 32 * 2 ** 20
 
 /** Each range includes every write that completed before this call, and is from one moment. */
@@ -40,13 +42,15 @@ async function copyStore(router: Router, file: string, onProgress: Progress) {
   const { identity } = router.store
   const ranges: RangeSummary[] = []
   const all = listRanges(router)
+  // Only the node that has begun a copy can continue it, so the client does not try another soon.
+  const settings = { attemptMs: router.options.timeoutMs }
   async function* copyRange(range: number): AsyncGenerator<Uint8Array> {
     const id = randomUUID()
     for (let number = 0, sizeBytes = 0; ; number++) {
       const chunk = await router
-        .admin<BackupChunk>(range, { call: 'backup', id, number }, {})
+        .admin<BackupChunk>(range, { call: 'backup', id, number }, number === 0 ? {} : settings)
         .catch((cause: unknown) => {
-          throw isSetteeError(cause, 'SETTEE_KV_BAD_REQUEST') ? needsUpgrade() : cause
+          throw messageOf(cause).includes(unknownCall) ? needsUpgrade() : cause
         })
       if (router.store.identity !== identity) {
         throw kvError('SETTEE_KV_REVISION_GONE', 'the store has started a new history')

@@ -1,10 +1,11 @@
 /** Turns one survivor into a new cluster, after a majority of the old one is lost for good. */
+import { isSetteeError } from '@settee/kit/internal'
 import { raftError } from '../errors.ts'
 import type { RaftStorage } from '../storage/types.ts'
 import { badOption } from '../transport/options.ts'
 import { configurationOf, quoteNames } from './configurations.ts'
-import { askNodes, hashIds } from './founding.ts'
-import { describeMark, readMark } from './histories.ts'
+import { askNodes, hashIds, type Hello } from './founding.ts'
+import { describeMark, parseClusterId, readMark } from './histories.ts'
 import type { NodeSettings } from './options.ts'
 import type { Port } from './port.ts'
 import { appendConfiguration, RewritableFolder, type Rewrite } from './rewrite.ts'
@@ -38,7 +39,7 @@ export async function recoverCluster(
 ): Promise<void> {
   const { address, priority, random, clock, log } = port.settings
   const { identity } = storage
-  if (identity.clusterId !== recovering) await checkOthersAreStopped(port)
+  if (identity.clusterId !== recovering) await checkOthersAreStopped(port, rewrite !== undefined)
   if (rewrite !== undefined) {
     await rewrite(new RewritableFolder(storage, port.settings))
     const alone = configurationOf(storage.identity.founders)
@@ -62,12 +63,28 @@ export async function recoverCluster(
   )
 }
 
-/** This also stops the option from splitting a cluster when every node is given it. */
-async function checkOthersAreStopped({ settings, transport }: Port): Promise<void> {
-  const running = [...(await askNodes(settings, transport))].flatMap(([name, answer]) =>
-    answer instanceof Error || answer.members.length === 0 ? [] : [name],
-  )
+/**
+ * This also stops the option from splitting a cluster when every node is given it.
+ * @param hasHistories a recovered node keeps its origin, so other clusters can be told apart.
+ */
+async function checkOthersAreStopped(port: Port, hasHistories: boolean): Promise<void> {
+  const { settings, transport } = port
+  const { origin } = parseClusterId(readMark(port.storage!.identity).clusterId)
+  const isForeign = ({ clusterId }: Hello): boolean =>
+    hasHistories && clusterId !== '' && parseClusterId(clusterId).origin !== origin
+  const round = [...(await askNodes(settings, transport))]
   settings.signal?.throwIfAborted()
+  for (const [name, answer] of hasHistories ? round : []) {
+    if (!isSetteeError(answer, 'SETTEE_RAFT_REFUSED')) continue
+    throw raftError(
+      'SETTEE_RAFT_CHANGE_FAILED',
+      `recoverCluster has changed nothing, because "${name}" may be running: ${answer.message}. ` +
+        `If that is another program, give "${name}" an unused address`,
+    )
+  }
+  const running = round.flatMap(([name, answer]) =>
+    answer instanceof Error || answer.members.length === 0 || isForeign(answer) ? [] : [name],
+  )
   if (running.length === 0) return
   throw raftError(
     'SETTEE_RAFT_CHANGE_FAILED',

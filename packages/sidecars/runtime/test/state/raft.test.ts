@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { createApp } from '@settee/boot'
 import { freePort } from '@settee/databases/free-port'
 import { startKvServer } from '@settee/kv'
-import { stateStore } from '@settee/state'
+import { sequences, stateStore } from '@settee/state'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { Admission } from '@settee/wire/internal'
@@ -66,6 +66,28 @@ test('the key-value store', async (t) => {
       message: /^(?!.*hunter2)/,
     })
   })
+
+  await t.test(
+    'ETags and sequences grow across a recovery, and another store is refused',
+    async () => {
+      const store = stateStore(ctx, { url })
+      const ids = sequences(ctx, { url })
+      const [etag, id] = [await store.set('kept', 1), await ids.next('orders')]
+      const recoverCluster = server.node.clusterId
+      await server.close()
+      server = await startKvServer({ ...options, dir: createTemporaryFolder(t) })
+      await server.ready
+      await assert.rejects(ids.next('orders'), {
+        code: 'SETTEE_STATE_UNAVAILABLE',
+        message: /belongs to/,
+      })
+      await server.close()
+      server = await startKvServer({ ...options, recoverCluster })
+      await assert.rejects(store.set('kept', 2, { etag }), { code: 'SETTEE_STATE_ETAG_MISMATCH' })
+      await store.set('kept', 2, { etag: (await store.get('kept'))!.etag })
+      assert.ok((await ids.next('orders')) > id + 10n ** 12n)
+    },
+  )
 
   await t.test(
     'a store that was down at first use works once it runs; a full one refuses',
