@@ -1,6 +1,6 @@
-# Three nodes on one machine, for evaluation. The machine and the database are single points of failure.
+# One server with its database. Without the final settee-0, three nodes start, to try a failover.
 #   sh deploy/secrets.sh deploy/secrets settee-0 settee-1 settee-2
-#   docker compose -f deploy/compose.yaml up --build --wait
+#   docker compose -f deploy/compose.yaml up --build --wait settee-0
 name: settee
 
 x-node: &node

@@ -16,7 +16,7 @@ import { start } from './process.ts'
 import { portOf, TestAuthority } from './support/authority.ts'
 
 const root = join(import.meta.dirname, '../../../..')
-const pages = read('docs/{,zh/}operations/{deploy,sizing,monitoring,upgrade,failures}.md')
+const pages = read('docs/{,zh/}operations/{deploy,helm,sizing,monitoring,upgrade,failures}.md')
 const all = pages + read('deploy/{Dockerfile,*.*,kubernetes/*,systemd/*}')
 const { settings } = createControlPlane()
 
@@ -57,7 +57,8 @@ test('every variable, error code, flag and command that is named exists', async 
   const application = createApp({ name: 'a' })
     .use(serve(defineContract('a.A', {}), {}))
     .use(schedule('a', {}, () => {}))
-  const ofOthers = /\b(docker|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY) [^`\n]*/g
+  const ofOthers =
+    /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
     assert.ok(key in settings || key in serverOptions || key in application.settings, `--${key}`)
   }
