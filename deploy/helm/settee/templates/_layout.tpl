@@ -14,7 +14,8 @@
 {{- define "settee.checkLayout" -}}
 {{- $old := include "settee.storedLayout" . | fromJson }}
 {{- $move := "To move the data, restore a backup into a new release" }}
-{{- if $old }}
+{{- /* A restore checks by itself that its journal and its volumes are empty. */}}
+{{- if and $old (not (and .Values.restore.claim .Release.IsInstall)) }}
 {{- range $value, $new := dict "name" (include "settee.name" .) "nodesService" (include "settee.nodesService" .) }}
 {{- if ne (get $old $value) $new }}
 {{- fail (printf "%s cannot change from %q to %q, because the volumes and the addresses of the nodes depend on it. %s" $value (get $old $value) $new $move) }}
@@ -74,7 +75,8 @@
 {{- $root := index . 0 }}
 {{- $old := index . 1 }}
 {{- if $root.Values.restore.claim }}
-{{- if and $root.Release.IsUpgrade (not $old.restoredFrom) }}
+{{- $nodes := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (include "settee.name" $root) }}
+{{- if and $root.Release.IsUpgrade (not (and $old.restoredFrom $nodes)) }}
 {{- fail "only helm install restores a backup, and this release was not restored. If its installation has failed, run helm uninstall and install it again" }}
 {{- end }}
 {{- if $root.Release.IsInstall }}

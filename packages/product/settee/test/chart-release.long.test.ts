@@ -126,8 +126,10 @@ test('after helm uninstall, the volumes are protected and the secrets are used a
   const restore = '--set=restore.claim=backups,journal.url=postgres://a@new/settee'
   await assert.rejects(deploy('a', database, restore), { stderr: /the claim data-a-1 exists/ })
 
+  // A failed restore leaves the first claim. The next attempt may use another database.
   await kubectl('delete pvc data-a-1')
-  await deploy('a', database, restore)
-  await deploy('a', database, restore)
+  await createClaim('data-a-0')
+  await deploy('a', database, '--set=restore.claim=backups')
+  await deploy('a', database, '--set=restore.claim=backups')
   assert.deepEqual(await Promise.all(['a-env', 'a-ca'].map(secret)), before)
 })

@@ -115,8 +115,8 @@ test('a node has the documented listeners and metrics, and stays alive without i
   const metrics = await (
     await node.context.admission.fetch(`${http.address}/metrics`, { headers })
   ).text()
-  // `settee_default` is the Compose network, not a metric.
-  for (const [name] of find(all, /\b(settee_(?!default)\w+)/g)) {
+  // `settee_default` is the Compose network, and `settee_cluster` a label of the targets.
+  for (const [name] of find(all, /\b(settee_(?!default|cluster\b)\w+)/g)) {
     assert.ok(new RegExp(`^${name}[ {]`, 'm').test(metrics), name)
   }
 

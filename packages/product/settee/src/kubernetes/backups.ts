@@ -34,7 +34,10 @@ export async function takeBackup(settee: SetteeCommand, options: BackupOptions):
   const token = (await run(settee, ['login', 'as', 'admin'], `${password}\n`)).trim()
   const asAdmin = { ...settee, env: { ...settee.env, SETTEE_TOKEN: token } }
   const name = `${prefix}-${new Date().toISOString().replaceAll(/[-:.]/g, '')}.settee`
-  const report = await run(asAdmin, ['backup', join(folder, name), '--why', 'scheduled backup'])
+  const args = ['backup', join(folder, name), '--why', 'scheduled backup']
+  // If the logout fails, the session expires by itself.
+  const logOut = () => run(asAdmin, ['login', 'out']).catch(() => {})
+  const report = await run(asAdmin, args).finally(logOut)
 
   // The new backup stays even if the clock has gone back.
   const others = (await listBackups(folder)).filter(
