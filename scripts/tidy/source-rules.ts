@@ -11,6 +11,8 @@ const foreignIdentifiers: ReadonlySet<string> = new Set(['CommonTableExpr', 'com
 
 /** File names that have capitals by convention. */
 const conventionalNames: readonly RegExp[] = [
+  // Helm prescribes these.
+  /^(Chart\.yaml|NOTES\.txt|_[a-z]+\.tpl)$/,
   /^(README|CHANGELOG|CONTRIBUTING|ARCHITECTURE|SECURITY)(\.zh-CN)?\.md$/,
   /^(LICENSE|NOTICE|Dockerfile|Cargo\.toml|Cargo\.lock)$/,
   /^[A-Z][A-Za-z0-9]*\.java$/,
