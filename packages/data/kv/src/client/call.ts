@@ -17,7 +17,18 @@ import {
   requestField,
   type Reply,
 } from '../protocol/messages.ts'
-import type { WatchSlot } from './watch-progress.ts'
+
+/** Where the request of a watch waits. The router fills it in for each attempt. */
+export interface WatchSlot {
+  progress:
+    | {
+        read(slot: WatchSlot): Answer<'events'> | undefined
+        remove(slot: WatchSlot, endedId: number | undefined): void
+      }
+    | undefined
+  /** The place of the request among those that were sent with `progress`. */
+  serial: number
+}
 
 export interface CallSettings {
   readonly timeoutMs?: number | undefined

@@ -3,15 +3,13 @@
  * request serves all of them, so a quiet watch causes no messages.
  */
 import { isSetteeError } from '@settee/kit/internal'
-import type { AdminRequest } from '../protocol/messages.ts'
-import type { Answer } from './call.ts'
-import type { Router } from './router.ts'
+import type { AdminRequest, Request } from '../protocol/messages.ts'
+import type { Answer, CallSettings, WatchSlot } from './call.ts'
 
-/** Where the request of a watch waits. The router fills it in for each attempt. */
-export interface WatchSlot {
-  progress: WatchProgress | undefined
-  /** The place of the request among those that were sent with `progress`. */
-  serial: number
+/** The part of the router that sends the requests. */
+interface Sender {
+  request(range: number, request: Request, settings: CallSettings): Promise<Answer<'events'>>
+  after(delayMs: number, callback: () => void): unknown
 }
 
 export function createWatchSlot(): WatchSlot {
@@ -23,7 +21,7 @@ const maxEndedPerRequest = 800
 const retryDelayMs = 100
 
 export class WatchProgress {
-  readonly #router: Router
+  readonly #router: Sender
   readonly #range: number
   readonly #address: string
   /** The ids of the requests that the node still holds, although their watch has ended. */
@@ -36,7 +34,7 @@ export class WatchProgress {
   #isScheduled = false
   #isClosed = false
 
-  constructor(router: Router, range: number, address: string) {
+  constructor(router: Sender, range: number, address: string) {
     this.#router = router
     this.#range = range
     this.#address = address
@@ -86,7 +84,7 @@ export class WatchProgress {
     this.#pendingCount++
     try {
       const request = { type: 'admin', json } as const
-      const answer = await this.#router.request<'events'>(this.#range, request, settings)
+      const answer = await this.#router.request(this.#range, request, settings)
       this.#latest = { answer, serial }
       this.#schedule()
     } catch (error) {

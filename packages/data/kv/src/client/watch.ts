@@ -6,7 +6,8 @@ import { splitInterval, type Interval } from '../protocol/keys.ts'
 import { sizeOf, type Item } from '../protocol/messages.ts'
 import type { Router } from './router.ts'
 import type { KvChange, KvEvent, KvPosition, KvWatch, WatchOptions } from '../types.ts'
-import { createWatchSlot, type WatchSlot } from './watch-progress.ts'
+import type { WatchSlot } from './call.ts'
+import { createWatchSlot } from './watch-progress.ts'
 
 type Piece = Interval & { readonly range: number }
 type DecodeEvent<Value> = (item: Item) => Promise<KvEvent<Value>>
