@@ -2,11 +2,14 @@
 /** Tests `settee kv serve` with the rules and tokens of a control plane. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { accessServer } from '@settee/access/internal/server'
+import { createApp, http } from '@settee/boot'
+import { config } from '@settee/config/internal/module'
 import { freePort } from '@settee/databases/free-port'
 import { connectKv } from '@settee/kv'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
-import { AccessSite } from '../../server/test/support/access-site.ts'
 import { startSettee } from './process.ts'
 
 const denied = { code: 'SETTEE_ACCESS_DENIED' }
@@ -15,12 +18,21 @@ test('a node follows the rules and revocations of its control plane, and caches 
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
   const [dir, url] = [createTemporaryFolder(stack), `raft://a=127.0.0.1:${await freePort()}`]
-  const site = await AccessSite.start()
-  stack.defer(() => site.stop())
-  const [order, other, own] = await Promise.all(
-    ['order', 'other', 'kv'].map((name) => site.createToken(name)),
-  )
-  await site.applyRules({ keys: { 'orders/*': { write: ['order'] } } })
+  const planeStack = stack.use(new AsyncDisposableStack())
+  const modules = [accessServer, config, http({ port: 0, acceptsApplications: true })]
+  const site = await startControlPlane(planeStack, createApp({ name: 'settee' }).use(modules))
+  async function ask(path: string, fields?: object): Promise<Record<string, string>> {
+    const response = await fetch(`${site.url}/api/v1/access${path}`, {
+      headers: { connection: 'close', 'content-type': 'application/json' },
+      ...(fields && { method: 'POST', body: JSON.stringify({ by: 'test', ...fields }) }),
+    })
+    assert.equal(response.status, 200, path)
+    return (await response.json()) as Record<string, string>
+  }
+  const [order, other, own] = (await Promise.all(
+    ['order', 'other', 'kv'].map((service) => ask('/tokens', { service })),
+  )) as { token: string; id: string }[]
+  await ask('/rules/test', { values: { keys: { 'orders/*': { write: ['order'] } } } })
   async function startNode(): Promise<() => Promise<unknown>> {
     const flags = [
       '--kv.name=a',
@@ -42,9 +54,9 @@ test('a node follows the rules and revocations of its control plane, and caches 
   await orderKv.put('orders/1', 'a')
   await assert.rejects(otherKv.put('orders/1', 'b'), denied)
   await otherKv.put('news/1', 'b')
-  const readDraft = async () => (await site.get<{ yaml: string }>('/access/draft')).yaml
+  const readDraft = async () => (await ask('/draft'))['yaml']!
   await until(async () => /news.*\n.*write: \[other\]/.test(await readDraft()))
-  await site.post(`/access/tokens/${other!.id}/revoke`)
+  await ask(`/tokens/${other!.id}/revoke`, {})
   const refused = 'SETTEE_RAFT_REFUSED'
   await until(() =>
     otherKv.get('news/1').then(
@@ -54,7 +66,7 @@ test('a node follows the rules and revocations of its control plane, and caches 
   )
 
   await stopNode()
-  await site.stop()
+  await planeStack.disposeAsync()
   await startNode()
   await orderKv.put('orders/2', 'a')
   await assert.rejects((await connect('of-the-store')).put('orders/2', 'b'), denied)

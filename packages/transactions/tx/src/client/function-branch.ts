@@ -47,7 +47,7 @@ export interface JoinOptions {
    * The right that the confirm will need. Settee's coordinator refuses the branch with
    * SETTEE_ACCESS_DENIED if this service lacks it. Default none.
    */
-  readonly needs?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
+  readonly requiredRight?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
   /**
    * If true, a commit becomes a rollback unless the branch has reported PhaseOne_Done. Seata's
    * coordinator ignores it. Default false.
@@ -56,7 +56,13 @@ export interface JoinOptions {
 }
 
 const definitionNames = { name: true, confirm: true, cancel: true }
-const joinNames = { summary: true, orderKey: true, lane: true, needs: true, reportsPhaseOne: true }
+const joinNames = {
+  summary: true,
+  orderKey: true,
+  lane: true,
+  requiredRight: true,
+  reportsPhaseOne: true,
+}
 
 /**
  * Defines work that follows the outcome of a global transaction even if processes crash. The

@@ -284,7 +284,8 @@ export class ResourceManager implements BranchPort {
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
     const applicationData = JSON.stringify({
-      needs: registration.needs,
+      // It must be the first field; see `readRequiredRight`.
+      requiredRight: registration.requiredRight,
       orderKey: registration.orderKey,
       lane: registration.lane,
       autoCommit: !holdsRowLocks,

@@ -40,7 +40,7 @@ export interface BranchRegistration {
    * The right that the confirm will need. Settee's coordinator refuses the branch with
    * SETTEE_ACCESS_DENIED if this service lacks it. Default none.
    */
-  readonly needs?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
+  readonly requiredRight?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
   /** False if the rollback has nothing to do and needs no call. Default true. */
   readonly hasCancel?: boolean
   /**

@@ -162,7 +162,7 @@ function actorOf(transaction: Transaction, { kind, branchId }: TimelineEntry): s
     case 'branchRolledBack':
     case 'branchFailed': {
       const branch = transaction.branches.find((one) => one.branchId === branchId)
-      return branch ? splitClientId(branch.clientId).process : transaction.applicationId
+      return branch ? splitClientId(branch.clientId).processId : transaction.applicationId
     }
     default:
       return 'coordinator'
@@ -311,7 +311,7 @@ function viewBranch(transaction: Transaction, branch: Branch, schedule: RetrySch
     type: nameOf(BranchType, branch.type) as keyof typeof BranchType,
     ...viewXa(branch),
     resourceId: branch.resourceId,
-    clientId: splitClientId(branch.clientId).process,
+    clientId: splitClientId(branch.clientId).processId,
     status: nameOf(BranchStatus, branch.status),
     attemptCount: branch.failureCount,
     nextAttemptAt: schedule.nextAttemptAt(transaction.xid, branch.branchId),

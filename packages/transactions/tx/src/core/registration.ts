@@ -189,7 +189,7 @@ function recordRefusal(
 ): void {
   const { clientId, resourceId } = command
   const reason = txMessageCatalog.format('tx.branchRefused', {
-    clientId: splitClientId(clientId).process,
+    clientId: splitClientId(clientId).processId,
     resourceId,
     error: refusal.text,
   })

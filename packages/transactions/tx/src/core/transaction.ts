@@ -224,20 +224,20 @@ export function timeoutStartOf({ beganAt, skippedMs = 0 }: Transaction): number 
 
 /** The application in a client id `application:ip:port`; '' for the call that ends a saga. */
 export function applicationOf({ clientId }: Pick<Branch, 'clientId'>): string {
-  const { process } = splitClientId(clientId)
-  const match = beforeIpv4.exec(process) ?? beforeIpv6.exec(process)
-  return match?.[1] ?? process
+  const { processId } = splitClientId(clientId)
+  const match = beforeIpv4.exec(processId) ?? beforeIpv6.exec(processId)
+  return match?.[1] ?? processId
 }
 
 /**
  * Separates the process from the hash of its verified name, which is '' for an anonymous client. The
  * hash follows the port, where no client can write, and where release 0.2.0 ignores it. @format
  */
-export function splitClientId(clientId: string): { process: string; callerHash: string } {
+export function splitClientId(clientId: string): { processId: string; callerHash: string } {
   const hashAt = clientId.lastIndexOf('#')
   return hashAt > clientId.lastIndexOf(':')
-    ? { process: clientId.slice(0, hashAt), callerHash: clientId.slice(hashAt + 1) }
-    : { process: clientId, callerHash: '' }
+    ? { processId: clientId.slice(0, hashAt), callerHash: clientId.slice(hashAt + 1) }
+    : { processId: clientId, callerHash: '' }
 }
 
 // These patterns match the address at the end, because application names may also contain colons.

@@ -7,7 +7,7 @@ export const deniedCode = 'SETTEE_ACCESS_DENIED'
 const denialPrefix = `TransactionException[${deniedCode}: `
 
 /** The right that the confirm of a branch will need. @format */
-export type NeededRight = readonly [action: 'send' | 'enqueue', resource: string]
+export type RequiredRight = readonly [action: 'send' | 'enqueue', resource: string]
 
 /** Returns the error of a response by which an access rule has refused the request. */
 export function readDenial({ msg }: Result): SetteeError | undefined {
@@ -15,12 +15,14 @@ export function readDenial({ msg }: Result): SetteeError | undefined {
   return new SetteeError(deniedCode, false, msg.slice(denialPrefix.length, -1), { status: 403 })
 }
 
-/** Reads `needs`. It is the first field of applicationData, so that the rest need not be parsed. */
-export function readNeededRight(applicationData: string): NeededRight | undefined {
-  const match = /^\{"needs":(\["(?:send|enqueue)","(?:[^"\\]|\\.){1,2000}"\])/.exec(applicationData)
+/** Reads `requiredRight`. It is the first field of applicationData, so that the rest need not be parsed. */
+export function readRequiredRight(applicationData: string): RequiredRight | undefined {
+  const match = /^\{"requiredRight":(\["(?:send|enqueue)","(?:[^"\\]|\\.){1,2000}"\])/.exec(
+    applicationData,
+  )
   if (match === null) return undefined
   try {
-    return JSON.parse(match[1]!) as NeededRight
+    return JSON.parse(match[1]!) as RequiredRight
   } catch {
     return undefined
   }

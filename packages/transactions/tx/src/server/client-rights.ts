@@ -10,9 +10,9 @@
 import { hash } from 'node:crypto'
 import type { Access, AccessAction, Caller, SetteeError } from '@settee/kit/internal'
 import { applicationOf, splitClientId, type Branch, type Transaction } from '../core/transaction.ts'
-import { readNeededRight } from '../protocol/denial.ts'
+import { readRequiredRight } from '../protocol/denial.ts'
 import type { BranchRegisterRequest } from '../protocol/index.ts'
-import { lockHolderName, splitName } from '../protocol/transaction-name.ts'
+import { lockHolderName } from '../protocol/transaction-name.ts'
 
 /** The hash of the caller that began each transaction. A new leader knows only the rules. */
 const starters = new WeakMap<Transaction, string>()
@@ -56,7 +56,7 @@ export class ClientRights {
     { resourceId, applicationData }: BranchRegisterRequest,
     transaction: Transaction | undefined,
   ): SetteeError | undefined {
-    const right = readNeededRight(applicationData)
+    const right = readRequiredRight(applicationData)
     // Anybody may begin a lock holder, so it must not serve as a transaction for other services.
     const isLockHolder = transaction?.name === lockHolderName
     return (
@@ -86,5 +86,8 @@ export class ClientRights {
 
 /** Omits the business key, and the parameter types that Seata adds to the name of a method. */
 function ruleNameOf(transactionName: string): string {
-  return splitName(transactionName).name.replace(/(?<=[\w$])\([\w$.;[\], ]*\)$/, '')
+  // The key is the user's text, and may contain brackets itself.
+  const keyAt = transactionName.endsWith(']') ? transactionName.indexOf(' [') : -1
+  const name = keyAt > 0 ? transactionName.slice(0, keyAt) : transactionName
+  return name.replace(/(?<=[\w$])\([\w$.;[\], ]*\)$/, '')
 }

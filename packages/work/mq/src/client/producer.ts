@@ -294,11 +294,11 @@ class Sender implements Producer {
     const summary = `send ${message.id} to ${message.topic}`
     const orderKey = message.orderKey === '' ? undefined : `mq:${message.topic}/${message.orderKey}`
     // The access rules do not apply to RocketMQ.
-    const needs = system === 'settee' ? (['send', message.topic] as const) : undefined
+    const requiredRight = system === 'settee' ? (['send', message.topic] as const) : undefined
     try {
       await this.#joinTransaction(
         { message: writer.bytes().toString('base64') },
-        { summary, orderKey, lane: message.topic, needs },
+        { summary, orderKey, lane: message.topic, requiredRight },
       )
     } catch (error) {
       this.#claimedIds.delete(claimKey)

@@ -197,11 +197,11 @@ function defineEnqueueBranch(
       if (contentHashes.set(name, contentHash).size > maxTrackedIds)
         contentHashes.delete(contentHashes.keys().next().value!)
     }
-    const needs = ['enqueue', call.job.split('@', 1)[0]!] as const
+    const requiredRight = ['enqueue', call.job.split('@', 1)[0]!] as const
     try {
       await registerBranch(
         { ...call, payload: Buffer.from(call.payload).toString('base64') },
-        { summary: `enqueue ${call.job} as ${call.id}`, lane: call.job, needs },
+        { summary: `enqueue ${call.job} as ${call.id}`, lane: call.job, requiredRight },
       )
     } catch (error) {
       contentHashes.delete(name)
