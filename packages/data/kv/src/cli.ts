@@ -8,8 +8,9 @@ import {
   onStopSignal,
   print,
 } from '@settee/boot/internal/cli'
+import { readToken } from '@settee/boot/internal/token-files'
 import { printError, printJson, usageError, write, type ModuleCli } from '@settee/boot/internal/cli'
-import { isSetteeError, several, systemClock, TokenList, type Config } from '@settee/kit/internal'
+import { isSetteeError, several, systemClock, type Config } from '@settee/kit/internal'
 import type { KvClient } from './types.ts'
 import {
   backupOptions,
@@ -52,7 +53,7 @@ function define(usage: string, summary: string, run: Run) {
       const { 'kv.url': url, timeout: timeoutMs } = options
       if (url.isEmpty) throw usageError('give --kv.url raft://HOST:PORT, or set SETTEE_KV_URL')
       const { admission } = await openAdmission(options, systemClock)
-      const settings = { token: new TokenList(options.token), admission, timeoutMs }
+      const settings = { token: readToken(options), admission, timeoutMs }
       await using store = await connect(url, settings).catch(throwWithFlagNames)
       const answer = await run(store, words, options).catch(throwWithFlagNames)
       if (answer && isJson) printJson(answer[0])

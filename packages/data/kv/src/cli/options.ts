@@ -15,6 +15,7 @@ const count = (value: number, summary: string) =>
 export const clientOptions = {
   'kv.url': secret('URL of the store: raft://HOST:PORT,…'),
   token: secret('Token of the store.'),
+  'token-file': text('File that holds the value of --token.'),
   ...tlsSettings,
   timeout: { type: 'durationMs', default: 10_000, summary: 'Maximum time for each request.' },
   json: booleanOption('Print the answer as JSON.'),
@@ -144,6 +145,7 @@ export const recoverOptions = {
   'allow-missing-ranges': allowMissingRanges,
   host: serveOptions.host,
   token: clientOptions.token,
+  'token-file': clientOptions['token-file'],
   ...tlsSettings,
   'allow-plaintext': appOptions['allow-plaintext'],
 } as const

@@ -1,7 +1,8 @@
 /** The commands `settee kv backup`, `restore` and `recover`. They print progress to standard error. */
 import { openAdmission } from '@settee/boot/internal'
 import { formatBytes, print, printError, printJson, usageError } from '@settee/boot/internal/cli'
-import { messageOf, several, systemClock, TokenList } from '@settee/kit/internal'
+import { readToken } from '@settee/boot/internal/token-files'
+import { messageOf, several, systemClock } from '@settee/kit/internal'
 import type { Config, Logger } from '@settee/kit/internal'
 import { readFolderOwner } from '@settee/raft/internal'
 import { withToken } from '../admin/reports.ts'
@@ -43,7 +44,7 @@ async function backUpRunningStore(
   const { 'kv.url': url, timeout: timeoutMs } = options
   if (url.isEmpty) throw usageError('give --kv.url raft://HOST:PORT, or --from-folder DIR')
   const { admission } = await openAdmission(options, systemClock)
-  const settings = { token: new TokenList(options.token), admission, timeoutMs }
+  const settings = { token: readToken(options), admission, timeoutMs }
   const router = await openRouter(url.reveal(), withToken(url, settings))
   return backUpStore(router, file, onProgress).finally(() => router.close())
 }
@@ -73,7 +74,7 @@ export async function recover(options: Config<typeof recoverOptions>): Promise<v
     )
   }
   const { admission } = await openAdmission({ ...options, host: '' }, systemClock)
-  const network = { admission, token: new TokenList(options.token) }
+  const network = { admission, token: readToken(options) }
   printHistory(await recoverKvStore({ ...node, ...network }, settings), node.name, options.json)
 }
 
