@@ -119,6 +119,7 @@ test('a draft has prefixes for keys and locks, and names as their users write th
     'bill acquire bill||invoice-2026',
     'bill acquire bill||nightly',
     'bill readKeys config/bill/limit',
+    'shop writeKeys shop||cart/17',
     'shop send orders%2Epaid',
   ]) {
     const [caller, action, name] = attempt.split(' ') as [string, AccessAction, string]
@@ -127,7 +128,11 @@ test('a draft has prefixes for keys and locks, and names as their users write th
   permissions.getForRange('readKeys', { start: '', end: '\xff' }).check(callerOf('ops'))
   assert.deepEqual(structuredClone(draftOf(permissions)), {
     mode: 'monitor',
-    keys: { '*': { read: ['ops'] }, 'config/*': { read: ['bill', 'ops'] } },
+    keys: {
+      '*': { read: ['ops'] },
+      'config/*': { read: ['bill', 'ops'] },
+      'shop||*': { write: ['shop'] },
+    },
     locks: { 'bill||invoice-*': { acquire: ['bill'] }, 'bill||nightly': { acquire: ['bill'] } },
     state: { 'shop||*': { read: ['shop'] }, 'shop||cart/*': { write: ['shop'] } },
     topics: { 'orders.paid': { send: ['shop'] } },

@@ -2,7 +2,7 @@
 import type { AccessAction, Caller, Permission, SetteeError } from '@settee/kit/internal'
 import { describeDecision } from './core/describe.ts'
 import { KeyFamilies } from './core/key-families.ts'
-import { commonPrefixOf, rangeMember, type KeyRange } from './core/key-ranges.ts'
+import { sharedPrefixOf, rangeMember, type KeyRange } from './core/key-ranges.ts'
 import { anonymous, hasUnboundedNames, maxNameLength } from './core/rule-file.ts'
 import { RuleSet, type Attempt, type Decision } from './core/rule-set.ts'
 import type { Counts, TrafficBatch } from './core/traffic.ts'
@@ -209,7 +209,7 @@ class RangePermission implements Permission {
       const family = owner.familyOf(action, key)
       return owner.getCached(action, family, '').checkAs(caller, family)
     }
-    const family = owner.familyOf(action, commonPrefixOf(this.#range))
+    const family = owner.familyOf(action, sharedPrefixOf(this.#range))
     const isOneKey = this.#range.end === `${this.#range.start}\0`
     const pattern = isOneKey || family.endsWith('*') ? family : `${family}*`
     return owner.getCached(action, pattern, rangeMember).check(caller)

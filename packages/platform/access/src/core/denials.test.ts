@@ -177,3 +177,12 @@ test('a new token reaches the reduced rules, and a snapshot keeps formats and se
   apply({ kind: 'setFile', name: 'f', rules: null, ifVersion: 1 })
   assert.deepEqual([state.settledNames.size, state.toSnapshot().format], [0, 1])
 })
+
+test('a file is refused if its reduced form would not fit into a frame', () => {
+  const create = (count: number, prefix: string, value: object) =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [prefix + i, value]))
+  const methods = create(30, 'm'.repeat(400), { call: ['!mail'] })
+  const rules = { contracts: { ...create(100, 'c', { call: ['order'] }), '*': { methods } } }
+  const change = { kind: 'setFileOfFormat2', name: 'f', rules, ifVersion: 0 } as const
+  assert.match(new AccessState().findRefusal(change)!, /form for processes of release 0.2.0/)
+})

@@ -11,8 +11,8 @@ const maxFamiliesPerPrefix = 50
 const maxFamilies = 1000
 const maxHeadLength = 64
 
-/** Words, and the `/` or `:` after them. The digit is that of `v1/`. */
-const headPattern = /[/:]?[A-Za-z\u4e00-\u9fff_. -]*(?:(?<=[A-Za-z])\d?[/:])?/y
+/** Words, and the `/`, `:` or `||` after them. The digit is that of `v1/`. */
+const headPattern = /[/:]?[A-Za-z\u4e00-\u9fff_. -]*(?:(?<=[A-Za-z])\d?(?:[/:]|\|\|))?/y
 
 /** Where the part of a key ends that looks like a fixed name; beyond its length if all of it does. */
 function findHeadEnd(name: string, start: number): number {
@@ -20,7 +20,7 @@ function findHeadEnd(name: string, start: number): number {
   headPattern.test(name)
   const end = headPattern.lastIndex
   if (end - start > maxHeadLength) return start
-  if (end > start && '/:'.includes(name[end - 1]!)) return end
+  if (end > start && '/:|'.includes(name[end - 1]!)) return end
   if (end === name.length) return end + 1
   // The letters before a digit may belong to an id, as in `order-ab12`.
   for (let at = end; at > start; at--) if ('_. -'.includes(name[at - 1]!)) return at

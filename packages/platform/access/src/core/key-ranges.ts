@@ -29,7 +29,7 @@ export function rangeOf(pattern: string): KeyRange {
 }
 
 /** The longest text with which all keys of the range begin. */
-export function commonPrefixOf({ start, end }: KeyRange): string {
+export function sharedPrefixOf({ start, end }: KeyRange): string {
   let length = 0
   while (length < start.length && start[length] === end[length]) length++
   const isNextByte = end.charCodeAt(length) === start.charCodeAt(length) + 1

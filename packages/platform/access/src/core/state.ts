@@ -68,6 +68,8 @@ export const limits = {
   maxFiles: 1000,
   /** The length of all rule files as JSON, in UTF-16 code units. */
   maxRulesLength: 500_000,
+  /** The same for their reduced form, which repeats the methods of a prefix for each contract. */
+  maxReducedLength: 1_000_000,
   maxTokens: 5000,
   /** Beyond it the oldest are forgotten. An unknown token is refused like a revoked one. */
   maxRevokedTokens: 5000,
@@ -121,7 +123,7 @@ export class AccessState {
     return undefined
   }
 
-  #findFileRefusal({ name, rules, ifVersion }: FileChange): string | undefined {
+  #findFileRefusal({ kind, name, rules, ifVersion }: FileChange): string | undefined {
     const version = this.files.get(name)?.version ?? 0
     if (version !== ifVersion)
       return `the rule file "${name}" is at version ${version}, not ${ifVersion}; check its changes, and try again`
@@ -129,8 +131,13 @@ export class AccessState {
     const others = [...this.files.values()].filter((file) => file.name !== name)
     if (others.length >= limits.maxFiles) return `${limits.maxFiles} rule files are the limit`
     const { length } = JSON.stringify([rules, ...others.map((file) => file.rules)])
-    if (length <= limits.maxRulesLength) return undefined
-    return `all rule files would have ${length} characters as JSON, and ${limits.maxRulesLength} are the limit; use prefixes such as order*`
+    if (length > limits.maxRulesLength)
+      return `all rule files would have ${length} characters as JSON, and ${limits.maxRulesLength} are the limit; use prefixes such as order*`
+    // A node of release 0.2.0 must come to the same result for the records that it reads.
+    if (kind === 'setFile' && !this.#hasFormat2) return undefined
+    const { files } = this.reduce([...others, { name, rules, format: 2 }])
+    if (JSON.stringify(files).length <= limits.maxReducedLength) return undefined
+    return `the rules for calls would have more than ${limits.maxReducedLength} characters in the form for processes of release 0.2.0; have fewer contracts, or fewer rules for methods under a contract with *`
   }
 
   /** @returns why the command is refused; undefined if it was applied. */
