@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { test, type TestContext } from 'node:test'
+import { freePort } from '@settee/databases/free-port'
 import { nodeFiles, type JournalFiles } from '@settee/journal/internal'
 import { systemClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
@@ -97,6 +98,32 @@ test('a recovery passes all that the lost majority has issued, and ends its hist
   await cluster.startNode('c')
   const stale = kv.get('first', { consistency: 'stale', timeoutMs: 300 })
   await assert.rejects(stale, { code: 'SETTEE_KV_UNAVAILABLE' })
+})
+
+test('a survivor without a range needs a flag, and an ended folder can still be recovered', async (t) => {
+  const { cluster, kv } = await startStore(t, 'a')
+  const address = `127.0.0.1:${await freePort()}`
+  const joined = await cluster.startNode('b', { address, join: true })
+  await kv.changeMembers({ set: [{ name: 'b', address }] }, { range: 0 } as object)
+  await until(() => joined.status()[0]!.keys === 1)
+  await Promise.all([cluster.stopNode('a'), cluster.stopNode('b')])
+  const survivor = { ...cluster.describeNode('b'), members: { b: address } }
+  await assert.rejects(recoverKvStore(survivor), /never received range 1/)
+  const { ranges } = await recoverKvStore(survivor, { allowMissingRanges: true })
+  assert.deepEqual(
+    ranges.map(({ keyCount }) => keyCount),
+    [1, 0],
+  )
+  await cluster.startNode('b', survivor)
+  await cluster.startNode('a').then(
+    ({ stopped }) => stopped,
+    () => {},
+  )
+  await assert.rejects(cluster.startNode('a'), /has ended/)
+  await cluster.stopNode('b')
+  await recoverKvStore(cluster.describeNode('a'))
+  await cluster.startNode('a')
+  assert.equal(textOf(await kv.get('zone')), 'eu')
 })
 
 test('the option recoverCluster starts a new history too, once', async (t) => {

@@ -31,7 +31,11 @@ export class RewritableFolder {
 
   /** Empty if the folder has never been in a cluster. */
   get clusterId(): string {
-    return readMark(this.#storage.identity).clusterId
+    const { identity } = this.#storage
+    // An interrupted plain recovery has overwritten the id.
+    return identity.clusterId === 'recovering'
+      ? hashIds([identity.id])
+      : readMark(identity).clusterId
   }
 
   get state(): FolderState | undefined {
