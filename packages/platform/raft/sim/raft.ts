@@ -3,7 +3,7 @@ import { runExplainedSeedsWithMutants } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { testChecker } from '@settee/test-support/linearizability/self-test'
 import { loadSimulation } from './raft/mutants.ts'
-import { faults } from './raft/world.ts'
+import { faults } from '@settee/sim/raft/world'
 
 export const seedCounts: SeedCounts = { short: 20, long: 2000 }
 

@@ -2,7 +2,7 @@
 import { isSetteeError } from '@settee/kit'
 import { Freezer } from '@settee/sim/freezer'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
-import { addressOf, type Network } from '../../../../platform/raft/sim/raft/network.ts'
+import { addressOf, type Network } from '@settee/sim/raft/network'
 import { connectKvWith } from '../../src/client/client.ts'
 import type { KvClient } from '../../src/types.ts'
 import { electionTimeoutMs, type KvWorld } from './world.ts'

@@ -1,5 +1,5 @@
 /** Loses all nodes but one, and recovers the store from that one as the manual prescribes. */
-import type { Network } from '../../../../platform/raft/sim/raft/network.ts'
+import type { Network } from '@settee/sim/raft/network'
 import { numbersPerMs } from '../../src/core/new-history.ts'
 import type { Histories } from './histories.ts'
 import type { Host } from './host.ts'

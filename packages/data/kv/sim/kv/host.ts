@@ -1,8 +1,8 @@
 /** A machine that runs a node of the store, or the command that recovers the store from its folder. */
 import { isSetteeError } from '@settee/kit'
 import type { RaftNodeOptions } from '@settee/raft'
-import { addressOf, type Network } from '../../../../platform/raft/sim/raft/network.ts'
-import { NodeHost } from '../../../../platform/raft/sim/raft/node-host.ts'
+import { addressOf, type Network } from '@settee/sim/raft/network'
+import { NodeHost } from '@settee/sim/raft/node-host'
 import type { Store } from '../../src/core/store.ts'
 import { readFolder, recoverKvStore, useStoreFolder } from '../../src/recovery/recover.ts'
 import { startKvServer, type KvServer } from '../../src/server/server.ts'

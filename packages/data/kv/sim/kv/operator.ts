@@ -1,7 +1,7 @@
 /** An operator who changes members, transfers leaderships and requests snapshots through a client. */
 import { isSetteeError } from '@settee/kit'
-import { addressOf } from '../../../../platform/raft/sim/raft/network.ts'
-import { drawChange } from '../../../../platform/raft/sim/raft/operator.ts'
+import { addressOf } from '@settee/sim/raft/network'
+import { drawChange } from '@settee/sim/raft/member-change'
 import type { KvClient } from '../../src/types.ts'
 import type { Host } from './host.ts'
 import { electionTimeoutMs, type KvWorld } from './world.ts'

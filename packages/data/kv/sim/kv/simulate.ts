@@ -3,8 +3,8 @@
  * recovery in some seeds; the return of every service; and the check of what the clients have seen.
  */
 import type { SeedResult } from '@settee/sim/seeded-world'
-import { Disruptions } from '../../../../platform/raft/sim/raft/disruptions.ts'
-import { Network } from '../../../../platform/raft/sim/raft/network.ts'
+import { Disruptions } from '@settee/sim/raft/disruptions'
+import { Network } from '@settee/sim/raft/network'
 import type { KvClient } from '../../src/types.ts'
 import { ClientMachine, ignoreOutage } from './client-machine.ts'
 import { loseMajority } from './disaster.ts'

@@ -1,11 +1,7 @@
 /** The random parameters of one seed, in addition to those of the Raft simulation. */
-import {
-  faults as raftFaults,
-  World,
-  type Fault,
-} from '../../../../platform/raft/sim/raft/world.ts'
+import { faults as raftFaults, World, type Fault } from '@settee/sim/raft/world'
 
-export { electionTimeoutMs } from '../../../../platform/raft/sim/raft/world.ts'
+export { electionTimeoutMs } from '@settee/sim/raft/world'
 
 /** The store never closes one of its ranges. */
 export const faults: readonly Fault[] = raftFaults.filter((fault) => fault !== 'reopened groups')

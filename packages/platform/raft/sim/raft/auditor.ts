@@ -7,7 +7,7 @@ import {
 } from '@settee/test-support/linearizability/registers'
 import type { Entry, MemberId, Message } from '../../src/core/types.ts'
 import { initialState, type State } from './state.ts'
-import type { World } from './world.ts'
+import type { World } from '@settee/sim/raft/world'
 
 export class GroupAuditor {
   /** The state after the newest command that any member has applied. */

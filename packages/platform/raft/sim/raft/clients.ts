@@ -4,7 +4,7 @@ import type { RegisterInput, RegisterOutput } from '@settee/test-support/lineari
 import type { ReadMode } from '../../src/core/types.ts'
 import type { Host, Replica } from './host.ts'
 import type { Command } from './machine.ts'
-import type { World } from './world.ts'
+import type { World } from '@settee/sim/raft/world'
 
 export const keys = ['x', 'y'] as const
 const definiteCodes = new Set(

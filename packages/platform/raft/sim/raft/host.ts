@@ -5,9 +5,9 @@ import { startRaftNode, type RaftGroup, type RaftNode } from '../../src/index.ts
 import type { RaftNodeOptions } from '../../src/index.ts'
 import type { GroupAuditor } from './auditor.ts'
 import { Machine, type Command } from './machine.ts'
-import type { Network } from './network.ts'
-import { NodeHost } from './node-host.ts'
-import { lateGroupName, type World } from './world.ts'
+import type { Network } from '@settee/sim/raft/network'
+import { NodeHost } from '@settee/sim/raft/node-host'
+import { lateGroupName, type World } from '@settee/sim/raft/world'
 
 export interface Replica {
   readonly host: Host

@@ -1,9 +1,8 @@
 /** An operator who changes members, transfers leaderships and requests snapshots under load. */
 import { isSetteeError } from '@settee/kit'
-import type { MemberChange, MemberStatus } from '../../src/node/types.ts'
+import { drawChange } from '@settee/sim/raft/member-change'
 import type { Host, Replica } from './host.ts'
-import { addressOf } from './network.ts'
-import type { World } from './world.ts'
+import type { World } from '@settee/sim/raft/world'
 
 export function operate(world: World, hosts: readonly Host[]): void {
   const { chance } = world
@@ -20,30 +19,6 @@ export function operate(world: World, hosts: readonly Host[]): void {
   } else if (world.strikes('requested snapshots', 0.2)) {
     attempt(world, replica, 'requested snapshots', undefined, group.takeSnapshot())
   }
-}
-
-/** Names enough voters that the result is valid even if `members` is outdated. */
-export function drawChange(
-  world: World,
-  members: readonly MemberStatus[],
-): { set: MemberChange[]; remove: string[] } {
-  const { chance, names } = world
-  const others = [...names]
-  const voterCount = chance.integer(world.unreliable === undefined ? 1 : 3, names.length)
-  const voters = Array.from(
-    { length: voterCount },
-    () => others.splice(chance.integer(0, others.length - 1), 1)[0]!,
-  )
-  const learners = others.filter(() => chance.happens(0.5))
-  const set = [...voters, ...learners].map((name): MemberChange => {
-    const priority = world.hasPriorities ? chance.integer(0, 2) : 0
-    const role = voters.includes(name) ? 'voter' : 'learner'
-    return { name, address: addressOf(name), role, priority }
-  })
-  const remove = others.filter(
-    (name) => !learners.includes(name) && members.some((one) => one.name === name),
-  )
-  return { set, remove }
 }
 
 function attempt(

@@ -5,11 +5,11 @@
 import type { SeedResult } from '@settee/sim/seeded-world'
 import { GroupAuditor } from './auditor.ts'
 import { Clients, keys } from './clients.ts'
-import { Disruptions } from './disruptions.ts'
+import { Disruptions } from '@settee/sim/raft/disruptions'
 import { Host, type Replica } from './host.ts'
-import { Network } from './network.ts'
+import { Network } from '@settee/sim/raft/network'
 import { operate } from './operator.ts'
-import { electionTimeoutMs, lateGroupName, World } from './world.ts'
+import { electionTimeoutMs, lateGroupName, World } from '@settee/sim/raft/world'
 
 const maxWaitMs = 100 * electionTimeoutMs
 const idleLeaderDownMs = 8 * electionTimeoutMs

@@ -1,8 +1,8 @@
 /** A machine with one node. It provides the simulated ports, and restarts the node's process. */
 import { isSetteeError, messageOf, type Logger } from '@settee/kit'
-import { Freezer } from '@settee/sim/freezer'
-import { SimulatedProcess } from '@settee/sim/simulated-process'
-import type { RaftNode, RaftNodeOptions } from '../../src/index.ts'
+import { Freezer } from '../freezer.ts'
+import { SimulatedProcess } from '../simulated-process.ts'
+import type { RaftNode, RaftNodeOptions } from '@settee/raft'
 import { Disk } from './disk.ts'
 import { DriftingClock } from './drifting-clock.ts'
 import { addressOf, type Network } from './network.ts'

@@ -1,5 +1,5 @@
 /** The random parameters that a seed chooses before the run starts. */
-import { SeededWorld } from '@settee/sim/seeded-world'
+import { SeededWorld } from '../seeded-world.ts'
 
 // prettier-ignore
 export const faults = [

@@ -1,10 +1,10 @@
 /** The memory network with faults that end by themselves, and transports that end with a process. */
-import type { Freezer } from '@settee/sim/freezer'
-import { SimulatedProcess } from '@settee/sim/simulated-process'
-import type { Message } from '../../src/core/types.ts'
-import { createMemoryNetwork, type MemoryNetwork } from '../../src/transport/memory-network.ts'
-import { dialsOf, type Dial } from '../../src/transport/network.ts'
-import type { Transport, TransportOwner } from '../../src/transport/types.ts'
+import type { Freezer } from '../freezer.ts'
+import { SimulatedProcess } from '../simulated-process.ts'
+import type { Message } from '@settee/raft/core'
+import { createMemoryNetwork, type MemoryNetwork } from '@settee/raft/testing'
+import { dialsOf, type Dial } from '@settee/raft/internal'
+import type { Transport, TransportOwner } from '@settee/raft/internal'
 import type { DriftingClock } from './drifting-clock.ts'
 import { electionTimeoutMs, type World } from './world.ts'
 
