@@ -144,7 +144,14 @@ test('the commands of settee cluster', async (t) => {
       interrupt: async (args, step, owner) =>
         interrupt(owner, step, ['cluster', ...args, ...(await flags())]),
       async check(args) {
-        const { code, stderr } = await runSettee(['cluster', ...args, ...(await flags())])
+        // A leader that is stepping down closes its port for a moment.
+        const { code, stderr } = await until(
+          async () => {
+            const result = await runSettee(['cluster', ...args, ...(await flags())])
+            return /no control plane answers|try again/.test(result.stderr) ? undefined : result
+          },
+          { timeoutMs: 300_000 },
+        )
         assert.equal(code, 0, stderr)
         await check(args)
       },

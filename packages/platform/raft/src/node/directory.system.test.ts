@@ -111,6 +111,20 @@ test('the directory leaves nodes again for which no group has completed the chan
   assert.deepEqual([await late!.submit('one'), namesOf(late!)], [1, 'abc'])
 })
 
+test('two changes of voters at the same time both end', async (t) => {
+  const { cluster, leader } = await startLists(t)
+  const names = ['d', 'e']
+  for (const name of names) await openList(await cluster.start(name, { join: true }))
+  const set = names.map((name) => ({ name, address: `${name}:1`, role: 'learner' as const }))
+  await leader.changeMembers({ set })
+  await Promise.all(
+    names.map((name) =>
+      leader.changeMembers({ set: [{ name, role: 'voter' }] }, { timeoutMs: 5000 }),
+    ),
+  )
+  assert.ok(leader.status().members.every(({ isVoter }) => isVoter))
+})
+
 test('the directory is not among the groups of a node, and its name is reserved', async (t) => {
   const { cluster, leader } = await startLists(t, { names: ['a'] })
   await exchange(cluster, leader, '', 'b')

@@ -42,6 +42,8 @@ interface DirectoryResponse {
 const maxChangeTimeouts = 5
 /** How long the directory's voters may differ from those of the groups, in election timeouts. */
 const maxDifferenceTimeouts = 10
+/** How long other changes wait for the one that the directory has taken, in election timeouts. */
+const reservedTimeouts = 2
 const snapshotAfterBytes = 64 * 1024
 
 export class Directory implements GroupDirectory, Task {
@@ -50,7 +52,7 @@ export class Directory implements GroupDirectory, Task {
   readonly #node: NodeContext
   readonly #groups: Map<string, GroupDriver>
   readonly #state = new DirectoryState()
-  readonly #changes = new WeakMap<object, { readonly key: string; hasEnded: boolean }>()
+  readonly #changes = new WeakMap<object, { readonly key: string; endedMs: number }>()
   #own: { readonly driver: GroupDriver; readonly group: RaftGroup<unknown, unknown> } | undefined
   #isAsking = false
   #differsSinceMs = Infinity
@@ -129,14 +131,22 @@ export class Directory implements GroupDirectory, Task {
   }
 
   mayChangeVoters(group: object, voters: readonly Member[]): boolean {
+    const { clock, electionTimeoutMs } = this.#node.settings
     const key = keyOf(voters)
     const current = this.#changes.get(group)
-    if (current?.key === key) return current.hasEnded && this.#changes.delete(group)
-    const change = { key, hasEnded: false }
+    if (current !== undefined) {
+      const timeouts = (clock.monotonic() - current.endedMs) / electionTimeoutMs
+      if (timeouts < 0) return false
+      if (current.key === key && timeouts < maxDifferenceTimeouts)
+        return this.#changes.delete(group)
+      // Two changes that took turns here would never end.
+      if (timeouts < reservedTimeouts) return false
+    }
+    const change = { key, endedMs: Infinity }
     this.#changes.set(group, change)
-    void this.#changeVoters(voters, () => this.#changes.get(group) === change)
+    void this.#changeVoters(voters)
       .catch((error: unknown) => this.#node.settings.log.warn(error, { group: directoryName }))
-      .then(() => (change.hasEnded = true))
+      .then(() => (change.endedMs = clock.monotonic()))
     return false
   }
 
@@ -187,13 +197,13 @@ export class Directory implements GroupDirectory, Task {
   }
 
   /** Gives up instead of failing, because a group's change must not depend on the directory. */
-  async #changeVoters(voters: readonly Member[], isWanted: () => boolean): Promise<void> {
+  async #changeVoters(voters: readonly Member[]): Promise<void> {
     const { id, settings, peers } = this.#node
     const { clock, electionTimeoutMs, heartbeatMs } = settings
     const deadlineMs = clock.monotonic() + maxChangeTimeouts * electionTimeoutMs
     if (!this.isStarted && !(await this.#isSupportedByPeers())) return
     this.start()
-    while (isWanted() && !this.#isClosed && clock.monotonic() < deadlineMs) {
+    while (!this.#isClosed && clock.monotonic() < deadlineMs) {
       if ((await this.#callLeader({ voters }))?.hasVoters === true) return
       const { configuration } = this.#own!.driver.core
       const isConnected = (one: string): boolean => one === id || peers.connected.has(one)
