@@ -2,10 +2,8 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
-import { systemClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
-import { signWith } from '../src/client/own-token.ts'
-import { Router } from '../src/client/router.ts'
+import { openRouter } from '../src/client/client.ts'
 import { KvCluster, textOf } from './support/kv-cluster.ts'
 
 const denied = { code: 'SETTEE_ACCESS_DENIED', retryable: false }
@@ -48,9 +46,7 @@ test('each way to read or change a key needs the right to it', async (t) => {
 test("neither bytes that are no UTF-8 nor another service's lease get past a rule", async (t) => {
   const { site, cluster, order } = await startStore(t)
   const { token } = site.createToken('other')
-  const network = { token, signChallenge: signWith(token) }
-  const limits = { timeoutMs: 60_000, attemptTimeoutMs: 60_000, maxPendingCalls: 9, maxWatches: 9 }
-  const router = new Router([cluster.members['a']!], { ...limits, clock: systemClock, network })
+  const router = await openRouter(cluster.url, { token, timeoutMs: 60_000 })
   t.after(() => router.close())
   const put = { type: 'put', key: '\xC3\xA9/\xFE', value: '', ttlMs: 0, lease: '' } as const
   await assert.rejects(router.write(0, put), denied)
