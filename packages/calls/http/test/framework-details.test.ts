@@ -192,5 +192,6 @@ test('each adapter warns about the flags and variables that Settee did not get, 
   }
   assert.match(await listWarnings({ env: testEnv, argv: ['--zone=a'] }), /--host, --token on/)
   assert.equal(await listWarnings({ env: testEnv, argv: [] }), '')
+  await assert.rejects(listWarnings({ argv: ['--help'] }), /the options are:\n[^]*--tls\.cert/)
   assert.match(await listWarnings({ argv: [] }), /ignores SETTEE_URL, .*env: process\.env/)
 })

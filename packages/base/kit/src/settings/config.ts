@@ -485,6 +485,9 @@ function badValue(origin: string, text: string, expected: string): Error {
 }
 
 function unknownKey(key: string, schema: ConfigSchema, location = `--${key}`): Error {
+  // A framework passes its command line on, and has not printed the help itself.
+  if (location === '--help')
+    return configError('SETTEE_CONFIG_UNKNOWN_KEY', `the options are:\n${describeConfig(schema)}`)
   const suggestion = nearestOf(key, Object.keys(schema))
   const flagPrefix = location.startsWith('--') ? '--' : ''
   const hint =
