@@ -186,7 +186,7 @@ export const accessApi = defineContract('settee.Access', {
     http: 'POST /rules/:name/accept-unused',
     role: 'admin',
     summary: 'Confirm that the unused names in a rule file are right, which ends their incident.',
-    request: v.object({ name }),
+    request: v.object({ name, only: v.optional(text('Accept only this name.', 512)) }),
     response: v.array(UnusedRow),
   }),
   traffic: method({

@@ -61,7 +61,7 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
     acceptUnused: {
       render: (rows, { name }) =>
         rows.length === 0
-          ? `The rule file ${quoteName(name)} has no unused names.`
+          ? `The rule file ${quoteName(name)} has no such unused name.`
           : paragraphs('Accepted these names:', renderUnused(rows)),
     },
     traffic: {

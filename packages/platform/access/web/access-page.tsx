@@ -85,7 +85,7 @@ export function AccessPage({ fields }: PageProps): ReactNode {
 
 function UnusedNames(): ReactNode {
   const { t } = useMessages(pageMessages)
-  const cellsOf = (rows: readonly UnusedRow[]): Cells<UnusedRow> => ({
+  const cells: Cells<UnusedRow> = {
     name: ({ name, mistake }) => (
       <span className="breakable" title={mistake}>
         <strong>{printableLine(name)}</strong> {mistake && <Label tone="bad">{t('suspect')}</Label>}
@@ -93,18 +93,18 @@ function UnusedNames(): ReactNode {
     ),
     place: ({ place }) => <code className="breakable">{printableLine(place)}</code>,
     file: ({ file }) => <Breakable text={file} />,
-    action: ({ file }) => (
+    action: ({ file, name }) => (
       <ReasonDialog
         api={access}
         method="acceptUnused"
-        request={{ name: file }}
+        request={{ name: file, only: name }}
         action={t('accept')}
-        title={`${t('accept')} · ${file}`}
+        title={`${t('accept')} · ${file} · ${printableLine(name)}`}
       >
-        <p>{t('acceptHint', { count: rows.filter((one) => one.file === file).length })}</p>
+        <p>{t('acceptHint')}</p>
       </ReasonDialog>
     ),
-  })
+  }
   return (
     <Panel title={t('unused')}>
       <Loaded query={useAnswer(access, 'unused')}>
@@ -112,7 +112,7 @@ function UnusedNames(): ReactNode {
           <Table
             label="unused"
             empty="noUnused"
-            cells={cellsOf(rows)}
+            cells={cells}
             rows={rows.slice(0, unusedLimit)}
             keyOf={(one) => JSON.stringify([one.file, one.place, one.name])}
           />

@@ -22,7 +22,7 @@ export const pageMessages = extendMessages(
     suspect: 'Probably a mistake',
     accept: 'Accept',
     acceptHint:
-      'This confirms that all unused names in this file are right, such as those of rare work, and ends their incident. Names: {count}.',
+      'This confirms that the name is right, such as that of rare work. It is no longer reported.',
     traffic: 'Observed traffic',
     noTraffic: 'No such traffic.',
     search: 'Caller or resource',
@@ -77,8 +77,7 @@ export const pageMessages = extendMessages(
     place: '位置',
     suspect: '可能有误',
     accept: '确认',
-    acceptHint:
-      '确认此文件中所有未使用的名称均无误（例如很少运行的工作），并结束相应的事件。名称数：{count}。',
+    acceptHint: '确认此名称无误（例如属于很少运行的工作），此后不再报告。',
     traffic: '观察到的流量',
     noTraffic: '没有符合条件的流量。',
     search: '调用方或资源',

@@ -44,10 +44,12 @@ export function createHandlers(components: Components): Handlers {
       findFile(request.name) && changeFile(components, request, null, call),
     check: (attempt) => checkAttempt(ctx, access.permissions.rules, attempt),
     unused: () => toUnusedRows(audit.review().unused),
-    async acceptUnused({ name }, { describe }) {
+    async acceptUnused({ name, only }, { describe }) {
       findFile(name)
       const { unused, unrecorded } = audit.review()
-      const names = unused.filter(({ file }) => file === name)
+      const names = unused.filter(
+        ({ file, written }) => file === name && (only ?? written) === written,
+      )
       await commit(settleNames([...names, ...unrecorded].map(({ id }) => id)))
       const rows = toUnusedRows(names)
       const list = rows.slice(0, 20).map((row) => JSON.stringify(row.name))

@@ -62,7 +62,7 @@ function findUnusedIncidents(
     if (rules.mode === 'monitor' || rows.length === 0) return []
     const { name, place, mistake } = rows[0]!
     const others =
-      rows.length > 1 ? ` So do ${rows.length - 1} more names; see settee access unused.` : ''
+      rows.length > 1 ? ` The file has ${rows.length} such names; see settee access unused.` : ''
     const message = `${JSON.stringify(name)} in ${place} of access/${file} has matched nothing, so its rule may protect nothing${mistake && `: ${mistake}`}.${others} Correct the file, or if the names are right, run settee access accept-unused ${file}`
     const values = { file, name, place, count: rows.length }
     return { id: `accessUnused ${file}`, kind: 'accessUnused', message, values, since, page }

@@ -1,26 +1,31 @@
 /** One real use of each listener that checks a right, with the rights that it needs. */
+import { createHmac } from 'node:crypto'
 import { createServer } from 'node:http'
 import type { TestContext } from 'node:test'
 import { createApp as createBareApp, defineModule, type AppContext } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { GrpcClient } from '@settee/grpc'
 import { serveHttp } from '@settee/http'
-import { Secret } from '@settee/kit'
 import { producer, topic } from '@settee/mq'
 import { createRegistryClient } from '@settee/registry'
 import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
 import { jobs, schedule } from '@settee/scheduler'
+import { createApp } from '@settee/server/internal/application'
 import { locks, sequences, stateStore } from '@settee/state'
 import { transactions } from '@settee/tx'
 import { defineBranch } from '@settee/tx/internal/resource'
 import * as v from 'valibot'
-import { KvCluster } from '../../../../data/kv/test/support/kv-cluster.ts'
-import { listenFor, startSidecar } from '../../../../sidecars/mesh/test/support/sidecar.ts'
-import { sign } from '../../../../work/mq/src/rocketmq/protocol/signature.ts'
-import { createCaller, pushReceive } from '../../../../work/mq/test/support/rocketmq-fixture.ts'
-import { createApp } from '../../src/application.ts'
-import { sharedToken, type AccessSite } from './access-site.ts'
-import { addressOf } from './certificates.ts'
+import { KvCluster } from '../../../packages/data/kv/test/support/kv-cluster.ts'
+import { listenFor, startSidecar } from '../../../packages/sidecars/mesh/test/support/sidecar.ts'
+import {
+  createCaller,
+  pushReceive,
+} from '../../../packages/work/mq/test/support/rocketmq-fixture.ts'
+import {
+  sharedToken,
+  type AccessSite,
+} from '../../../packages/product/server/test/support/access-site.ts'
+import { addressOf } from '../../../packages/product/server/test/support/certificates.ts'
 
 export interface Probe {
   readonly listener: string
@@ -221,10 +226,11 @@ async function probeJavaWork(t: TestContext, site: AccessSite, token: string): P
   t.after(() => grpc.close())
   const dateTime = '20270101T000000Z'
   const accessKey = token === sharedToken ? 'rocketmq' : token
+  const signature = createHmac('sha1', token).update(dateTime).digest('hex')
   const rocket = createCaller(grpc, {
     'x-mq-client-id': 'probe',
     'x-mq-date-time': dateTime,
-    authorization: sign({ accessKey, secret: new Secret(token) }, dateTime),
+    authorization: `MQv2-HMAC-SHA1 Credential=${accessKey}, SignedHeaders=x-mq-date-time, Signature=${signature}`,
   })
   const executor = createServer((_request, response) => response.end('{"code":200}'))
   const registryValue = `http://127.0.0.1:${await listenFor(t, executor)}/`

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { createProbes, probeFlags, startListeners, type Probe } from '../support/access-probes.ts'
-import { AccessSite, sharedToken } from '../support/access-site.ts'
+import { createProbes, probeFlags, startListeners, type Probe } from './support/access-probes.ts'
+import { AccessSite, sharedToken } from '../../packages/product/server/test/support/access-site.ts'
 
 const roundCount = Number(process.env['ACCESS_ROUNDS'] ?? 3)
 const entries = ['order', 'mail', 'ord*', '*', 'anonymous', '!order', '!ma*', '!anonymous']
