@@ -101,6 +101,10 @@ test('a range beside a protected key is allowed', () => {
     const error = permissions.getForRange('readKeys', { start, end }).check(callerOf('a'))
     assert.equal(error === undefined, isAllowed, start)
   }
+  const allowed = permissions.getForRange('readKeys', { start: 'a/', end: 'a/secret' })
+  assert.ok(allowed.check(callerOf('b')))
+  permissions.setRules(compile({ keys: { 'a/1': { read: [] } } }).rules)
+  assert.ok(allowed.check(callerOf('a')))
 })
 
 function draftOf(permissions: Permissions): RuleFile {

@@ -10,6 +10,7 @@ import { accessError } from './errors.ts'
 
 /** At this number of permissions or of decisions, the cache is emptied. */
 const maxCachedCount = 20_000
+const maxCachedRanges = 1000
 /** The decisions whose counts wait to be collected. Further attempts count as overflow. */
 const maxPendingCount = 20_000
 
@@ -28,6 +29,7 @@ export class Permissions {
   generation = 0
   /** By action, member and resource. In that order, many jobs or topics share one map. */
   readonly #cache = new Map<AccessAction, Map<string, Map<string, CachingPermission>>>()
+  readonly #ranges = new Map<string, Permission>()
   readonly #families = new Map<AccessAction, KeyFamilies>()
   readonly #collected: Counts = { allowed: 0, wouldRefuse: 0, refused: 0 }
   #permissionCount = 0
@@ -47,6 +49,23 @@ export class Permissions {
 
   getForRange(action: AccessAction, range: KeyRange): Permission {
     return new RangePermission(this, action, range)
+  }
+
+  /** The permission that decides and counts the range for this caller. */
+  findForRange(action: AccessAction, range: KeyRange, caller: string): Permission {
+    const id = `${action} ${caller.length} ${range.start.length} ${caller}${range.start}${range.end}`
+    const cached = this.#ranges.get(id)
+    if (cached !== undefined) return cached
+    const { outcome, key } = this.rules.decideRange(caller, action, range)
+    const family = this.familyOf(action, outcome === 'allowed' ? sharedPrefixOf(range) : key)
+    const isPattern = range.end === `${range.start}\0` || family.endsWith('*')
+    const permission =
+      outcome === 'allowed'
+        ? this.getCached(action, isPattern ? family : `${family}*`, rangeMember)
+        : this.getCached(action, family, '')
+    if (this.#ranges.size >= maxCachedRanges) this.#ranges.clear()
+    this.#ranges.set(id, permission)
+    return permission
   }
 
   familyOf(action: AccessAction, name: string): string {
@@ -72,6 +91,7 @@ export class Permissions {
   #clear(): void {
     this.generation++
     this.#cache.clear()
+    this.#ranges.clear()
     this.#permissionCount = this.#decisionCount = 0
   }
 
@@ -203,16 +223,9 @@ class RangePermission implements Permission {
   }
 
   check(caller: Caller | undefined): SetteeError | undefined {
-    const [owner, action] = [this.#owner, this.#action]
-    const { outcome, key } = owner.rules.decideRange(caller?.name ?? anonymous, action, this.#range)
-    if (outcome !== 'allowed') {
-      const family = owner.familyOf(action, key)
-      return owner.getCached(action, family, '').checkAs(caller, family)
-    }
-    const family = owner.familyOf(action, sharedPrefixOf(this.#range))
-    const isOneKey = this.#range.end === `${this.#range.start}\0`
-    const pattern = isOneKey || family.endsWith('*') ? family : `${family}*`
-    return owner.getCached(action, pattern, rangeMember).check(caller)
+    return this.#owner
+      .findForRange(this.#action, this.#range, caller?.name ?? anonymous)
+      .check(caller)
   }
 }
 
