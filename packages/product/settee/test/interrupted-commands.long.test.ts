@@ -16,7 +16,7 @@ import { interruptAtEachStep, killAtStep, runUntilStep } from '@settee/test-supp
 import { createFileOwner, type Owner } from '@settee/test-support/owner'
 import { commandFile, startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
-import { runSettee } from './process.ts'
+import { anyPorts, runSettee } from './process.ts'
 import { ask, assertStored, createRaftUrl, findLeader, store } from './support/raft-nodes.ts'
 import { TestNodes, urlOf } from './support/raft-nodes.ts'
 
@@ -130,7 +130,7 @@ test('repair, which reports the same losses in the end', async (t) => {
 
 const list = async (node: RunningApp) => JSON.parse(await ask(node, '/cluster/nodes')) as Nodes
 
-test('the commands of settee cluster', async (t) => {
+test('cluster step-down, remove-member and add-member', async (t) => {
   await using nodes = new TestNodes()
   const raft = await createRaftUrl('abcd')
   const members = await nodes.startAll('', raft.replace(/,d=.*/, ''), '--cluster.lease=5s')
@@ -180,7 +180,7 @@ test('the commands of settee cluster', async (t) => {
     until(async () => result.test(await ask(await findLeader(members), path, request)))
   const add = () => change('/cluster/add-member', added, /is a voting member/)
   await add()
-  const extra = await joining
+  await joining
   await tryCommand(
     () => add().then(() => ['remove-member', 'd']),
     async () => assert.equal((await listVoters()).length, 3),
@@ -192,20 +192,27 @@ test('the commands of settee cluster', async (t) => {
     },
     async () => assert.equal((await listVoters()).length, 4),
   )
-  await extra.stop()
-  const isListed = async (address: string, role?: string) =>
-    (await list(await findLeader(members))).nodes.some(
-      (one) => one.address === address && one.role === (role ?? one.role),
-    )
-  await tryCommand(
-    async () => {
-      const lost = await nodes.start('d', raft)
-      const { address } = lost.context.cluster!.self
-      await until(() => isListed(address, 'follower'))
-      await lost.stop()
-      await until(() => isListed(address, 'lost'))
-      return ['forget', address]
+})
+
+test('cluster forget', async (t) => {
+  await using nodes = new TestNodes()
+  const url = `${database.url}?cluster=${randomUUID()}`
+  const leader = await nodes.start('a', url, '--cluster.lease=30s')
+  const findOther = async () => (await list(leader)).nodes.find(({ role }) => role !== 'leader')
+  const steps = await interruptAtEachStep({
+    async prepare(owner) {
+      const flags = [...anyPorts, '--cluster.port=0', '--cluster.lease=30s', `--journal=${url}`]
+      const other = startNode(owner, [commandFile, 'server', ...flags, `--data=${nodes.at('b')}`])
+      const { address } = await until(findOther, { timeoutMs: 300_000 })
+      await other.kill()
+      await until(async () => (await findOther())?.role === 'lost')
+      return ['cluster', 'forget', address, `--url=${urlOf(leader)}`, '--by=ada']
     },
-    async (args) => assert.equal(await isListed(args[1]!), false),
-  )
+    interrupt: (args, step, owner) => interrupt(owner, step, args),
+    async check(args) {
+      const { code, stderr } = await runSettee(args)
+      assert.deepEqual([code, await findOther()], [0, undefined], stderr)
+    },
+  })
+  report(t, steps)
 })

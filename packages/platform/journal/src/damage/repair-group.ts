@@ -19,7 +19,14 @@ import { decodeStreamHead, decodeStreamSnapshots } from '../stream-format.ts'
 import { rebuiltDirOf, streamDir } from '../stream-reader.ts'
 import { inspectFile } from './inspect.ts'
 import { planDirectory } from './plan-directory.ts'
-import { applyRewrite, isFiller, keepAside, planRewrite, type Rewrite } from './rewrite.ts'
+import {
+  applyRewrite,
+  flushRewritten,
+  isFiller,
+  keepAside,
+  planRewrite,
+  type Rewrite,
+} from './rewrite.ts'
 import { listLogFiles } from './log-files.ts'
 
 export interface GroupRepairOptions {
@@ -31,6 +38,8 @@ export interface GroupRepairOptions {
    * has lost records is left unchanged.
    */
   readonly laterRecords: 'keep' | 'drop' | undefined
+  /** Whether an interrupted repair may have changed files without flushing them. */
+  readonly isResumed?: boolean
   /** Called with the result before the first change, after which the damage no longer shows. */
   readonly beforeChange?: (repair: GroupRepair) => Promise<void>
 }
@@ -76,6 +85,8 @@ export async function repairGroup(dir: string, options: GroupRepairOptions): Pro
       await keepAside(files, quarantineDir, plan)
       await applyRewrite(files, plan)
     }
+    const unflushed = options.isResumed === true ? await listLogFiles(files, dir) : []
+    for (const file of unflushed) await flushRewritten(files, file)
     return repair
   }
   const salvage = new Salvage(dir, plans, laterRecords === 'keep')

@@ -8,7 +8,7 @@ import path from 'node:path'
 import { crc32c } from '@settee/kit/internal'
 import { alignBatch, batchHeaderBytes, encodeBatchHeader, encodeRecord } from '../batch-format.ts'
 import { recordHeaderBytes } from '../batch-format.ts'
-import { writeFully, type JournalFiles } from '../files.ts'
+import { readFully, writeFully, type JournalFiles } from '../files.ts'
 import { insertMarks, markedEnd, withoutMarks } from '../sector-marks.ts'
 import { encodeSegmentHeader, segmentHeaderBytes } from '../segment-header.ts'
 import { parseSegmentName, segmentPath } from '../segment.ts'
@@ -146,6 +146,21 @@ export async function applyRewrite(files: JournalFiles, plan: Rewrite): Promise<
   if (!isNew) return
   await files.rename(`${file}.tmp`, file)
   await files.syncDir(path.dirname(file))
+}
+
+/** A process that was killed before its flush has left bytes that look repaired, but are not durable. */
+export async function flushRewritten(files: JournalFiles, file: string): Promise<void> {
+  const dir = path.dirname(file)
+  if (!(await files.list(dir)).includes(path.basename(file))) return
+  const handle = await files.open(file)
+  try {
+    const bytes = Buffer.allocUnsafe(handle.sizeBytes)
+    await writeFully(handle, bytes.subarray(0, await readFully(handle, bytes, 0)), 0)
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+  await files.syncDir(dir)
 }
 
 /** Copies the damaged bytes into `dir`, one file for each range. */

@@ -66,7 +66,8 @@ export async function repairFolder(dir: string, options: RepairOptions): Promise
     if (progress.journal !== undefined && !hasLosses) return
     await save({ journal: { ...summarize(found), ...(laterRecords && { laterRecords }) } })
   }
-  const journalOptions = { isDryRun, laterRecords, quarantineDir, beforeChange }
+  const isResumed = progress.journal !== undefined
+  const journalOptions = { isDryRun, isResumed, laterRecords, quarantineDir, beforeChange }
   const found = hasJournal && summarize(await repairGroup(journalDir, journalOptions))
   const journal = found && found.isDone ? (progress.journal ?? found) : found
   // If the journal repair needs a decision from the operator, nothing in the folder is changed.

@@ -6,7 +6,7 @@ import { processLogger } from '@settee/kit'
 import type { Quarantined } from '../api.ts'
 import { DamageMonitor } from './damage-monitor.ts'
 import type { QueueLimits } from './limits.ts'
-import { repairQueue } from './repair-stopped.ts'
+import { repairQueue, type QueueRepairProgress } from './repair-stopped.ts'
 import { dropFirstSegment, removeDropped } from './retention.ts'
 import {
   idsOf,
@@ -177,3 +177,34 @@ it("a cluster node's replica loses records only if the operator confirms that no
   await assert.rejects(repair(fixture), /Start another node.*Nothing was changed/)
   assert.deepEqual(listed(await repair(fixture, true)), ['a 0 billing'])
 })
+
+for (const [what, at, length] of [
+  ['a body', undefined, 2],
+  ['a whole record', 0, 30],
+] as const) {
+  it(`a repair of ${what} that is killed at any step lists the same losses when it is repeated`, async () => {
+    const reports: unknown[] = []
+    for (let count = 0, hasFinished = false; !hasFinished; count++) {
+      const fixture = await start()
+      await fixture.send('abcd', { body })
+      corrupt(fixture, await placeOf(fixture, 1), at, length)
+      await fixture.broker.stop()
+      const { files, limits } = fixture
+      let progress: QueueRepairProgress | undefined
+      const saveProgress = async (next: QueueRepairProgress): Promise<void> => {
+        progress = JSON.parse(JSON.stringify(next)) as QueueRepairProgress
+      }
+      const options = { files, limits, quarantineDir: '/aside', isDryRun: false, isOnlyCopy: false }
+      const run = () => repairQueue('/mq', { ...options, progress, saveProgress })
+      files.cutPowerAfter(count)
+      hasFinished = Boolean(await Promise.race([run(), files.powerCut]))
+      files.restart('kill')
+      const report = await run()
+      await fixture.restart()
+      reports.push([listed(report), report.uncertainSince, idsOf(await fixture.take())])
+    }
+    assert.ok(reports.length > 5)
+    assert.equal((reports.at(-1) as string[]).at(-1), 'acd')
+    for (const report of reports) assert.deepEqual(report, reports.at(-1))
+  })
+}

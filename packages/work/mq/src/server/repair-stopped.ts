@@ -7,6 +7,7 @@ import {
 } from '@settee/journal/internal'
 import {
   applyRewrite,
+  flushRewritten,
   keepAside,
   planDirectory,
   segmentPath,
@@ -79,6 +80,9 @@ export async function repairQueue(dir: string, options: QueueRepairOptions): Pro
   if (plans.length > 0) await save({})
   for (const plan of plans) await keepAside(files, quarantineDir, plan)
   for (const plan of plans) await applyRewrite(files, plan)
+  for (const { file } of options.progress?.files ?? []) {
+    await flushRewritten(files, path.join(dir, path.basename(file)))
+  }
   // Release the lock, because the journal takes the lock itself. If another process starts in
   // between, it fails at the first filler record.
   await directoryLock.disposeAsync()

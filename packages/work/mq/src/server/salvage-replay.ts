@@ -145,9 +145,20 @@ export class SalvageReplay {
     if (kind !== 'page') return true
     const { topicId, offset, entries } = content as Content<'page'>
     const view = copyToView(entries)
-    return Array.from({ length: entries.length / entryBytes }).every((_, i) =>
-      hasMessage(topicsById.get(topicId)!, offset + i, readEntry(view, i * entryBytes).sizeBytes),
-    )
+    const topic = topicsById.get(topicId)!
+    return Array.from({ length: entries.length / entryBytes }).every((_, i) => {
+      const { segment, sizeBytes } = readEntry(view, i * entryBytes)
+      // An interrupted repair may already have removed a lost message from its page.
+      if (segment === 0 && this.#isLost(topic, offset + i)) return true
+      return hasMessage(topic, offset + i, sizeBytes)
+    })
+  }
+
+  #isLost(topic: Topic, offset: number): boolean {
+    const page = topic.pageOf(offset)
+    if (offset >= topic.end || !page?.entries) return false
+    const { segment, position } = entryAt(page, offset)
+    return this.#holes.some((hole) => hole.segment === segment && hole.start === position)
   }
 
   #replayCautiously({ kind, content, steadyMs }: LogRecord, place: RecordPlace): void {
