@@ -65,6 +65,21 @@ test('files are applied only if all are valid, the user confirms, and the shown 
   assert.deepEqual(limits(), [5, 3])
   assert.equal(plane.context.changes.list(10).length, 1)
 
+  const pipe = (...flags: string[]) =>
+    startSettee(['apply', '-', '--url', url, '--by=ada', ...flags], { stdio: 'pipe' })
+  const stream = 'settings:\n  order: { shop.limit: 7 }\n'
+  await expect(pipe(), 1, /not confirmed; use --yes/, stream)
+  await expect(pipe(), 2, /stdin:3:1/, `${stream}y\n`)
+  await expect(
+    pipe('--yes'),
+    1,
+    /settings\/stock \(stdin:3:3\): .*shop\.limit/,
+    `${stream}  stock: { shop.limit: x }\n`,
+  )
+  assert.deepEqual(limits(), [5, 3])
+  await expect(pipe('--yes'), 0, /settings\/order \(stdin:2:3\) is now version 1/, stream)
+  assert.deepEqual(limits(), [7, 3])
+
   write('account.toml', {})
   await expect(start('--yes'), 2, /account\.toml cannot be applied/)
 })

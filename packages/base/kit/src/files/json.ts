@@ -22,8 +22,12 @@ const messageByErrorCode: Readonly<Record<string, string>> = {
   InvalidCharacter: String.raw`a text has a tab or a control character; write a tab as \t`,
 }
 
-/** @returns undefined for a text that has only whitespace and comments. */
-export function parseJsonSource(source: Source): unknown {
+/**
+ * Parses the text from `start` to `end`.
+ * @returns undefined for a text that has only whitespace and comments.
+ */
+export function parseJsonSource(source: Source, start: number = 0, end?: number): unknown {
+  const text = source.text.slice(start, end)
   const { visit, printParseErrorCode } = loadParser('jsonc-parser') as typeof Jsonc
   const root: unknown[] = []
   const openContainers: (Fields | unknown[])[] = [root]
@@ -35,7 +39,7 @@ export function parseJsonSource(source: Source): unknown {
     else source.addField(parent, key, value, keyOffset)
   }
   const begin = (container: Fields | unknown[], offset: number): void => {
-    source.checkDepth(openContainers.length, offset)
+    source.checkDepth(openContainers.length, start + offset)
     add(container)
     openContainers.push(container)
   }
@@ -46,17 +50,17 @@ export function parseJsonSource(source: Source): unknown {
     onArrayEnd: () => openContainers.pop(),
     onObjectProperty(name, offset) {
       key = name
-      keyOffset = offset
+      keyOffset = start + offset
     },
     onLiteralValue: (value: unknown, offset, length) =>
-      add(preserveSpelling(value, source.text.slice(offset, offset + length), source, offset)),
+      add(preserveSpelling(value, text.slice(offset, offset + length), source, start + offset)),
     onError(code, offset) {
       const problem =
-        explainTypicalMistake(source.text, offset) ?? messageByErrorCode[printParseErrorCode(code)]
-      source.refuse(offset, `this is not valid JSON: ${problem}`)
+        explainTypicalMistake(text, offset) ?? messageByErrorCode[printParseErrorCode(code)]
+      source.refuse(start + offset, `this is not valid JSON: ${problem}`)
     },
   }
-  visit(source.text, visitor, { allowTrailingComma: true, allowEmptyContent: true })
+  visit(text, visitor, { allowTrailingComma: true, allowEmptyContent: true })
   return root[0]
 }
 

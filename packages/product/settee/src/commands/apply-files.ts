@@ -11,6 +11,7 @@ import { dataFormatOf, isFields, Literal, messageOf, readDataFile } from '@sette
 import { resolveLiterals, type AnyMethod } from '@settee/kit/internal'
 
 export interface FileToApply {
+  /** Names the file, or the entry of a stream, in messages. */
   readonly path: string
   readonly method: AnyMethod
   /** The name of the file without its extension. */
@@ -97,7 +98,8 @@ function readOrRefuse<Value>(path: string, read: () => Value): Value {
   }
 }
 
-async function valuesOf(
+/** Converts the content of a file to the values that its method takes. */
+export async function valuesOf(
   method: AnyMethod,
   input: Fields,
   clis: readonly ModuleCli[],

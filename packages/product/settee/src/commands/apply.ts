@@ -1,9 +1,12 @@
 /**
- * `settee apply DIR`: applies the files `DIR/KIND/NAME.json` or `.yaml`. Each kind belongs to the API
- * method that has `applies: 'KIND'`.
+ * `settee apply DIR`: applies the files `DIR/KIND/NAME.json` or `.yaml`; `settee apply -` reads
+ * them from one stream. Each kind belongs to the API method that has `applies: 'KIND'`.
  *
  *     read all ─► dry run of all ─► show ─► confirm ─► check versions again ─► apply one by one
  */
+import { openSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { ReadStream } from 'node:tty'
 import type { KeyChange } from '@settee/boot/internal/api'
 import {
   booleanOption,
@@ -29,6 +32,7 @@ import { createClient } from '../cli/api-client.ts'
 import { parseOptions } from '../cli/parse-options.ts'
 import { describeRequest, readRequests, toKebabCase } from '../cli/requests.ts'
 import { readFolder, type FileToApply } from './apply-files.ts'
+import { readStream } from './apply-stream.ts'
 
 /** The response of a method that has `applies`. */
 interface ApplyResponse {
@@ -51,7 +55,7 @@ type SendFile = (
 ) => Promise<ApplyResponse>
 
 /** One method for each kind of file. */
-function listMethods(): readonly AnyMethod[] {
+export function listMethods(): readonly AnyMethod[] {
   return createControlPlane()
     .modules.flatMap(({ api }) => Object.values(api?.methods ?? {}))
     .filter(({ applies }) => applies !== undefined)
@@ -62,7 +66,10 @@ export function describeFiles(): string {
 Anything that has no file stays as it is.
 
 Files in DIR, in JSON or in YAML (NAME.yaml, NAME.yml):
-${describeEntries(listMethods().map(({ applies, summary }) => [`${applies}/NAME.json`, summary]))}`
+${describeEntries(listMethods().map(({ applies, summary }) => [`${applies}/NAME.json`, summary]))}
+
+With - in place of DIR, reads JSON or YAML documents from standard input, each
+of the form { KIND: { NAME: CONTENT } }. Without a terminal, this needs --yes.`
 }
 
 /** The options of all methods, except those whose values come from the files or the dry run. */
@@ -83,14 +90,19 @@ export async function applyFolder(
   clis: readonly ModuleCli[],
 ): Promise<void> {
   const { options, positional } = parseOptions(loadApplyOptions(), argv)
-  if (positional.length !== 1) throw usageError('usage: settee apply DIR')
+  if (positional.length !== 1)
+    throw usageError('usage: settee apply DIR, or PROGRAM | settee apply -')
+  const isStream = positional[0] === '-'
+  if (isStream && process.stdin.isTTY) throw usageError('pipe the documents into settee apply -')
   const client = createClient(options)
   const send: SendFile = async ({ name, method, values }, sendOptions) => {
     const shape = { ...describeRequest(method.requestSchema, method.http), rest: undefined }
     const [fields] = readRequests(shape, 'apply DIR', options, [name])
     return (await client.call(method, { ...fields, values, ...sendOptions })) as ApplyResponse
   }
-  const files = await readFolder(positional[0]!, listMethods(), clis)
+  const files = isStream
+    ? await readStream(process.stdin, listMethods(), clis)
+    : await readFolder(positional[0]!, listMethods(), clis)
   const plannedFiles = await checkAll(files, send)
   for (const plannedFile of plannedFiles) {
     print(renderDifference(plannedFile))
@@ -99,7 +111,7 @@ export async function applyFolder(
   const changedFiles = plannedFiles.filter(({ changes }) => changes.length > 0)
   if (changedFiles.length === 0 || options['dry-run'] === true) return print('Nothing was changed.')
   if (options['yes'] !== true) {
-    await confirm()
+    await confirm(isStream ? readTerminalLine : readInputLine)
     // The state may have changed during the prompt. Check again, so that a conflict stops the
     // command before any file is applied.
     const recheckedFiles = await checkAll(files, send)
@@ -147,10 +159,30 @@ function renderVersion({ version, appliedCount, instanceCount }: ApplyResponse):
 }
 
 /** The end of the input counts as no. */
-async function confirm(): Promise<void> {
+async function confirm(readAnswer: () => Promise<string | undefined>): Promise<void> {
   process.stdout.write('Apply this? [y/N] ')
-  if (!/^y(es)?$/i.test((await readInputLine())?.trim() ?? '')) {
+  if (!/^y(es)?$/i.test((await readAnswer())?.trim() ?? '')) {
     throw refusedError('the changes were not confirmed; use --yes to apply them without asking')
+  }
+}
+
+/** Reads from the terminal that shows the question, for when standard input carries the data. */
+async function readTerminalLine(): Promise<string | undefined> {
+  if (!process.stdout.isTTY) return undefined
+  let input: ReadStream
+  try {
+    input = new ReadStream(
+      openSync(process.platform === 'win32' ? '\\\\.\\CONIN$' : '/dev/tty', 'r'),
+    )
+  } catch {
+    // The process has no controlling terminal, so nobody can confirm.
+    return undefined
+  }
+  try {
+    for await (const line of createInterface({ input })) return line
+    return undefined
+  } finally {
+    input.destroy()
   }
 }
 

@@ -62,8 +62,9 @@ function createApply(loadClis: () => Promise<readonly ModuleCli[]>): RunnableCom
   const load = () => import('./apply.ts')
   const command = toRunnable({
     words: 'apply',
-    arguments: 'DIR',
-    summary: 'Show how the files in a folder differ from the live state, and apply them.',
+    arguments: 'DIR|-',
+    summary:
+      'Show how the files in a folder, or on stdin, differ from the live state, and apply them.',
     group: 'Maintain',
     loadOptions: async () => (await load()).loadApplyOptions(),
     main: async (argv) => (await load()).applyFolder(argv, await loadClis()),
