@@ -1,12 +1,5 @@
 /** The commands that belong to no module. Each loads its code only when it is used. */
-import {
-  print,
-  printJson,
-  usageError,
-  type ModuleCli,
-  type UnparsedCommand,
-} from '@settee/boot/internal/cli'
-import { configJsonSchema } from '@settee/kit/internal'
+import { print, type ModuleCli, type UnparsedCommand } from '@settee/boot/internal/cli'
 import { createControlPlane, version } from '@settee/server/internal'
 import { toRunnable, type RunnableCommand } from '../cli/runnable-command.ts'
 import { serviceOptions } from '../dev/flags.ts'
@@ -74,14 +67,15 @@ function createApply(loadClis: () => Promise<readonly ModuleCli[]>): RunnableCom
 
 const schema: UnparsedCommand = {
   words: 'schema',
-  arguments: '[access]',
-  summary: 'Print the JSON schema of a --config file or of access rules, for your editor.',
-  async main([kind, ...rest]) {
-    if (kind === undefined) return printJson(configJsonSchema(createControlPlane().settings))
-    if (kind !== 'access' || rest.length > 0)
-      throw usageError('schema takes no argument, or access')
-    printJson((await import('@settee/access/internal')).createRuleFileSchema())
-  },
+  arguments: '[KIND [--kcl]]',
+  summary: 'Print the schema of a kind of file, as JSON Schema for your editor or in KCL.',
+  details: `Without KIND, prints the JSON Schema of a --config file. KIND is one of:
+
+  access   a file of access rules
+  apply    the input of settee apply -, with all its kinds
+  sidecar  the file of settee mesh run
+  gateway  the file of settee gateway run`,
+  main: async (argv) => (await import('./schema.ts')).printSchema(argv),
 }
 
 const showVersion: UnparsedCommand = {

@@ -36,14 +36,18 @@ export function readGatewayFile(
   onPath(path)
   const { fields, positionOf } = readDataFile(path)
   try {
-    return readRoot(new Field(fields, { positionOf }), dirname(resolve(path)), onPath)
+    return readGatewayDocument(new Field(fields, { positionOf }), dirname(resolve(path)), onPath)
   } catch (error) {
     if (!isSetteeError(error, 'SETTEE_MESH_BAD_CONFIG')) throw error
     throw gatewayError('SETTEE_GATEWAY_BAD_CONFIG', error.message)
   }
 }
 
-function readRoot(root: Field, dir: string, onPath: (path: string) => void): GatewayConfig {
+export function readGatewayDocument(
+  root: Field,
+  dir: string,
+  onPath: (path: string) => void,
+): GatewayConfig {
   const fields = root.keys(keys)
   const files = filesIn(dir, onPath)
   const site = readName(fields.site, 'site')
