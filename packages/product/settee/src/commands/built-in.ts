@@ -1,5 +1,10 @@
 /** The commands that belong to no module. Each loads its code only when it is used. */
-import { print, type ModuleCli, type UnparsedCommand } from '@settee/boot/internal/cli'
+import {
+  booleanOption,
+  print,
+  type ModuleCli,
+  type UnparsedCommand,
+} from '@settee/boot/internal/cli'
 import { createControlPlane, version } from '@settee/server/internal'
 import { toRunnable, type RunnableCommand } from '../cli/runnable-command.ts'
 import { serviceOptions } from '../dev/flags.ts'
@@ -67,7 +72,7 @@ function createApply(loadClis: () => Promise<readonly ModuleCli[]>): RunnableCom
 
 const schema: UnparsedCommand = {
   words: 'schema',
-  arguments: '[KIND [--kcl]]',
+  arguments: '[KIND]',
   summary: 'Print the schema of a kind of file, as JSON Schema for your editor or in KCL.',
   details: `Without KIND, prints the JSON Schema of a --config file. KIND is one of:
 
@@ -75,6 +80,7 @@ const schema: UnparsedCommand = {
   apply    the input of settee apply -, with all its kinds
   sidecar  the file of settee mesh run
   gateway  the file of settee gateway run`,
+  loadOptions: async () => ({ kcl: booleanOption('Print the schema of KIND in KCL.') }),
   main: async (argv) => (await import('./schema.ts')).printSchema(argv),
 }
 
