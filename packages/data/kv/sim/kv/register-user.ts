@@ -9,6 +9,11 @@ const allRegisters = { start: 'a/r', end: 'x/s' }
 const isRegister = (key: string): boolean => key.endsWith('/register')
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
+/** A scan of several ranges also fails if a recovery happens between them. */
+function ignoreGap(error: unknown): undefined {
+  return /_(REVISION_GONE|WATCH_TOO_SLOW)$/.test(codeOf(error)) ? undefined : ignoreOutage(error)
+}
+
 export class RegisterUser {
   /** The newest value of each register that the watch, or the scan before it, has shown. */
   readonly watched: Map<string, string> = new Map()
@@ -72,12 +77,12 @@ export class RegisterUser {
   /** Keeps a copy of the registers, as a cache does: it scans, watches, and scans again if it must. */
   async keepWatching(): Promise<never> {
     for (;;) {
-      const page = await this.#kv.scan(allRegisters).catch(ignoreOutage)
+      const page = await this.#kv.scan(allRegisters).catch(ignoreGap)
       if (page !== undefined) {
         this.watched.clear()
         for (const { key, value } of page.entries) this.watched.set(key, textOf(value))
         await this.#follow(page.position).catch((error: unknown) => {
-          if (!/_(REVISION_GONE|WATCH_TOO_SLOW)$/.test(codeOf(error))) ignoreOutage(error)
+          ignoreGap(error)
           this.#world.count('watches that scanned again')
         })
       }
