@@ -1,7 +1,10 @@
 /** The metrics of sagas. */
 import { defineMetrics, type Meter } from '@settee/kit/internal'
 
-const [minute, hour, day] = [60, 3600, 86_400]
+const durationBuckets: readonly number[] = [
+  0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 300, 900, 3600, 21_600, 86_400, 259_200, 604_800,
+  2_592_000,
+]
 
 export const metrics = defineMetrics({
   settee_saga_started_total: {
@@ -19,10 +22,7 @@ export const metrics = defineMetrics({
     summary: 'Time from the start of a saga to its end, in buckets from 10 ms to 30 days.',
     unit: 'seconds',
     labels: ['saga'],
-    buckets: [
-      ...[0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
-      ...[minute, 5 * minute, 15 * minute, hour, 6 * hour, day, 3 * day, 7 * day, 30 * day],
-    ],
+    buckets: durationBuckets,
   },
   settee_saga_open: { type: 'gauge', summary: 'Number of sagas that have not ended.' },
   settee_saga_dead: {
