@@ -3,11 +3,18 @@
  * folder, which is below `target`.
  */
 import { execFile } from 'node:child_process'
+import { homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { installConda, installOnce, installTimeoutMs } from '@settee/test-support/install'
 
 export { installConda }
+
+/** For builds that all clones on this machine share. */
+export const cacheFolder: string = join(
+  process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
+  'settee-interop',
+)
 
 /** @param what `NAME@VERSION`. */
 export function installNpm(target: string, what: string): Promise<string> {

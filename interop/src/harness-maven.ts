@@ -15,9 +15,9 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { homedir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { lockCheckout } from '../../scripts/checkout-lock.ts'
+import { cacheFolder } from './harness-install.ts'
 
 const rootDirectory = join(import.meta.dirname, '../..')
 
@@ -60,8 +60,7 @@ export function buildJava(folder: string, profile: string): JavaBuild {
   // Two builds at once can damage Maven's local repository.
   using _lock = lockCheckout('maven', buildTimeoutMs)
   if (isBuildOf(target, hash)) return build
-  const cacheHome = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache')
-  const cached = join(cacheHome, 'settee-interop', relative(rootDirectory, folder), profile)
+  const cached = join(cacheFolder, relative(rootDirectory, folder), profile)
   rmSync(target, { recursive: true, force: true })
   if (isBuildOf(cached, hash)) {
     copyBuild(cached, target)

@@ -14,14 +14,14 @@ interface Failure {
 const defaultTimeoutMs = 60_000
 
 export class Report {
-  readonly #only: string
+  readonly only: string
   readonly #failures: Failure[] = []
   readonly #table: (readonly string[])[] = []
   #passed = 0
 
   /** @param only checks whose `group: name` does not contain it are left out. */
   constructor(only: string) {
-    this.#only = only.toLowerCase()
+    this.only = only.toLowerCase()
   }
 
   /** Prints the name and version of a peer. */
@@ -50,7 +50,7 @@ export class Report {
   }
 
   isWanted(name: string): boolean {
-    return this.#only === '' || name.toLowerCase().includes(this.#only)
+    return this.only === '' || name.toLowerCase().includes(this.only)
   }
 
   pass(name: string, durationMs: number, found = ''): void {

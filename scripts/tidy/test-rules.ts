@@ -62,7 +62,7 @@ export function checkTestOwners(repository: Repository): Problem[] {
         return unknown.map((name) => `${path} covers "${name}", which does not exist`)
       }
       const needsOwners = interopProgram.test(path)
-        ? !source.includes('export const needsClones = true')
+        ? !/export const (needsClones|isLongOnly) = true/.test(source)
         : spansPackages.test(path) && ['system', 'integration'].includes(tierOf(path))
       return needsOwners ? [`${path} names no owners`] : []
     })

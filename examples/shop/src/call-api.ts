@@ -50,7 +50,9 @@ export async function askApi(
   path: string,
   change?: RequestInit,
 ): Promise<Response> {
-  const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` }
+  // A control plane that the shop has not started itself has another token.
+  const authorization = `Bearer ${process.env['SHOP_API_TOKEN'] ?? token}`
+  const headers = { 'content-type': 'application/json', authorization }
   const sendRequest = () => fetch(`${httpUrl}/api/v1/${path}`, { ...change, headers })
   for (let attempt = 1; attempt < maxAttempts; attempt++) {
     const response = await (change ? sendRequest() : sendRequest().catch(() => undefined))

@@ -14,6 +14,8 @@ export interface MidRun extends ShardView {
   readonly firing: number
 }
 
+type ShopApi = Pick<Shop, 'httpUrl'>
+
 const jobPath = 'job/jobs/settle'
 const waitLimitMs = 120_000
 const pollMs = 50
@@ -40,7 +42,7 @@ export function whenMidRun(shop: Shop, signal: AbortSignal): Promise<MidRun> {
 }
 
 /** Fires the job and waits for that firing to end. All earlier firings have ended by then. */
-export async function settleAll(shop: Shop, signal: AbortSignal): Promise<void> {
+export async function settleAll(shop: ShopApi, signal: AbortSignal): Promise<void> {
   await fireUntil(shop, signal, ({ isOpen }) => (isOpen ? undefined : true))
 }
 
@@ -69,7 +71,7 @@ export async function checkTakeover(shop: Shop, runAtKill: MidRun): Promise<read
  * @throws SHOP_NOT_SETTLED after two minutes.
  */
 async function fireUntil<Found>(
-  shop: Shop,
+  shop: ShopApi,
   signal: AbortSignal,
   check: (firing: FiringDetail) => Found | undefined | Promise<Found | undefined>,
 ): Promise<Found> {
@@ -91,6 +93,6 @@ async function fireUntil<Found>(
   }
 }
 
-function readFiring({ httpUrl }: Shop, id: number): Promise<FiringDetail> {
+function readFiring({ httpUrl }: ShopApi, id: number): Promise<FiringDetail> {
   return callApi(httpUrl, `${jobPath}/firings/${id}`)
 }

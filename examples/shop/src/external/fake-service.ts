@@ -31,9 +31,11 @@ export async function openFakeService<Entry>(
     if (!isCalm && ++requestCount % lossPeriod === 0) response.destroy()
     else response.writeHead(status).end()
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  // Services in containers need another address than loopback.
+  const host = process.env['SHOP_EXTERNAL_HOST'] ?? '127.0.0.1'
+  await once(server.listen(0, host), 'listening')
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://${host}:${(server.address() as AddressInfo).port}`,
     records,
     get lostAnswerCount() {
       return Math.floor(requestCount / lossPeriod)
