@@ -16,10 +16,14 @@ const situations = [
   'recoveries', 'recoveries repeated', 'recoveries that lost writes', 'locks held across a recovery', 'old members that returned',
 ]
 
+/** The clocks keep to the bound that leases assume, so they never jump. */
+const expectedFaults = faults.filter((fault) => fault !== 'clock jumps')
+
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {
   const worker = new URL('./kv/seed-worker.ts', import.meta.url)
-  const requiredCounts = options.seedCount < minSeedsForCoverage ? [] : [...faults, ...situations]
+  const requiredCounts =
+    options.seedCount < minSeedsForCoverage ? [] : [...expectedFaults, ...situations]
   return runExplainedSeedsWithMutants(
     { ...options, name: 'kv', worker, requiredCounts },
     await loadSimulation(options.mutant),

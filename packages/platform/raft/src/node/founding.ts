@@ -6,6 +6,7 @@ import { raftError } from '../errors.ts'
 import type { Identity } from '../storage/types.ts'
 import type { Transport } from '../transport/types.ts'
 import { nameOf, quoteNames } from './configurations.ts'
+import { isLaterHistory } from './histories.ts'
 import { badOption } from '../transport/options.ts'
 import { type NodeSettings } from './options.ts'
 import { decodeJson, encodeRequest } from './requests.ts'
@@ -144,7 +145,11 @@ export function enterCluster(
   const names = identity.isReplacement ? [] : listFounderNames(settings)
   const ask = (): Promise<Round> => askNodes(settings, transport)
   return askUntil(settings, ask, (round, hellos) => {
-    const founded = hellos.filter(({ clusterId }) => clusterId !== '')
+    // A member of a history that a recovery has ended may still be running.
+    const founded = hellos.filter(
+      ({ clusterId }) =>
+        clusterId !== '' && !hellos.some((other) => isLaterHistory(other.clusterId, clusterId)),
+    )
     if (founded.length > 0) return joinCluster(settings, identity, founded)
     // A refusal by everybody will not heal, unlike one by a single misconfigured node.
     const answers = [...round.values()]
