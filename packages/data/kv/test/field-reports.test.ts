@@ -4,6 +4,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { systemClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
+import { systemPorts } from '../src/client/ports.ts'
 import { Router } from '../src/client/router.ts'
 import { KvCluster, textOf } from './support/kv-cluster.ts'
 
@@ -71,7 +72,12 @@ test('a renewal does not wait for a connection to a paused node beyond its attem
   const addresses = [`127.0.0.1:${(paused.address() as AddressInfo).port}`, cluster.members.a!]
   const network = { clock: systemClock, timeoutMs: 60_000 }
   const limits = { timeoutMs: 30_000, attemptTimeoutMs: 60_000, maxPendingCalls: 10, maxWatches: 1 }
-  const router = new Router(addresses, { network, clock: systemClock, ...limits })
+  const router = new Router(addresses, {
+    network,
+    ports: systemPorts,
+    clock: systemClock,
+    ...limits,
+  })
   t.after(async () => {
     await router.close()
     for (const socket of sockets) socket.destroy()

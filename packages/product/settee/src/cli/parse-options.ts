@@ -1,23 +1,19 @@
 /** Parses the flags of a command together with the `SETTEE_*` variables. */
 import { usageError } from '@settee/boot/internal/cli'
 import { parseConfig, type Config, type ConfigSchema } from '@settee/kit/internal'
-import { serveOptions } from '@settee/kv/internal/options'
-import { createControlPlane } from '@settee/server/internal'
+import { createControlPlane, standaloneServerKeys } from '@settee/server/internal'
 
 export interface ParsedOptions {
   readonly options: Config<ConfigSchema>
   readonly positional: readonly string[]
 }
 
-/** Settings of `settee kv serve`, whose variables a shell in the node's container also has. */
-const kvNodeKeys = Object.keys(serveOptions)
-
 export function parseOptions(schema: ConfigSchema, argv: readonly string[]): ParsedOptions {
   // List the settings of the control plane, so that the variables of a server on the same machine
   // are not reported as misspelt options of this command.
   const { settings, modules } = createControlPlane()
   const deprecatedKeys = modules.flatMap(({ compat }) => Object.keys(compat?.settings ?? {}))
-  const otherKeys = [...Object.keys(settings), ...deprecatedKeys, ...kvNodeKeys]
+  const otherKeys = [...Object.keys(settings), ...deprecatedKeys, ...standaloneServerKeys]
   // These two variables describe this machine, and must not fill the fields `zone` and `labels` of
   // a request.
   const { SETTEE_ZONE: _zone, SETTEE_LABELS: _labels, ...env } = process.env
