@@ -51,6 +51,26 @@ test('merged modules exist once, and keep their names, their places and lazy imp
   assert.deepEqual(state, ['?id=1', 'later'])
 })
 
+test('a chunk leaves out what an index only re-exports, but keeps its side effects', async () => {
+  const sources = {
+    'app.js': `import { near } from './library.js'; export const run = () => near()`,
+    'library.js': ['near', 'far', 'effect']
+      .map((name) => `export * from './${name}.js'`)
+      .join('\n'),
+    'near.js': `export function near() { return 'NEAR' }`,
+    'far.js': `export function far() { return 'FAR' }`,
+    'effect.js': `globalThis.effect = 'EFFECT'`,
+  }
+  const files = await mergeModules(new Map(Object.entries(sources)), {
+    entries: ['app.js', 'library.js'],
+    chunkFolder: 'chunks',
+    chunks: { main: ['app.js'] },
+    copiedPackages: [],
+  })
+  assert.deepEqual(files.get('chunks/main.js')!.match(/NEAR|FAR|EFFECT/g), ['NEAR', 'EFFECT'])
+  assert.equal([...files.values()].join().match(/NEAR|FAR|EFFECT/g)!.length, 3)
+})
+
 test('a use of import.meta that merging would change is refused', () => {
   for (const code of ['import.meta.main', `import.meta.resolve('./b.js')`, 'f(import.meta)'])
     assert.throws(() => pinImportMeta('a.js', code), /a\.js uses import\.meta.*merged file/)

@@ -5,8 +5,9 @@
  */
 import { posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { rolldown, type Plugin } from 'rolldown'
+import { rolldown, type InputOptions, type Plugin } from 'rolldown'
 import { pinImportMeta, readImports, rootMark } from './module-text.ts'
+import { trimIndexes } from './trim-indexes.ts'
 
 export interface MergeOptions {
   /** The modules that other code imports by their paths. */
@@ -56,13 +57,17 @@ export async function mergeModules(
       return mustPin ? pinImportMeta(path, code!) : code
     },
   }
-  await using build = await rolldown({
-    input: Object.fromEntries(kept.map((path) => [path, path])),
+  const options: InputOptions = {
     platform: 'neutral',
     preserveEntrySignatures: 'strict',
     treeshake: { moduleSideEffects: 'no-external' },
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
     plugins: [plugin],
+  }
+  await using build = await rolldown({
+    ...options,
+    input: Object.fromEntries(kept.map((path) => [path, path])),
+    plugins: [await trimIndexes(modules, Object.values(chunks).flat(), options), plugin],
   })
   const groups = Object.entries(chunks).map(([name, paths], index, { length }) => ({
     name,

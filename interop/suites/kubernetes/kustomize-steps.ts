@@ -82,7 +82,7 @@ export function listKustomizeSteps(folder: string, database: Database): Steps {
       )!
       assert.equal(await fetchIn('mesh', caller!, `http://${status.podIP}:8080/`), '[]')
       const metrics = await fetchIn('mesh', caller!, 'http://127.0.0.1:15020/metrics')
-      assert.match(metrics, /^settee_mesh_request_seconds_count\{route="outbound"\} 1$/m)
+      assert.match(metrics, /^settee_mesh_request_seconds_count\{route="outbound\/default"\} 1$/m)
     },
   }
 }

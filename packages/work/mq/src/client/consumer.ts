@@ -28,7 +28,8 @@ import { ack, maxReasonLength, overdueReason, release } from '../protocol/engine
 import type { Delivery, Engine, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
 import { contextOf } from './spans.ts'
-import { checkBody, decodeBody, type Topic } from './topic.ts'
+import { decodeBody } from './decode-body.ts'
+import { checkBody, type Topic } from './topic.ts'
 
 /** The metadata that a handler receives with the body. */
 export interface Message {

@@ -7,9 +7,7 @@ import {
   type StandardSchema,
 } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
-import { decompress } from '../protocol/compression.ts'
-import { checkText, maxBodyBytes, type Envelope } from '../protocol/message.ts'
-import { readExact } from './exact-json.ts'
+import { checkText, maxBodyBytes } from '../protocol/message.ts'
 
 /** Options of {@link topic}. */
 export interface TopicOptions<Body> {
@@ -74,21 +72,6 @@ export function encodeBody({ name, format }: Topic<unknown>, body: unknown): Uin
       {
         cause,
       },
-    )
-  }
-}
-
-const utf8 = new TextDecoder('utf-8', { fatal: true })
-
-/** @throws SETTEE_MQ_BAD_BODY, whose message contains nothing of the body. */
-export function decodeBody({ name, format = 'json' }: Topic<unknown>, message: Envelope): unknown {
-  const bytes = message.isGzip ? decompress(message.body, maxBodyBytes) : message.body
-  try {
-    return format === 'bytes' ? bytes : readExact(utf8.decode(bytes), message.producer)
-  } catch {
-    throw mqError(
-      'SETTEE_MQ_BAD_BODY',
-      `the body cannot be read as ${format}, the format of topic "${name}"`,
     )
   }
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
-import { decodeBody, topic } from '../client/topic.ts'
+import { decodeBody } from '../client/decode-body.ts'
+import { topic } from '../client/topic.ts'
 import { decompress } from './compression.ts'
 import { blankEnvelope } from './message.ts'
 

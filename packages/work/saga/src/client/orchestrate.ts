@@ -3,7 +3,6 @@ import { fromContext, type AppContext, type Module } from '@settee/boot/internal
 import { checkOptionNames, hash53, longestTimerMs } from '@settee/kit/internal'
 import { schedule, type Handler, type ScheduleOptions } from '@settee/scheduler/internal'
 import { configOf, HandledRun, linkOf, workerOf } from '@settee/scheduler/internal/durable'
-import { checkSaga } from '../core/check.ts'
 import type { Flow } from '../core/graph.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
@@ -52,8 +51,6 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
         `saga "${graph.name}" cannot run under --job.xxl-admin; orchestrate it in another application`,
       )
     const { clock, random, tracer } = ctx
-    for (const { message, rule, position } of checkSaga(graph))
-      ctx.log.warn(message, { saga: graph.name, rule, position })
     const worker = workerOf(ctx)
     const runnerOptions: RunnerOptions = {
       clock,
@@ -89,8 +86,15 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
     { ...limits, ...options, payload: packOutline(graph) },
     fromContext(create),
   )
-  const start = async (): Promise<void> => void (await loadRunner())
-  return { ...job, create: (ctx, settings) => ({ ...job.create(ctx, settings), start }) }
+  const start = async ({ log }: AppContext): Promise<void> => {
+    const [{ checkSaga }] = await Promise.all([import('../core/check.ts'), loadRunner()])
+    for (const { message, rule, position } of checkSaga(graph))
+      log.warn(message, { saga: graph.name, rule, position })
+  }
+  return {
+    ...job,
+    create: (ctx, settings) => ({ ...job.create(ctx, settings), start: () => start(ctx) }),
+  }
 }
 
 /**
