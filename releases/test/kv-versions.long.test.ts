@@ -32,7 +32,7 @@ test('a store is upgraded node by node, and is then recovered under a client of 
     return node
   }
 
-  const nodes = await Promise.all([...'abc'].map((name) => serve(earlier.path, flagsOf(name))))
+  const nodes = await Promise.all(['a', 'b', 'c'].map((name) => serve(earlier.path, flagsOf(name))))
   const kv = stack.use(await connectKv(url, { timeoutMs: 60_000, attemptTimeoutMs: 10_000 }))
   await kv.put('account', '100')
   const { position } = await kv.scan({})

@@ -24,7 +24,7 @@ test('callers and providers of 0.2.0 work until the old proofs are turned off', 
   const start = async (root: string, name: string, otherName: string) => {
     const token = (await change('create-token', name)).trim()
     const env = environmentWith({ SETTEE_URL: url, SETTEE_TOKEN: token })
-    const child = fork(join(root, 'releases/src/access/service.ts'), [name, otherName], {
+    const child = fork(join(root, 'releases/src/access/service-process.ts'), [name, otherName], {
       env,
       execArgv: [],
     })

@@ -37,6 +37,18 @@ export async function rollNodes(release: Release): Promise<string> {
   return order.join(', then ')
 }
 
+/** An upgrade whose first node cannot start must fail, leave the others alone, and be reversible. */
+export async function rollBackBadUpgrade(release: Release): Promise<void> {
+  const before = new Set((await release.listPods()).map(uidOf))
+  const flags = ['--set=env.SETTEE_CLUSTER_LEASE=never', '--set=upgrade.nodeTimeoutSeconds=30']
+  await assert.rejects(release.upgrade(...flags), /UPGRADE FAILED/)
+  const kept = (await release.listPods()).filter((pod) => before.has(uidOf(pod)))
+  assert.equal(kept.length, before.size - 1)
+  await release.get('mq/replicas')
+  await release.rollBack()
+  await release.whenHealthy()
+}
+
 export async function renewCertificates(release: Release): Promise<void> {
   const before = new Set(await release.readSerialNumbers())
   await upgradeInPlace(release, '--set=tls.renewal=1')

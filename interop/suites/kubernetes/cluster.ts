@@ -73,11 +73,10 @@ async function writeCredentials(folder: string): Promise<Files> {
   const certificate = join(folder, 'cluster.crt')
   const key = join(folder, 'cluster.key')
   const names = `IP:127.0.0.1,IP:${nodeAddress},IP:10.96.0.1,DNS:kubernetes.default.svc`
-  await runCommand([
-    ...['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '1'],
-    ...['-subj', '/O=system:masters/CN=admin', '-addext', `subjectAltName=${names}`],
-    ...['-keyout', key, '-out', certificate],
-  ])
+  const request =
+    'openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj /O=system:masters/CN=admin'
+  const outputs = ['-keyout', key, '-out', certificate]
+  await runCommand([...request.split(' '), '-addext', `subjectAltName=${names}`, ...outputs])
   const token = randomBytes(16).toString('hex')
   const server = `https://${nodeAddress}:6443`
   return {

@@ -1,7 +1,7 @@
 /** The images of the scenario, and how each is built. */
 import { join } from 'node:path'
 import { commandFile } from '@settee/test-support/process'
-import manifest from '../../../package.json' with { type: 'json' }
+import manifest from '../../package.json' with { type: 'json' }
 import { runCommand } from './command.ts'
 import type { ImageBuild } from './images.ts'
 
@@ -36,7 +36,7 @@ export async function listImageBuilds(folder: string): Promise<readonly ImageBui
     {
       name: shopImage,
       context: join(repository, 'examples/shop'),
-      dockerfile: join(import.meta.dirname, 'shop.Dockerfile'),
+      dockerfile: join(import.meta.dirname, 'shop-image/Dockerfile'),
       flags: fromServer,
     },
     { name: projectImage, context: project, dockerfile: join(project, 'Dockerfile') },

@@ -7,7 +7,7 @@ import { copyFile, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path'
 import { runCommand } from './command.ts'
 
-export const baseImage = `localhost/base:${process.versions.node}`
+const baseImage = `localhost/base:${process.versions.node}`
 /** The image of a pod's sandbox. */
 export const pauseImage = 'localhost/pause:1'
 

@@ -1,6 +1,6 @@
 /** Releases of the chart on the other journals. */
 import { startMysql } from '@settee/databases/mysql'
-import { assertNeverRestarted, deleteLeader, rollNodes } from './chart-steps.ts'
+import { assertNeverRestarted, deleteLeader, rollBackBadUpgrade, rollNodes } from './chart-steps.ts'
 import { nodeAddress } from './cluster.ts'
 import { listProjectSteps } from './project-steps.ts'
 import { Release } from './release.ts'
@@ -10,6 +10,8 @@ export function listRaftSteps(folder: string): Steps {
   const release = new Release('settee')
   return {
     ...listSteps(release, async () => '--set=journal.raft=true'),
+    'a bad upgrade stops at the first node, and helm rollback repairs it': () =>
+      rollBackBadUpgrade(release),
     ...listProjectSteps(folder, release),
   }
 }

@@ -14,7 +14,7 @@ export const releaseNamespace = 'settee'
 const chart = join(repository, 'deploy/helm/settee')
 const nodeCount = 3
 /** The image, and what three nodes on one small machine need. */
-const commonFlags = [
+const oneMachineFlags = [
   `--set=image.repository=${serverImage.split(':')[0]}`,
   '--set=antiAffinity=false',
   '--set=resources.requests.cpu=100m',
@@ -48,18 +48,22 @@ export class Release {
 
   /** Returns the number of values that it has set. */
   async install(...flags: readonly string[]): Promise<number> {
-    this.#notes = await this.#helm('install', chart, '--wait', ...commonFlags, ...flags)
+    this.#notes = await this.#helm('install', chart, '--wait', ...oneMachineFlags, ...flags)
     const files = await readSecret(releaseNamespace, `${this.name}-tls`)
     setDefaultCACertificates([...getCACertificates('default'), files['ca.crt']!])
     const login = 'settee login as admin < /etc/settee/node/admin-password'
     const exec = ['-n', releaseNamespace, 'exec', `${this.name}-0`, '--', 'sh', '-c', login]
     this.#session = (await waitUntil('admin can log in', () => kubectl(...exec))).trim()
     await this.whenHealthy()
-    return commonFlags.length + flags.length
+    return oneMachineFlags.length + flags.length
   }
 
   async upgrade(...flags: readonly string[]): Promise<void> {
     await this.#helm('upgrade', chart, '--reset-then-reuse-values', ...flags)
+  }
+
+  async rollBack(): Promise<void> {
+    await this.#helm('rollback')
   }
 
   async uninstall(): Promise<void> {

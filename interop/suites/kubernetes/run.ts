@@ -1,5 +1,5 @@
 /**
- * Builds the images, runs `scenario.ts` with its cluster in namespaces of their own, and checks that
+ * Builds the images, runs `scenario-process.ts` with its cluster in namespaces of their own, and checks that
  * this machine is as it was. With KUBERNETES_KEEP=true, the cluster stays after the scenario, until
  * Ctrl-C.
  */
@@ -59,7 +59,7 @@ async function buildImages(report: Report, images: Images, folder: string): Prom
 
 async function runScenario(report: Report, folder: string, programs: string): Promise<void> {
   const cgroups = createCgroups()
-  const scenario = [process.execPath, join(import.meta.dirname, 'scenario.ts'), folder]
+  const scenario = [process.execPath, join(import.meta.dirname, 'scenario-process.ts'), folder]
   const words = [join(import.meta.dirname, 'isolate.sh'), folder, ...cgroups, '--', ...scenario]
   const child = spawn('bash', [...words, report.only], {
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -1,10 +1,10 @@
 /** Applies the shop's own audits, after all its work has ended. */
 import assert from 'node:assert/strict'
-import { auditAfterCleanup, auditSettlement } from '../../../examples/shop/src/audit.ts'
-import { auditDeliveries, auditPayments } from '../../../examples/shop/src/external-audit.ts'
-import { waitForDeliveries } from '../../../examples/shop/src/external-audit.ts'
-import { waitForPendingWork } from '../../../examples/shop/src/pending-work.ts'
-import { settleAll } from '../../../examples/shop/src/takeover.ts'
+import { auditAfterCleanup, auditSettlement } from '@settee/example-shop/audit'
+import { auditDeliveries, auditPayments } from '@settee/example-shop/external-audit'
+import { waitForDeliveries } from '@settee/example-shop/external-audit'
+import { waitForPendingWork } from '@settee/example-shop/pending-work'
+import { settleAll } from '@settee/example-shop/takeover'
 import type { Release } from './release.ts'
 import type { PodShop } from './shop.ts'
 

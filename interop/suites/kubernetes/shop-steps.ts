@@ -1,6 +1,6 @@
 /** The life of a release on PostgreSQL, from its installation to its restore, with the shop on it. */
 import assert from 'node:assert/strict'
-import { readPendingWork } from '../../../examples/shop/src/pending-work.ts'
+import { readPendingWork } from '@settee/example-shop/pending-work'
 import { assertNeverRestarted, deleteLeader, renewCertificates } from './chart-steps.ts'
 import { rollNodes, takeBackup, upgradeInPlace } from './chart-steps.ts'
 import type { Database } from './database.ts'

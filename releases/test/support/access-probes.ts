@@ -32,7 +32,7 @@ export interface Probe {
   /** Each is `ACTION RESOURCE [METHOD]`, as an operator would pass it to `settee access check`. */
   readonly rights: readonly string[]
   /** Resolves with whether the listener has refused. */
-  isRefused(): Promise<boolean>
+  readonly isRefused: () => Promise<boolean>
 }
 
 export const probeFlags: readonly string[] = [
@@ -159,7 +159,7 @@ function probeCalls(t: TestContext, { access }: AppContext, listeners: Listeners
 function probeWork(ctx: AppContext): Probe[] {
   const shared = { keyPrefix: 'shop' }
   const [store, lock] = [stateStore(ctx, shared), locks(ctx, shared)]
-  const { next } = sequences(ctx, shared)
+  const numbers = sequences(ctx, shared)
   const [{ send }, { enqueue }, tx] = [producer(ctx), jobs(ctx), transactions(ctx)]
   const evict = defineBranch(tx, { name: 'evict', confirm() {} })
   let count = 0
@@ -170,7 +170,7 @@ function probeWork(ctx: AppContext): Probe[] {
     ]),
     probe('locks', 'acquire shop||close-7', () => lock.withLock('close-7', async () => {})),
     // A client reserves many numbers of one sequence at once.
-    probe('sequences', 'next shop||id-0', () => next(`id-${++count}`)),
+    probe('sequences', 'next shop||id-0', () => numbers.next(`id-${++count}`)),
     probe('queue', 'send orders.paid', () => send(topic<string>('orders%2Epaid'), '')),
     probe('queue', 'send %DLQ%mail', () => send(topic<string>('%DLQ%mail'), '')),
     probe('scheduler', 'enqueue saga:pay@2', () => enqueue('saga:pay@2', '')),

@@ -56,7 +56,7 @@ test("neither bytes that are no UTF-8 nor another service's lease get past a rul
   await order.put('é/expiring', 'b', { ttlMs: 60_000 })
   const watch = { type: 'watch', start: 'a', end: 'b', after: 0 } as const
   await order.put('a', '', { lease })
-  const [{ lease: storedId = '' } = {}] = (await router.request<'events'>(0, watch)).events
+  const storedId = (await router.request<'events'>(0, watch)).events[0]!.lease
   assert.ok(storedId.endsWith(lease.id))
   for (const id of [lease.id, storedId, '\xFF\xC3\xA9/expiring'])
     await router.write(0, { type: 'revoke', lease: id })

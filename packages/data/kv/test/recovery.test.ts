@@ -43,7 +43,7 @@ async function issue(kv: KvClient): Promise<bigint[]> {
 function assertHigher(later: bigint[], earlier: bigint[]): void {
   assert.ok(
     later.every((number, at) => number >= earlier[at]! + 10n),
-    `${later} after ${earlier}`,
+    `${later.join()} after ${earlier.join()}`,
   )
 }
 
@@ -212,13 +212,12 @@ function createDyingFiles(lastStep: number): JournalFiles {
     const file = await open(path)
     return Object.assign(file, { write: count(file.write.bind(file)) })
   }
-  const { create, open, rename, remove } = nodeFiles
   return {
     ...quickFiles,
-    create: count(wrap(create)),
-    open: wrap(open),
-    rename: count(rename),
-    remove: count(remove),
+    create: count(wrap(nodeFiles.create.bind(nodeFiles))),
+    open: wrap(nodeFiles.open.bind(nodeFiles)),
+    rename: count(nodeFiles.rename.bind(nodeFiles)),
+    remove: count(nodeFiles.remove.bind(nodeFiles)),
   }
 }
 

@@ -7,7 +7,7 @@
 import type { Clock } from '@settee/kit/internal'
 
 /** @format */
-export const epochMs = 300_000
+const epochMs = 300_000
 /** A proof is accepted in its own epoch and in so many following ones. */
 const extraEpochs = 2
 /**

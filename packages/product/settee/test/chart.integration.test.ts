@@ -91,7 +91,7 @@ for (const [release, all] of releases) {
       (rule: Manifest) => rule.ports.map(({ port }: Manifest) => port),
     )
     assert.deepEqual(betweenNodes, release === 'raft' ? ['cluster', 'raft'] : ['cluster'])
-    const admitted = [...betweenNodes, ...new Set(others.flat())].toSorted()
+    const admitted = [...betweenNodes, ...new Set(others.flat())].map(String).toSorted()
     assert.deepEqual(admitted, ports.map(({ name }: Manifest) => name).toSorted())
   })
 }

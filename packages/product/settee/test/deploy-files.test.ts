@@ -59,7 +59,9 @@ test('the build context has every file that the build reads', () => {
     .filter((folder) => !folder.includes('node_modules'))
     .map((folder) => posix.join(folder, 'package.json'))
   const sourceFolder = /^(packages\/[^/]+\/[^/]+|examples\/shop|tools\/databases)\/(src|web|bin)\//
-  const sources = listFiles().filter((path) => sourceFolder.test(path) && !path.endsWith('.test.ts'))
+  const sources = listFiles().filter(
+    (path) => sourceFolder.test(path) && !path.endsWith('.test.ts'),
+  )
   const scripts = addImports([
     'scripts/lifecycle.js',
     'scripts/build.ts',

@@ -55,11 +55,15 @@ async function startStore(owner: AsyncDisposableStack, names: string) {
   const members: Record<string, string> = {}
   for (const name of names) members[name] = await drawAddress()
   const nodes = await Promise.all(
-    [...names].map((name) =>
-      startNode(owner, { name, dir: join(folder, name), members, splitKeys: ['m'] }),
-    ),
+    names
+      .split('')
+      .map((name) =>
+        startNode(owner, { name, dir: join(folder, name), members, splitKeys: ['m'] }),
+      ),
   )
-  const url = `raft://${Object.entries(members).map((entry) => entry.join('='))}`
+  const url = `raft://${Object.entries(members)
+    .map((entry) => entry.join('='))
+    .join()}`
   const kv = owner.use(await connectKv(url, { timeoutMs: 60_000 }))
   await fill(kv)
   return { folder, members, nodes, kv, url, flags: [`--kv.url=${url}`, '--timeout=60s'] }
@@ -78,7 +82,7 @@ async function assertVoters(kv: KvClient, expected: string): Promise<void> {
   const voters = ranges.map(({ group }) =>
     group.members.map(({ name, isVoter }) => (isVoter ? name : '?')).toSorted(),
   )
-  assert.deepEqual(voters, [[...expected], [...expected]])
+  assert.deepEqual(voters, [expected.split(''), expected.split('')])
 }
 
 test('add-member', { timeout }, (t) =>

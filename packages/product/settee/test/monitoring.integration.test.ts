@@ -20,6 +20,8 @@ import { orchestrate, producer, sagas, serve, topic, transactions } from '../src
 import type { RunningApp } from '../src/index.ts'
 import { flagsOf, TestAuthority } from './support/authority.ts'
 
+type Parsed = ReturnType<typeof parse>
+
 const root = join(import.meta.dirname, '../../../..')
 const folder = join(root, 'deploy/monitoring')
 const run = promisify(execFile)
@@ -31,14 +33,14 @@ test('promtool accepts the rules, and its tests cover each of them', async () =>
   await run(promtool, ['check', 'rules', '--lint-fatal', 'rules.yaml'], { cwd: folder })
   await run(promtool, ['test', 'rules', 'rules.test.yaml'], { cwd: folder })
 
-  const tested = parse(read('rules.test.yaml')).tests.flatMap((one: any) => [
-    ...(one.alert_rule_test ?? []).filter((check: any) => check.exp_alerts.length > 0),
-    ...(one.promql_expr_test ?? []).filter((check: any) => check.exp_samples.length > 0),
+  const tested = parse(read('rules.test.yaml')).tests.flatMap((one: Parsed) => [
+    ...(one.alert_rule_test ?? []).filter((check: Parsed) => check.exp_alerts.length > 0),
+    ...(one.promql_expr_test ?? []).filter((check: Parsed) => check.exp_samples.length > 0),
   ])
-  const rules = parse(read('rules.yaml')).groups.flatMap((group: any) => group.rules)
+  const rules = parse(read('rules.yaml')).groups.flatMap((group: Parsed) => group.rules)
   assert.deepEqual(
-    new Set(tested.map((check: any) => check.alertname ?? check.expr)),
-    new Set(rules.map((rule: any) => rule.alert ?? rule.record)),
+    new Set(tested.map((check: Parsed) => check.alertname ?? check.expr)),
+    new Set(rules.map((rule: Parsed) => rule.alert ?? rule.record)),
   )
 })
 
@@ -80,12 +82,12 @@ test('Prometheus scrapes a cluster, each query has data, and a stopped node fire
   await using shop = await startShop({ ...secure, url: urls.join() })
 
   const dashboard = JSON.parse(read('dashboard.json'))
-  const targets = dashboard.panels.flatMap((panel: any) => panel.targets ?? [])
+  const targets = dashboard.panels.flatMap((panel: Parsed) => panel.targets ?? [])
   assert.ok(targets.length > 0)
   for (const { expr } of targets) {
     const filled = expr.replaceAll('$cluster', 'settee').replaceAll('$__rate_interval', '1m')
     const hasData = async () => (await query(filled)).some(({ value }) => value[1] !== 'NaN')
-    await until(hasData, { what: expr, intervalMs: 100, onPoll: shop.sell })
+    await until(hasData, { what: expr, intervalMs: 100, onPoll: () => shop.sell() })
   }
 
   const valuesOf = async (expr: string) => (await query(expr)).map(({ value }) => Number(value[1]))
@@ -129,7 +131,7 @@ async function startPrometheus(t: TestContext, urls: string[], ca: string) {
   await until(isReady, { intervalMs: 50 })
   return async (expr: string): Promise<{ value: [number, string] }[]> => {
     const response = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(expr)}`)
-    const { data, error } = (await response.json()) as any
+    const { data, error } = (await response.json()) as Parsed
     assert.equal(error, undefined, expr)
     return data.result
   }

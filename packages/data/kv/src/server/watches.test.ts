@@ -51,7 +51,10 @@ test('a write neither reads nor answers an unrelated watch', () => {
     watch(new CountedInterval(start, end), () => counts.answers++)
   }
   const ask = (): void =>
-    watches.awaitProgress(store, connection, [], () => void (counts.progress++, ask()))
+    watches.awaitProgress(store, connection, [], () => {
+      counts.progress++
+      ask()
+    })
   ask()
   counts.visits = 0
   for (let at = 0; at < writeCount; at++) write(`${nameOf(at * 2)}x`)

@@ -13,7 +13,7 @@ function encodeKey(text: string): string {
   return String.fromCharCode(...new TextEncoder().encode(text))
 }
 
-export function decodeKey(bytes: string): string {
+function decodeKey(bytes: string): string {
   if (!/[\x80-\xff]/.test(bytes)) return bytes
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   return decoder.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)))

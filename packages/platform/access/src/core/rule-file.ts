@@ -73,7 +73,7 @@ export function listKeyOf(action: AccessAction): string {
 }
 
 /** Whether the action's resources are stored as `PREFIX||NAME`. */
-export function hasKeyPrefix(action: AccessAction): boolean {
+function hasKeyPrefix(action: AccessAction): boolean {
   return (
     action === 'readState' || action === 'writeState' || action === 'acquire' || action === 'next'
   )

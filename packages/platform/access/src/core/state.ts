@@ -145,8 +145,10 @@ export class AccessState {
     refuseUnknownKind('a record of the access rules', command.kind, kinds)
     const refusal = this.findRefusal(command)
     if (refusal !== undefined) return refusal
-    if ('name' in command && command.settled)
-      return void this.#keepSettled([...this.settledNames, ...command.settled])
+    if ('name' in command && command.settled) {
+      this.#keepSettled([...this.settledNames, ...command.settled])
+      return undefined
+    }
     const { rules } = this.policy
     const nextStamp = (part: keyof Policy): number => {
       const [stamps, stamp] = [

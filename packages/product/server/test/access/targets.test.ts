@@ -70,7 +70,7 @@ test('deliveries over HTTP and checks of static instances identify themselves to
   })
   const paths = new Set<string>()
   const application = createServer(({ url }, response) => void (paths.add(url!), response.end()))
-  t.after(() => void application.close().closeAllConnections())
+  t.after(() => application.close().closeAllConnections())
   await once(application.listen(0, '127.0.0.1'), 'listening')
   const target = `127.0.0.1:${(application.address() as AddressInfo).port}`
   const document = JSON.stringify({

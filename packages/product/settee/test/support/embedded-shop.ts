@@ -6,13 +6,7 @@ import { existsSync, writeSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { at } from '@settee/at/sqlite'
 import { runUntilStopped } from '@settee/boot'
-import {
-  createApp,
-  defineSaga,
-  defineSettings,
-  job,
-  jobs,
-} from '../../src/index.ts'
+import { createApp, defineSaga, defineSettings, job, jobs } from '../../src/index.ts'
 import { defineResource, orchestrate, producer, resourceOf, sagaEvent } from '../../src/index.ts'
 import { sagas, settingsOf, topic, transactions, type AppContext } from '../../src/index.ts'
 

@@ -1,6 +1,6 @@
 /**
  * Runs inside the namespaces of `isolate.sh`: starts Kubernetes, and runs all checks on it.
- * Usage: node scenario.ts FOLDER ONLY
+ * Usage: node scenario-process.ts FOLDER ONLY
  */
 import { join } from 'node:path'
 import { Report } from '@settee/interop/report'
