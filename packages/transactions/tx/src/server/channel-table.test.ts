@@ -28,6 +28,10 @@ describe('the channel for the end of a branch', () => {
       assert.equal(table.find(branch), expected)
     })
   }
+  test('is the same process, although a leader of release 0.2.0 has stored no hash of its name', () => {
+    const verified = [sameHost, owner].map((one) => ({ ...one, clientId: `${one.clientId}#hash` }))
+    assert.equal(tableOf(...verified).find(branch), verified[1])
+  })
   test('is none that is closed', () => {
     assert.equal(tableOf(channel('stock', '10.0.0.1:50000', false)).find(branch), undefined)
   })

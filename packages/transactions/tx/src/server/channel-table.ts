@@ -9,11 +9,12 @@
  * resource. That resource is named after the application that began the saga.
  */
 import { isIP } from 'node:net'
+import { splitClientId } from '../core/transaction.ts'
 import { BranchType } from '../protocol/status.ts'
 
 /** A connection of a resource manager. */
 export interface Channel {
-  /** `applicationId:ip:port`. */
+  /** `applicationId:ip:port`, and for a verified client a hash; see {@link splitClientId}. */
   readonly clientId: string
   readonly applicationId: string
   /** Host of the process. */
@@ -110,7 +111,9 @@ function rankOf(channel: Channel, clientId: string): number {
   if (channel.clientId === clientId) return 0
   const ip = parseClientIp(channel.applicationId, clientId)
   if (ip === undefined) return 3
-  return ip === channel.ip ? 1 : 2
+  if (ip !== channel.ip) return 2
+  // A branch that a leader of release 0.2.0 has stored lacks the hash of the caller.
+  return splitClientId(channel.clientId).processId === clientId ? 0 : 1
 }
 
 /**

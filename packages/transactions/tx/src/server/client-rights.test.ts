@@ -76,7 +76,8 @@ test('only a listed caller may begin a transaction, under each form of its name'
     connect('other'),
     connect('anonymous'),
   ])
-  for (const name of ['purchase', 'purchase [order [42]]', 'purchase(java.lang.String, int)']) {
+  const methods = ['purchase(java.lang.String, int)', 'purchase(List<? extends Item>)']
+  for (const name of ['purchase', 'purchase [order [42]]', ...methods]) {
     assert.equal((await order.askBegin(60_000, name)).resultCode, ResultCode.Success)
     assert.match((await other.askBegin(60_000, name)).msg, denied)
     assert.match((await anonymous.askBegin(60_000, name)).msg, denied)
