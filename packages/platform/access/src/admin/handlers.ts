@@ -10,6 +10,7 @@ import { settleNames, type Change, type StoredFile, type StoredToken } from '../
 import { accessError } from '../errors.ts'
 import { describeToken, generateToken, hashToken } from '../tokens.ts'
 import { checkAttempt } from './check.ts'
+import { describeEarlierNode } from './earlier-nodes.ts'
 import { toUnusedRows } from './incidents.ts'
 import { warnOfChange, warnOfUnsupported, type WarningSources } from './warnings.ts'
 import { createOldProofHandlers } from './old-proofs.ts'
@@ -205,10 +206,9 @@ function checkFormat(
   feature: string,
   changes: readonly KeyChange[],
 ): readonly KeyChange[] {
-  // A node that has stopped gracefully is not listed. It refuses the record if it starts again.
-  const oldNode = ctx.cluster?.peers.find(({ version }) => /^0\.[0-2]\./.test(version))
+  const oldNode = describeEarlierNode(ctx.cluster?.peers)
   if (oldNode !== undefined && changes.length > 0) {
-    const message = `the node ${oldNode.address} is of release ${oldNode.version}, and would not enforce ${feature}; upgrade all nodes first`
+    const message = `release 0.2.0 would not enforce ${feature}, and ${oldNode}`
     throw accessError('SETTEE_ACCESS_REFUSED', message)
   }
   const stored = state.files.get(name)

@@ -5,6 +5,7 @@ import type { AccessState, Change } from '../core/state.ts'
 import { accessError } from '../errors.ts'
 import type { PolicyAccess } from '../policy-access.ts'
 import type { Reports } from '../server/reports.ts'
+import { describeEarlierNode } from './earlier-nodes.ts'
 
 interface Components {
   readonly ctx: AppContext
@@ -40,9 +41,8 @@ export function createOldProofHandlers(components: Components) {
 }
 
 function findRefusal({ ctx, reports }: Components, isForced: boolean): string | undefined {
-  const node = ctx.cluster?.peers.find(({ version }) => /^(0\.[0-2]\.|$)/.test(version))
-  if (node !== undefined)
-    return `the node ${node.address} may not know proofs that expire; upgrade or forget it first`
+  const node = describeEarlierNode(ctx.cluster?.peers)
+  if (node !== undefined) return `release 0.2.0 does not know proofs that expire, and ${node}`
   const instances = reports.listInstances().filter(({ needsOldProofs }) => needsOldProofs)
   const names = [...new Set(instances.map(({ application }) => JSON.stringify(application)))]
   if (isForced || names.length === 0) return undefined

@@ -1,0 +1,17 @@
+/** Finds the nodes of a cluster that may lack what was added after release 0.2.0. */
+import type { ClusterPeer } from '@settee/boot/internal'
+
+type Peer = Pick<ClusterPeer, 'address' | 'version' | 'isReachable'>
+
+/**
+ * A node that has stopped gracefully is not listed, and refuses a new record if it starts again.
+ * @returns a sentence about the first such node, with the remedy; undefined if there is none.
+ */
+export function describeEarlierNode(peers: readonly Peer[] = []): string | undefined {
+  const earlier = peers.find(({ version }) => /^0\.[0-2]\./.test(version))
+  if (earlier !== undefined)
+    return `the node ${earlier.address} is of release ${earlier.version}; upgrade all nodes first`
+  const unknown = peers.find(({ version, isReachable }) => version === '' && !isReachable)
+  if (unknown === undefined) return undefined
+  return `the node ${unknown.address} has not stated its release; start it, or run settee cluster forget ${unknown.address}`
+}
