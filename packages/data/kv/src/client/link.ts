@@ -1,6 +1,6 @@
 /** The connection to one node. It carries calls only after the node has described itself. */
 import { runWithContext, type Clock, type SetteeError, type Timer } from '@settee/kit/internal'
-import { dialServiceWith, sendLimitOf, type ServiceOptions } from '@settee/raft/internal'
+import { dialServiceWith, sendLimitOf, type IdentifiedServiceOptions } from '@settee/raft/internal'
 import type { ByteReader, ByteWriter, Connection } from '@settee/wire/internal'
 import { kvError } from '../errors.ts'
 import { encode, uint, type Input } from '../protocol/fields.ts'
@@ -11,7 +11,7 @@ import type { WatchProgress } from './watch-progress.ts'
 import type { ClientPorts } from './ports.ts'
 
 export interface LinkOptions {
-  readonly network: ServiceOptions
+  readonly network: IdentifiedServiceOptions
   readonly ports: ClientPorts
   readonly clock: Clock
   readonly attemptTimeoutMs: number

@@ -10,7 +10,12 @@ import {
   type Access,
   type SetteeError,
 } from '@settee/kit/internal'
-import { startRewritingNode, type RaftNode, type RaftNodeOptions } from '@settee/raft/internal'
+import {
+  startRewritingNode,
+  type IdentifyingNode,
+  type RaftNode,
+  type RaftNodeOptions,
+} from '@settee/raft/internal'
 import { callerOfSocket } from '@settee/wire/internal'
 import { badRequest, kvError } from '../errors.ts'
 import { decodeText, encodeKey } from '../protocol/keys.ts'
@@ -118,7 +123,11 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
  * Range 0 records the split keys. A node opens the other ranges only after it has compared them
  * with its own, so the members of a range never disagree about its bounds.
  */
-async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): Promise<KvNode> {
+async function serve(
+  node: IdentifyingNode,
+  settings: Settings,
+  monitor: NodeMonitor,
+): Promise<KvNode> {
   const created: RangeServer[] = []
   const ranges: RangeServer[] = []
   const announcer = new Announcer(node)
@@ -185,7 +194,7 @@ async function serve(node: RaftNode, settings: Settings, monitor: NodeMonitor): 
 }
 
 function acceptClients(
-  node: RaftNode,
+  node: IdentifyingNode,
   ranges: readonly RangeServer[],
   announcer: Announcer,
   { access, clock }: Settings,

@@ -19,11 +19,11 @@ import type { Port } from './port.ts'
 import { createRaftGroup } from './raft-group.ts'
 import { Removals } from './removals.ts'
 import { Scheduler } from './scheduler.ts'
-import type { GroupOptions, RaftGroup, RaftNode, StateMachine } from './types.ts'
+import type { GroupOptions, IdentifyingNode, RaftGroup, StateMachine } from './types.ts'
 
 const defaultSnapshotBytes = 16 * 1024 * 1024
 
-export class RunningNode implements RaftNode {
+export class RunningNode implements IdentifyingNode {
   readonly name: string
   readonly address: string
   readonly clusterId: string
@@ -114,7 +114,7 @@ export class RunningNode implements RaftNode {
     >
   }
 
-  serve(...args: Parameters<RaftNode['serve']>): void {
+  serve(...args: Parameters<IdentifyingNode['serve']>): void {
     this.#port.transport.serve(...args)
   }
 

@@ -13,7 +13,7 @@ import { Port } from './port.ts'
 import { RunningNode } from './raft-node.ts'
 import { needsRecovery, recoverCluster } from './recovery.ts'
 import type { Rewrite } from './rewrite.ts'
-import type { RaftNode } from './types.ts'
+import type { IdentifyingNode, RaftNode } from './types.ts'
 
 /**
  * Starts a node. With an empty or damaged folder it waits for other nodes, until `signal` aborts;
@@ -27,7 +27,7 @@ export function startRaftNode(options: RaftNodeOptions): Promise<RaftNode> {
 export function startRewritingNode(
   options: RaftNodeOptions,
   rewrite: Rewrite | undefined,
-): Promise<RaftNode> {
+): Promise<IdentifyingNode> {
   return runDetached(async () => {
     const settings = readOptions(options)
     settings.signal?.throwIfAborted()
@@ -41,7 +41,7 @@ export function startRewritingNode(
   })
 }
 
-async function start(port: Port, rewrite: Rewrite | undefined): Promise<RaftNode> {
+async function start(port: Port, rewrite: Rewrite | undefined): Promise<IdentifyingNode> {
   const damage = await openFolder(port)
   const { host, port: wanted } = checkAddress('address', port.settings.address)
   const bound = await port.transport.start(port)

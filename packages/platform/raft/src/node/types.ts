@@ -131,17 +131,20 @@ export interface RaftNode {
     options?: GroupOptions<Command>,
   ): Promise<RaftGroup<Command, Result>>
   readonly groups: readonly RaftGroup<never, unknown>[]
-  /**
-   * Accepts the clients that call `dialService` with this name, on the node's port.
-   * @param identify admits clients without the cluster's token. `accept` gets a `caller` only for those.
-   */
+  /** Accepts the clients that call `dialService` with this name, on the node's port. */
+  serve(service: string, accept: (connection: Connection) => ConnectionHandler): void
+  /** Resolves when the node has stopped: with the cause, or with undefined after `close`. */
+  readonly stopped: Promise<SetteeError | undefined>
+  /** Transfers the leaderships of this node, and releases the port and the folder. */
+  close(): Promise<void>
+}
+
+/** A node whose services can also admit clients that have their own token or certificate. */
+export interface IdentifyingNode extends RaftNode {
+  /** @param identify admits clients without the cluster's token. `accept` gets a `caller` only for those. */
   serve(
     service: string,
     accept: (connection: Connection, caller?: Caller) => ConnectionHandler,
     identify?: IdentifyClient,
   ): void
-  /** Resolves when the node has stopped: with the cause, or with undefined after `close`. */
-  readonly stopped: Promise<SetteeError | undefined>
-  /** Transfers the leaderships of this node, and releases the port and the folder. */
-  close(): Promise<void>
 }

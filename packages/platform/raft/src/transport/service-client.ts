@@ -40,7 +40,10 @@ export interface ServiceOptions extends NetworkOptions {
    */
   readonly silenceMs?: number | undefined
   readonly clock?: Clock | undefined
-  /** Signs the node's challenge, if `token` is the client's own; see `RaftNode.serve`. */
+}
+
+export interface IdentifiedServiceOptions extends ServiceOptions {
+  /** Signs the node's challenge, if `token` is the client's own; see service-identity.ts. */
   readonly signChallenge?: ((challenge: string) => string | undefined) | undefined
 }
 
@@ -61,7 +64,10 @@ export function dialService(
 /** @param dial replaces TCP in a simulation. */
 export function dialServiceWith(
   dial: Dial | undefined,
-  ...[address, service, options, accept]: Parameters<typeof dialService>
+  address: string,
+  service: string,
+  options: IdentifiedServiceOptions,
+  accept: (connection: Connection) => ConnectionHandler,
 ): Promise<Connection> {
   return new Promise((resolve, reject) => {
     const keepaliveMs = numberOption(
