@@ -84,7 +84,7 @@ export {
   type Jobs,
   type Run,
 } from '@settee/scheduler'
-export { createApp } from '@settee/server/internal/application'
+export { createApp, type ApplicationOptions } from '@settee/server/internal/application'
 export {
   barrier,
   mysqlBarrierDdl,
