@@ -27,8 +27,8 @@ export function tolerateLostConnection(target: object): void {
   Object.defineProperty(emitter, 'emit', { value, configurable: true, writable: true })
 }
 
-/** Covers a pool of `pg`, which reports for its idle clients, and its clients that are checked out. */
-export function tolerateLostPgConnections(target: object): void {
+/** Covers a pool of `pg` or a callback pool of `mysql2`, and the connections that it hands out. */
+export function tolerateLostConnections(target: object): void {
   // A pool of another library has the same methods, but may have no events.
   if (!('emit' in target) || guardedEmitters.has(target)) return
   tolerateLostConnection(target)

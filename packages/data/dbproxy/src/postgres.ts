@@ -24,7 +24,7 @@ import {
   type PoolClass,
 } from '@settee/drivers/internal/postgres-routed'
 import { checkDriver } from '@settee/drivers/internal/versions'
-import { tolerateLostPgConnections } from '@settee/kit/internal'
+import { tolerateLostConnections } from '@settee/kit/internal'
 import { mapPools, type Pools } from './shards/given-pools.ts'
 import { createEngine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
@@ -98,7 +98,7 @@ function openEngine(options: EngineOptions<PgPool>): OpenedEngine {
   const engine = createEngine(postgresDialect, options)
   for (const pool of userPools) {
     pool.on('error', ignore)
-    tolerateLostPgConnections(pool)
+    tolerateLostConnections(pool)
   }
   return {
     engine,

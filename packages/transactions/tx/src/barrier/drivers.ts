@@ -2,7 +2,7 @@
  * Runs a local transaction on each supported driver. Drivers are recognised by their shape; none is
  * imported.
  */
-import { systemClock, tolerateLostPgConnections, type SetteeError } from '@settee/kit/internal'
+import { systemClock, tolerateLostConnections, type SetteeError } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import { dialects, hasCode, isTableMissing, type Dialect } from './table.ts'
 
@@ -91,7 +91,7 @@ export function databaseOf(driver: object): DriverDatabase<unknown> {
   if (has('transaction', 'rowsOf') && Object.hasOwn(dialects, customDatabase.dialect))
     return customDatabase
   if (has('connect', 'totalCount')) return adaptPg(driver as never)
-  if (has('getConnection', 'pool')) return adaptMysql(driver as never, ([rows]) => rows)
+  if (has('getConnection', 'pool')) return adaptMysql2(driver as never)
   if (has('getConnection', 'activeConnections')) return adaptMysql(driver as never, (rows) => rows)
   if (has('begin', 'unsafe')) {
     throw badOption(
@@ -128,7 +128,7 @@ async function queryPgRows(client: PgClient, sql: string): Promise<unknown> {
 }
 
 function adaptPg(pool: { connect(): Promise<PgClient> }): DriverDatabase<PgClient> {
-  tolerateLostPgConnections(pool)
+  tolerateLostConnections(pool)
   async function withClient<Result>(run: (client: PgClient) => Promise<Result>): Promise<Result> {
     const client = await pool.connect()
     let isBroken = false
@@ -188,6 +188,15 @@ async function claimAndWork(
     )
   })
   return true
+}
+
+function adaptMysql2(pool: {
+  readonly pool: unknown
+  getConnection(): Promise<MysqlConnection>
+}): BarrierDatabase<MysqlConnection> {
+  // The driver's own listener takes only the first error of a connection.
+  tolerateLostConnections(Object(pool.pool) as object)
+  return adaptMysql(pool, ([rows]) => rows)
 }
 
 function adaptMysql(
