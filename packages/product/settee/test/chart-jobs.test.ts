@@ -1,14 +1,24 @@
 // covers: settee deploy
 /** Runs the code of the chart's Jobs against three real nodes with TLS and login. */
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { connect } from 'node:tls'
 import { Secret } from '@settee/kit'
 import { commandFile } from '@settee/test-support/process'
+import { startRelay } from '@settee/test-support/relay'
 import { restoreBackup, takeBackup, type SetteeCommand } from '../src/kubernetes/backups.ts'
 import { upgradeNodes, type UpgradeOptions } from '../src/kubernetes/upgrade.ts'
 import { viewPods } from '../src/kubernetes/view-pods.ts'
+import { host, portOf, TestAuthority } from './support/authority.ts'
 import { brokenRevision, KubernetesNodes } from './support/kubernetes-nodes.ts'
 
 const cluster = new KubernetesNodes()
@@ -94,4 +104,37 @@ test('only a successful backup removes old ones, and a restore takes the newest'
 
   writeFileSync(join(folder, `a-b-${oldest.slice(2)}`), '')
   await assert.rejects(restoreBackup(restoring, folder, ''), /several releases/)
+})
+
+test('a transfer that breaks midway fails, leaves no file and removes no backup (etcd 8964)', async (t) => {
+  const folder = join(cluster.folder, 'interrupted')
+  mkdirSync(folder)
+  const old = 'a-20200101T000000000Z.settee'
+  writeFileSync(join(folder, old), '')
+  const authority = new TestAuthority()
+  t.after(() => authority.remove())
+  const port = portOf({ address: cluster.env['SETTEE_URL']! })
+  const ca = readFileSync(cluster.env['SETTEE_TLS_CA']!)
+  let cutCount = 0
+  let response = Buffer.alloc(0)
+  const relay = await startRelay(t, () => connect({ host, port, ca }), {
+    tls: authority.issue('relay'),
+    // Passes on the headers and the first 50 bytes of the backup.
+    filterResponse(bytes, { client, target }) {
+      if (!readdirSync(folder).some((name) => name.endsWith('.partial'))) return bytes
+      response = Buffer.concat([response, bytes])
+      const bodyStart = response.indexOf('\r\n\r\n') + 4
+      if (response.length < bodyStart + 100) return undefined
+      if (response.toString().startsWith('HTTP/1.1 200')) cutCount++
+      client.write(response.subarray(0, bodyStart + 50))
+      response = Buffer.alloc(0)
+      return void target.destroy()
+    },
+  })
+  const SETTEE_TLS_CA = authority.settingsOf('relay')['tls.ca']!
+  const settee = commandWith({ SETTEE_URL: `https://${relay.address}`, SETTEE_TLS_CA })
+  const backup = { folder, prefix: 'a', keep: 1, passwordPath: cluster.passwordPath }
+  await assert.rejects(takeBackup(settee, backup), /ended before the backup was complete/)
+  assert.equal(cutCount, 1)
+  assert.deepEqual(readdirSync(folder), [old])
 })

@@ -98,7 +98,11 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
     const bytes = isOffline
       ? takeOffline(dir, url, { acceptIncomplete })
       : await client.call(backupApi.methods.take)
-    await writeFile(partialPath, bytes as AsyncIterable<Uint8Array>, { flush: true })
+    await writeFile(partialPath, bytes as AsyncIterable<Uint8Array>, { flush: true }).catch(
+      (cause: NodeJS.ErrnoException) => {
+        throw !isOffline && cause.code === 'ECONNRESET' ? brokenTransferError(cause) : cause
+      },
+    )
     const summary = await checkBackup(partialPath, checkOptionsOf(options))
     await rename(partialPath, path)
     await nodeFiles.syncDir(dirname(path))
@@ -107,6 +111,13 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
     await rm(partialPath, { force: true })
     removeInterruptHandler()
   }
+}
+
+function brokenTransferError(cause: Error): Error {
+  const message =
+    'the connection to the control plane has ended before the backup was complete, so no file ' +
+    "was written; look for the reason in the leader's log, and run the command again"
+  return cliError('SETTEE_CLI_REFUSED', message, { cause })
 }
 
 /** A command that was killed at its very end has left a complete file. */
