@@ -4,6 +4,7 @@ import { connect } from 'node:net'
 import { after, test } from 'node:test'
 import { createApp, defineModule, http, type RunningApp } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
+import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { sharePostgres } from '@settee/databases/shared'
 import { defineContract, method } from '@settee/kit'
@@ -198,6 +199,22 @@ test('nodes with a wrong address report that, and still report their status', as
       follower && (await Promise.all(paths.map((path) => get(follower, path))).catch(() => []))
     return answers?.map(({ status }) => status).join() === '200,503,200,503'
   })
+})
+
+test('the reason for an unreachable leader has a cause before any attempt has ended', async (t) => {
+  await using nodes = createFixture()
+  const both: RunningApp[] = []
+  for (const index of [0, 1]) {
+    const { address } = await startRelay(t, () => undefined)
+    both.push(await nodes.start(index, { 'cluster.advertise': address, 'cluster.lease': '500ms' }))
+  }
+  const reason = await until(() => {
+    // A peer has this state until the first attempt to connect to it has ended.
+    for (const peer of both.flatMap((one) => nodeOf(one).peers)) peer.problem = ''
+    const reasons = both.map((one) => nodeOf(one).notReadyReason)
+    return reasons.find((one) => one?.includes('cannot be reached'))
+  })
+  assert.match(reason, /\(it has not answered yet\); check/)
 })
 
 test('a start is refused with a failing module, a folder in use, or an invalid address', async () => {
