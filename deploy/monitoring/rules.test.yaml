@@ -80,7 +80,7 @@ tests:
               summary: The control plane has no leader.
               description: The database or all nodes are down, or Prometheus cannot scrape them.
 
-  - name: all targets have disappeared, as pods do
+  - name: all targets have disappeared, as pods do (etcd 10906)
     interval: 1m
     input_series: []
     alert_rule_test:
@@ -149,3 +149,87 @@ tests:
             exp_annotations:
               summary: A certificate expires within seven days.
               description: Renew it. The process loads the new files without a restart.
+
+  - name: a failed backup raises its alert until the next success, also if it is the first one
+    interval: 1m
+    input_series:
+      # Three Jobs: the first fails, the second succeeds after 10 minutes, and the third fails.
+      - series: kube_cronjob_status_last_schedule_time{namespace="settee", cronjob="settee-backup"}
+        values: 1x19 1200x19 2400x19
+      - series: kube_cronjob_status_active{namespace="settee", cronjob="settee-backup"}
+        values: 1 0x18 1x9 0x9 1 0x18
+      - series: kube_cronjob_status_last_successful_time{namespace="settee", cronjob="settee-backup"}
+        values: _x30 1800x29
+      - series: kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="settee-backup"}
+        values: 1x59
+      - series: kube_cronjob_status_active{namespace="shop", cronjob="settee-backup"}
+        values: 0x59
+    alert_rule_test:
+      - alertname: SetteeBackupFailed
+        eval_time: 10m
+        exp_alerts: &backupFailed
+          - exp_labels: { severity: warning, namespace: settee, cronjob: settee-backup }
+            exp_annotations:
+              summary: The last scheduled backup has failed.
+              description: The log of its Job has the reason.
+      - { alertname: SetteeBackupFailed, eval_time: 29m, exp_alerts: [] }
+      - { alertname: SetteeBackupFailed, eval_time: 39m, exp_alerts: [] }
+      - { alertname: SetteeBackupFailed, eval_time: 50m, exp_alerts: *backupFailed }
+    promql_expr_test:
+      - expr: settee:max_backup_age_seconds
+        eval_time: 1m
+        exp_samples:
+          - labels: settee:max_backup_age_seconds{namespace="settee", cronjob="settee-backup"}
+            value: 108000
+
+  - name: a CronJob without a recent success raises its alert
+    interval: 1m
+    input_series:
+      # At the start, it is ten minutes short of 30 hours old.
+      - series: kube_cronjob_created{namespace="settee", cronjob="settee-backup"}
+        values: -107400x40
+      - series: kube_cronjob_status_last_successful_time{namespace="settee", cronjob="settee-backup"}
+        values: _x20 1200x9 -108000x10
+      - series: kube_cronjob_created{namespace="settee", cronjob="yearly-report"}
+        values: -9000000x40
+    alert_rule_test:
+      - { alertname: SetteeBackupOld, eval_time: 9m, exp_alerts: [] }
+      - alertname: SetteeBackupOld
+        eval_time: 18m
+        exp_alerts: &backupOld
+          - exp_labels: { severity: warning, namespace: settee, cronjob: settee-backup }
+            exp_annotations:
+              summary: The newest backup is too old.
+              description: The CronJob is suspended, or its Jobs fail or do not end.
+      - { alertname: SetteeBackupOld, eval_time: 28m, exp_alerts: [] }
+      - { alertname: SetteeBackupOld, eval_time: 38m, exp_alerts: *backupOld }
+
+  - name: a range raises one alert for all its nodes, and another store does not hide it (kubermatic 1507)
+    interval: 1m
+    input_series:
+      - { series: 'settee_kv_range_bytes{job="kv", instance="a", range="0"}', values: 79x4 80x5 }
+      - { series: 'settee_kv_range_bytes{job="kv", instance="b", range="0"}', values: 79x4 81x5 }
+      - { series: 'settee_kv_range_bytes{job="kv", instance="a", range="1"}', values: 1x10 }
+      - { series: 'settee_kv_range_limit_bytes{job="kv", instance="a", range="0"}', values: 100x10 }
+      - { series: 'settee_kv_range_limit_bytes{job="kv", instance="b", range="0"}', values: 100x10 }
+      - { series: 'settee_kv_range_limit_bytes{job="kv", instance="a", range="1"}', values: 100x10 }
+      - { series: 'settee_kv_has_leader{job="kv", instance="a", range="0"}', values: 1x4 0x5 }
+      - { series: 'settee_kv_has_leader{job="kv", instance="b", range="0"}', values: 0x10 }
+      - { series: 'settee_kv_has_leader{job="other", instance="x", range="0"}', values: 1x10 }
+    alert_rule_test:
+      - { alertname: SetteeKvFilling, eval_time: 4m, exp_alerts: [] }
+      - { alertname: SetteeKvNoLeader, eval_time: 4m, exp_alerts: [] }
+      - alertname: SetteeKvFilling
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kv, range: '0' }
+            exp_annotations:
+              summary: A range of the key-value store is at least 80 % full.
+              description: A full range refuses new keys. Delete keys, or raise --kv.max-range-size on every node.
+      - alertname: SetteeKvNoLeader
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kv, range: '0' }
+            exp_annotations:
+              summary: A range of the key-value store has no leader.
+              description: A majority of its nodes is down or cut off. "settee kv status" shows them.

@@ -3,7 +3,7 @@
 image:
   # Where you have pushed the image of deploy/Dockerfile.
   repository: ''
-  # Empty means the version of the chart.
+  # Empty means the version of the chart. Quote a tag of digits, or use --set-string.
   tag: ''
   # Such as sha256:…; it takes the place of the tag.
   digest: ''
@@ -76,6 +76,7 @@ applications: {}
 
 # Further variables of the nodes, such as { SETTEE_CLUSTER_LEASE: 3s }. In place of a text, you can
 # give the contents of a valueFrom, such as { secretKeyRef: { name: …, key: … } }.
+# Where pods have IPv6 addresses, set SETTEE_HOST to '::'.
 env: {}
 # The ports of listeners that env turns on, such as { nacos: 8848, nacos-grpc: 9848 }.
 extraPorts: {}
@@ -102,8 +103,14 @@ antiAffinity: true
 nodeSelector: {}
 tolerations: []
 priorityClassName: ''
+# Whether pods run as user and group 10001. Turn it off where the platform assigns them, as OpenShift does.
+fixedUser: true
+# For the pods of the nodes.
 podLabels: {}
 podAnnotations: {}
+# For the pods of the Jobs, which never end if a service mesh adds an ordinary container to them.
+jobPodLabels: {}
+jobPodAnnotations: {}
 
 disruptionBudget:
   enabled: true
@@ -159,6 +166,8 @@ prometheusRule:
   enabled: false
   # The alerts cover all releases that a Prometheus scrapes, so turn them off in all but one.
   alerts: true
+  # With backup.enabled, an alert fires if no backup has succeeded for this long.
+  maxBackupAgeHours: 30
   labels: {}
 
 # These three cannot be changed after the installation.

@@ -7,6 +7,12 @@ groups:
         expr: vector(3)
         labels:
           settee_cluster: settee
+      # One rule for each CronJob that takes backups. Its alerts need kube-state-metrics.
+      - record: settee:max_backup_age_seconds
+        expr: vector(30 * 3600)
+        labels:
+          namespace: settee
+          cronjob: settee-backup
 
   - name: settee
     rules:
@@ -92,3 +98,50 @@ groups:
         annotations:
           summary: A certificate expires within seven days.
           description: Renew it. The process loads the new files without a restart.
+
+      # No Job runs, and none has succeeded since the last one was scheduled.
+      - alert: SetteeBackupFailed
+        expr: |
+          max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time)
+          and on (namespace, cronjob) settee:max_backup_age_seconds
+          and on (namespace, cronjob) kube_cronjob_status_active == 0
+          unless on (namespace, cronjob)
+            kube_cronjob_status_last_successful_time >= kube_cronjob_status_last_schedule_time
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The last scheduled backup has failed.
+          description: The log of its Job has the reason.
+
+      # Until its first success, a CronJob has only the time of its creation.
+      - alert: SetteeBackupOld
+        expr: |
+          time() - max by (namespace, cronjob) (
+            kube_cronjob_status_last_successful_time or kube_cronjob_created
+          ) > on (namespace, cronjob) max by (namespace, cronjob) (settee:max_backup_age_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The newest backup is too old.
+          description: The CronJob is suspended, or its Jobs fail or do not end.
+
+      - alert: SetteeKvFilling
+        expr: |
+          max by (namespace, job, range) (settee_kv_range_bytes / settee_kv_range_limit_bytes) >= 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A range of the key-value store is at least 80 % full.
+          description: A full range refuses new keys. Delete keys, or raise --kv.max-range-size on every node.
+
+      - alert: SetteeKvNoLeader
+        expr: max by (namespace, job, range) (settee_kv_has_leader) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A range of the key-value store has no leader.
+          description: A majority of its nodes is down or cut off. "settee kv status" shows them.

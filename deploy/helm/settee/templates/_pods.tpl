@@ -5,9 +5,11 @@
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
+  {{- if .Values.fixedUser }}
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 {{- with .Values.image.pullSecrets }}
@@ -25,6 +27,12 @@ tolerations: {{ toJson . }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
+{{- end }}
+
+{{/* The `metadata` of a Job's pod, as a JSON object. */}}
+{{- define "settee.jobPodMetadata" -}}
+{{- $labels := merge (include "settee.jobSelector" . | fromJson) .Values.jobPodLabels }}
+{{- dict "labels" $labels "annotations" .Values.jobPodAnnotations | toJson }}
 {{- end }}
 
 {{- define "settee.containerSettings" -}}

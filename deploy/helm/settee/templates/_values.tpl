@@ -46,14 +46,21 @@
 {{- if and $values.restore.file (not $values.restore.claim) }}
 {{- fail "restore.file needs restore.claim" }}
 {{- end }}
+{{- $jobLabels := (include "settee.jobPodMetadata" . | fromJson).labels }}
+{{- if deepEqual $jobLabels (merge (include "settee.selector" . | fromJson) $jobLabels) }}
+{{- fail "selectorLabels would also select the pods of the Jobs, for the Services and the disruption budget. Add app.kubernetes.io/name: settee to it" }}
+{{- end }}
 
 {{- $ports := merge (include "settee.nodePorts" . | fromJson) (include "settee.clientPorts" . | fromJson) }}
 {{- $owned := list "POD" "NAMESPACE" }}
-{{- range splitList " " "JOURNAL DATA HOST TOKEN TOKEN_FILE METRICS_TOKEN CONFIG_KEY CLUSTER_NAME CLUSTER_ADVERTISE TX_ADVERTISE TLS_CA TLS_CERT TLS_KEY LOGIN_ENABLED LOGIN_ADMIN_PASSWORD_FILE" }}
+{{- range splitList " " "JOURNAL DATA TOKEN TOKEN_FILE METRICS_TOKEN CONFIG_KEY CLUSTER_NAME CLUSTER_ADVERTISE TX_ADVERTISE TLS_CA TLS_CERT TLS_KEY LOGIN_ENABLED LOGIN_ADMIN_PASSWORD_FILE" }}
 {{- $owned = append $owned (printf "SETTEE_%s" .) }}
 {{- end }}
 {{- range keys $ports }}
 {{- if not (hasKey $values.extraPorts .) }}{{ $owned = append $owned (printf "SETTEE_%s_PORT" (upper .)) }}{{ end }}
+{{- end }}
+{{- if not (has (dig "SETTEE_HOST" "::" $values.env) (list "::" "0.0.0.0")) }}
+{{- fail "env.SETTEE_HOST must be \"::\" or \"0.0.0.0\", so that both probes and local commands reach a node" }}
 {{- end }}
 {{- range keys $values.env }}
 {{- if has . $owned }}{{ fail (printf "env.%s is set by the chart; remove it" .) }}{{ end }}

@@ -16,8 +16,7 @@ spec:
       # A pod that cannot start must not hold up the later backups.
       activeDeadlineSeconds: 14400
       template:
-        metadata:
-          labels: {{ include "settee.jobSelector" . }}
+        metadata: {{ include "settee.jobPodMetadata" . }}
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
@@ -70,17 +69,18 @@ spec:
   resources:
     requests: { storage: {{ quote .Values.backup.size }} }
 {{- if ne "Bound" (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim | dig "status" "phase" "") }}
+{{- /* A Job's pod cannot be changed, and with helm template the revision is always 1. */}}
+{{- $pod := list (include "settee.jobPodMetadata" .) (include "settee.podSettings" .) (include "settee.containerSettings" .) .Values.jobResources }}
 ---
 # Most storage classes bind a claim only when a pod uses it, and helm --wait waits for that.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-bind-{{ .Release.Revision }}
+  name: {{ $name }}-bind-{{ list .Release.Revision .Chart.Version $pod | toJson | sha256sum | trunc 8 }}
   labels: {{- include "settee.labels" . | nindent 4 }}
 spec:
   template:
-    metadata:
-      labels: {{ include "settee.jobSelector" . }}
+    metadata: {{ include "settee.jobPodMetadata" . }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

@@ -25,6 +25,10 @@ spec: {{- toYaml $spec | nindent 2 }}
 {{- $expectedNodes := first (first $groups).rules }}
 {{- $_ := set $expectedNodes "expr" (printf "vector(%d)" (int .Values.replicas)) }}
 {{- $_ = set $expectedNodes.labels "settee_cluster" $cluster }}
+{{- $backupAge := last (first $groups).rules }}
+{{- $_ = set $backupAge "expr" (printf "vector(%d * 3600)" (int .Values.prometheusRule.maxBackupAgeHours)) }}
+{{- $_ = set $backupAge "labels" (dict "namespace" .Release.Namespace "cronjob" (printf "%s-backup" $name)) }}
+{{- if not .Values.backup.enabled }}{{ $_ = set (first $groups) "rules" (list $expectedNodes) }}{{ end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -47,8 +47,7 @@ spec:
   # Its pod keeps both claims from being deleted.
   ttlSecondsAfterFinished: 3600
   template:
-    metadata:
-      labels: {{ include "settee.jobSelector" . }}
+    metadata: {{ include "settee.jobPodMetadata" . }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

@@ -40,8 +40,7 @@ spec:
   activeDeadlineSeconds: {{ mul .Values.upgrade.nodeTimeoutSeconds (add .Values.replicas 2) }}
   ttlSecondsAfterFinished: 604800
   template:
-    metadata:
-      labels: {{ include "settee.jobSelector" . }}
+    metadata: {{ include "settee.jobPodMetadata" . }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $name }}-upgrade
