@@ -15,11 +15,12 @@ import { Directory } from './directory.ts'
 import { cannotRepair } from './founding.ts'
 import { GroupDriver } from './group-driver.ts'
 import { describeMark, parseClusterId, withMark } from './histories.ts'
+import type { IdentifyingNode } from './identifying-node.ts'
 import type { Port } from './port.ts'
 import { createRaftGroup } from './raft-group.ts'
 import { Removals } from './removals.ts'
 import { Scheduler } from './scheduler.ts'
-import type { GroupOptions, IdentifyingNode, RaftGroup, StateMachine } from './types.ts'
+import type { GroupOptions, RaftGroup, StateMachine } from './types.ts'
 
 const defaultSnapshotBytes = 16 * 1024 * 1024
 

@@ -8,12 +8,13 @@ import type { Transport } from '../transport/types.ts'
 import { configurationOf, nameOf, newestConfiguration } from './configurations.ts'
 import { runDetached } from './detached.ts'
 import { enterCluster, waitUntilReplaceable } from './founding.ts'
+import type { IdentifyingNode } from './identifying-node.ts'
 import { checkAddress, readOptions, type NodeSettings, type RaftNodeOptions } from './options.ts'
 import { Port } from './port.ts'
 import { RunningNode } from './raft-node.ts'
 import { needsRecovery, recoverCluster } from './recovery.ts'
 import type { Rewrite } from './rewrite.ts'
-import type { IdentifyingNode, RaftNode } from './types.ts'
+import type { RaftNode } from './types.ts'
 
 /**
  * Starts a node. With an empty or damaged folder it waits for other nodes, until `signal` aborts;

@@ -1,8 +1,7 @@
 /** The API of a Raft node and its groups. */
-import type { Caller, SetteeError } from '@settee/kit/internal'
+import type { SetteeError } from '@settee/kit/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
 import type { ReadMode } from '../core/types.ts'
-import type { IdentifyClient } from '../transport/service-identity.ts'
 
 /** Converts commands to the bytes in the log, and back. */
 export interface Codec<Value> {
@@ -137,14 +136,4 @@ export interface RaftNode {
   readonly stopped: Promise<SetteeError | undefined>
   /** Transfers the leaderships of this node, and releases the port and the folder. */
   close(): Promise<void>
-}
-
-/** A node whose services can also admit clients that have their own token or certificate. */
-export interface IdentifyingNode extends RaftNode {
-  /** @param identify admits clients without the cluster's token. `accept` gets a `caller` only for those. */
-  serve(
-    service: string,
-    accept: (connection: Connection, caller?: Caller) => ConnectionHandler,
-    identify?: IdentifyClient,
-  ): void
 }
