@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { unpack } from '@settee/journal/internal'
+import type { Logger } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { readRaftCut } from '../src/backup.ts'
 import { checkEngineRules, takeCheckpointsUnderLoad } from './support/engine-rules.ts'
@@ -26,6 +27,21 @@ test('the holder of the lease becomes the Raft leader', async () => {
       .describe()
       .members.some((one) => one.name === name && one.role === 'leader'),
   )
+})
+
+test('a changed list of members is reported with the flag and the commands', async () => {
+  await using fixture = await RaftFixture.create()
+  const warnings: unknown[] = []
+  const log: Logger = {
+    debug() {},
+    info() {},
+    error() {},
+    warn: (text: unknown) => void warnings.push(text),
+    component: () => log,
+  }
+  await fixture.members.get('a')!.close()
+  await fixture.startMember('a', fixture.url.replace(/,c=[^?]*/, ''), log)
+  assert.match(warnings.join(), /--journal \(a, b\) has no effect.* settee cluster add-member/)
 })
 
 test('a batch that is sent without a majority is written once when the majority returns', async () => {

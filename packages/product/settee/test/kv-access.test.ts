@@ -18,9 +18,12 @@ test('a node follows the rules and revocations of its control plane, and caches 
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
   const [dir, url] = [createTemporaryFolder(stack), `raft://a=127.0.0.1:${await freePort()}`]
+  const httpPort = await freePort()
   const planeStack = stack.use(new AsyncDisposableStack())
   const modules = [accessServer, config, http({ port: 0, acceptsApplications: true })]
-  const site = await startControlPlane(planeStack, createApp({ name: 'settee' }).use(modules))
+  const site = await startControlPlane(planeStack, createApp({ name: 'settee' }).use(modules), {
+    argv: ['--metrics-token=only-for-metrics'],
+  })
   async function ask(path: string, fields?: object): Promise<Record<string, string>> {
     const response = await fetch(`${site.url}/api/v1/access${path}`, {
       headers: { connection: 'close', 'content-type': 'application/json' },
@@ -38,6 +41,7 @@ test('a node follows the rules and revocations of its control plane, and caches 
       '--kv.name=a',
       `--kv.url=${url}`,
       `--data=${dir}`,
+      `--http.port=${httpPort}`,
       `--kv.control-plane=${site.url}`,
     ]
     const env = { SETTEE_TOKEN: 'of-the-store', SETTEE_KV_CONTROL_PLANE_TOKEN: own!.token }
@@ -50,6 +54,15 @@ test('a node follows the rules and revocations of its control plane, and caches 
   const connect = async (token: string) =>
     stack.use(await connectKv(url, { token, timeoutMs: 60_000 }))
   const stopNode = await startNode()
+  const scrape = async (path: string, token: string) => {
+    const headers = { connection: 'close', authorization: `Bearer ${token}` }
+    const response = await fetch(`http://127.0.0.1:${httpPort}${path}`, { headers })
+    await response.text()
+    return response.status
+  }
+  await until(async () => (await scrape('/metrics', 'only-for-metrics')) === 200)
+  assert.equal(await scrape('/metrics', 'another'), 401)
+  assert.equal(await scrape('/api/v1/incidents', 'only-for-metrics'), 401)
   const [orderKv, otherKv] = [await connect(order!.token), await connect(other!.token)]
   await orderKv.put('orders/1', 'a')
   await assert.rejects(otherKv.put('orders/1', 'b'), denied)

@@ -38,6 +38,8 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
     status: /1 +m +a +1 [^]* a +127\S+ +voter +yes +0\n$/,
     'serve --kv.name=x': /no entry "x"; add it, or set --kv\.name to one of a\n/,
     [`serve --data=${dir}/second`]: /is in use by .* port in this node's Raft address\n/,
+    [`backup ${dir}/backup --kv.url=raft://127.0.0.1:${await freePort()} --timeout=100ms`]:
+      /--from-folder DIR/,
     snapshot: /^Took 2 snapshots/,
     'list --token=wrong': /same --token/,
   }
@@ -54,7 +56,10 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
 
   node.child.kill('SIGTERM')
   assert.equal((await node.ended).code, 0)
-  const refused = await startSettee(['kv', 'serve', '--kv.split-keys=n'], { env }).ended
+  const otherMembers = `--kv.url=${url},b=127.0.0.1:${await freePort()}`
+  const refused = await startSettee(['kv', 'serve', '--kv.split-keys=n', otherMembers], { env })
+    .ended
+  assert.match(refused.stderr, /members in --kv\.url \(a, b\) has no effect.* settee kv add-member/)
   assert.equal(refused.code, 1)
   assert.match(refused.stderr, /without --kv\.split-keys/)
 })

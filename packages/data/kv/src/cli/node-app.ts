@@ -1,13 +1,13 @@
 /** The application around a node: its log, its TLS, and the HTTP port with probes and metrics. */
 import { createApp, defineModule, http, type RunningApp } from '@settee/boot/internal'
 import { printError } from '@settee/boot/internal/cli'
-import { messageOf, Secret, type Logger } from '@settee/kit/internal'
+import { messageOf, openAccess, Secret, type Access, type Logger } from '@settee/kit/internal'
 import { observeAlone } from '@settee/observe/internal/module'
 import type { NodeMonitor } from '../server/monitor.ts'
-import { appOptions, type ServeOptions } from './options.ts'
+import { appOptions, nameFlags, type ServeOptions } from './options.ts'
 
 const report = (level: string) => (message: unknown) =>
-  printError(`${new Date().toISOString()} ${level} ${messageOf(message)}`)
+  printError(`${new Date().toISOString()} ${level} ${nameFlags(messageOf(message))}`)
 const log: Logger = {
   debug() {},
   info: report('info'),
@@ -19,16 +19,22 @@ const log: Logger = {
 /**
  * It starts before the node, so that probes are answered while the node waits for the others.
  * @param findMonitor returns undefined until the node runs.
+ * @param findAccess returns undefined without a control plane, whose metrics token the port accepts.
  */
 export function startNodeApp(
   options: ServeOptions,
   findMonitor: () => NodeMonitor | undefined,
+  findAccess: () => Access | undefined,
 ): Promise<RunningApp> {
   const node = defineModule({
     name: 'kv',
     summary: 'Reports the readiness and the incidents of a node of the key-value store.',
     create: () => ({
       log,
+      access: {
+        ...openAccess,
+        isMetricsToken: (token: string) => findAccess()?.isMetricsToken?.(token) === true,
+      },
       incidents: () => findMonitor()?.readIncidents() ?? [],
       notReadyReason() {
         const monitor = findMonitor()

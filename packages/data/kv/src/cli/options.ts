@@ -163,10 +163,17 @@ export function readLimitFlags(options: Config<typeof limitOptions>): Partial<Kv
 
 /** Rethrows an error of the library with flags in place of its option names. */
 export function throwWithFlagNames(error: unknown): never {
-  if (!isSetteeError(error)) throw error
-  for (const [flag, name] of Object.entries(limitNames))
-    error.message = error.message.replaceAll(name, `--${flag}`)
-  error.message = error.message
+  if (isSetteeError(error)) error.message = nameFlags(error.message)
+  throw error
+}
+
+/** Replaces the library's options and methods in a message with flags and commands. */
+export function nameFlags(message: string): string {
+  return Object.entries(limitNames)
+    .reduce((text, [flag, name]) => text.replaceAll(name, `--${flag}`), message)
+    .replace(/^the option members /, 'the list of members in --kv.url ')
+    .replace('use changeMembers', 'use settee kv add-member or remove-member')
+    .replace('for changeMembers', 'for settee kv add-member')
     .replaceAll(/\b(join|replace): true/g, '--kv.$1')
     .replace('recoverCluster has', 'the recovery has')
     .replace('set the option on one node only', 'recover one node only')
@@ -177,5 +184,4 @@ export function throwWithFlagNames(error: unknown): never {
     .replace('`host`', '--host')
     .replace('`tls`', '--tls.cert, --tls.key and --tls.ca')
     .replace('`allowPlaintext`', '--allow-plaintext raft=NETWORK')
-  throw error
 }

@@ -2,7 +2,7 @@
 import { openAdmission } from '@settee/boot/internal'
 import { formatBytes, print, printError, printJson, usageError } from '@settee/boot/internal/cli'
 import { readToken } from '@settee/boot/internal/token-files'
-import { messageOf, several, systemClock } from '@settee/kit/internal'
+import { isSetteeError, messageOf, several, systemClock } from '@settee/kit/internal'
 import type { Config, Logger } from '@settee/kit/internal'
 import { readFolderOwner } from '@settee/raft/internal'
 import { withToken } from '../admin/reports.ts'
@@ -12,10 +12,11 @@ import { readFolder, recoverKvStore, useStoreFolder } from '../recovery/recover.
 import { restoreKvStore } from '../recovery/restore.ts'
 import { checkSource, type NewHistory, type SourceSummary } from '../recovery/rewrite.ts'
 import { readNodeFlags } from './node-flags.ts'
+import { nameFlags } from './options.ts'
 import type { backupOptions, recoverOptions, restoreOptions } from './options.ts'
 
 const onProgress = (message: string): void => printError(message)
-const report = (message: unknown): void => printError(messageOf(message))
+const report = (message: unknown): void => printError(nameFlags(messageOf(message)))
 const log: Logger = { debug() {}, info() {}, warn: report, error: report, component: () => log }
 
 function countKeys({ ranges }: SourceSummary): string {
@@ -27,7 +28,7 @@ export async function backUp(file: string, options: Config<typeof backupOptions>
   const { 'from-folder': dir, 'allow-missing-ranges': allowMissingRanges } = options
   const summary =
     dir === ''
-      ? await backUpRunningStore(file, options)
+      ? await backUpRunningStore(file, options).catch(suggestFolder)
       : await backUpFolder(dir, file, { allowMissingRanges, onProgress })
   if (options.json) return printJson({ file, ...summary })
   const { storeId, sizeBytes } = summary
@@ -35,6 +36,12 @@ export async function backUp(file: string, options: Config<typeof backupOptions>
     `Saved ${countKeys(summary)} of the store ${storeId} in ${file} (${formatBytes(sizeBytes)}).`,
   )
   if (dir !== '') print('The backup lacks the writes that had not reached this node.')
+}
+
+function suggestFolder(error: unknown): never {
+  if (isSetteeError(error, 'SETTEE_KV_UNAVAILABLE'))
+    error.message += '. Without a majority, stop a node and use --from-folder DIR'
+  throw error
 }
 
 async function backUpRunningStore(

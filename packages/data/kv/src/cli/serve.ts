@@ -14,8 +14,12 @@ export async function serve(options: ServeOptions): Promise<void> {
   const { signal } = stopRequest
   onStopSignal(['SIGTERM', 'SIGINT'], () => stopRequest.abort())
   let server: KvNode | undefined
-  const app = await startNodeApp(options, () => server?.monitor)
   let accessApp: RunningApp | undefined
+  const app = await startNodeApp(
+    options,
+    () => server?.monitor,
+    () => accessApp?.context.access,
+  )
   try {
     const { admission, token, meter, log } = app.context
     log.info(`/ready and /metrics are at ${app.listeners[0]!.address}`)

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
 import { runBeside } from '@settee/journal/internal'
-import { Secret, systemClock } from '@settee/kit'
+import { Secret, systemClock, type Logger } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { Admission } from '@settee/wire/internal'
 import type { SnapshotJob } from '../../src/server/journal/checkpoints.ts'
@@ -31,16 +31,16 @@ export class RaftFixture extends JournalFixture<RaftEngine> {
     return fixture
   }
 
-  async startMember(name: string): Promise<void> {
+  async startMember(name: string, url = this.url, log: Logger = quiet): Promise<void> {
     const ctx = {
       dataDir: join(this.#dir, name),
-      log: quiet,
+      log,
       clock: systemClock,
       token: new Secret(''),
       admission: new Admission(),
     }
     const settings = { name, host: '127.0.0.1', advertise: '', lease: 500 } as ClusterSettings
-    const member = new RaftMember(ctx, this.url, settings)
+    const member = new RaftMember(ctx, url, settings)
     this.members.set(name, member)
     await member.openEngine(signal)
   }

@@ -1,6 +1,7 @@
 /** Decides whether a node accepts the node that dials it. */
 import type { SetteeError } from '@settee/kit/internal'
 import { raftError } from '../errors.ts'
+import { parseClusterId } from '../node/histories.ts'
 import type { Greeting } from './types.ts'
 
 /**
@@ -28,9 +29,12 @@ export function findRefusal(
   }
   if (expectedId === undefined) return undefined
   if (caller.clusterId !== own.clusterId && own.clusterId !== '') {
+    const cause =
+      parseClusterId(caller.clusterId).origin === parseClusterId(own.clusterId).origin
+        ? 'a recovery or restore has separated them; the node of the earlier history needs an empty folder'
+        : 'they were founded separately; correct the address, or start the node with its own folder'
     return wrongCluster(
-      `has the cluster id "${caller.clusterId}", but ${found} has "${own.clusterId}", so they ` +
-        'were founded separately; correct the address, or start the node with its own folder',
+      `has the cluster id "${caller.clusterId}", but ${found} has "${own.clusterId}", so ${cause}`,
       { clusterIds: [caller.clusterId, own.clusterId] },
     )
   }

@@ -256,18 +256,25 @@ function findMissingMajority(members: RaftView['members']): string | undefined {
 /** Raft's messages name the options of its API, which an operator knows as flags. */
 function nameFlags(error: unknown): Error {
   if (!isSetteeError(error)) return error as Error
-  error.message = error.message
+  error.message = rewordForOperator(error.message)
+  return error
+}
+
+function rewordForOperator(message: string): string {
+  return message
+    .replace(/^the option members /, 'the list of members in --journal ')
+    .replace('use changeMembers', 'use settee cluster add-member or remove-member')
     .replaceAll(/\b(join|replace): true/g, '--cluster.$1')
     .replace('another with `host`', 'another with --cluster.host')
     .replace(/use recoverCluster on another member/, 'restore a backup into new folders')
-  return error
 }
 
 function forwardLog(current: () => Logger): Logger {
   return {
     debug: (...values) => current().debug(...values),
     info: (...values) => current().info(...values),
-    warn: (...values) => current().warn(...values),
+    warn: (message, ...values) =>
+      current().warn(typeof message === 'string' ? rewordForOperator(message) : message, ...values),
     error: (...values) => current().error(...values),
     component: (name) => forwardLog(() => current().component(name)),
   }
