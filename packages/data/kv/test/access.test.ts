@@ -43,6 +43,13 @@ test('each way to read or change a key needs the right to it', async (t) => {
   assert.equal(textOf(await order.get('é/1')), 'a')
 })
 
+test('the refusal of a scan of all keys names no empty key', async (t) => {
+  const { site, order } = await startStore(t)
+  site.setRules({ keys: { '*': { read: [] } } })
+  const message = /^"order" may not read a range without a prefix or a first key: keys\.\*\.read/
+  await assert.rejects(order.scan({}), { ...denied, message })
+})
+
 test("neither bytes that are no UTF-8 nor another service's lease get past a rule", async (t) => {
   const { site, cluster, order } = await startStore(t)
   const { token } = site.createToken('other')

@@ -26,16 +26,22 @@ const verbs: Readonly<Record<AccessAction, string>> = {
 
 /** One sentence that names the caller, the action, the resource and the rule. */
 export function describeDecision(attempt: Attempt, { outcome, rule }: Decision): string {
-  const { caller, action, resource, member } = attempt
+  const { caller } = attempt
   const subject = caller === anonymous ? 'an anonymous caller' : quoteName(caller)
-  const verb = `${outcome === 'refused' ? 'may not' : 'may'} ${verbs[action]}`
-  const statement = `${subject} ${verb} ${quoteName(resource)}${describeMember(action, member)}`
+  const statement = `${subject} ${outcome === 'refused' ? 'may not' : 'may'} ${describeUse(attempt)}`
   if (rule === undefined) return `${statement}: no rule covers it`
   const place = `${rule.path} in ${[...rule.files].map((name) => `access/${name}`).join(' and ')}`
   if (outcome === 'allowed') return `${statement}: ${place} lists it`
   if (outcome === 'wouldRefuse') return `${statement}, but ${place} would refuse it if enforced`
   if (rule.isDenial) return `${statement}: ${place} denies it`
   return `${statement}: ${place} does not list it; ${findRemedy(attempt, rule)}`
+}
+
+function describeUse({ action, resource, member }: Attempt): string {
+  // No key is empty, so this is the beginning of a range.
+  if (resource === '' && action.endsWith('Keys'))
+    return `${action === 'readKeys' ? 'read' : 'write'} a range without a prefix or a first key`
+  return `${verbs[action]} ${quoteName(resource)}${describeMember(action, member)}`
 }
 
 function describeMember(action: AccessAction, member: string): string {

@@ -33,6 +33,15 @@ test('observed, unrelated and wildcard names are not reported', () => {
   assert.deepEqual(warnOfTypos({}, file, traffic, ['orders']), [])
 })
 
+test('a key with a prefix is suggested in the form that the rule uses', () => {
+  const known = ['order||settlement', 'order||cart/*']
+  const names = ['setlement', 'crat/*', 'ordr||*', 'order||setlement', 'stock||*']
+  assert.deepEqual(
+    names.map((name) => findSimilar(name, known)),
+    ['settlement', 'cart/*', 'order||*', 'order||settlement', undefined],
+  )
+})
+
 test('a name that differs by a letter, in case or by a qualifier is suggested', () => {
   const known = ['shop.Payment', 'refund', 'orders', 'saga:pay', 'mail||cart/*']
   const names = ['shop.Paymnet', 'Payment', 'Xefund', 'ORDERS', 'ns%orders', 'pay', 'mail*', 'ay']

@@ -35,11 +35,19 @@ export function findSimilar(name: string, known: readonly string[]): string | un
   if (known.some((one) => one.startsWith(`${stem}||`))) return `${stem}||*`
   const isQualified = (long: string, short: string): boolean =>
     short !== '' && long.endsWith(short) && /[.:%/@]/.test(long.at(-short.length - 1) ?? '')
-  const others = known.filter((one) => one !== name)
+  const others = known.flatMap((one) => listSpellings(one, name)).filter((one) => one !== name)
   return (
     others.find((one) => isOneEditApart(name, one) || one.toLowerCase() === name.toLowerCase()) ??
     others.find((one) => isQualified(one, name) || isQualified(name, one))
   )
+}
+
+/** A rule can name `PREFIX||KEY` in full, by its key alone, or as `PREFIX||*`. */
+function listSpellings(known: string, written: string): readonly string[] {
+  const keyStart = known.indexOf('||') + 2
+  if (keyStart === 1) return [known]
+  if (!written.includes('||')) return [known.slice(keyStart)]
+  return written.endsWith('||*') ? [`${known.slice(0, keyStart)}*`] : [known]
 }
 
 /** Warns of new names that have a part which rules ignore, such as the parameters of a method. */
