@@ -27,8 +27,16 @@ const serviceTokenLength = serviceTokenPrefix.length + 43
 export function readToken(config: TokenConfig, key: keyof Tokens = 'token'): TokenList {
   const [value = new Secret(''), path] = [config[key], config[`${key}-file`]]
   if (!path) return new TokenList(value)
-  if (!value.isEmpty) throw badOption(`--${key} and --${key}-file are both set; remove one`)
+  if (!value.isEmpty) throw bothSetError(key)
   return new TokenList(readTokenFile(key, path))
+}
+
+/** Names the variables too, because one of the two is usually left over in the environment. */
+function bothSetError(key: keyof Tokens): Error {
+  const variable = key === 'token' ? 'SETTEE_TOKEN' : 'SETTEE_METRICS_TOKEN'
+  return badOption(
+    `--${key} (${variable}) and --${key}-file (${variable}_FILE) are both set; remove one`,
+  )
 }
 
 function readTokenFile(key: keyof Tokens, path: string): Secret {
@@ -113,7 +121,7 @@ export function followTokenFiles(
   const files = (['token', 'metrics-token'] as const).flatMap((key) => {
     const path = config[`${key}-file`]
     if (!path) return []
-    if (!tokens[key].isEmpty) throw badOption(`--${key} and --${key}-file are both set; remove one`)
+    if (!tokens[key].isEmpty) throw bothSetError(key)
     return new TokenFile(key, path, (text) => {
       check({ ...tokens, [key]: new TokenList(text) })
       tokens[key].replace(text)

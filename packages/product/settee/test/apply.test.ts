@@ -68,7 +68,13 @@ test('files are applied only if all are valid, the user confirms, and the shown 
   const pipe = (...flags: string[]) =>
     startSettee(['apply', '-', '--url', url, '--by=ada', ...flags], { stdio: 'pipe' })
   const stream = 'settings:\n  order: { shop.limit: 7 }\n'
-  await expect(pipe(), 1, /not confirmed; use --yes/, stream)
+  await expect(pipe(), 1, /limit = 7\nsettee: .*\n.*not confirmed; use --yes/, stream)
+  await expect(
+    pipe('--yes'),
+    1,
+    /"mail" has ever run.*--undeclared/,
+    'settings: { mail: { a: 1 } }\n',
+  )
   await expect(pipe(), 2, /stdin:3:1/, `${stream}y\n`)
   await expect(
     pipe('--yes'),

@@ -30,7 +30,9 @@ function serveSettings(components: Components) {
     namespace: string
     undeclared: boolean
   }) =>
-    request.undeclared ? store.get(keyOf(request)) : requireDocument(components, keyOf(request))
+    request.undeclared
+      ? store.get(keyOf(request))
+      : requireDocument(components, keyOf(request), '; start it first, or pass --undeclared')
   return {
     applications: () =>
       [...store.documents.values()]
@@ -166,7 +168,8 @@ function serveDocuments(components: Components) {
   } satisfies Partial<Handlers>
 }
 
-function requireDocument({ store }: Components, key: DocumentKey): Document {
+/** @param remedy ends the message, unless a similar name exists. */
+function requireDocument({ store }: Components, key: DocumentKey, remedy = ''): Document {
   const document = store.documents.get(idOf(key))
   if (document !== undefined) return document
   const siblings = [...store.documents.values()]
@@ -176,7 +179,7 @@ function requireDocument({ store }: Components, key: DocumentKey): Document {
     key.dataId,
     siblings.map(({ dataId }) => dataId),
   )
-  const advice = nearestName === undefined ? '' : `; did you mean "${nearestName}"?`
+  const advice = nearestName === undefined ? remedy : `; did you mean "${nearestName}"?`
   const problem = isSettings(store.get(key))
     ? `no application "${key.dataId}" has ever run`
     : `there is no document "${key.dataId}" of the group "${key.group}"`

@@ -117,7 +117,11 @@ test('a file without a token stops the start', async (t) => {
     await assertRefused(message, `--token-file=${path}`)
     await assertRefused(message, `--metrics-token-file=${path}`)
   }
-  await assertRefused(/both set/, `--token-file=${path}`, '--token=x')
+  await assertRefused(
+    /\(SETTEE_TOKEN\).*\(SETTEE_TOKEN_FILE\) are both set/,
+    `--token-file=${path}`,
+    '--token=x',
+  )
   rmSync(path)
   await assertRefused(/cannot be read/, `--token-file=${path}`)
 })

@@ -111,6 +111,7 @@ export async function applyFolder(
   const changedFiles = plannedFiles.filter(({ changes }) => changes.length > 0)
   if (changedFiles.length === 0 || options['dry-run'] === true) return print('Nothing was changed.')
   if (options['yes'] !== true) {
+    if (isStream && !process.stdout.isTTY) throw notConfirmedError()
     await confirm(isStream ? readTerminalLine : readInputLine)
     // The state may have changed during the prompt. Check again, so that a conflict stops the
     // command before any file is applied.
@@ -161,14 +162,15 @@ function renderVersion({ version, appliedCount, instanceCount }: ApplyResponse):
 /** The end of the input counts as no. */
 async function confirm(readAnswer: () => Promise<string | undefined>): Promise<void> {
   process.stdout.write('Apply this? [y/N] ')
-  if (!/^y(es)?$/i.test((await readAnswer())?.trim() ?? '')) {
-    throw refusedError('the changes were not confirmed; use --yes to apply them without asking')
-  }
+  if (!/^y(es)?$/i.test((await readAnswer())?.trim() ?? '')) throw notConfirmedError()
+}
+
+function notConfirmedError(): Error {
+  return refusedError('the changes were not confirmed; use --yes to apply them without asking')
 }
 
 /** Reads from the terminal that shows the question, for when standard input carries the data. */
 async function readTerminalLine(): Promise<string | undefined> {
-  if (!process.stdout.isTTY) return undefined
   let input: ReadStream
   try {
     input = new ReadStream(
