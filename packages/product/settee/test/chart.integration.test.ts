@@ -191,3 +191,9 @@ test('values that cannot work are refused, with the remedy', async () => {
     await assert.rejects(renderChart({ ...base, ...values }), { stderr: message })
   }
 })
+
+test('the shell function of the notes passes standard input on, for "settee apply -"', async () => {
+  const values = ['--set=image.repository=settee', '--set=journal.raft=true']
+  const notes = await runTool('helm', ['install', 'a', chart, '--dry-run=client', ...values])
+  assert.match(notes, /settee\(\) \{ kubectl .* exec -i a-0 -- /)
+})
