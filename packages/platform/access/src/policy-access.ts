@@ -174,6 +174,9 @@ export class PolicyAccess implements Access {
   readonly isEnforced: NonNullable<Access['isEnforced']> = (action, resource) =>
     this.permissions.rules.isEnforced(action, resource)
 
+  readonly hasOwnRule: NonNullable<Access['hasOwnRule']> = (action, resource) =>
+    this.permissions.rules.hasOwnRule(action, resource)
+
   readonly isRevoked = (credential: string): boolean => this.#revoked.has(credential)
 
   readonly onChange = (listener: () => void): (() => void) => {

@@ -104,6 +104,8 @@ export interface Access {
    * skipping work that only rules need. If the method is absent, assume true.
    */
   isEnforced?(action: AccessAction, resource?: string): boolean
+  /** Whether an enforced rule admits callers to exactly this name. Neither a pattern nor a denial counts. */
+  hasOwnRule?(action: AccessAction, resource: string): boolean
   /** Whether this token id or certificate fingerprint has been revoked. */
   isRevoked(credential: string): boolean
   /**

@@ -255,6 +255,10 @@ export class RuleSet {
     return this.#enforced.covers(action, resource)
   }
 
+  hasOwnRule(action: AccessAction, resource: string): boolean {
+    return this.#enforced.admissions.byAction.get(action)?.patterns.includes(resource) ?? false
+  }
+
   /** Whether a rule for a method would decide the attempt if all files were enforced. */
   hasMethodRule(attempt: Attempt): boolean {
     return this.#all.admissions.match(attempt)[0]?.isForMethod === true

@@ -187,3 +187,51 @@ test('the provider of a remote TCC action is chosen among those with the right',
     [['other', 'seat']],
   )
 })
+
+for (const [resourceId, file] of [
+  ['mq:shop', { topics: { orders: { send: ['order'] } } }],
+  ['job:shop', { jobs: { invoice: { enqueue: ['order'] } } }],
+] as const) {
+  const own = { resourceIds: resourceId }
+  const branch = { branchType: BranchType.TCC, resourceId, applicationData: '{}' }
+
+  test(`no service makes another one confirm its branch of ${resourceId}`, async (t) => {
+    // Neither a pattern nor a denial shares the resource.
+    const resources = { '*': { register: ['*'] }, [resourceId]: { register: ['!reports'] } }
+    const { connect } = await start(t, { ...file, resources })
+    const [order, other] = [await connect('order', own), await connect('other')]
+    const xid = await other.begin()
+    const branchId = await other.branch(xid, '', branch)
+    const remote = { ...branch, applicationData: '{"actionContext":{"sys::prepare":"try"}}' }
+    const third = await connect('other', { applicationId: 'other' })
+    await assert.rejects(third.branch(xid, '', remote), /no connected application provides/)
+    assert.equal(await other.commit(xid), 'CommitRetrying')
+    const restarted = await connect('other', own)
+    await restarted.until(() => restarted.orders.length > 0)
+    assert.deepEqual([order.orders, restarted.orders], [[], [`commit ${branchId}`]])
+  })
+
+  test(`no service changes or receives another one's branch of ${resourceId}`, async (t) => {
+    const { connect, site } = await start(t, file)
+    const [order, other] = [await connect('order'), await connect('other', own)]
+    const xid = await order.begin()
+    const branchId = await order.branch(xid, '', branch)
+    assert.match(await report(other, xid, branchId, 'replaced'), denied)
+    assert.equal(await order.commit(xid), 'CommitRetrying')
+    assert.deepEqual(other.orders, [])
+    // A rule for the resource lets a renamed service finish the work.
+    site.setRules({ ...file, resources: { [resourceId]: { register: ['renamed'] } } })
+    const renamed = await connect('renamed', own)
+    await renamed.until(() => renamed.orders.length > 0)
+    assert.deepEqual([other.orders, renamed.orders], [[], [`commit ${branchId}`]])
+  })
+
+  test(`a service that has got its identity since confirms its branch of ${resourceId}`, async (t) => {
+    const { connect } = await start(t, file)
+    const [anonymous, order] = [await connect('anonymous'), await connect('order', own)]
+    const xid = await anonymous.begin()
+    const branchId = await anonymous.branch(xid, '', branch)
+    assert.equal(await anonymous.commit(xid), 'Committed')
+    assert.deepEqual(order.orders, [`commit ${branchId}`])
+  })
+}

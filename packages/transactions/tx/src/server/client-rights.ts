@@ -6,9 +6,12 @@
  *     commit, rollback, report of a saga      the same, unless this caller has begun it
  *     register a branch                       `register` for the resource, and what its confirm needs
  *     report a branch, receive its phase two  `register`, unless this caller has registered it
+ *
+ * The confirm of a message or job acts with the rights of the process that runs it. So such a branch
+ * stays with the caller that has registered it, unless a rule for its resource names others.
  */
 import { hash } from 'node:crypto'
-import type { Access, AccessAction, Caller, SetteeError } from '@settee/kit/internal'
+import { SetteeError, type Access, type AccessAction, type Caller } from '@settee/kit/internal'
 import { applicationOf, splitClientId, type Branch, type Transaction } from '../core/transaction.ts'
 import { readRequiredRight } from '../protocol/denial.ts'
 import type { BranchRegisterRequest } from '../protocol/index.ts'
@@ -31,7 +34,19 @@ export class ClientRights {
   }
 
   get restrictsResources(): boolean {
-    return this.#access.isEnforced?.('register') ?? true
+    return this.#isEnforced('register')
+  }
+
+  /** Whether a report can be refused, depending on its branch. */
+  get restrictsReports(): boolean {
+    return this.restrictsResources || this.#isEnforced('send') || this.#isEnforced('enqueue')
+  }
+
+  /** Whether the branches of this resource stay with the caller that has registered them. */
+  isBoundToCaller(resourceId: string): boolean {
+    const action = confirmActionOf(resourceId)
+    if (action === undefined || !this.#isEnforced(action)) return false
+    return this.#access.hasOwnRule?.('register', resourceId) === false
   }
 
   /** A write that waits for a global lock begins a transaction that its user has not asked for. */
@@ -68,7 +83,11 @@ export class ClientRights {
 
   /** Whoever has registered a branch keeps its rights to it, so that it can always be ended. */
   checkBranch(branch: Pick<Branch, 'resourceId' | 'clientId'>): SetteeError | undefined {
-    return this.#hasRegistered(branch) ? undefined : this.checkResource(branch.resourceId)
+    const { resourceId } = branch
+    if (this.#hasRegistered(branch)) return undefined
+    if (!this.isBoundToCaller(resourceId)) return this.checkResource(resourceId)
+    const message = `this branch of "${resourceId}" belongs to the service that has registered it; to share it, add a rule for that resource`
+    return new SetteeError('SETTEE_ACCESS_DENIED', false, message)
   }
 
   #hasRegistered(branch: Pick<Branch, 'clientId'>): boolean {
@@ -79,9 +98,18 @@ export class ClientRights {
     return callerHash === '' && this.#caller?.name === applicationOf(branch)
   }
 
+  #isEnforced(action: AccessAction): boolean {
+    return this.#access.isEnforced?.(action) ?? true
+  }
+
   #check(action: AccessAction, resource: string): SetteeError | undefined {
     return this.#access.permission(action, resource).check(this.#caller)
   }
+}
+
+function confirmActionOf(resourceId: string): AccessAction | undefined {
+  if (resourceId.startsWith('mq:')) return 'send'
+  return resourceId.startsWith('job:') ? 'enqueue' : undefined
 }
 
 /** Omits the business key, and the parameter types that Seata adds to the name of a method. */

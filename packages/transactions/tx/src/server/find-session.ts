@@ -1,7 +1,7 @@
 /** Chooses the connection for a phase-two call, among those that the access rules allow it to. */
 import type { BranchCall } from '../core/phase-two.ts'
 import type { CoordinatorState } from '../core/state.ts'
-import { applicationOf, sagaBranchId } from '../core/transaction.ts'
+import { applicationOf, sagaBranchId, splitClientId } from '../core/transaction.ts'
 import type { ChannelTable } from './channel-table.ts'
 import type { Session } from './session.ts'
 
@@ -16,7 +16,14 @@ export function findSession(
 ): Session | undefined {
   const { resourceId } = call
   const best = channels.find(call)
-  if (best === undefined || !best.rights.restrictsResources) return best
+  if (best === undefined) return undefined
+  if (best.rights.isBoundToCaller(resourceId)) {
+    const { callerHash } = splitClientId(call.clientId)
+    // A branch without a caller may be from before its service had an identity.
+    if (callerHash !== '')
+      return channels.find(call, ({ rights }) => rights.callerHash === callerHash)
+  }
+  if (!best.rights.restrictsResources) return best
   // The connection that has registered the branch may hold its local transaction.
   if (best.clientId === call.clientId) return best
   const rightful = channels.find(call, ({ rights }) => !rights.checkResource(resourceId))

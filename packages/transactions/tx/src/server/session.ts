@@ -285,7 +285,10 @@ export class Session implements Channel {
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {
     const { xid, branchType, resourceId, lockKey, applicationData } = message
     const type = MessageType.BranchRegisterResult
-    const mayServe = ({ rights }: Session): boolean => !rights.checkResource(resourceId)
+    const mayServe = ({ rights }: Session): boolean =>
+      rights.isBoundToCaller(resourceId)
+        ? rights.callerHash === this.rights.callerHash
+        : !rights.checkResource(resourceId)
     const owner = findBranchOwner(this.#channels, this, message, mayServe)
     if (!('clientId' in owner)) return respond({ type, ...this.#buildResult(owner), branchId: 0 })
     this.#shell.registerBranch(
@@ -337,7 +340,7 @@ export class Session implements Channel {
     const denial = branch && this.rights.checkBranch(branch)
     if (denial !== undefined) return this.fail(message.type, denial, respond)
     // The branch's registration may be on its way through the journal, ahead of this report.
-    if (transaction !== undefined && branch === undefined && this.rights.restrictsResources) {
+    if (transaction !== undefined && branch === undefined && this.rights.restrictsReports) {
       return this.#afterLeadershipCheck(message, respond, () =>
         reply(undefined, refused(unknownBranch(xid, branchId))),
       )
