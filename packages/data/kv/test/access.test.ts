@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
+import { Secret, TokenList } from '@settee/kit/internal'
 import { until } from '@settee/test-support/until'
 import { openRouter } from '../src/client/client.ts'
 import { KvCluster, textOf } from './support/kv-cluster.ts'
@@ -10,9 +11,13 @@ const denied = { code: 'SETTEE_ACCESS_DENIED', retryable: false }
 const storeToken = 'the-token-of-the-store'
 const keys = { 'é/*': { read: ['order', 'audit'], write: ['order'] } }
 
-async function startStore(t: TestContext) {
+async function startStore(t: TestContext, splitKeys: readonly string[] = []) {
   const site = new TestAccess({ keys })
-  const cluster = await KvCluster.start(t, 'a', { token: storeToken, access: site.access })
+  const cluster = await KvCluster.start(t, 'a', {
+    token: storeToken,
+    access: site.access,
+    splitKeys,
+  })
   const connect = (service: string) => cluster.connect({ token: site.createToken(service).token })
   return { site, cluster, connect, order: await connect('order'), other: await connect('other') }
 }
@@ -98,4 +103,49 @@ test("a service's token does not open the operator's calls", async (t) => {
   await assert.rejects(order.takeSnapshot(), denied)
   await assert.rejects(order.transferLeadership(), denied)
   await assert.rejects(order.changeMembers({ remove: ['a'] }), denied)
+})
+
+// https://github.com/etcd-io/etcd/issues/10723 and https://github.com/etcd-io/etcd/issues/8494
+test('a range is readable up to the edges of a denied key, whatever its last character', async (t) => {
+  const { site, order, other } = await startStore(t)
+  for (const last of ['b', '~', 'ÿ', '\uD7FF', '\uFFFF', '\u{10FFFF}']) {
+    const [prefix, secret] = [`c/${last}`, `c/${last}c`]
+    const readable = { [`${prefix}*`]: { read: ['order', 'other'] }, '*': { read: ['order'] } }
+    site.setRules({ keys: { ...readable, [secret]: { read: ['!other'] } } })
+    await order.scan({ prefix: '' })
+    await other.getMany([prefix, `${secret}1`])
+    await other.scan({ prefix: `${secret}\0` })
+    await other.scan({ start: prefix, end: secret })
+    await assert.rejects(other.scan({ prefix }), denied)
+    await assert.rejects(other.scan({ start: `${secret}1` }), denied)
+    site.setRules({ keys: readable })
+    await other.scan({ prefix })
+  }
+})
+
+// https://github.com/etcd-io/etcd/pull/5662
+test('a delete without the right in a later range deletes nothing', async (t) => {
+  const { order, other } = await startStore(t, ['m', 'z'])
+  for (const key of ['account', 'news', 'é/1']) await order.put(key, '')
+  await assert.rejects(other.delete({ prefix: '' }), denied)
+  assert.equal((await order.scan({})).entries.length, 3)
+  assert.equal(await other.delete({ start: 'a', end: 'zz' }), 2)
+})
+
+// https://github.com/etcd-io/etcd/issues/12385
+test('watches, leases and locks outlast the replacement of a token', async (t) => {
+  const { site, cluster, order } = await startStore(t)
+  const first = site.createToken('order')
+  const token = new TokenList(new Secret(first.token))
+  const kv = await cluster.connect({ token })
+  const events = (await kv.watch({ prefix: 'é/' }))[Symbol.asyncIterator]()
+  const lease = await kv.grantLease({ ttlMs: 600_000 })
+  const lock = await kv.lock('é/lock', { ttlMs: 600_000 })
+  token.replace(new Secret(site.createToken('order').token))
+  site.revoke(first.id)
+  await order.put('é/1', 'a')
+  assert.equal((await events.next()).value.events[0].key, 'é/1')
+  await kv.put('é/2', 'b', { lease })
+  await lock.release()
+  assert.deepEqual(await order.listLocks({ prefix: 'é/' }), [])
 })

@@ -132,8 +132,10 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
   async delete(keys: string | api.KeySelector, options: CallOptions = {}): Promise<number> {
     checkWriteOptions(options)
     const interval = readSelector(this.#prefix, typeof keys === 'string' ? { key: keys } : keys)
+    const pieces = splitInterval(this.#router.splitKeys, interval)
+    await Promise.all(pieces.slice(1).map((piece) => this.#checkDelete(piece, options)))
     let deleted = 0
-    for (const { range, start, end } of splitInterval(this.#router.splitKeys, interval)) {
+    for (const { range, start, end } of pieces) {
       const command = { type: 'deleteSome', start, end } as const
       for (let hasMore = true; hasMore;) {
         const before = deleted
@@ -217,6 +219,16 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
       const value = await this.#format.decode(item.value, item.key)
       return { type: 'put', key, value, createRevision }
     })
+  }
+
+  /** Rejects without the right to delete these keys. A node also checks the branch that never runs. */
+  async #checkDelete(
+    { range, start, end }: Interval & { readonly range: number },
+    options: CallOptions,
+  ): Promise<void> {
+    const failure = [{ type: 'deleteRange', start, end }] as const
+    const command = { type: 'transaction', conditions: [], success: [], failure } as const
+    await this.#router.write(range, command, options)
   }
 
   #read(range: number, query: Query, options: api.ReadOptions): Promise<Answer<'items'>> {
