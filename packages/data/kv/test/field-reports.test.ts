@@ -1,4 +1,4 @@
-/** Situations that users of RheaKV have reported: overload, removed replicas and lagging reads. */
+/** Situations that users of RheaKV and etcd have reported: overload, removed replicas and lagging reads. */
 import assert from 'node:assert/strict'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'node:test'
@@ -85,4 +85,39 @@ test('a renewal does not wait for a connection to a paused node beyond its attem
   })
   const store = await router.admin(0, { call: 'describe' }, { attemptMs: 100 })
   assert.deepEqual(store, { splitKeys: [], addresses: [cluster.members.a] })
+})
+
+// https://github.com/etcd-io/etcd/issues/7512
+test('a node that has received its removal answers no stale read when it restarts alone', async (t) => {
+  const cluster = await KvCluster.start(t, 'abc')
+  const kv = await cluster.connect()
+  await kv.put('flag', 'old')
+  await until(() => cluster.servers.get('c')!.status()[0]!.keys === 1)
+  await kv.takeSnapshot({ node: 'c' })
+  await kv.changeMembers({ remove: ['c'] })
+  await kv.put('flag', 'new')
+  await until(() => cluster.servers.get('c')!.status()[0]!.group.role === 'outside')
+  for (const name of 'cab') await cluster.stopNode(name)
+  await cluster.startNode('c')
+  await assert.rejects(kv.get('flag', { ...stale, timeoutMs: 500 }), {
+    code: 'SETTEE_KV_UNAVAILABLE',
+  })
+})
+
+// https://github.com/etcd-io/etcd/issues/15271
+test('a watch has no gap or repeat on a leader that has caught up from a snapshot', async (t) => {
+  const cluster = await KvCluster.start(t, 'abc', { maxRetainedBytes: 0 })
+  const kv = await cluster.connect()
+  await cluster.stopNode('c')
+  const revisions = [await kv.put('a', ''), await kv.put('a', ''), await kv.put('a', '')]
+  for (const node of 'ab') await kv.takeSnapshot({ node })
+  const open = (await kv.watch({}, { after: revisions[0]! }))[Symbol.asyncIterator]()
+  const lagging = await cluster.startNode('c')
+  await until(() => lagging.status()[0]!.group.snapshotIndex > 0)
+  await kv.transferLeadership({ to: 'c' })
+  revisions.push(await kv.put('a', ''))
+  const resumed = (await kv.watch({}, { after: revisions[0]! }))[Symbol.asyncIterator]()
+  for (const revision of revisions.slice(1)) {
+    for (const watch of [open, resumed]) assert.equal((await watch.next()).value.revision, revision)
+  }
 })

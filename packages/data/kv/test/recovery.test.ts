@@ -258,3 +258,69 @@ for (const verb of ['recover', 'restore']) {
     }
   })
 }
+
+// https://github.com/etcd-io/etcd/issues/20893
+for (const survivor of 'ab') {
+  test(`a recovery of "${survivor}" drops the voter or learner in its snapshot`, async (t) => {
+    const { cluster, kv } = await startStore(t, 'a')
+    const address = `127.0.0.1:${await freePort()}`
+    const learner = await cluster.startNode('b', { address, join: true })
+    await kv.changeMembers({ set: [{ name: 'b', address, role: 'learner' }] })
+    await until(() => learner.status()[0]?.keys === 1 && learner.status()[1]?.keys === 1)
+    for (const node of 'ab') await kv.takeSnapshot({ node })
+    for (const name of 'ab') await cluster.stopNode(name)
+    cluster.members.b = address
+    await recoverKvStore(cluster.describeNode(survivor))
+    await cluster.startNode(survivor)
+    await kv.put('zone', 'us')
+    for (const { group } of (await kv.status()).ranges) {
+      assert.deepEqual(
+        group.members.map(({ name, isVoter }) => [name, isVoter]),
+        [[survivor, true]],
+      )
+    }
+  })
+}
+
+// https://github.com/kubernetes/kubernetes/issues/86812 and https://github.com/etcd-io/etcd/issues/7192
+test('leased keys and locks of a backup expire, also after a second restore', async (t) => {
+  const { cluster, kv } = await startStore(t, 'a')
+  const lease = await kv.grantLease({ ttlMs: 600_000 })
+  for (const key of ['leader', 'worker']) await kv.put(key, '', { lease })
+  await kv.put('session', '', { ttlMs: 600_000 })
+  await kv.acquireLock('job', 'ada', 600_000)
+  let skippedMs = 0
+  const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skippedMs }
+  for (const folder of ['second', 'third']) {
+    const file = await backUp(cluster)
+    await cluster.stopNode('a')
+    await restoreKvStore(file, cluster.describeNode('a', folder))
+    await cluster.startNode('a', { dir: cluster.pathOf(folder), clock })
+    assert.equal((await kv.scan({})).entries.length, 5)
+  }
+  await until(async () => {
+    skippedMs += 100_000
+    for (const key of ['account', 'zone']) await kv.put(key, '')
+    return (await kv.scan({})).entries.length === 2 && (await kv.listLocks()).length === 0
+  })
+})
+
+// https://github.com/etcd-io/etcd/issues/14303
+test('a client that has seen a new history takes no stale read from an old node', async (t) => {
+  const { cluster, kv } = await startStore(t, 'ab')
+  await until(() => cluster.servers.get('b')!.status()[0]!.keys === 1)
+  await kv.takeSnapshot({ node: 'b' })
+  for (const name of 'ab') await cluster.stopNode(name)
+  await recoverKvStore(cluster.describeNode('a'))
+  await cluster.startNode('a')
+  await kv.put('account', '0')
+  await cluster.stopNode('a')
+  const old = await cluster.startNode('b')
+  assert.equal(old.status()[0]!.keys, 1)
+  await assert.rejects(kv.get('account', { consistency: 'stale', timeoutMs: 500 }), {
+    code: 'SETTEE_KV_UNAVAILABLE',
+  })
+  await cluster.startNode('a')
+  assert.equal((await old.stopped)?.code, 'SETTEE_RAFT_STATE_LOST')
+  assert.equal(textOf(await kv.get('account', { consistency: 'stale' })), '0')
+})

@@ -1,6 +1,7 @@
 // covers: kv raft
 /** Tests `settee kv` with a node in its own process. */
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePort } from '@settee/databases/free-port'
@@ -22,6 +23,10 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
   await store.put('text\u001b[2J\n', 'a\u001b[31m')
   await store.put('bytes', Uint8Array.of(255, 0, 1))
   const fencingToken = await store.acquireLock('close-day', 'ada', 600_000)
+  const files = createTemporaryFolder(t)
+  writeFileSync(join(files, 'right'), `${token}\r\n`)
+  writeFileSync(join(files, 'wrong'), 'another-token\n')
+  const withFile = (name: string): string => `--token= --token-file=${join(files, name)}`
 
   const expected = {
     'put flags/a on': /^Stored "flags\/a" at revision 2/,
@@ -42,6 +47,11 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
       /--from-folder DIR/,
     snapshot: /^Took 2 snapshots/,
     'list --token=wrong': /same --token/,
+    [`locks ${withFile('right')}`]: /close-day/,
+    [`backup ${join(files, 'backup')} ${withFile('right')}`]: /Saved 2 keys/,
+    [`list ${withFile('wrong')}`]: /same --token/,
+    [`list ${withFile('missing')}`]: /--token-file: .*missing/,
+    [`list --token-file=${join(files, 'right')}`]: /--token and --token-file are both set/,
   }
   const script = join(import.meta.dirname, 'support', 'commands-process.ts')
   const lines = Object.keys(expected).map((line) => `kv ${line}`)

@@ -233,3 +233,40 @@ test('only a listed service may use a group or its dead letters, on each protoco
   await mail.call(exchanges.settle, settle)
   await assert.rejects(mail.call(exchanges.receive, receive), denied)
 })
+
+// https://github.com/apache/rocketmq/issues/4426
+test('a RocketMQ consumer retries a message and gives it up without the right to send', async (t) => {
+  const { rocket, tokenOf, access, broker } = await startQueue(t)
+  const topics = { ...rules.topics, '*': { send: [], consume: [] } }
+  access.setRules({ topics, groups: { mail: { consume: ['mail'] }, '*': { consume: [] } } })
+  const mail = rocket(tokenOf('mail'))
+  await rocket(tokenOf('order')).send('1')
+  const [first] = await mail.receive()
+  const retry = { ...names, receiptHandle: first!.receipt, invisibleDuration: 1 }
+  assert.equal(await mail.code('ChangeInvisibleDuration', retry), 'OK')
+  const second = await until(async () => (await mail.receive())[0])
+  const held = { ...names, receiptHandle: second.receipt }
+  assert.equal(await mail.code('ForwardMessageToDeadLetterQueue', held), 'OK')
+  assert.equal(broker.subscriptionOf('orders', 'mail').leases.dead.size, 1)
+})
+
+// https://github.com/apache/rocketmq/issues/9539 and https://github.com/apache/rocketmq/issues/9784
+test('the name, the longest prefix and a denial decide in every order of the rules', async (t) => {
+  const { rocket, tokenOf, access } = await startQueue(t)
+  const senders = ['name', 'long', 'short'].map((service) => rocket(tokenOf(service)))
+  async function sendWith(...lists: [string, string[]][]): Promise<string[]> {
+    access.setRules({ topics: Object.fromEntries(lists.map(([name, send]) => [name, { send }])) })
+    return Promise.all(senders.map(async (one) => (await one.send(crypto.randomUUID())).code))
+  }
+  const lists: [string, string[]][] = [
+    ['o*', ['short']],
+    ['orders*', ['long']],
+    ['orders', ['name']],
+  ]
+  for (const order of [lists, lists.toReversed()]) {
+    assert.deepEqual(await sendWith(...order), ['OK', 'FORBIDDEN', 'FORBIDDEN'])
+    const prefixes = order.filter(([name]) => name !== 'orders')
+    assert.deepEqual(await sendWith(...prefixes), ['FORBIDDEN', 'OK', 'FORBIDDEN'])
+    assert.ok(!(await sendWith(...order, ['*', ['!name']])).includes('OK'))
+  }
+})

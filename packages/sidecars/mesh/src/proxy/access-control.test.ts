@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
+import { connect, createServer as createTcpServer } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
@@ -220,6 +221,29 @@ test('a WebSocket ends when its right is withdrawn, and outlasts other changes',
   await until(() => mail.destroyed)
   order.write('still open')
   assert.equal(String(await once(order, 'data')), 'still open')
+})
+
+test('a TCP connection ends when its right is withdrawn, and outlasts other changes', async (t) => {
+  const site = new TestAccess(rulesFor('anonymous', 'mail'))
+  const echo = createTcpServer((socket) => socket.on('error', () => {}).pipe(socket))
+  const upstreams = { web: [await listenFor(t, echo)] }
+  const config = { upstreams, application: inbound, listener: { protocols: ['tcp'] as const } }
+  const { sidecar, port } = await startSidecar(t, config, { access: site.access })
+  function open(): Duplex {
+    const socket = connect(port, '127.0.0.1').on('error', () => {})
+    t.after(() => socket.destroy())
+    return socket.resume()
+  }
+  const [socket, [upstream]] = [open(), await once(echo, 'connection')]
+  site.setRules(rulesFor('anonymous'))
+  const { connections, clock } = sidecar.proxy.runtime
+  for (const connection of connections) connection.sweep(clock.monotonic())
+  socket.write('still open')
+  assert.equal(String(await once(socket, 'data')), 'still open')
+  site.setRules(rulesFor('mail'))
+  await until(() => socket.destroyed && (upstream as Duplex).destroyed)
+  const refused = open()
+  await until(() => refused.destroyed)
 })
 
 for (const [check, allowed] of [
