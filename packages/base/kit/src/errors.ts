@@ -75,11 +75,16 @@ export function defineErrors<const Table extends Readonly<Record<Uppercase<strin
   }
 }
 
-/** Whether `error` is a {@link SetteeError}, of `code` if one is given. */
+/**
+ * Whether `error` is a {@link SetteeError}, of `code` if one is given. An error whose code has
+ * changed also matches its `details.formerCode`.
+ */
 export function isSetteeError(error: unknown, code?: string): error is SetteeError {
   if (typeof error !== 'object' || error === null) return false
   try {
-    return brand in error && (code === undefined || ('code' in error && error.code === code))
+    if (!(brand in error)) return false
+    const { code: ownCode, details } = error as Partial<SetteeError>
+    return code === undefined || ownCode === code || details?.['formerCode'] === code
   } catch {
     // Any value can be thrown, including a proxy that throws on every access.
     return false

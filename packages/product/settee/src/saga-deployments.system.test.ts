@@ -179,7 +179,7 @@ it('an unhandled event is an incident until it is dismissed, also after the saga
   await test.deploy()
   await test.result(pay, 'b')
   await assert.rejects(test.signal(pay, 'b', paid, undefined), {
-    code: 'SETTEE_JOB_CONFLICT',
+    code: 'SETTEE_SAGA_CONFLICT',
     message: /has ended, so the signal was not stored/,
   })
   await assert.rejects(test.ask('saga compensate pay b'), /the saga has ended/)

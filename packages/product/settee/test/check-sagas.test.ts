@@ -14,6 +14,9 @@ const files = {
   'outer.json': machine('outer', '"a": { "Type": "SubStateMachine", "StateMachineName": "inner" }'),
   'inner.json': machine('inner', '"a": { "Type": "Succeed" },\n  "b": { "Type": "Fail" }'),
   'script.json': machine('script', '"a": { "Type": "ScriptTask" }'),
+  'compiled.mts': `export * from './middle.mjs'`,
+  'middle.mts': `export * from './last'`,
+  'last.ts': `export * from './my pay.mjs'`,
   'empty.mjs': 'export const nothing = null',
   'my pay.mts': `import { defineSaga } from '${import.meta.resolve('@settee/saga')}'
 setInterval(() => {}, 1000)
@@ -29,7 +32,7 @@ async function check(...words: string[]) {
 }
 
 test('an error is printed with its position and a better order, and the exit code is 1', async () => {
-  const { code, stdout } = await check('my pay.mts', 'outer.json', 'inner.json')
+  const { code, stdout } = await check('my pay.mts', 'compiled.mts', 'outer.json', 'inner.json')
   assert.deepEqual(stdout.trimEnd().split('\n'), [
     'my pay.mts:4:4: error: Step "give" credits before "take" has debited; money that is spent in between cannot be recovered. [credit-before-debit]',
     '  a better order: take → give',
@@ -50,7 +53,7 @@ test('a file that cannot be checked is never reported as correct', async () => {
   const { code, stdout, stderr } = await check('script.json', 'empty.mjs', 'none.ts', 'outer.json')
   assert.match(
     stderr,
-    / script.json:2:3: a: .*ScriptTask.*\n.*exports no saga\n.*cannot be imported.*\n.* "inner" /,
+    / script.json:2:3: a: .*ScriptTask.*\n.*exports no saga\n.*cannot be imported.*check the compiled file\n.* "inner" /,
   )
   assert.deepEqual([code, stdout], [2, '0 sagas: 0 errors, 0 warnings; 4 files not checked\n'])
 })

@@ -31,7 +31,11 @@ export const sagaErrors = {
   SETTEE_SAGA_CONFLICT: {
     retryable: false,
     summary:
-      "The operator action is not possible in the saga's current state. Nothing was changed.",
+      "The signal, cancellation or operator action is not possible in the saga's current state. Nothing was changed.",
+  },
+  SETTEE_SAGA_UNSUPPORTED: {
+    retryable: false,
+    summary: 'The control plane is too old for this call. The message names the feature.',
   },
 } as const
 

@@ -37,6 +37,7 @@ export const messageCatalog = defineMessageCatalog({
     text: 'an operator requested the compensation',
     former: ['a person has said so'],
   },
+  'saga.cancelled': { text: 'an application cancelled the saga: {reason}' },
   // No former text is listed: earlier releases wrote `KEY: ERROR`, which is too general to
   // recognise.
   'saga.stepFailed': { text: 'step "{key}" failed: {error}' },

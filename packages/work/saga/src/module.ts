@@ -9,6 +9,7 @@ import { sagaApi } from './api.ts'
 import { createSagaArchive } from './admin/archive.ts'
 import { SagaCounters } from './admin/counters.ts'
 import { SagaMonitor } from './admin/monitor.ts'
+import { jobPrefix } from './job.ts'
 
 /** Serves the admin API of sagas. It must come after the scheduler in the list of modules. */
 export const saga: Module = defineModule({
@@ -30,6 +31,9 @@ export const saga: Module = defineModule({
       archive.add(firing)
       counters.countEnd(firing)
     }
+    monitor.scheduler.durables.queryHandlers.set(jobPrefix, async (job, text) =>
+      (await import('./admin/client-queries.ts')).answerQuery(monitor, archive, job, text),
+    )
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(monitor, archive)
     return {
       ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),

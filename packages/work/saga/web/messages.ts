@@ -30,6 +30,8 @@ export const sagaMessages = defineMessages(
   },
   {
     'incident.troubled': 'Saga“{saga}”（{ids}）受阻：{reason}',
+    'incident.undelivered':
+      '已提交的信号或取消请求未能送达 Saga“{saga}”：{ids}；请手动处理，然后取消任务“{job}”中对应的触发',
     'incident.unhandledEvent': 'Saga“{saga}”（{ids}）有未使用的事件：{reason}',
     'incident.dead':
       '执行器无法运行 Saga“{saga}”（{ids}）：{reason}；请排除原因后运行 settee saga forward',
@@ -60,6 +62,7 @@ export const sagaMessages = defineMessages(
     'saga.unrecorded':
       '该步骤可能已生效，但屏障中没有记录；若已生效，请运行 settee saga compensate 撤销，否则请运行 settee saga skip',
     'saga.compensationRequested': '运维人员请求了补偿',
+    'saga.cancelled': '应用取消了该 Saga：{reason}',
     'saga.stepFailed': '步骤“{key}”失败：{error}',
     'saga.stepRetrying': '步骤“{key}”已失败 {attempts} 次，仍在重试：{error}',
     'saga.stepNotRetried': '步骤“{key}”已失败，不再自动重试：{error}',

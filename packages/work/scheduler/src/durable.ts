@@ -1,6 +1,7 @@
 /** Internal exports for the application side of `@settee/saga`. They are not a stable API. */
 import { endedProblem, type DurableApi, type StoredSignal } from './protocol/durable.ts'
 
+export { transactions } from '@settee/tx/internal/client'
 export {
   BarrierCallTracker,
   interceptBarrier,
@@ -8,14 +9,18 @@ export {
 } from '@settee/tx/internal/resource'
 // The deprecated names of the three above.
 export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'
+export { defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
+export { checkId, checkPayload } from './protocol/call.ts'
 export {
   endedProblem,
   lengthOfEntries,
   maxEntriesLength,
   maxEntryBytes,
+  maxSignalsLength,
   never,
+  watchWaitMs,
 } from './protocol/durable.ts'
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
 export { workerOf } from './shared-worker.ts'

@@ -20,7 +20,7 @@ import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 export { makeEndedFiring } from './core/ended-firing.ts'
 export { historyCompleteSince, historyOf } from './core/history.ts'
 export { shortageOf } from './core/limits.ts'
-export { callName, isOver, isSaga } from './core/memory.ts'
+export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
 export type { Firing, Job } from './core/state.ts'
 export { incidentDelayMs, type Scheduler }
 

@@ -66,6 +66,24 @@ describe('access rules for jobs', { concurrency: 2 }, () => {
     await until(() => roster.members.values().every(({ isConnected }) => !isConnected))
   })
 
+  test('reading, listing and cancelling sagas need the right enqueue', async (t) => {
+    const { startService } = await startSite(t, { jobs: { 'saga:pay': { enqueue: ['order'] } } })
+    const paid = sagaEvent('paid')
+    const pay = defineSaga('pay').waitFor('payment', paid)
+    const { clients: order } = await startService('order', connect)
+    const { clients: other } = await startService('other', connect)
+    await order.start(pay, undefined, { id: 'a' })
+    const calls = [
+      () => other.list(pay),
+      () => other.status(pay, 'a', { waitMs: 0 }),
+      () => other.cancel(pay, 'a'),
+      () => other.tx.run({ name: 'pay' }, () => other.cancel(pay, 'a')),
+      () => other.tx.run({ name: 'pay' }, () => other.signal(pay, 'a', paid, undefined)),
+    ]
+    for (const call of calls) await assert.rejects(call, denied)
+    assert.equal((await order.list(pay)).items.length, 1)
+  })
+
   test('a schedule and a following job need enqueue, and are declared after the grant', async (t) => {
     const { startService, access, ctx } = await startSite(t, { jobs: { '*': { enqueue: [] } } })
     const { catalog, state } = schedulerOf(ctx)

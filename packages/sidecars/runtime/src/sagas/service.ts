@@ -78,10 +78,11 @@ export class SagaService {
   async readStatus(name: string, id: string): Promise<string> {
     try {
       const status = await this.#client.status(this.#currentVersions.get(name)!, id)
+      if (status.status === 'running') return JSON.stringify({ id, status: status.status })
       if (status.status !== 'succeeded') return JSON.stringify({ id, ...status })
       return `{"id":${JSON.stringify(id)},"status":"succeeded","results":${formatResults(status.results)}}`
     } catch (error) {
-      if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
+      if (!isSetteeError(error, 'SETTEE_SAGA_NOT_FOUND')) throw error
       throw runtimeError('SETTEE_RUNTIME_NOT_FOUND', error.message)
     }
   }

@@ -21,6 +21,11 @@ export interface SagaQuery extends Partial<TimeRange> {
   readonly text?: string | undefined
   readonly startedAt?: number | undefined
   readonly limit: number
+  /**
+   * Selects among the open sagas, and among the stuck ones whatever `only` is. It may parse their
+   * logs, so `liveCount` does not take it into account.
+   */
+  readonly accepts?: (firing: Firing) => boolean
 }
 
 export interface SagaList {
@@ -32,6 +37,7 @@ export interface SagaList {
 }
 
 const firingsPerTurn = 20_000
+const parsedLogsPerTurn = 200
 
 export async function listSagas(
   monitor: SagaMonitor,
@@ -64,18 +70,20 @@ export async function listSagas(
 
 /** Counts the matching sagas that have not ended, and returns the first ones after the cursor. */
 async function findUnended(monitor: SagaMonitor, query: SagaQuery, cursor: string) {
-  const { only } = query
+  const { only, accepts } = query
   const [part, afterId] = cursor.split('.')
   const jobs = monitor.jobs(query.saga)
   const stuckByJob = monitor.stuck()
   const hasOpen = only === undefined || only === 'open'
-  const stuckJobs = hasOpen || only === 'stuck' ? jobs : []
+  const stuckJobs = hasOpen || only === 'stuck' || accepts ? jobs : []
   const stuckSet = new Set(stuckJobs.flatMap((job) => stuckByJob.get(job) ?? []))
   const stuck = [...stuckSet].filter((one) => matches(one, query)).sort(byId)
   const openAfter = part === 'stuck' ? 0 : part === 'open' ? Number(afterId) : Infinity
   const open = await findOpen(hasOpen ? jobs : [], query, stuckSet, openAfter)
   const stuckAfter = part === 'stuck' ? stuck.filter(({ id }) => id > Number(afterId)) : []
-  return { unended: [...stuckAfter, ...open.firings], count: stuck.length + open.count, stuckSet }
+  const accepted = stuckAfter.values().filter((one) => accepts?.(one) ?? true)
+  const unended = [...accepted.take(query.limit + 1), ...open.firings]
+  return { unended, count: stuck.length + open.count, stuckSet }
 }
 
 /** Returns the matching ended sagas that the scheduler still has, newest first. */
@@ -118,7 +126,7 @@ async function findOpen(
   afterId: number,
 ): Promise<{ readonly count: number; readonly firings: readonly Firing[] }> {
   const firings: Firing[] = []
-  let [count, scannedCount] = [0, 0]
+  let [count, scannedCount, parsedCount] = [0, 0, 0]
   for (const { backlog } of jobs) {
     // A backlog is in the order of the ids.
     const maxLength = firings.length + query.limit + 1
@@ -126,7 +134,9 @@ async function findOpen(
       if (++scannedCount % firingsPerTurn === 0) await turn()
       if (!matches(firing, query) || stuck.has(firing)) continue
       count++
-      if (firing.id > afterId && firings.length < maxLength) firings.push(firing)
+      if (firing.id <= afterId || firings.length >= maxLength) continue
+      if (query.accepts?.(firing) ?? true) firings.push(firing)
+      if (query.accepts && ++parsedCount % parsedLogsPerTurn === 0) await turn()
     }
   }
   // A saga that has ended during the scan is listed with the ended ones.

@@ -34,7 +34,7 @@ const entrySchema = v.variant('is', [
 ])
 const signalSchema = v.object({
   event: optionalText,
-  order: v.optional(v.picklist(operatorActions)),
+  order: v.optional(v.picklist([...operatorActions, 'cancel'])),
   key: optionalText,
   by: optionalText,
   value: v.optional(v.unknown()),
@@ -83,7 +83,8 @@ export function signalViewOf(
 ): EntryView {
   const signal = read(storedSignal.text)
   if (!v.is(signalSchema, signal)) return { ...unreadableView, at: storedSignal.at }
-  const { order: action = 'event', key: step = '', by = '', event = by } = signal
+  const { order = 'event', key: step = '', by = '', event = by } = signal
+  const action = order === 'cancel' ? 'compensate' : order
   // The data of a consumed event is shown in the result of the step that consumed it.
   const result = action === 'event' && disposition !== 'heard' ? formatValue(signal.value) : ''
   return {

@@ -9,6 +9,7 @@ import type { Firing, Job, Scheduler } from '@settee/scheduler/internal/module'
 import type { Problem } from '../core/pass.ts'
 import { jobPrefix } from '../job.ts'
 import { measureSagas } from '../metrics.ts'
+import { findUndeliveredIncidents } from './undelivered.ts'
 
 type ModuleIncident = Omit<Incident, 'module'>
 
@@ -84,6 +85,7 @@ export class SagaMonitor {
     const incidents = this.jobs().flatMap((job) => [
       ...this.#incidentsOf(job, stuck.get(job) ?? []),
     ])
+    incidents.push(...findUndeliveredIncidents(this.scheduler))
     this.#firstSeen = new Map(
       incidents.map(({ id }) => [id, this.#firstSeen.get(id) ?? { now, steadyMs }]),
     )

@@ -105,7 +105,7 @@ function stepActionsOf(firing: Firing, sagaLog: SagaLog): Offer[] {
 }
 
 /** Returns undefined if any entry is unreadable, because a partial log would mislead. */
-function sagaLogOf({ memory }: Firing): SagaLog | undefined {
+export function sagaLogOf({ memory }: Firing): SagaLog | undefined {
   const entries = memory!.entries.map(readEntry)
   return entries.every((one) => one !== undefined) ? new SagaLog(entries) : undefined
 }
@@ -122,7 +122,7 @@ function statusOf({ phase, stop, memory, runs }: Firing, sagaLog?: SagaLog): Sag
 }
 
 /** Yields the steps at which the saga is waiting, newest first. */
-function* waitsOf(firing: Firing, sagaLog: SagaLog): Generator<Wait> {
+export function* waitsOf(firing: Firing, sagaLog: SagaLog): Generator<Wait> {
   const { slots, entries } = sagaLog
   const blockedKey = problemOf(firing)?.key
   if (blockedKey && !slots.has(blockedKey)) {

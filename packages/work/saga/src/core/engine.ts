@@ -84,6 +84,7 @@ function switchDirection(pass: Pass): string {
         why: messageCatalog.format('saga.compensationRequested'),
       })
   }
+  if (order === 'cancel') return applyCancel(pass)
   const mayTimeOut =
     graph.timeoutMs > 0 && graph.recover === 'compensate' && sagaLog.turn === undefined
   if (
@@ -100,6 +101,25 @@ function switchDirection(pass: Pass): string {
   if (pass.isCompensating && sagaLog.slots.has(key) && !key.endsWith(undoSuffix))
     return messageCatalog.format('saga.alreadyCompensating', { key, undoKey: key + undoSuffix })
   return order === undefined ? '' : messageCatalog.format('saga.notAtStep', { key, action: order })
+}
+
+/**
+ * Unlike an operator, an application cannot verify that a pivot with an unknown outcome had no
+ * effect. Returns the reason of a refusal.
+ */
+function applyCancel(pass: Pass): string {
+  if (!pass.isCompensating) {
+    const key = pass.engineInput.sagaLog.finalKey(true)
+    if (key !== undefined) return messageCatalog.format('saga.pastPivot', { key })
+    const reason = String(pass.pendingAction!.value)
+    pass.add({
+      is: 'turn',
+      to: 'compensate',
+      why: messageCatalog.format('saga.cancelled', { reason }),
+    })
+  }
+  pass.pendingAction = undefined
+  return ''
 }
 
 /** Returns the final status, if there is one. Called when no step is running or waiting. */

@@ -50,7 +50,8 @@ export type Entry = EntryData & { readonly at: number }
 export interface Signal {
   readonly at: number
   readonly event?: string
-  readonly order?: (typeof operatorActions)[number]
+  /** An application sends `cancel`, with its reason as `value`. Workers of 0.2.0 refuse it. */
+  readonly order?: (typeof operatorActions)[number] | 'cancel'
   /** For an event: the only wait that may consume it. */
   readonly key?: string
   /** The operator who sent the signal. Absent if an application sent it. */

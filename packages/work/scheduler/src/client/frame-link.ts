@@ -64,6 +64,10 @@ export class FrameLink implements Link {
     return this.#caller.poll(exchanges.watch, { job, id }, watchWaitMs)
   }
 
+  query(job: string, text: string): Promise<string> {
+    return this.#caller.bulk(exchanges.query, { job, text }, text.length)
+  }
+
   putJob(request: PutRequest): Promise<boolean> {
     return this.#caller.bulk(exchanges.put, request, request.payload.length)
   }

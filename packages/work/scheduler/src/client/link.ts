@@ -2,6 +2,7 @@
 import { clientIdOf } from '@settee/bolt/internal'
 import { defineModule, type AppContext, type Module } from '@settee/boot/internal'
 import { type Config, type ConfigSchema } from '@settee/kit/internal'
+import type { DurableQueryApi } from '../protocol/durable.ts'
 import { type Link } from '../protocol/worker-api.ts'
 import { executorSettings } from './xxl-settings.ts'
 import { FrameLink } from './frame-link.ts'
@@ -42,7 +43,7 @@ export const jobSettings: Module = defineModule({
 const linkKey = Symbol('scheduler')
 
 interface ConnectionHolder {
-  link?: Link
+  link?: FrameLink
   isStopped: boolean
 }
 
@@ -79,7 +80,7 @@ export function createLink(ctx: AppContext): FrameLink {
   })
 }
 
-export function linkOf(ctx: AppContext): Link {
+export function linkOf(ctx: AppContext): Link & DurableQueryApi {
   const holder = connectionHolderOf(ctx)
   const link = (holder.link ??= createLink(ctx))
   // Nothing else would close a connection that is first requested after the stop.

@@ -21,6 +21,15 @@ export interface DurableApi {
   watch(job: string, id: string): Promise<WatchResult>
 }
 
+export interface DurableQueryApi {
+  /**
+   * Sends a request to the module that understands the entries of `job`, and returns its response.
+   * The request may be repeated. Throws SETTEE_JOB_REFUSED if the control plane has no such module,
+   * or is of release 0.2.0 or older.
+   */
+  query(job: string, text: string): Promise<string>
+}
+
 /** A signal, and when the scheduler received it. */
 export interface StoredSignal {
   readonly at: number

@@ -146,6 +146,7 @@ export const exchanges = {
     struct({ job: text, id: text }),
     struct({ hasEnded: flag, entries: list(text) }),
   ),
+  query: exchange('query', struct({ job: text, text }), text),
   put: exchange('put', putRequest, flag),
   get: exchange('get', managedName, text),
   delete: exchange('delete', managedName, flag),

@@ -20,6 +20,8 @@ interface Watch extends PromiseWithResolvers<void> {
 }
 
 export class Durables {
+  /** The handlers of queries, by the prefix of the job names that they serve, such as `saga:`. */
+  readonly queryHandlers = new Map<string, (job: string, text: string) => Promise<string>>()
   readonly #scheduler: Dependencies
   readonly #watches = new Map<Firing, Watch>()
   /** Signals that are being written to the journal. */
@@ -117,6 +119,12 @@ export class Durables {
     }
     const hasEnded = !this.#isInProgress(firing)
     return { hasEnded, entries: hasEnded ? firing.memory!.entries : [] }
+  }
+
+  async query(job: string, text: string): Promise<string> {
+    const handler = this.queryHandlers.get(job.slice(0, job.indexOf(':') + 1))
+    if (handler !== undefined) return handler(job, text)
+    throw jobError('SETTEE_JOB_REFUSED', `no module of this server answers queries about "${job}"`)
   }
 
   /** Resolves the pending `watch` requests for this firing. */

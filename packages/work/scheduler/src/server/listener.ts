@@ -18,7 +18,7 @@ import type { Receipts } from './receipts.ts'
 export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
-  readonly durables: Pick<Durables, 'save' | 'signal' | 'watch'>
+  readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'check'>
   /**
@@ -69,6 +69,7 @@ function createAnswerer(
     save: ({ token, checkpoint }) => durables.save(worker, token, checkpoint),
     signal: (signal) => durables.signal(allow(signal)),
     watch: (request) => durables.watch(allow(request).job, request.id),
+    query: (request) => durables.query(allow(request).job, request.text),
     enqueue: (call) => receipts.enqueue(allow(call)),
     check: async (call) => receipts.check(allow(call)),
     put: (request) => managedJobs.put(request, rights),
