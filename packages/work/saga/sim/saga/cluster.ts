@@ -5,7 +5,6 @@
  *                                    └ durable state ─► SagaChecker ◄─┘ real effects
  */
 import { silentTracer, sleep, type Clock, type SetteeError } from '@settee/kit'
-import { refuse } from '@settee/saga'
 import { callName, isOver, type Firing } from '@settee/scheduler/internal/module'
 import {
   hosts,
@@ -17,6 +16,7 @@ import {
 import type { RandomSaga, Work } from '../../test/support/random-saga.ts'
 import { BarrierModel, firstRelease, type Release } from '../../test/support/release.ts'
 import { SagaChecker } from '../../test/support/saga-checker.ts'
+import { drawFailure, drawRefusal } from '../../test/support/step-errors.ts'
 
 /** Clocks are read in whole ms. */
 const roundingMs = 5
@@ -195,9 +195,10 @@ export class TestCluster {
         )
       }
       await (world.strikes('endless handlers', 0.05) ? new Promise(() => {}) : sleep(tookMs, clock))
-      if (isRefused) throw refuse('not enough money')
-      if (throws) throw new Error(`the bank has not answered attempt ${step.attempt}`)
-      return checker.resultOf(key, step.attempt)
+      if (!isRefused && !throws) return checker.resultOf(key, step.attempt)
+      const thrown = isRefused ? drawRefusal(chance, leaf) : drawFailure(chance, leaf, step.attempt)
+      checker.onThrown(key, step.attempt, thrown)
+      throw thrown.error
     }
   }
 }

@@ -5,6 +5,8 @@ import { importWith, type SimulateSeed } from '@settee/sim/planted-bug'
 export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
   'no-record-no-compensation': ['saga/src/client/running-step', "if (decision !== 'ask') return decision", "return 'skip'"],
   'doubt-trusts-new-barrier': ['saga/src/core/unrecorded', 'release !== undefined &&', 'false &&'],
+  'declared-error-retried-at-pivot': ['saga/src/core/step-failure', "return { status: 'unknown', error, isHopeless: true }", "return { status: 'unknown', error }"],
+  'listed-error-not-refused': ['saga/src/core/step-failure', 'isRefusal(thrown, refusesOn))', 'isRefusal(thrown, []))'],
   'late-event-dropped': ['saga/src/core/events', 'events.length === 0', 'true'],
   'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
 }

@@ -16,6 +16,8 @@ it(`sagas complete or are fully compensated under faults, for ${seeds.length} se
     'sagas compensated',
     'problems reported',
     'attempts lost',
+    'errors of the kind final',
+    'errors of the kind refusal',
   ])
     assert.ok(met.includes(wanted), wanted)
 })

@@ -9,7 +9,6 @@ import {
   countRange,
   describeError,
   durationRange,
-  findSetteeError,
 } from '@settee/kit/internal'
 import {
   numberOption,
@@ -19,6 +18,7 @@ import {
 } from '@settee/kit/internal'
 import type { StandardSchema } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
+import { classifyFailure, type FailurePolicy } from '../core/step-failure.ts'
 import { badOption, maxErrorLength } from '../errors.ts'
 import { checkEventData } from './check-event.ts'
 import { readsOf } from './reads.ts'
@@ -87,9 +87,15 @@ export interface StepOptions<Seen, Uses, Result> {
   readonly money?: 'debit' | 'credit'
   /**
    * After this many failed attempts, the saga is compensated. If a pivot step may have taken
-   * effect, the step instead keeps being retried and raises an incident. Default 3.
+   * effect, the step instead keeps being retried and raises an incident. An error that the
+   * application has declared with `retryable: false` ends the attempts at once. Default 3.
    */
   readonly maxAttempts?: number
+  /**
+   * The `code` of each error that proves that the attempt had no effect, such as
+   * `['CARD_DECLINED']`. Such an error means the same as `refuse`. Does not apply to `compensate`.
+   */
+  readonly refusesOn?: readonly string[]
   /** Pauses between attempts. Default: 1,000 ms, doubling up to ten minutes. */
   readonly backoff?: Partial<BackoffOptions>
   /** Time limit of one attempt, after which its outcome counts as unknown. Default 300,000. */
@@ -109,6 +115,7 @@ const stepOptionNames = {
   kind: 1,
   money: 1,
   maxAttempts: 1,
+  refusesOn: 1,
   backoff: 1,
   timeoutMs: 1,
 }
@@ -319,27 +326,15 @@ function buildTask(name: string, options: AnyStep): Task {
     throw badOption(`money must be "debit" or "credit", not "${money}"`)
   const { maxAttempts, timeoutMs } = numberOptions('', options, stepNumberOptions, badOption)
   const backoff = backoffOption('backoff', options.backoff, defaultBackoff, badOption)
-  const judge: Action['judge'] = (outcome, _, earlierAttempts) => {
-    if ('result' in outcome) return { status: 'succeeded', writes: { [name]: outcome.result } }
-    const error = describeError(outcome.error, maxErrorLength)
-    if (findSetteeError(outcome.error)?.code === 'SETTEE_SAGA_REFUSED') {
-      // A refusal proves that the step had no effect only if no earlier attempt may have had an
-      // effect. For example, "not enough money" may be caused by an earlier attempt that debited
-      // the money.
-      return {
-        status: earlierAttempts.every(({ status }) => status === 'failed') ? 'failed' : 'unknown',
-        error,
-      }
-    }
-    const attempt = earlierAttempts.length + 1
-    return {
-      status: 'unknown',
-      error,
-      ...(attempt < maxAttempts && {
-        retryMs: Math.ceil(backoffMs(attempt, backoff, systemRandom)),
-      }),
-    }
+  const policy: FailurePolicy = {
+    maxAttempts,
+    refusesOn: refusesOnOf(options),
+    pauseMsAfter: (attempt) => backoffMs(attempt, backoff, systemRandom),
   }
+  const judge: Action['judge'] = (outcome, _, earlierAttempts) =>
+    'result' in outcome
+      ? { status: 'succeeded', writes: { [name]: outcome.result } }
+      : classifyFailure(outcome.error, earlierAttempts, policy)
   const undo: Action = {
     ...ifUnrecordedOf(options),
     name: `compensate ${name}`,
@@ -361,6 +356,15 @@ function buildTask(name: string, options: AnyStep): Task {
     ...(money && { money }),
     ...(compensate && { undo }),
   }
+}
+
+function refusesOnOf({ refusesOn = [] }: AnyStep): readonly string[] {
+  if (
+    Array.isArray(refusesOn) &&
+    refusesOn.every((code) => typeof code === 'string' && code !== '')
+  )
+    return refusesOn
+  throw badOption("refusesOn must be a list of error codes, such as ['CARD_DECLINED']")
 }
 
 function ifUnrecordedOf({ ifUnrecorded }: AnyStep): Pick<Action, 'ifUnrecorded'> {

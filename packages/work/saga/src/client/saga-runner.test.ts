@@ -4,19 +4,21 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { writeValue } from '@settee/bolt/internal'
-import { createManualClock, createSeededRandom, silentTracer } from '@settee/kit'
+import { createManualClock, createSeededRandom, defineErrors, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, StoredSignal } from '@settee/scheduler/internal/durable'
+import { shapeOf } from '../core/engine.ts'
 import { sagaError } from '../errors.ts'
-import { unpackOutline } from '../job.ts'
+import { packOutline, unpackOutline } from '../job.ts'
 import { stateMachine } from '../seata/index.ts'
 import { defineSaga, sagaEvent, type Saga } from './define.ts'
 import { SagaRunner } from './saga-runner.ts'
+import { refuse } from './step.ts'
 
 const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
 
 /** Creates a runner whose start message was delayed by an hour. */
-function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = []) {
+function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = [], at = 0) {
   const clock = createManualClock()
   const api = {
     saved: [] as Checkpoint[],
@@ -25,10 +27,13 @@ function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = 
     async save(_: number, checkpoint: Checkpoint) {
       if (this.isAway) throw sagaError('SETTEE_SAGA_TIMEOUT', 'a temporary error')
       this.saved.push(checkpoint)
-      return { at: hourMs + clock.monotonic(), signals: this.storedSignals.slice(checkpoint.seen) }
+      return {
+        at: at + hourMs + clock.monotonic(),
+        signals: this.storedSignals.slice(checkpoint.seen),
+      }
     },
   }
-  const start = { key: 'one', token: 1, memory: { at: 0, entries, signals: [] } }
+  const start = { key: 'one', token: 1, memory: { at, entries, signals: [] } }
   const attempt = { start, startMs: clock.monotonic(), writeLog() {} } as unknown as Attempt
   const ports = { clock, random: createSeededRandom(1), tracer: silentTracer }
   const runner = new SagaRunner(
@@ -181,4 +186,73 @@ it("a failed step has the root cause, and none of a statement's values", async (
   const log = JSON.stringify([await ended, api.saved])
   assert.match(log, /not stored: duplicate key/)
   assert.doesNotMatch(log, /4111/)
+})
+
+const shopError = defineErrors({
+  DECLINED: { retryable: false, summary: '' },
+  BUSY: { retryable: true, summary: '' },
+})
+const declined = shopError('DECLINED', 'declined')
+const busy = shopError('BUSY', 'busy')
+const violation = new Error('failed', {
+  cause: Object.assign(new Error('check'), { code: '23514' }),
+})
+
+/** Returns the calls of a saga whose step throws these errors, and then the last one again. */
+async function callsAfter(
+  errors: readonly unknown[],
+  options: { kind?: 'pivot'; refusesOn?: string[] },
+) {
+  const calls: string[] = []
+  const saga = defineSaga('it')
+    .step('reserve', { run() {}, compensate: () => calls.push('release') })
+    .step('charge', {
+      ...options,
+      ...(options.kind === undefined && { compensate: () => calls.push('refund') }),
+      backoff: { jitter: 0 },
+      run(_, { attempt }) {
+        calls.push('charge')
+        throw errors[Math.min(attempt, errors.length) - 1]
+      },
+    })
+  const entries: string[] = []
+  for (let nowMs = 0; ;) {
+    const { api, ended } = runnerOf(saga, undefined, [...entries], nowMs)
+    const { entries: last, wakeAt, trouble: problem } = await ended
+    entries.push(...api.saved.flatMap((one) => one.entries), ...last)
+    if (problem !== '') calls.push('incident')
+    if (problem !== '' || wakeAt === 0) return calls.join(' ')
+    nowMs = wakeAt
+  }
+}
+
+it('the error of a step decides whether it is retried and compensated', async () => {
+  const own = sagaError('SETTEE_SAGA_BAD_OPTION', 'own', { cause: declined })
+  const refusesOn = ['DECLINED', '23514']
+  const exhausted = 'charge charge charge refund release'
+  for (const [errors, options, expected] of [
+    [[declined], {}, 'charge refund release'],
+    [[new Error('wrapped', { cause: declined })], {}, 'charge refund release'],
+    [[declined], { kind: 'pivot' }, 'charge incident'],
+    [[busy], {}, exhausted],
+    [[own], { refusesOn }, exhausted],
+    [[null], { refusesOn }, exhausted],
+    [[Object.assign(new Error('foreign'), { code: 'X', retryable: false })], {}, exhausted],
+    [[declined], { refusesOn }, 'charge release'],
+    [[violation], { refusesOn }, 'charge release'],
+    [[declined], { refusesOn, kind: 'pivot' }, 'charge release'],
+    [[busy, declined], { refusesOn }, 'charge charge refund release'],
+    [[busy, declined], { refusesOn, kind: 'pivot' }, 'charge charge incident'],
+    [[busy, refuse('no')], { kind: 'pivot' }, 'charge charge incident'],
+  ] as const)
+    assert.equal(await callsAfter(errors, options), expected, JSON.stringify([errors, options]))
+})
+
+it('refusesOn must be a list of codes, and is not part of the shape or the outline', () => {
+  const define = (refusesOn?: unknown) =>
+    defineSaga('it').step('a', { kind: 'pivot', run() {}, refusesOn: refusesOn as string[] }).graph
+  assert.equal(shapeOf(define(['DECLINED'])), shapeOf(define()))
+  assert.equal(packOutline(define(['DECLINED'])), packOutline(define()))
+  for (const bad of ['DECLINED', [undefined], [''], [declined], null])
+    assert.throws(() => define(bad), { code: 'SETTEE_SAGA_BAD_OPTION' })
 })

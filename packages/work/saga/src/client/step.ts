@@ -29,8 +29,9 @@ export interface Step<Uses = undefined> extends Pick<Run, 'log' | 'fencingToken'
 }
 
 /**
- * Creates the error for a step that certainly had no effect and must not be retried. After any
- * other error the outcome is unknown, so the step is retried and, if the saga fails, compensated.
+ * Creates the error for a step that certainly had no effect and must not be retried. After any other
+ * error that the step does not list in `refusesOn`, the outcome is unknown, so the step is
+ * compensated if the saga fails.
  *
  * ```ts
  * if (balance < amount) throw refuse('not enough money')

@@ -19,6 +19,9 @@ export interface Leaf {
   readonly ms: number
   /** The event of a wait. */
   readonly event: string
+  readonly maxAttempts: number
+  /** The error codes that a step lists as refusals. */
+  readonly refusesOn: readonly string[]
   /** The states that must end before this one starts. */
   readonly before: readonly Leaf[]
 }
@@ -84,7 +87,10 @@ export class RandomSaga {
     const { name, before } = place
     const kind = chance.pick(before.length < 2 ? early : late)
     const ms = kind === 'wait' && chance.happens(0.3) ? 0 : chance.pick([600, 1500, 4000])
-    const leaf = { ...place, kind, ms, event: kind === 'wait' ? chance.pick(['paid', 'sent']) : '' }
+    const event = kind === 'wait' ? chance.pick(['paid', 'sent']) : ''
+    const refusesOn = chance.pick([[], ['DECLINED'], ['DECLINED', 'BUSY']])
+    const maxAttempts = chance.integer(1, 3)
+    const leaf = { ...place, kind, ms, event, refusesOn, maxAttempts }
     const limit = ms > 0 && { timeoutMs: ms }
     this.leaves.push(leaf)
     if (kind === 'sleep') return chain.sleep(name, ms)
@@ -98,7 +104,8 @@ export class RandomSaga {
       run,
       ...limit,
       ...(kind === 'compensable' ? { compensate: run } : { kind }),
-      maxAttempts: chance.integer(1, 3),
+      maxAttempts,
+      refusesOn,
       backoff: { minMs: 200, jitter: 0 },
     })
   }

@@ -13,6 +13,7 @@ import type { Entry, Signal } from '../../src/core/saga-log.ts'
 import type { Problem } from '../../src/core/pass.ts'
 import { messageCatalog } from '../../src/message-catalog.ts'
 import type { RandomSaga, Leaf } from './random-saga.ts'
+import type { StepError } from './step-errors.ts'
 
 type End = Extract<Entry, { is: 'end' }>
 type World = Pick<SeededWorld<never>, 'check' | 'count' | 'counts' | 'nowMs' | 'trace'>
@@ -23,6 +24,12 @@ class Course {
   readonly tokens: number[] = []
   readonly called = new Set<number>()
   readonly results = new Map<number, { readonly value: unknown; readonly atMs: number }>()
+  readonly errors = new Map<number, StepError>()
+  /** How many attempts are known to have had no effect. */
+  failedCount = 0
+  /** How many attempts followed an error that ends the attempts. */
+  forcedCount = 0
+  hasEndedAttempts = false
   hasHappened = false
   until = 0
   /** The last end, and the end that lets the saga continue. */
@@ -135,6 +142,10 @@ export class SagaChecker {
     this.#judge()
   }
 
+  onThrown(key: string, attempt: number, thrown: StepError): void {
+    this.#of(key).errors.set(attempt, thrown)
+  }
+
   /** Returns a different result for each attempt. */
   resultOf(key: string, attempt: number): unknown {
     const value = { key, amount: BigInt(attempt) }
@@ -153,7 +164,7 @@ export class SagaChecker {
       this.#check(this.#of(entry.key).goodEnd === undefined, 'a successful step is not repeated')
     }
     if (entry.is === 'begin') {
-      this.#of(entry.key).tokens.push(token)
+      this.#onBegin(entry.key, token)
       this.#check(
         entry.key.endsWith('!undo') === (this.#turnedBy !== undefined),
         'a saga never runs forward and compensates concurrently',
@@ -163,6 +174,39 @@ export class SagaChecker {
     else if (entry.is === 'turn') this.#onTurn(entry.why)
     else if (entry.is === 'finish') this.#world.count(`sagas ${(this.verdict = entry.verdict)}`)
     this.#judge()
+  }
+
+  #onBegin(key: string, token: number): void {
+    const course = this.#of(key)
+    course.tokens.push(token)
+    if (!course.hasEndedAttempts) return
+    course.hasEndedAttempts = false
+    const requests = this.#signals.filter((one) => one.order === 'forward' && one.key === key)
+    this.#check(
+      ++course.forcedCount <= requests.length,
+      'only an operator retries a step after a refusal or an error that is not retryable',
+    )
+  }
+
+  #onStepFailed({ key, maxAttempts }: Leaf, { status, error, retryMs }: End): void {
+    const course = this.#of(key)
+    const attempt = course.tokens.length
+    const thrown = course.errors.get(attempt)
+    // The attempt may have timed out before it threw.
+    const meaning =
+      thrown !== undefined && thrown.error.message === error ? thrown.meaning : 'temporary'
+    const hadNoEffect = meaning === 'refusal' && course.failedCount === attempt - 1
+    this.#check(
+      status === (hadNoEffect ? 'failed' : 'unknown'),
+      'the outcome of an error is unknown, unless every attempt was refused',
+    )
+    this.#check(
+      (retryMs !== undefined) === (meaning === 'temporary' && attempt < maxAttempts),
+      'a step uses its remaining attempts only after a temporary error',
+    )
+    if (hadNoEffect) course.failedCount++
+    course.hasEndedAttempts = meaning !== 'temporary'
+    this.#world.count(`errors of the kind ${meaning}`)
   }
 
   #onRefused(index: number): void {
@@ -212,7 +256,7 @@ export class SagaChecker {
     if (leaf === undefined) return
     if (leaf.kind === 'sleep' || leaf.kind === 'wait')
       return this.#onRested(leaf, writes?.[leaf.name])
-    if (status !== 'succeeded') return
+    if (status !== 'succeeded') return this.#onStepFailed(leaf, end)
     const result = course.results.get(course.tokens.length)
     this.#check(
       isDeepStrictEqual(writes, { [leaf.name]: result?.value }),
