@@ -3,7 +3,12 @@
  * providers, so discovery has two steps: it reads the classes first, and binds the instances later.
  */
 import type { ModulesContainer } from '@nestjs/core'
-import { applicationContext, defineModule, type Module } from '@settee/boot/internal'
+import {
+  applicationContext,
+  defineModule,
+  type AppContext,
+  type Module,
+} from '@settee/boot/internal'
 import { isSetteeError } from '@settee/kit/internal'
 import { isObservable, lastValueFrom } from 'rxjs'
 import {
@@ -15,8 +20,9 @@ import {
   type HandlerDeclaration,
   type MethodKey,
 } from './declarations.ts'
-import { badDecorator, nestError } from './errors.ts'
+import { badDecorator, badOption, nestError } from './errors.ts'
 import { injections } from './injection.ts'
+import { providerRequestsOf, type Token } from './saga-providers.ts'
 
 export type NestModule = ModulesContainer extends Map<string, infer Value> ? Value : never
 /** Nest's record of one provider or controller. */
@@ -71,6 +77,7 @@ export class Discovery {
   readonly usedTokens: Set<symbol> = new Set()
   readonly #modules: ModulesContainer
   readonly #ownModule: NestModule
+  readonly #runtimeToken: symbol
   readonly #providers: HandlerProvider[] = []
   readonly #resources = new Set<string>()
 
@@ -78,14 +85,14 @@ export class Discovery {
   constructor(modules: ModulesContainer, ownModule: NestModule, runtimeToken: symbol) {
     this.#modules = modules
     this.#ownModule = ownModule
+    this.#runtimeToken = runtimeToken
     for (const wrapper of listWrappers(modules)) {
       const { tokens, resources } = declarationsOf(prototypeOf(wrapper))
       const injected = (wrapper.inject ?? []).map((one) =>
         typeof one === 'object' ? one.token : one,
       )
       for (const token of [...tokens, ...injected]) {
-        const isOwn = ownModule.providers.get(token)?.inject?.[0] === runtimeToken
-        if (isOwn && typeof token === 'symbol' && injections.has(token)) this.usedTokens.add(token)
+        if (typeof token === 'symbol' && this.#isOwnToken(token)) this.usedTokens.add(token)
       }
       for (const resource of resources) this.#resources.add(resource)
     }
@@ -93,6 +100,12 @@ export class Discovery {
       for (const wrapper of providers.values()) this.#addProvider(wrapper, metatype.name, false)
       for (const wrapper of controllers.values()) this.#addProvider(wrapper, metatype.name, true)
     }
+  }
+
+  /** Whether Settee provides the token, and no test has overridden it. */
+  #isOwnToken(token: symbol): boolean {
+    const provider = this.#ownModule.providers.get(token)
+    return injections.has(token) && provider?.inject?.[0] === this.#runtimeToken
   }
 
   #addProvider(wrapper: Wrapper, moduleName: string, isController: boolean): void {
@@ -133,6 +146,7 @@ export class Discovery {
       name: 'nestjs',
       summary: 'Creates what the providers of NestJS inject.',
       create: (ctx) => {
+        providerRequestsOf(ctx).isInNest = true
         for (const { create } of used) create(applicationContext(ctx))
         // Rules can then name a resource before its first call.
         for (const resource of this.#resources) ctx.guard.around(resource, 'local', () => {})
@@ -171,6 +185,31 @@ export class Discovery {
           Reflect.set(instance, key, this.#ownModule.providers.get(token)!.instance)
       }
     }
+  }
+
+  /** Returns a provider for the steps of a saga. Do not call it before the init hooks. */
+  findProvider(ctx: AppContext, token: Token): unknown {
+    // Nest has only a lazy value for a token that no provider injects. It would hide a missing
+    // resource until a step runs.
+    if (typeof token === 'symbol' && this.#isOwnToken(token) && !this.usedTokens.has(token))
+      return injections.get(token)!.create(applicationContext(ctx))
+    const subject = `"${typeof token === 'function' ? token.name : String(token)}" in fromProviders()`
+    const wrappers = [...this.#modules.values()].flatMap(
+      ({ providers }) => providers.get(token) ?? [],
+    )
+    if (wrappers.length === 0)
+      throw badOption(
+        `${subject} is not a provider; list it in the providers of a module that is not loaded lazily`,
+      )
+    if (!wrappers.every(isSingleton))
+      throw badOption(
+        `${subject} must be a singleton, but it is transient or request-scoped, or depends on a request-scoped provider`,
+      )
+    if (new Set(wrappers.map(({ instance }): unknown => instance)).size > 1)
+      throw badOption(
+        `${subject} has a different value in several modules; provide it once, and export it`,
+      )
+    return wrappers[0]!.instance
   }
 
   /** Describes the handlers of loaded classes that the application does not provide. */

@@ -18,6 +18,7 @@ export {
   SETTEE_SAGAS,
   SETTEE_TRANSACTIONS,
   type Client,
+  type ResourceValue,
   type SettingsOf,
 } from './injection.ts'
 export {
@@ -29,6 +30,7 @@ export {
 export { SetteeModule, type SetteeModuleAsyncOptions } from './module.ts'
 export { toHttpException, TrustsCaller, type HttpOptions } from './routes.ts'
 export type { SetteeModuleOptions } from './runtime.ts'
+export { fromProviders, type ProviderTokens } from './saga-providers.ts'
 export {
   atTypeOrm,
   type AtTypeOrmOptions,

@@ -23,6 +23,10 @@ export type Client<Of extends Contract> = ClientOf<Of['methods']>
 /** The type of injected settings: `SettingsOf<typeof shopSettings>`. */
 export type SettingsOf<Of extends SettingsModule<ConfigSchema>> = ReturnType<Of['of']>
 
+/** The type of an injected resource: `ResourceValue<typeof database>`. */
+export type ResourceValue<Of extends Resource<unknown>> =
+  Of extends Resource<infer Value> ? Value : never
+
 /** A decorator for a constructor parameter or a property. */
 export type InjectDecorator = ParameterDecorator & PropertyDecorator
 

@@ -18,6 +18,7 @@ import { badOption } from './errors.ts'
 import { watchConstruction, watchInitHooks } from './failed-bootstrap.ts'
 import type { Launcher } from './launcher.ts'
 import { connectRoutes, prepareExpressRoutes, type HttpOptions } from './routes.ts'
+import { providerRequestsOf } from './saga-providers.ts'
 
 /** The options of `SetteeModule.forRoot`. */
 export interface SetteeModuleOptions extends ApplicationOptions {
@@ -147,6 +148,8 @@ export class Runtime {
     if (this.#phase !== 'constructing') return
     this.#phase = 'initializing'
     this.discovery.bindInstances()
+    const { context, discovery } = this
+    providerRequestsOf(context).fill((token) => discovery.findProvider(context, token))
     watchInitHooks(listInstances(this.#host.modules), async () => {
       if (this.#phase === 'initializing') await this.#stop()
     })
