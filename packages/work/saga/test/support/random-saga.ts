@@ -88,8 +88,8 @@ export class RandomSaga {
     const kind = chance.pick(before.length < 2 ? early : late)
     const ms = kind === 'wait' && chance.happens(0.3) ? 0 : chance.pick([600, 1500, 4000])
     const event = kind === 'wait' ? chance.pick(['paid', 'sent']) : ''
-    const refusesOn = chance.pick([[], ['DECLINED'], ['DECLINED', 'BUSY']])
-    const maxAttempts = chance.integer(1, 3)
+    const refusesOn = ['BUSY', 'DECLINED'].slice(0, this.#count % 3)
+    const maxAttempts = kind === 'sleep' || kind === 'wait' ? 0 : chance.integer(1, 3)
     const leaf = { ...place, kind, ms, event, refusesOn, maxAttempts }
     const limit = ms > 0 && { timeoutMs: ms }
     this.leaves.push(leaf)

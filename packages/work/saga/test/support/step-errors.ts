@@ -28,7 +28,7 @@ export function drawRefusal(chance: Chance, { refusesOn }: Leaf): StepError {
 /** Draws the error of an attempt that may have had an effect. */
 export function drawFailure(chance: Chance, { refusesOn }: Leaf, attempt: number): StepError {
   const message = `the bank has not confirmed attempt ${attempt}`
-  const code = chance.pick(['', '', 'DECLINED', 'BUSY', 'SETTEE_BANK_CLOSED'] as const)
+  const code = chance.pick(['', 'DECLINED', 'DECLINED', 'BUSY', 'SETTEE_BANK_CLOSED'] as const)
   if (code === '' || refusesOn.includes(code))
     return { error: new Error(message), meaning: 'temporary' }
   return {
