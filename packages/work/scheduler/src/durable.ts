@@ -1,7 +1,6 @@
 /** Internal exports for the application side of `@settee/saga`. They are not a stable API. */
 import { endedProblem, type DurableApi, type StoredSignal } from './protocol/durable.ts'
 
-export { transactions } from '@settee/tx/internal/client'
 export {
   BarrierCallTracker,
   interceptBarrier,
@@ -9,7 +8,7 @@ export {
 } from '@settee/tx/internal/resource'
 // The deprecated names of the three above.
 export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'
-export { defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
+export { jobClientOf, type SignalBranches } from './client/jobs.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { checkId, checkPayload } from './protocol/call.ts'

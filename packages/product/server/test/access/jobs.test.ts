@@ -67,7 +67,10 @@ describe('access rules for jobs', { concurrency: 2 }, () => {
   })
 
   test('reading, listing and cancelling sagas need the right enqueue', async (t) => {
-    const { startService } = await startSite(t, { jobs: { 'saga:pay': { enqueue: ['order'] } } })
+    const { startService } = await startSite(t, {
+      jobs: { 'saga:pay': { enqueue: ['order'] } },
+      resources: { '*': { register: [] }, 'job:order': { register: ['order'] } },
+    })
     const paid = sagaEvent('paid')
     const pay = defineSaga('pay').waitFor('payment', paid)
     const { clients: order } = await startService('order', connect)
@@ -81,6 +84,8 @@ describe('access rules for jobs', { concurrency: 2 }, () => {
       () => other.tx.run({ name: 'pay' }, () => other.signal(pay, 'a', paid, undefined)),
     ]
     for (const call of calls) await assert.rejects(call, denied)
+    // The rule for the resource of jobs covers signals too.
+    await order.tx.run({ name: 'pay' }, () => order.signal(pay, 'a', paid, undefined))
     assert.equal((await order.list(pay)).items.length, 1)
   })
 

@@ -5,7 +5,7 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import { hash53, isSetteeError, type Clock } from '@settee/kit/internal'
-import type { JoinOptions } from '@settee/scheduler/internal/durable'
+import type { SignalBranches } from '@settee/scheduler/internal/durable'
 import type { Refusal, Responses } from '../client-protocol.ts'
 import { sagaError } from '../errors.ts'
 import { unlessAborted } from './deadline.ts'
@@ -21,7 +21,7 @@ export interface Delivery extends SignalCall {
   readonly awaitsStartUntil: number
 }
 
-export type Join = (delivery: Delivery, options: JoinOptions) => Promise<unknown>
+export type Join = SignalBranches['join']
 
 export interface OutboxRequest extends SignalCall, Pick<Delivery, 'isCancel' | 'mayBeUnused'> {
   /** Whether the same transaction starts the saga. */
@@ -53,15 +53,14 @@ export class Outbox {
     if (checked?.refusal !== undefined || checked?.isDuplicate) return checked
     const name = job.split('@', 1)[0]!
     const awaitsStartUntil = checked ? 0 : Math.floor(this.#clock.now()) + startTimeoutMs
-    await this.#join(
-      { version, ...fields, text: Buffer.from(text).toString('base64'), awaitsStartUntil },
-      {
-        summary: `${isCancel ? 'cancel' : 'signal'} ${name} with id ${id}`,
-        orderKey: `saga:${hash53(`${name} ${id}`)}`,
-        lane: name,
-        requiredRight: ['enqueue', name],
-      },
-    )
+    const base64 = Buffer.from(text).toString('base64')
+    const delivery: Delivery = { version, ...fields, text: base64, awaitsStartUntil }
+    await this.#join(delivery, {
+      summary: `${isCancel ? 'cancel' : 'signal'} ${name} with id ${id}`,
+      orderKey: `saga:${hash53(`${name} ${id}`)}`,
+      lane: name,
+      requiredRight: ['enqueue', name],
+    })
     return {}
   }
 

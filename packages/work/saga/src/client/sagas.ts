@@ -1,8 +1,7 @@
 /** The saga client of any application. Only `start` is here; the rest is loaded with the client. */
 import type { AppContext } from '@settee/boot/internal'
 import { currentContext, remember, trackWork } from '@settee/kit/internal'
-import { jobs } from '@settee/scheduler/internal'
-import { defineBranch, transactions } from '@settee/scheduler/internal/durable'
+import { jobClientOf } from '@settee/scheduler/internal/durable'
 import { jobNameOf } from '../job.ts'
 import type { Sagas } from './client-types.ts'
 import type { Delivery } from './outbox.ts'
@@ -23,15 +22,12 @@ const maxTrackedStarts = 10_000
  */
 export function sagas(ctx: AppContext): Sagas {
   return ctx.share(sagasKey, () => {
-    const { enqueue } = jobs(ctx)
+    const { jobs, signals } = jobClientOf(ctx)
     const starts = new Map<string, true>()
-    const join = defineBranch<Delivery>(transactions(ctx), {
-      name: `saga:${ctx.identity.name}`,
-      confirm: async (delivery) => (await loading).confirm(delivery),
-    })
+    signals.confirm = async (delivery: Delivery) => (await loading).confirm(delivery)
     let client: SagaClient | undefined
     const loading: Promise<SagaClient> = import('./saga-client.ts').then(
-      ({ SagaClient }) => (client = new SagaClient(ctx, join, starts)),
+      ({ SagaClient }) => (client = new SagaClient(ctx, signals.join, starts)),
     )
     const call = (name: Exclude<keyof Sagas, 'start'>, args: unknown[]): never => {
       const run = (loaded: SagaClient) =>
@@ -42,7 +38,7 @@ export function sagas(ctx: AppContext): Sagas {
       start({ graph }, input, options) {
         const { xid } = currentContext()
         const job = { name: jobNameOf(graph) }
-        const started = enqueue(job, input === undefined ? [] : [input], options)
+        const started = jobs.enqueue(job, input === undefined ? [] : [input], options)
         if (xid === undefined) return started
         return started.then((result) => {
           remember(starts, maxTrackedStarts, `${xid} ${graph.name} ${result.id}`, true)

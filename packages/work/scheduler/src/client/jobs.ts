@@ -15,10 +15,11 @@ import {
 } from '@settee/kit/internal'
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { transactions } from '@settee/tx/internal/client'
-import { defineBranch } from '@settee/tx/internal/resource'
+import { defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
+import type { SignalCall } from '../protocol/durable.ts'
 import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
 import { encodeJobTrace } from './job-trace.ts'
@@ -101,15 +102,33 @@ const maxTrackedIds = 10_000
  * ```
  */
 export function jobs(ctx: AppContext): Jobs {
-  return ctx.share(jobsKey, () => ({ value: createJobs(ctx), instance: {} }))
+  return jobClientOf(ctx).jobs
 }
 
-function createJobs(ctx: AppContext): Jobs {
+/**
+ * The branches that carry signals to durable firings. They belong to the resource of enqueues, so
+ * that the same access rules protect them. A context has a `signalId` and no `payload`, so a
+ * process of release 0.2.0 fails to confirm it, and the coordinator tries again.
+ */
+export interface SignalBranches {
+  join: (context: SignalCall, options: JoinOptions) => Promise<unknown>
+  /** Set by the client that sends the signals. */
+  confirm?: (context: never) => Promise<void>
+}
+
+export function jobClientOf(ctx: AppContext): { jobs: Jobs; signals: SignalBranches } {
+  return ctx.share(jobsKey, () => {
+    const signals = {} as SignalBranches
+    return { value: { jobs: createJobs(ctx, signals), signals }, instance: {} }
+  })
+}
+
+function createJobs(ctx: AppContext, signals: SignalBranches): Jobs {
   const { tracer } = ctx
   const schedulerClient = linkOf(ctx)
   const idPrefix = `${randomBytes(9).toString('hex')}-`
   let count = 0
-  const enqueueInTransaction = defineEnqueueBranch(ctx, schedulerClient)
+  const enqueueInTransaction = defineEnqueueBranch(ctx, schedulerClient, signals)
 
   async function enqueue(
     jobOrName: Job<unknown> | string,
@@ -164,11 +183,16 @@ function createJobs(ctx: AppContext): Jobs {
 function defineEnqueueBranch(
   ctx: AppContext,
   schedulerClient: Link,
+  signals: SignalBranches,
 ): (call: Call, xid: string, isIdGiven: boolean) => Promise<EnqueueVerdict> {
   // The branch stores the payload as base64, because JSON nested in JSON can double in size.
-  const registerBranch = defineBranch<Call>(transactions(ctx), {
+  const registerBranch = defineBranch<Call | SignalCall>(transactions(ctx), {
     name: `job:${ctx.identity.name}`,
     async confirm(call) {
+      if ('signalId' in call) {
+        if (signals.confirm) return signals.confirm(call as never)
+        throw badOption('call sagas(ctx) while the application starts')
+      }
       const payload = Buffer.from(call.payload, 'base64').toString()
       const verdict = await schedulerClient.enqueue({ ...call, payload })
       // Another enqueue has used the id since the check. The caller has already returned and cannot
@@ -180,6 +204,7 @@ function defineEnqueueBranch(
         )
     },
   })
+  signals.join = registerBranch
   /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
   const contentHashes = new Map<string, number>()
   const precheck = createPrecheck(ctx.clock, (job) =>
