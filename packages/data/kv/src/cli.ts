@@ -19,7 +19,7 @@ import {
   restoreOptions,
   serveOptions,
   throwWithFlagNames,
-} from './cli/options.ts'
+} from './options.ts'
 import { quoteIfNeeded, renderKeys, renderLocks, renderStatus } from './cli/output.ts'
 import { connect, describeKey, encodeValue, listKeys, listLocks } from './admin/reports.ts'
 import { readStoreStatus } from './admin/reports.ts'

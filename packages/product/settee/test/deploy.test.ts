@@ -8,6 +8,7 @@ import { until } from '@settee/test-support/until'
 import { TestCluster } from '@settee/cluster/internal/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { parseConfig } from '@settee/kit'
+import { serveOptions } from '@settee/kv/internal/options'
 import { createControlPlane } from '@settee/server'
 import { serverOptions } from '../src/commands/control-plane.ts'
 import { fullHelp } from '../src/help.ts'
@@ -60,7 +61,11 @@ test('every variable, error code, flag and command that is named exists', async 
   const ofOthers =
     /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
-    assert.ok(key in settings || key in serverOptions || key in application.settings, `--${key}`)
+    const schemas = [settings, serverOptions, application.settings, serveOptions]
+    assert.ok(
+      schemas.some((schema) => key in schema),
+      `--${key}`,
+    )
   }
 
   const help = await fullHelp()
@@ -118,8 +123,8 @@ test('a node has the documented listeners and metrics, and stays alive without i
   const reference = read('docs/reference/metrics.md')
   // `settee_default` is the Compose network, and `settee_cluster` a label of the targets.
   for (const [name] of find(all, /\b(settee_(?!default|cluster\b)\w+)/g)) {
-    // This counter has no series until a saga ends. The reference is generated from the code.
-    if (name === 'settee_saga_ended_total') assert.ok(reference.includes(`| \`${name}\``))
+    // A node has no such series until a saga ends, and none of a key-value store. The reference is generated from the code.
+    if (/^settee_(saga_ended|kv_)/.test(name)) assert.ok(reference.includes(`| \`${name}\``))
     else assert.ok(new RegExp(`^${name}[ {]`, 'm').test(metrics), name)
   }
 

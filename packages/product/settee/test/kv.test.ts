@@ -51,7 +51,7 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
     [`backup ${join(files, 'backup')} ${withFile('right')}`]: /Saved 2 keys/,
     [`list ${withFile('wrong')}`]: /same --token/,
     [`list ${withFile('missing')}`]: /--token-file: .*missing/,
-    [`list --token-file=${join(files, 'right')}`]: /--token and --token-file are both set/,
+    [`list --token-file=${join(files, 'right')}`]: /--token .* and --token-file .* are both set/,
   }
   const script = join(import.meta.dirname, 'support', 'commands-process.ts')
   const lines = Object.keys(expected).map((line) => `kv ${line}`)

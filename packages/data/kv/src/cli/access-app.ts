@@ -4,7 +4,7 @@ import { access } from '@settee/access/internal/module'
 import { createApp, defineModule, tlsSettings, type RunningApp } from '@settee/boot/internal'
 import { dynamicSettings } from '@settee/config/internal'
 import { Secret, type Logger } from '@settee/kit/internal'
-import type { ServeOptions } from './options.ts'
+import type { ServeOptions } from '../options.ts'
 
 /**
  * It is an application of its own, because its token need not be the store's.

@@ -4,7 +4,7 @@ import { printError } from '@settee/boot/internal/cli'
 import { messageOf, openAccess, Secret, type Access, type Logger } from '@settee/kit/internal'
 import { observeAlone } from '@settee/observe/internal/module'
 import type { NodeMonitor } from '../server/monitor.ts'
-import { appOptions, nameFlags, type ServeOptions } from './options.ts'
+import { appOptions, nameFlags, type ServeOptions } from '../options.ts'
 
 const report = (level: string) => (message: unknown) =>
   printError(`${new Date().toISOString()} ${level} ${nameFlags(messageOf(message))}`)

@@ -1,7 +1,7 @@
 /** Reads the flags that name a node, its folder and the members. */
 import { usageError } from '@settee/boot/internal/cli'
 import { parseRaftUrl, type RaftNodeOptions } from '@settee/raft/internal'
-import type { ServeOptions } from './options.ts'
+import type { ServeOptions } from '../options.ts'
 
 export type NodeFlags = Pick<ServeOptions, 'data' | 'kv.name' | 'kv.url'> & {
   readonly host?: string

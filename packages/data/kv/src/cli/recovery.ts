@@ -12,8 +12,8 @@ import { readFolder, recoverKvStore, useStoreFolder } from '../recovery/recover.
 import { restoreKvStore } from '../recovery/restore.ts'
 import { checkSource, type NewHistory, type SourceSummary } from '../recovery/rewrite.ts'
 import { readNodeFlags } from './node-flags.ts'
-import { nameFlags } from './options.ts'
-import type { backupOptions, recoverOptions, restoreOptions } from './options.ts'
+import { nameFlags } from '../options.ts'
+import type { backupOptions, recoverOptions, restoreOptions } from '../options.ts'
 
 const onProgress = (message: string): void => printError(message)
 const report = (message: unknown): void => printError(nameFlags(messageOf(message)))

@@ -5,7 +5,7 @@ import { startKvNode, type KvNode, type KvServerOptions } from '../server/server
 import { startAccessApp } from './access-app.ts'
 import { startNodeApp } from './node-app.ts'
 import { readNodeFlags } from './node-flags.ts'
-import { readLimitFlags, type ServeOptions } from './options.ts'
+import { readLimitFlags, type ServeOptions } from '../options.ts'
 
 /** Resolves after SIGTERM or Ctrl-C, and rejects if the node fails. */
 export async function serve(options: ServeOptions): Promise<void> {

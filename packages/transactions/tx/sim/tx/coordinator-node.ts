@@ -233,6 +233,8 @@ export class CoordinatorNode {
     )
     const facade = {
       remoteAddress,
+      // A client without a certificate.
+      socket: {},
       get isOpen() {
         return connection.isOpen(1)
       },

@@ -2,8 +2,8 @@
 import { processSettings, tlsSettings, tokenSettings } from '@settee/boot/internal'
 import { booleanOption } from '@settee/boot/internal/cli'
 import { isSetteeError, type Config } from '@settee/kit/internal'
-import { defaultLimits, defaultMaxWaiters, defaultMaxWatches } from '../server/limits.ts'
-import type { KvServerOptions } from '../server/server.ts'
+import { defaultLimits, defaultMaxWaiters, defaultMaxWatches } from './server/limits.ts'
+import type { KvServerOptions } from './server/server.ts'
 
 const text = (summary: string) => ({ type: 'string', default: '', summary }) as const
 const secret = (summary: string) => ({ type: 'secret', default: '', summary }) as const
