@@ -10,7 +10,7 @@ export const shopErrors = {
     summary: 'The bank or the courier company rejected the request.',
   },
   SHOP_NO_ANSWER: {
-    retryable: false,
+    retryable: true,
     summary: 'The bank or the courier company did not respond, so the outcome is unknown.',
   },
   SHOP_NOT_SETTLED: { retryable: false, summary: 'The job that pays the sellers is stuck.' },

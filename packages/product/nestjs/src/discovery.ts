@@ -174,8 +174,11 @@ export class Discovery {
     )
   }
 
-  /** Checks the constructed providers, and connects those that Nest has not constructed itself. */
-  bindInstances(): void {
+  /**
+   * Checks the constructed providers, connects those that Nest has not constructed itself, and gives
+   * the sagas of `ctx` their providers.
+   */
+  bindInstances(ctx?: AppContext): void {
     for (const provider of this.#providers) checkProvider(provider)
     for (const instance of listInstances(this.#modules)) {
       this.checkInstance(instance)
@@ -185,10 +188,11 @@ export class Discovery {
           Reflect.set(instance, key, this.#ownModule.providers.get(token)!.instance)
       }
     }
+    if (ctx) providerRequestsOf(ctx).fill((token) => this.#findProvider(ctx, token))
   }
 
-  /** Returns a provider for the steps of a saga. Do not call it before the init hooks. */
-  findProvider(ctx: AppContext, token: Token): unknown {
+  /** Returns a provider for the steps of a saga. */
+  #findProvider(ctx: AppContext, token: Token): unknown {
     // Nest has only a lazy value for a token that no provider injects. It would hide a missing
     // resource until a step runs.
     if (typeof token === 'symbol' && this.#isOwnToken(token) && !this.usedTokens.has(token))

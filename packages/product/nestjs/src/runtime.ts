@@ -18,7 +18,6 @@ import { badOption } from './errors.ts'
 import { watchConstruction, watchInitHooks } from './failed-bootstrap.ts'
 import type { Launcher } from './launcher.ts'
 import { connectRoutes, prepareExpressRoutes, type HttpOptions } from './routes.ts'
-import { providerRequestsOf } from './saga-providers.ts'
 
 /** The options of `SetteeModule.forRoot`. */
 export interface SetteeModuleOptions extends ApplicationOptions {
@@ -147,9 +146,7 @@ export class Runtime {
     // A test may initialise both its module and its application.
     if (this.#phase !== 'constructing') return
     this.#phase = 'initializing'
-    this.discovery.bindInstances()
-    const { context, discovery } = this
-    providerRequestsOf(context).fill((token) => discovery.findProvider(context, token))
+    this.discovery.bindInstances(this.context)
     watchInitHooks(listInstances(this.#host.modules), async () => {
       if (this.#phase === 'initializing') await this.#stop()
     })

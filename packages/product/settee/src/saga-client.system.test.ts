@@ -159,7 +159,7 @@ it('list() pages, and filters by status and by awaited event', async () => {
     const rest = next === undefined ? '' : await ids({ ...options, cursor: next })
     return items.map(({ id }) => id).join('') + rest
   }
-  assert.equal([...(await ids({}))].sort().join(''), 'abcdef')
+  assert.equal((await ids({})).split('').sort().join(''), 'abcdef')
   assert.equal(await ids({ status: 'running' }), 'abc')
   assert.equal(await ids({ status: 'succeeded' }), 'fd')
   assert.equal(await ids({ status: 'compensated' }), 'e')

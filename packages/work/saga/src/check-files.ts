@@ -1,6 +1,6 @@
 /** Loads and checks the files given to `settee saga check`. */
 import { existsSync } from 'node:fs'
-import { registerHooks } from 'node:module'
+import module from 'node:module'
 import { relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { dataFormatOf, messageOf } from '@settee/kit/internal'
@@ -64,7 +64,7 @@ async function importGraphs(file: string): Promise<Graph[]> {
 
 /** Imports a module. Its relative imports may name the files that a compiler would write. */
 async function importSource(file: string): Promise<unknown> {
-  const hooks = registerHooks({
+  const hooks = module.registerHooks({
     resolve(specifier, context, nextResolve) {
       try {
         return nextResolve(specifier, context)

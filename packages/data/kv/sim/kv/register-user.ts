@@ -59,7 +59,10 @@ export class RegisterUser {
     const start = world.readTimeUs()
     try {
       const revision = await this.#send(key, value, expected, start)
-      if (revision === undefined) return auditor.onRefused(value)
+      if (revision === undefined) {
+        auditor.onRefused(value)
+        return undefined
+      }
       auditor.onSeen({ key, value, revision })
       this.#add(input, start, true, revision)
       world.count('writes')
