@@ -76,6 +76,7 @@ async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
     plugins: [
       { name: 'startup', transformIndexHtml: { order: 'pre', handler: () => [startupScript] } },
       sourceCheck,
+      withoutSummaries,
     ],
     // Relative addresses, so that the site also works behind a path prefix.
     base: './',
@@ -123,6 +124,16 @@ const sourceCheck: Vite.Plugin = {
     if (unlisted.length > 0) {
       throw new Error(`add these files to sourcePatterns in build-site.ts: ${unlisted.join(', ')}`)
     }
+  },
+}
+
+/** The summaries of API methods are for the command line and OpenAPI. No page shows them. */
+const withoutSummaries: Vite.Plugin = {
+  name: 'without-summaries',
+  enforce: 'pre',
+  transform: {
+    filter: { id: /[\\/]src[\\/](.*[\\/])?api\.ts$/ },
+    handler: (code) => code.replaceAll(/^ {4}summary:\s+(['"]).*\1,$/gm, ''),
   },
 }
 
