@@ -128,7 +128,7 @@ export class PodShop {
     const { signal } = sagas(this.#buyer.context)
     return signal(delivery, orderId, arrived, { name }, { signalId: name }).then(
       () => true,
-      (error: unknown) => isSetteeError(error, 'SETTEE_JOB_CONFLICT'),
+      (error: unknown) => isSetteeError(error, 'SETTEE_SAGA_CONFLICT'),
     )
   }
 }
