@@ -1,4 +1,4 @@
-/** Feeds the archive of ended sagas from the scheduler's state, on every node of a cluster. */
+/** Opens the archive of ended sagas, on every node of a cluster. `module.ts` adds each ended saga. */
 import type { AppContext } from '@settee/boot/internal'
 import {
   createModuleArchive,
