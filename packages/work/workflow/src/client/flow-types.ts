@@ -1,0 +1,132 @@
+/** The public types of `flow`, the first argument of a workflow's function. */
+import type { LogFields } from '@settee/kit/internal'
+import type { SagaEvent, Step, StepOptions } from '@settee/saga/internal'
+import type { Workflow } from './workflow-types.ts'
+
+/** Options of {@link Flow.step}. Those that a saga's step has too mean the same. */
+export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Pick<
+  StepOptions<unknown, Uses, Result>,
+  'maxAttempts' | 'refusesOn' | 'backoff' | 'timeoutMs' | 'ifUnrecorded'
+> {
+  /**
+   * Undoes the step if the workflow fails or is cancelled, and is retried until it succeeds. If the
+   * step fails with an unknown outcome, it runs before the workflow's code gets the error, and
+   * `result` is undefined.
+   */
+  readonly compensate?: (step: Step<Uses>, result: Result | undefined) => unknown
+  /**
+   * Once a `pivot` step may have taken effect, the workflow can only go forward: a cancellation is
+   * refused, and a failure raises an incident instead of compensating.
+   */
+  readonly kind?: 'pivot'
+}
+
+/** Options of {@link Flow.child}. */
+export interface ChildOptions {
+  /** Default: derived from the parent's id, and identical in every replay. */
+  readonly id?: string
+}
+
+type EventValue<Event> = Event extends SagaEvent<infer Value> ? Value : never
+/** The event that ended a wait: its key in the argument, and its data. */
+type Received<Events> = {
+  [Key in keyof Events]: { readonly event: Key; readonly value: EventValue<Events[Key]> }
+}[keyof Events]
+
+/**
+ * The operations of a workflow. Settee records each outcome, and after a restart it calls the
+ * workflow's function again with the recorded outcomes. So the function must get time, random
+ * values and all I/O through `flow`. The functions can be destructured.
+ */
+export interface Flow<Uses = undefined> {
+  readonly id: string
+  /**
+   * Runs `run` at least once, with retries, and records its result of up to 4 MiB. After the last
+   * attempt, the promise rejects with a copy of the error.
+   */
+  readonly step: <Result>(
+    name: string,
+    run: (step: Step<Uses>) => Result,
+    options?: FlowStepOptions<Awaited<Result>, Uses>,
+  ) => Promise<Awaited<Result>>
+  /** Waits without occupying a worker. */
+  readonly sleep: (durationMs: number) => Promise<void>
+  /** Waits until a time of the control plane's clock. A string must be ISO 8601 with an offset. */
+  readonly sleepUntil: (time: Date | number | string) => Promise<void>
+  /**
+   * Takes the oldest unread event of this name, or waits for one. With `timeoutMs`, the result is
+   * `{ value }`, or undefined after the timeout.
+   */
+  readonly waitFor: {
+    <Value>(event: SagaEvent<Value>): Promise<Value>
+    <Value>(
+      event: SagaEvent<Value>,
+      options: { readonly timeoutMs: number },
+    ): Promise<{ readonly value: Value } | undefined>
+  }
+  /** Takes the oldest unread event among `events`, and leaves the others unread. */
+  readonly waitForAny: {
+    <Events extends Record<string, SagaEvent<unknown>>>(events: Events): Promise<Received<Events>>
+    <Events extends Record<string, SagaEvent<unknown>>>(
+      events: Events,
+      options: { readonly timeoutMs: number },
+    ): Promise<Received<Events> | undefined>
+  }
+  /**
+   * Starts a child workflow exactly once, and resolves with its result. The child is cancelled if
+   * this workflow is cancelled, or ends before it.
+   * @throws SETTEE_WORKFLOW_FAILED, or SETTEE_WORKFLOW_CONFLICT if the id is taken.
+   */
+  readonly child: <Input, Result>(
+    workflow: Workflow<Input, Result>,
+    input: NoInfer<Input>,
+    options?: ChildOptions,
+  ) => Promise<Result>
+  /** Starts an independent workflow exactly once, and resolves with its id when it is stored. */
+  readonly start: <Input>(
+    workflow: Workflow<Input>,
+    input: NoInfer<Input>,
+    options?: ChildOptions,
+  ) => Promise<{ readonly id: string }>
+  /**
+   * Sends an event to another workflow exactly once.
+   * @throws SETTEE_WORKFLOW_NOT_FOUND, or SETTEE_WORKFLOW_CONFLICT if that workflow has ended.
+   */
+  readonly signal: <Value>(
+    workflow: Workflow,
+    id: string,
+    event: SagaEvent<Value>,
+    value: NoInfer<Value>,
+  ) => Promise<void>
+  /**
+   * Starts the function again with an empty history and the same id. Unread events and a pending
+   * cancellation carry over. The steps so far are never compensated. `version` moves the workflow
+   * to another version. Write `return flow.continueAsNew(input)`.
+   */
+  readonly continueAsNew: (
+    input?: unknown,
+    options?: { readonly version?: number | string },
+  ) => Promise<never>
+  /**
+   * Returns false in a workflow that passed this point before the patch was deployed, and true in
+   * all others.
+   */
+  readonly patched: (name: string) => boolean
+  /**
+   * Lets `run` sleep, wait and start children after a cancellation. Steps need no such scope: a
+   * step that begins after the cancellation, as in `finally`, runs normally.
+   */
+  readonly cleanUp: <Result>(run: () => Promise<Result>) => Promise<Result>
+  /** Sets a value of up to 1 KiB that `status()`, `list()` and the console show. */
+  readonly setStatus: (value: unknown) => void
+  /** The control plane's time at the last recorded outcome. */
+  readonly now: () => Date
+  /** Like `Math.random`, but identical in every replay. Not for secrets. */
+  readonly random: () => number
+  /** A UUID that is identical in every replay. */
+  readonly uuid: () => string
+  /** Writes to the application's log, except during a replay. */
+  readonly log: (message: unknown, fields?: LogFields) => void
+  /** True once the history has used half of one of its limits. */
+  readonly shouldContinueAsNew: boolean
+}

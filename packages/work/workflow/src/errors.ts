@@ -1,0 +1,47 @@
+/** The error codes of workflows. Those that sagas have too mean the same, with another prefix. */
+import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit/internal'
+
+/** The error codes of workflows, each with its meaning and whether it is retryable. */
+export const workflowErrors = {
+  SETTEE_WORKFLOW_BAD_OPTION: {
+    retryable: false,
+    summary: 'A workflow definition, an option or a use of `flow` is invalid.',
+  },
+  SETTEE_WORKFLOW_TIMEOUT: {
+    retryable: true,
+    summary: 'A step exceeded its `timeoutMs`. It is unknown whether the step took effect.',
+  },
+  SETTEE_WORKFLOW_CANCELLED: {
+    retryable: false,
+    summary: 'Thrown inside a workflow that was cancelled, so that it can clean up.',
+  },
+  SETTEE_WORKFLOW_TOO_LARGE: {
+    retryable: false,
+    summary: 'A value or a history exceeds its limit. The workflow can still clean up.',
+  },
+  SETTEE_WORKFLOW_FAILED: {
+    retryable: false,
+    summary: 'The workflow ended without success. `details.verdict` has its final status.',
+  },
+  SETTEE_WORKFLOW_NOT_FOUND: {
+    retryable: false,
+    summary: 'The workflow does not exist, or it has ended and is no longer stored.',
+  },
+  SETTEE_WORKFLOW_CONFLICT: {
+    retryable: false,
+    summary: "The request is not possible in the workflow's current state. Nothing was changed.",
+  },
+  SETTEE_WORKFLOW_UNSUPPORTED: {
+    retryable: false,
+    summary: 'The control plane is too old for workflows.',
+  },
+} as const
+
+/** A code in {@link workflowErrors}. */
+export type WorkflowErrorCode = keyof typeof workflowErrors
+
+export const workflowError: ErrorFactory<WorkflowErrorCode> = defineErrors(workflowErrors)
+
+export function badOption(message: string): SetteeError {
+  return workflowError('SETTEE_WORKFLOW_BAD_OPTION', message)
+}

@@ -1,0 +1,2 @@
+/** For Settee's other packages. Nothing here is promised to users. */
+export * from './index.ts'
