@@ -1,6 +1,7 @@
 /** The handlers of the admin API. */
 import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
 import { oldProofsCredential } from '../core/policy.ts'
@@ -10,7 +11,6 @@ import { settleNames, type Change, type StoredFile, type StoredToken } from '../
 import { accessError } from '../errors.ts'
 import { describeToken, generateToken, hashToken } from '../tokens.ts'
 import { checkAttempt } from './check.ts'
-import { describeEarlierNode } from './earlier-nodes.ts'
 import { toUnusedRows } from './incidents.ts'
 import { warnOfChange, warnOfUnsupported, type WarningSources } from './warnings.ts'
 import { createOldProofHandlers } from './old-proofs.ts'

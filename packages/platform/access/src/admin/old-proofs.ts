@@ -1,11 +1,11 @@
 /** Turns the proofs of release 0.2.0 off and on. */
 import type { ApiCall, AppContext } from '@settee/boot/internal'
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { oldProofsCredential as fingerprint } from '../core/policy.ts'
 import type { AccessState, Change } from '../core/state.ts'
 import { accessError } from '../errors.ts'
 import type { PolicyAccess } from '../policy-access.ts'
 import type { Reports } from '../server/reports.ts'
-import { describeEarlierNode } from './earlier-nodes.ts'
 
 interface Components {
   readonly ctx: AppContext

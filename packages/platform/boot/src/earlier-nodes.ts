@@ -1,5 +1,5 @@
 /** Finds the nodes of a cluster that may lack what was added after release 0.2.0. */
-import type { ClusterPeer } from '@settee/boot/internal'
+import type { ClusterPeer } from './cluster.ts'
 
 type Peer = Pick<ClusterPeer, 'address' | 'version' | 'isReachable'>
 
