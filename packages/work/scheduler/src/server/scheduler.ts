@@ -36,6 +36,7 @@ import { findScheduleDenial } from './job-access.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
+import { OpenWork } from './open-work.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
 import { JournalWriter } from './journal-writer.ts'
@@ -82,6 +83,7 @@ export class Scheduler {
   readonly catalog = new Catalog(this)
   readonly durables = new Durables(this)
   readonly receipts = new Receipts(this)
+  readonly openWork = new OpenWork()
   readonly missedTimes = new MissedTimes(this)
   readonly managedJobs = new ManagedJobs(this)
   dispatcher!: Dispatcher
