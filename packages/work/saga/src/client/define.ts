@@ -3,25 +3,18 @@
  */
 import type { AppContext, FromContext } from '@settee/boot/internal'
 import {
-  backoffMs,
-  backoffOption,
   checkOptionNames,
-  countRange,
   describeError,
-  durationRange,
-} from '@settee/kit/internal'
-import {
   numberOption,
-  numberOptions,
-  systemRandom,
   type BackoffOptions,
 } from '@settee/kit/internal'
 import type { StandardSchema } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
-import { classifyFailure, type FailurePolicy } from '../core/step-failure.ts'
+import { classifyFailure } from '../core/step-failure.ts'
 import { badOption, maxErrorLength } from '../errors.ts'
 import { checkEventData } from './check-event.ts'
 import { readsOf } from './reads.ts'
+import { readStepOptions } from './step-options.ts'
 import type { Step } from './step.ts'
 
 /** A saga definition, created by {@link defineSaga} or from Seata's state language. */
@@ -119,11 +112,6 @@ const stepOptionNames = {
   backoff: 1,
   timeoutMs: 1,
 }
-const stepNumberOptions = {
-  maxAttempts: [3, { ...countRange, max: 100 }],
-  timeoutMs: [300_000, durationRange],
-} as const
-const defaultBackoff = { minMs: 1000, maxMs: 600_000, jitter: 0.2 }
 /** Ten years. */
 const longDurationRange = { min: 1, max: 3653 * 86_400_000, unit: 'ms' }
 
@@ -324,19 +312,13 @@ function buildTask(name: string, options: AnyStep): Task {
   }
   if (![undefined, 'debit', 'credit'].includes(money))
     throw badOption(`money must be "debit" or "credit", not "${money}"`)
-  const { maxAttempts, timeoutMs } = numberOptions('', options, stepNumberOptions, badOption)
-  const backoff = backoffOption('backoff', options.backoff, defaultBackoff, badOption)
-  const policy: FailurePolicy = {
-    maxAttempts,
-    refusesOn: refusesOnOf(options),
-    pauseMsAfter: (attempt) => backoffMs(attempt, backoff, systemRandom),
-  }
+  const { timeoutMs, policy, ifUnrecorded } = readStepOptions(options)
   const judge: Action['judge'] = (outcome, _, earlierAttempts) =>
     'result' in outcome
       ? { status: 'succeeded', writes: { [name]: outcome.result } }
       : classifyFailure(outcome.error, earlierAttempts, policy)
   const undo: Action = {
-    ...ifUnrecordedOf(options),
+    ...(ifUnrecorded && { ifUnrecorded }),
     name: `compensate ${name}`,
     timeoutMs,
     run: (seen, step) => compensate!({ ...seen, result: seen[name] }, step),
@@ -356,21 +338,6 @@ function buildTask(name: string, options: AnyStep): Task {
     ...(money && { money }),
     ...(compensate && { undo }),
   }
-}
-
-function refusesOnOf({ refusesOn = [] }: AnyStep): readonly string[] {
-  if (
-    Array.isArray(refusesOn) &&
-    refusesOn.every((code) => typeof code === 'string' && code !== '')
-  )
-    return refusesOn
-  throw badOption("refusesOn must be a list of error codes, such as ['CARD_DECLINED']")
-}
-
-function ifUnrecordedOf({ ifUnrecorded }: AnyStep): Pick<Action, 'ifUnrecorded'> {
-  if (ifUnrecorded === undefined) return {}
-  if (['compensate', 'skip'].includes(ifUnrecorded)) return { ifUnrecorded }
-  throw badOption(`ifUnrecorded must be "compensate" or "skip", not "${ifUnrecorded}"`)
 }
 
 function namesOf({ states }: Flow): string[] {

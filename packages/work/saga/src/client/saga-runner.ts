@@ -8,15 +8,7 @@
  */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
-import {
-  backoffMs,
-  currentContext,
-  currentWork,
-  describeError,
-  isSetteeError,
-  runWithContext,
-  sleep,
-} from '@settee/kit/internal'
+import { backoffMs, describeError, isSetteeError, sleep } from '@settee/kit/internal'
 import {
   endedProblem,
   lengthOfEntries,
@@ -39,7 +31,7 @@ import { decideUnrecorded } from '../core/unrecorded.ts'
 import { maxErrorLength, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { readEntries } from './read-entries.ts'
-import { RunningStep } from './running-step.ts'
+import { runAttempt, RunningStep } from './running-step.ts'
 
 export interface RunnerOptions extends Pick<AppContext, 'clock' | 'random' | 'tracer'> {
   readonly graph: Graph
@@ -73,7 +65,7 @@ export class SagaRunner {
   readonly #uncheckedEvents = new Map<number, Wait>()
   readonly #runningKeys = new Set<string>()
   /** The steps that are running. */
-  readonly #runningSteps = new Set<RunningStep>()
+  readonly #runningSteps = new Map<RunningStep, Call>()
   #savedCount: number
   #savedLength: number
   /**
@@ -119,7 +111,7 @@ export class SagaRunner {
     try {
       this.#attempt.checkpoint = this.#checkMismatch() ?? (await this.#advance())
     } catch (error) {
-      for (const step of this.#runningSteps) step.abort(error)
+      for (const step of this.#runningSteps.keys()) step.abort(error)
       throw error
     }
   }
@@ -189,7 +181,8 @@ export class SagaRunner {
   async #wait(wakeAt: number): Promise<void> {
     const { clock } = this.#options
     let waitMs = Math.min(wakeAt - this.#now, signalPollIntervalMs)
-    for (const { dueMs } of this.#runningSteps) waitMs = Math.min(waitMs, dueMs - clock.monotonic())
+    for (const { dueMs } of this.#runningSteps.keys())
+      waitMs = Math.min(waitMs, dueMs - clock.monotonic())
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = clock.after(Math.max(Math.ceil(waitMs), 1), resolve)
     this.#onOutcome = resolve
@@ -199,11 +192,11 @@ export class SagaRunner {
   }
 
   #endTimedOutSteps(): void {
-    for (const step of this.#runningSteps) {
+    for (const [step, { action }] of this.#runningSteps) {
       if (step.dueMs > this.#options.clock.monotonic()) continue
       const error = sagaError(
         'SETTEE_SAGA_TIMEOUT',
-        messageCatalog.format('saga.timedOut', { ms: step.call.action.timeoutMs }),
+        messageCatalog.format('saga.timedOut', { ms: action.timeoutMs }),
       )
       this.#endStep(step, { error })
       step.abort(error)
@@ -292,25 +285,27 @@ export class SagaRunner {
 
   async #runStep(call: Call): Promise<void> {
     const { action, variables, key } = call
-    const step = new RunningStep(
-      this.#options,
-      this.#attempt,
-      call,
-      this.#sagaLog.slots.get(key)!.attempts,
-      this.#decideUnrecorded,
-    )
-    const context = currentContext()
-    const span = this.#options.tracer.open('internal', action.name, context.span)
-    this.#runningSteps.add(step)
-    try {
-      const run = () => action.run(deepCopy(variables), step as never)
-      const stepContext = { ...context, ...(span && { span }), [currentWork]: step }
-      this.#endStep(step, { result: await runWithContext(stepContext, run) })
-      span?.end()
-    } catch (error) {
-      this.#endStep(step, { error })
-      span?.end(error)
-    }
+    const { graph, uses, clock, tracer } = this.#options
+    const id = this.#attempt.start.key
+    const idempotencyKey = `saga ${graph.name}/${encodeURIComponent(id)}/${key}`
+    const { attempts, earlier } = this.#sagaLog.slots.get(key)!
+    const step = new RunningStep({
+      id,
+      key,
+      idempotencyKey,
+      undoes: key.endsWith(undoSuffix) ? idempotencyKey.slice(0, -undoSuffix.length) : undefined,
+      attempt: attempts,
+      earlier,
+      uses,
+      timeoutMs: action.timeoutMs,
+      clock,
+      run: this.#attempt,
+      decideUnrecorded: () => this.#decideUnrecorded(call),
+      notes: { list: () => [], add: async () => {} },
+    })
+    this.#runningSteps.set(step, call)
+    const run = () => action.run(deepCopy(variables), step as never)
+    this.#endStep(step, await runAttempt(step, tracer, action.name, run))
   }
 
   readonly #decideUnrecorded = (call: Call) => {
@@ -319,9 +314,11 @@ export class SagaRunner {
   }
 
   #endStep(step: RunningStep, outcome: Outcome): void {
-    if (!this.#runningSteps.delete(step)) return
-    const { key } = step.call
-    const ending = this.#classifyOutcome(step, outcome)
+    const call = this.#runningSteps.get(step)
+    if (call === undefined) return
+    this.#runningSteps.delete(step)
+    const { key } = call
+    const ending = this.#classifyOutcome(step, call, outcome)
     if (ending.error !== undefined) {
       const message = 'error' in outcome ? outcome.error : ending.error
       this.#attempt.writeLog(ending.status === 'failed' ? 'info' : 'warn', message, {
@@ -335,8 +332,8 @@ export class SagaRunner {
     this.#onOutcome?.()
   }
 
-  #classifyOutcome(step: RunningStep, outcome: Outcome): Ending {
-    const { key, action, variables } = step.call
+  #classifyOutcome(step: RunningStep, call: Call, outcome: Outcome): Ending {
+    const { key, action, variables } = call
     try {
       const { earlier } = this.#sagaLog.slots.get(key)!
       const ending = step.amend(action.judge(outcome, variables, earlier))

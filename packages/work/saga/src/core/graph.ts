@@ -71,6 +71,12 @@ export interface Ending {
   readonly hasPassed?: true
   /** Set if a compensation stopped because its barrier has no record of the step. */
   readonly isUnrecorded?: true
+  /**
+   * Set if the attempt stopped because nobody knows whether this global transaction of an earlier
+   * attempt has committed. The step is then an incident: it is neither retried nor compensated
+   * until an operator acts.
+   */
+  readonly undecided?: string
 }
 
 export type Outcome = { readonly result: unknown } | { readonly error: unknown }
