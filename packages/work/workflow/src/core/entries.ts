@@ -1,0 +1,145 @@
+/**
+ * The entries of a workflow's history, and its signals. They are stored, so their field names and
+ * values must not change. An entry is one line of JSON. Its value, if any, follows on the next line.
+ *
+ *     start  begin pay#1  attempt pay#1  outcome pay#1  end pay#1  close  finish
+ *
+ * The workflow's code receives `start`, `end` and `cancel`, and produces `begin`, `patch` and `close`.
+ */
+import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
+
+export const historyFormat = 1
+/** Appended to the key of a step, it gives the key of the step's compensation. */
+export const undoSuffix = '!undo'
+
+export type OperationKind = 'step' | 'sleep' | 'wait' | 'child' | 'start' | 'signal'
+/** `failed` means that the workflow failed with nothing to compensate. */
+export type FinalStatus = 'succeeded' | 'compensated' | 'failed' | 'cancelled'
+
+export interface Begin {
+  readonly is: 'begin'
+  /** Such as `charge#3`, `sleep()#1`, `waitFor(paid)#2` or `child(shipping)#1`. */
+  readonly key: string
+  readonly kind: OperationKind
+  readonly isPivot?: true
+  readonly hasCompensation?: true
+  /** It began inside `flow.cleanUp`, so a cancellation does not end it. */
+  readonly isCleanUp?: true
+  /** When a sleep ends, or a wait times out. */
+  readonly until?: number
+  readonly events?: readonly string[]
+  /** Those of `events` that raise no incident if they stay unread. */
+  readonly mayBeUnused?: readonly string[]
+  /** The other workflow of a `child`, `start` or `signal`. */
+  readonly target?: { readonly job: string; readonly id: string }
+}
+
+/** How one attempt of a step or compensation ended. The value is its result or its error. */
+export interface Outcome {
+  readonly is: 'outcome'
+  readonly key: string
+  /** `failed` means that the step certainly had no effect. An operator causes `skipped`. */
+  readonly status: 'succeeded' | 'failed' | 'unknown' | 'skipped'
+  readonly error?: string
+  /** If set, the step is retried after this pause. */
+  readonly retryMs?: number
+  /** Only an operator can retry it. */
+  readonly isHopeless?: boolean
+  /** The outcome is unknown, and the attempt reached a barrier. */
+  readonly hasPassed?: true
+  /** A compensation stopped because its barrier has no record of the step. */
+  readonly isUnrecorded?: true
+}
+
+/** An operation has ended. The value is what the schema of an event returned. */
+export interface End {
+  readonly is: 'end'
+  readonly key: string
+  readonly status: 'succeeded' | 'failed' | 'timedOut' | 'cancelled'
+  /** The index of the event or reply that the operation consumed. */
+  readonly signal?: number
+}
+
+/**
+ * The function has ended, and gets no further outcome. The value is its result, its error, or the
+ * payload of the next generation, which is a firing of `job`.
+ */
+export interface Close {
+  readonly is: 'close'
+  readonly how: 'returned' | 'failed' | 'cancelled' | 'continued'
+  readonly reason?: string
+  readonly job?: string
+}
+
+export type EntryData = { readonly value?: string | undefined } & (
+  | { readonly is: 'start'; readonly format: number; readonly seed: string }
+  | Begin
+  /** Durable before a step or compensation is called. `code` is the hash of the release. */
+  | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
+  /** The value is a note that the running attempt has stored. */
+  | { readonly is: 'note'; readonly key: string }
+  | Outcome
+  | End
+  | { readonly is: 'patch'; readonly name: string }
+  /** A cancellation was accepted. */
+  | { readonly is: 'cancel'; readonly signal: number; readonly reason: string }
+  /** The child `key` was asked to cancel. */
+  | { readonly is: 'cancelChild'; readonly key: string }
+  /** An action was applied, or with `refusal`, an action or event was not. */
+  | { readonly is: 'processed'; readonly signal: number; readonly refusal?: string }
+  /** The operations from the step `key` on are discarded, and the function starts again. */
+  | { readonly is: 'rewind'; readonly key: string; readonly signal: number }
+  | Close
+  | { readonly is: 'finish'; readonly status: FinalStatus }
+)
+
+/** `at` is in ms since the Unix epoch, by the clock of the control plane. */
+export type Entry = EntryData & { readonly at: number }
+export type EntryOf<Kind extends Entry['is']> = Extract<Entry, { readonly is: Kind }>
+
+/** An event, an action (stored as `order`), or the scheduler's reply. `readSignal` decodes it. */
+export interface Signal {
+  readonly at: number
+  readonly event?: string
+  /** The event raises no incident if it stays unread. */
+  readonly mayBeUnused?: boolean
+  /**
+   * `retry` repeats a waiting step or compensation now, and rewinds to a step that has ended. `skip`
+   * ends a step, compensation or sleep. `dismiss` drops the events that are invalid.
+   */
+  readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss'
+  readonly key?: string
+  /** The operator who sent the signal. Absent if an application sent it. */
+  readonly by?: string
+  /** The data of an event, the reason of a cancellation, or the result of a skipped step. */
+  readonly value?: unknown
+  readonly reply?: { readonly tag: string; readonly kind: string; readonly result: string }
+}
+
+// prettier-ignore
+export const entryKinds: Record<Entry['is'], true> = {
+  start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
+  cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
+}
+
+/** Writes an object as one line of JSON, followed by its `value`. */
+export function writeRecord(record: { readonly value?: string | undefined }): string {
+  if (record.value === undefined) return JSON.stringify(record)
+  return `${JSON.stringify({ ...record, value: undefined })}\n${record.value}`
+}
+
+export function readRecord(subject: string, text: string): unknown {
+  refuseNewerMarker(subject, text)
+  const lineEnd = text.indexOf('\n')
+  if (lineEnd < 0) return JSON.parse(text) as unknown
+  return { ...(JSON.parse(text.slice(0, lineEnd)) as object), value: text.slice(lineEnd + 1) }
+}
+
+/** @throws SETTEE_FORMAT_NEWER for an unknown entry, because skipping it could run a step twice. */
+export function readEntry(text: string): Entry {
+  const subject = 'an entry of this workflow'
+  const entry = readRecord(subject, text) as Entry
+  refuseUnknownKind(subject, entry.is, entryKinds)
+  if (entry.is === 'start') refuseNewerVersion('this workflow', entry.format, historyFormat)
+  return entry
+}

@@ -1,0 +1,168 @@
+/** The state that follows from a workflow's entries. It needs none of the workflow's code. */
+import { readEntry, undoSuffix, type Entry, type EntryOf } from './entries.ts'
+import { Operation } from './operation.ts'
+
+export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>
+
+export class History {
+  /** The entries that the code receives or produces, without those that a retry has discarded. */
+  readonly script: ScriptEntry[] = []
+  /** By key, in the order in which they began. */
+  readonly operations = new Map<string, Operation>()
+  readonly open = new Set<Operation>()
+  /** The operations that a retry has discarded, and that have not begun again. */
+  readonly discarded = new Map<string, Operation>()
+  /** The pivot steps that may have taken effect. */
+  readonly pivots = new Map<string, Operation>()
+  /** The indexes of the signals that were consumed, applied or refused. */
+  readonly processed = new Set<number>()
+  /** Why a signal was refused, by its index. */
+  readonly refusals = new Map<number, string>()
+  readonly mayBeUnused = new Set<string>()
+  cancellation: EntryOf<'cancel'> | undefined
+  close: EntryOf<'close'> | undefined
+  finish: EntryOf<'finish'> | undefined
+  entryCount = 0
+  stepCount = 0
+  rewindCount = 0
+  #turn = 0
+  #firstUnprocessed = 0
+
+  /** @throws SETTEE_FORMAT_NEWER. */
+  static read(texts: readonly string[]): History {
+    const history = new History()
+    for (const text of texts) history.add(readEntry(text))
+    return history
+  }
+
+  /** The index of the oldest signal that is not processed. */
+  get firstUnprocessed(): number {
+    while (this.processed.has(this.#firstUnprocessed)) this.#firstUnprocessed++
+    return this.#firstUnprocessed
+  }
+
+  /** Whether the workflow will end with the compensation of its steps. */
+  get isCompensating(): boolean {
+    return this.close?.how === 'failed' || this.close?.how === 'cancelled'
+  }
+
+  /** Accepts the key of a compensation too. */
+  find(key: string): Operation | undefined {
+    const stepKey = key.endsWith(undoSuffix) ? key.slice(0, -undoSuffix.length) : key
+    return this.operations.get(stepKey) ?? this.discarded.get(stepKey)
+  }
+
+  add(entry: Entry): void {
+    this.#apply(entry)
+    this.entryCount++
+    if ('signal' in entry && entry.signal !== undefined) this.processed.add(entry.signal)
+  }
+
+  #apply(entry: Entry): unknown {
+    switch (entry.is) {
+      case 'start':
+      case 'patch':
+        return this.#addToScript(entry)
+      case 'begin':
+        return this.#begin(entry)
+      case 'attempt':
+      case 'outcome':
+        return this.#addToAttempts(entry)
+      case 'note':
+        return this.find(entry.key)!.notes.push(entry)
+      case 'end':
+        return this.#end(entry)
+      case 'cancel':
+        return this.#cancel(entry)
+      case 'cancelChild':
+        return (this.find(entry.key)!.isChildCancelled = true)
+      case 'processed':
+        return entry.refusal !== undefined && this.refusals.set(entry.signal, entry.refusal)
+      case 'rewind':
+        return this.#rewind(this.operations.get(entry.key)!.position)
+      case 'close':
+        return this.#close(entry)
+      case 'finish':
+        return (this.finish = entry)
+    }
+  }
+
+  #addToScript(entry: ScriptEntry): void {
+    if (this.close !== undefined) return
+    if (entry.is === 'end' || entry.is === 'cancel') this.#turn = this.script.length
+    this.script.push(entry)
+  }
+
+  #begin(entry: EntryOf<'begin'>): void {
+    const place = { position: this.script.length, entryIndex: this.entryCount, turn: this.#turn }
+    const operation = new Operation(entry, place, this.discarded.get(entry.key))
+    this.discarded.delete(entry.key)
+    this.operations.set(entry.key, operation)
+    this.open.add(operation)
+    this.#addToScript(entry)
+    if (entry.kind === 'step') this.stepCount++
+    for (const event of entry.mayBeUnused ?? []) this.mayBeUnused.add(event)
+  }
+
+  #addToAttempts(entry: EntryOf<'attempt' | 'outcome'>): void {
+    const operation = this.find(entry.key)!
+    const attempts = entry.key === operation.key ? operation.attempts : operation.undoAttempts
+    const last = attempts.at(-1)
+    if (entry.is === 'attempt') attempts.push({ begin: entry, outcome: undefined })
+    else if (last !== undefined && last.outcome === undefined) last.outcome = entry
+    else attempts.push({ begin: undefined, outcome: entry })
+    if (operation.begin.isPivot !== true) return
+    if (operation.mayHaveEffect) this.pivots.set(operation.key, operation)
+    else this.pivots.delete(operation.key)
+  }
+
+  #end(entry: EntryOf<'end'>): void {
+    const operation = this.operations.get(entry.key)!
+    operation.end = entry
+    operation.endPosition = this.script.length
+    this.open.delete(operation)
+    this.#addToScript(entry)
+  }
+
+  #cancel(entry: EntryOf<'cancel'>): void {
+    this.cancellation = entry
+    for (const operation of this.open) operation.isCancelled = operation.begin.isCleanUp !== true
+    this.#addToScript(entry)
+  }
+
+  /** Nothing can await a sleep or a wait any more, so they end without an entry. */
+  #close(entry: EntryOf<'close'>): void {
+    this.#addToScript(entry)
+    this.close = entry
+    for (const operation of this.open) {
+      const { kind } = operation.begin
+      if (kind === 'sleep' || kind === 'wait') this.open.delete(operation)
+    }
+  }
+
+  /** An earlier operation that ended after `position` is open again, and keeps its attempts. */
+  #rewind(position: number): void {
+    this.script.length = position
+    this.cancellation = this.script.find((entry) => entry.is === 'cancel')
+    this.close = undefined
+    this.finish = undefined
+    this.rewindCount++
+    this.#firstUnprocessed = 0
+    this.#turn = this.script.findLastIndex(({ is }) => is !== 'begin' && is !== 'patch')
+    this.open.clear()
+    for (const operation of this.operations.values()) {
+      if (operation.endPosition < position) continue
+      if (operation.end?.signal !== undefined) this.processed.delete(operation.end.signal)
+      if (operation.position >= position) {
+        this.operations.delete(operation.key)
+        this.discarded.set(operation.key, operation)
+        if (operation.begin.kind === 'step') this.stepCount--
+        continue
+      }
+      operation.end = undefined
+      operation.endPosition = Infinity
+      operation.isCancelled &&= this.cancellation !== undefined
+      this.open.add(operation)
+    }
+  }
+}

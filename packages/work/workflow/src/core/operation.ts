@@ -1,0 +1,80 @@
+/** What a history has recorded about one operation of `flow`. */
+import type { EntryOf } from './entries.ts'
+
+export interface RecordedAttempt {
+  readonly begin: EntryOf<'attempt'> | undefined
+  /** Undefined while the attempt is running, or if its process died. */
+  outcome: EntryOf<'outcome'> | undefined
+}
+
+export class Operation {
+  readonly key: string
+  readonly begin: EntryOf<'begin'>
+  /** The position of `begin` in the history's script, and among all entries. */
+  readonly position: number
+  readonly entryIndex: number
+  /** The position of the `start`, `end` or `cancel` after which the code began the operation. */
+  readonly turn: number
+  /** How often a retry has discarded an operation of this key that was undone. */
+  readonly round: number
+  /** The operation of this key that a retry has discarded, if its effect may remain. */
+  readonly predecessor: Operation | undefined
+  readonly attempts: RecordedAttempt[] = []
+  readonly undoAttempts: RecordedAttempt[] = []
+  readonly notes: EntryOf<'note'>[]
+  end: EntryOf<'end'> | undefined
+  endPosition = Infinity
+  /** It was open when a cancellation was accepted. */
+  isCancelled = false
+  isChildCancelled = false
+
+  constructor(
+    begin: EntryOf<'begin'>,
+    place: Pick<Operation, 'position' | 'entryIndex' | 'turn'>,
+    discarded: Operation | undefined,
+  ) {
+    this.key = begin.key
+    this.begin = begin
+    this.position = place.position
+    this.entryIndex = place.entryIndex
+    this.turn = place.turn
+    this.round = roundAfter(discarded)
+    this.predecessor = discarded?.round === this.round ? discarded : undefined
+    this.notes = [...(this.predecessor?.notes ?? [])]
+  }
+
+  /** The key with the round. It identifies the operation's effect, and tags the reply to it. */
+  get effectKey(): string {
+    return effectKeyOf(this.key, this.round)
+  }
+
+  get outcome(): EntryOf<'outcome'> | undefined {
+    return this.attempts.at(-1)?.outcome
+  }
+
+  get mayHaveEffect(): boolean {
+    if (this.predecessor?.mayHaveEffect === true) return true
+    return this.attempts.length > 0 && this.outcome?.status !== 'failed'
+  }
+
+  get isUndone(): boolean {
+    return hasSucceeded(this.undoAttempts.at(-1)?.outcome)
+  }
+}
+
+export function hasSucceeded(outcome: EntryOf<'outcome'> | undefined): boolean {
+  return outcome?.status === 'succeeded' || outcome?.status === 'skipped'
+}
+
+export function effectKeyOf(key: string, round: number): string {
+  return round === 0 ? key : `${key}~${round}`
+}
+
+/** Returns the round of the operation that takes the key of a discarded one. */
+export function roundAfter(discarded: Operation | undefined): number {
+  if (discarded === undefined) return 0
+  const { begin, end, round } = discarded
+  const isUndone =
+    begin.kind === 'step' ? discarded.isUndone : end !== undefined && end.status !== 'succeeded'
+  return isUndone ? round + 1 : round
+}

@@ -1,0 +1,38 @@
+/** Decides from which steps a workflow can safely run again. */
+import type { History } from './history.ts'
+import type { Operation } from './operation.ts'
+
+/** Maps the key of each step that has ended to the reason why a retry from it is refused, or to ''. */
+export function findRetryPoints(history: History): Map<string, string> {
+  const points = new Map<string, string>()
+  const generalRefusal = findGeneralRefusal(history)
+  /** The code believes in the effect of `undone` up to this position of the script. */
+  let believedUntil = -1
+  let undone: Operation | undefined
+  for (const operation of history.operations.values()) {
+    if (operation.begin.kind === 'step' && (operation.end ?? operation.outcome) !== undefined) {
+      const refusal =
+        operation.position <= believedUntil
+          ? `"${undone!.key}" began earlier and has been undone; retry from an earlier step`
+          : ''
+      points.set(operation.key, generalRefusal ?? refusal)
+    }
+    if (operation.undoAttempts.length === 0 && !operation.isChildCancelled) continue
+    const until = operation.end?.status === 'failed' ? operation.endPosition : Infinity
+    if (until > believedUntil) [believedUntil, undone] = [until, operation]
+  }
+  return points
+}
+
+function findGeneralRefusal(history: History): string | undefined {
+  if (history.cancellation !== undefined && history.finish === undefined)
+    return 'the workflow is being cancelled'
+  if (history.close?.how === 'continued') return 'the workflow continues as new'
+  for (const operation of history.operations.values()) {
+    if (operation.undoAttempts.length > 0 && !operation.isUndone)
+      return `the compensation of step "${operation.key}" has not ended`
+    if (operation.isChildCancelled && operation.end === undefined)
+      return `the cancellation of "${operation.key}" has not ended`
+  }
+  return undefined
+}

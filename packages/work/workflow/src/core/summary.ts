@@ -1,0 +1,82 @@
+/**
+ * What a checkpoint says about a workflow besides its entries: the summary, the result and the
+ * problem. Lists, `status()` and incidents read only these. They are stored, so their field names
+ * must not change.
+ */
+import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
+
+export interface OpenOperation {
+  /** Ends with `!undo` for a compensation. */
+  readonly key: string
+  readonly kind: OperationKind
+  readonly since: number
+  /** When a sleep ends, a wait times out, or a step is retried. */
+  readonly until?: number | undefined
+  readonly attempts?: number | undefined
+  readonly events?: readonly string[] | undefined
+  readonly target?: { readonly job: string; readonly id: string } | undefined
+}
+
+export interface Summary {
+  readonly status: 'running' | FinalStatus
+  readonly stepCount: number
+  /** The oldest ten open operations, or fewer if their names are long. */
+  readonly open: readonly OpenOperation[]
+  readonly awaitedEvents: readonly string[]
+  /** The value of `flow.setStatus`, for `decodeValue`. */
+  readonly customStatus?: string | undefined
+  /** The key of a pivot step that may have taken effect. */
+  readonly pivot?: string | undefined
+  /** A cancellation was accepted. */
+  readonly isCancelled?: true | undefined
+  readonly isCompensating?: true | undefined
+  /** The function has returned, so a cancellation is refused. */
+  readonly hasReturned?: true | undefined
+  /** How many signals the workflow had seen when it wrote this summary. */
+  readonly seen: number
+  /** The newest signal that the workflow has refused. */
+  readonly refusal?: { readonly signal: number; readonly message: string } | undefined
+}
+
+export interface WorkflowResult {
+  readonly status: FinalStatus
+  /** The result, for `decodeValue`. Without success: the error, if any, for `decodeError`. */
+  readonly value?: string | undefined
+  readonly reason?: string | undefined
+}
+
+/** A problem that needs an operator. Its JSON is the `trouble` of a checkpoint, as for sagas. */
+export interface Problem {
+  /** The operation or compensation, or empty. */
+  readonly key: string
+  /** The message. @format */
+  readonly sentence: string
+  /** `mismatch`: the code does not fit the history. `bug`: the code has thrown or is stuck. */
+  readonly kind: 'mismatch' | 'bug' | 'step' | 'events' | 'format' | 'full'
+  /** For unused or invalid events: their indexes among the signals. */
+  readonly events?: readonly number[]
+}
+
+/** Leaves out open operations, and then events, until the text has at most `maxLength` characters. */
+export function encodeSummary(summary: Summary, maxLength: number): string {
+  const text = JSON.stringify(summary)
+  const { open, awaitedEvents } = summary
+  if (text.length <= maxLength || open.length + awaitedEvents.length === 0) return text
+  const shorter =
+    open.length > 0 ? { open: open.slice(0, -1) } : { awaitedEvents: awaitedEvents.slice(0, -1) }
+  return encodeSummary({ ...summary, ...shorter }, maxLength)
+}
+
+/** The text is empty until the workflow has saved for the first time. */
+export function decodeSummary(text: string): Summary {
+  if (text === '') return { status: 'running', stepCount: 0, open: [], awaitedEvents: [], seen: 0 }
+  return readRecord('the summary of a workflow', text) as Summary
+}
+
+export function encodeResult(result: WorkflowResult): string {
+  return writeRecord(result)
+}
+
+export function decodeResult(text: string): WorkflowResult {
+  return readRecord('the result of a workflow', text) as WorkflowResult
+}
