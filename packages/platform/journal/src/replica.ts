@@ -144,6 +144,8 @@ export interface Replica<Command, Result> extends Service {
   /** {@link Replica.propose} as a promise. */
   proposeAsync(command: Command, options?: AppendOptions): Promise<Result>
   stats(): ReplicaStats
+  /** Begins a snapshot now, unless one is being saved or has just failed. */
+  requestSnapshot?(): void
   /** Sets the one observer of this replica. Call it before `start`. */
   observe(observer: ReplicaObserver): void
   /** Refuses new commands, waits for those that are pending, closes the journal. */
@@ -434,9 +436,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   }
 
   #snapshotIfDue(): void {
+    if (this.#journal.stats().bytesSinceSnapshot >= this.#snapshotEveryBytes) this.requestSnapshot()
+  }
+
+  requestSnapshot(): void {
     if (this.#isSavingSnapshot || this.#phase !== 'running' || this.#failure !== undefined) return
-    const { bytesSinceSnapshot } = this.#journal.stats()
-    if (bytesSinceSnapshot < this.#snapshotEveryBytes) return
     if (this.#clock.monotonic() < this.#nextSnapshotMs) return
     this.#isSavingSnapshot = true
     void this.#saveSnapshot()

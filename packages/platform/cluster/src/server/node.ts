@@ -11,7 +11,9 @@ import type {
   MembershipOptions,
   LeaderProxy,
 } from '@settee/boot/internal'
+import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import { lockDir, runBeside } from '@settee/journal/internal'
+import type { TableDatabase } from '@settee/journal/internal/tables'
 import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
 import type { LeaseView } from '../core/engine.ts'
@@ -19,6 +21,7 @@ import { isEngineUnavailable, outdated } from '../core/reading.ts'
 import { parseEngineAddress, type EngineAddress } from './engine/address.ts'
 import { RiskWatch } from './engine/risk-watch.ts'
 import { openEngine } from './engine/sql-engine.ts'
+import { openTableDatabase } from './engine/table-database.ts'
 import { clusterError } from '../errors.ts'
 import { SharedJournal } from './journal/shared-journal.ts'
 import { createFileWatermark } from './journal/commit-watermark.ts'
@@ -48,7 +51,7 @@ const responseDelayMs = 50
  */
 const leaderlessLeases = 3
 
-export class Node implements Membership, PeersOwner, NodeView {
+export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
   readonly engineAddress: Pick<EngineAddress, 'shown' | 'ignored'>
   /** Undefined if the journal is in a database. */
@@ -175,6 +178,12 @@ export class Node implements Membership, PeersOwner, NodeView {
   /** A method of the node, so that a standalone control plane does not load the admin code. */
   createNodeAdmin(): ReturnType<typeof createNodeAdmin> {
     return createNodeAdmin(this.#options.ctx, this)
+  }
+
+  openTables(): TableDatabase | undefined {
+    if (this.raft !== undefined) return undefined
+    const readFence = () => ({ epoch: this.epoch, leader: this.self.id })
+    return openTableDatabase(this.#options.url.reveal(), readFence)
   }
 
   async start(): Promise<void> {

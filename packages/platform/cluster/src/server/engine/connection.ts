@@ -1,5 +1,6 @@
 /** A connection to whichever host is the primary. It reconnects on demand. */
 import { ConnectionPool, type Lease } from '@settee/drivers/internal/pool'
+import type { Purpose, TableProblem } from '@settee/journal/internal/tables'
 import { messageOf, systemClock } from '@settee/kit/internal'
 import { clusterError } from '../../errors.ts'
 import type { EngineAddress } from './address.ts'
@@ -47,20 +48,32 @@ export interface Dialect {
   readonly isPrimary: string
   /** The driver's error code for a missing table. */
   readonly noSuchTable: string
+  /** By the driver's error code, the failures that a retry does not cure. */
+  readonly tableProblems: Readonly<Record<string, TableProblem>>
+  /** Returns the statement that adapts a session of the journal to the control plane's tables. */
+  setUpTables(purpose: Purpose, timeoutMs: number): string
   /** Returns a query for the least or greatest `number` that reads only one index entry. */
   selectEnd(end: 'MIN' | 'MAX', from: string): string
   createSession(url: URL): Session
   findRisks(connection: EngineConnection): Promise<readonly Risk[]>
 }
 
-/** The timeout for connecting and for each statement, in ms. */
-const timeoutMs = 5000
+/** The timeout for connecting, and by default for each statement, in ms. */
+const defaultTimeoutMs = 5000
+
+interface ConnectionOptions {
+  /** The timeout for each statement, in ms. */
+  readonly timeoutMs: number
+  /** Statements that each new session runs first. */
+  readonly setup: readonly string[]
+}
 
 export class EngineConnection {
   /** While this count is unchanged, the connection still goes to the same server. */
   failureCount = 0
   readonly #address: EngineAddress
   readonly #dialect: Dialect
+  readonly #options: ConnectionOptions
   /**
    * A lost connection is replaced only after {@link fail} has counted it, because the next one may
    * go to another server. For the same reason no statement is repeated.
@@ -79,9 +92,14 @@ export class EngineConnection {
   #abortQuery: ((error: Error) => void) | undefined
   #isClosed = false
 
-  constructor(address: EngineAddress, dialect: Dialect) {
+  constructor(address: EngineAddress, dialect: Dialect, options?: ConnectionOptions) {
     this.#address = address
     this.#dialect = dialect
+    this.#options = options ?? { timeoutMs: defaultTimeoutMs, setup: [] }
+  }
+
+  get isOpen(): boolean {
+    return this.#session !== undefined
   }
 
   /**
@@ -92,7 +110,7 @@ export class EngineConnection {
     let lease: Lease<Session> | undefined
     try {
       lease = await this.#pool.acquire()
-      return await this.#withTimeout(lease.connection.query(text, values))
+      return await this.#withTimeout(lease.connection.query(text, values), this.#options.timeoutMs)
     } catch (cause) {
       throw this.fail(cause)
     } finally {
@@ -125,7 +143,9 @@ export class EngineConnection {
       try {
         const session = this.#dialect.createSession(urls[this.#hostIndex]!)
         this.#session = session
-        await this.#withTimeout(session.open())
+        await this.#withTimeout(session.open(), defaultTimeoutMs)
+        for (const text of this.#options.setup)
+          await this.#withTimeout(session.query(text, []), defaultTimeoutMs)
         return session
       } catch (error) {
         this.#disconnect()
@@ -136,7 +156,7 @@ export class EngineConnection {
     throw new Error(failures.join('; '))
   }
 
-  #withTimeout<Result>(work: Promise<Result>): Promise<Result> {
+  #withTimeout<Result>(work: Promise<Result>, timeoutMs: number): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     this.#abortQuery = reject
     const timer = systemClock.after(timeoutMs, () =>

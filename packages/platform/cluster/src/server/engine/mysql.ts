@@ -22,6 +22,21 @@ export const mysqlDialect: Dialect = {
   // Checked explicitly, because `read_only` does not stop an administrator from writing.
   isPrimary: "CONCAT(@@read_only) IN ('0', 'OFF')",
   noSuchTable: 'ER_NO_SUCH_TABLE',
+  tableProblems: {
+    ER_NO_SUCH_TABLE: 'noTable',
+    ER_TABLEACCESS_DENIED_ERROR: 'denied',
+    ER_DBACCESS_DENIED_ERROR: 'denied',
+    ER_DISK_FULL: 'full',
+    ER_RECORD_FILE_FULL: 'full',
+    ER_INDEX_CORRUPT: 'damaged',
+    ER_TABLE_CORRUPT: 'damaged',
+  },
+  // Only MySQL executes the first comment, and only MariaDB the second.
+  setUpTables: (
+    _purpose,
+    timeoutMs,
+  ) => `SET innodb_lock_wait_timeout = ${Math.ceil(timeoutMs / 1000)}
+    /*!50708 , max_execution_time = ${timeoutMs} */ /*M! , max_statement_time = ${timeoutMs / 1000} */`,
   selectEnd: (end, from) => `SELECT ${end}(number) ${from}`,
   createSession,
   findRisks,

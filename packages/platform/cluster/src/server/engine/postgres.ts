@@ -48,6 +48,24 @@ export const postgres: Dialect = {
   onConflictIgnore: 'ON CONFLICT DO NOTHING',
   isPrimary: 'NOT pg_is_in_recovery()',
   noSuchTable: '42P01',
+  tableProblems: {
+    '42P01': 'noTable',
+    '42501': 'denied',
+    // No schema of the search path may be used to create a table.
+    '3F000': 'denied',
+    '53100': 'full',
+    XX001: 'damaged',
+    XX002: 'damaged',
+  },
+  // The name keeps a large write from being terminated as that of a frozen node.
+  setUpTables: (
+    purpose,
+    timeoutMs,
+  ) => `SELECT set_config('application_name', 'settee tables', false),
+    set_config('lock_timeout', '${timeoutMs}', false),
+    set_config('statement_timeout', '${timeoutMs}', false),
+    set_config('idle_in_transaction_session_timeout', '${timeoutMs}', false),
+    set_config('enable_bitmapscan', '${purpose === 'search' ? 'on' : 'off'}', false)`,
   selectEnd: (end, from) =>
     `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,
   createSession,

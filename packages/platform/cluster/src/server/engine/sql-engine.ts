@@ -44,7 +44,7 @@ export async function openEngine(url: string): Promise<SqlEngine> {
   return new SqlEngine(new EngineConnection(address, dialect), dialect, address.cluster)
 }
 
-async function loadDialect({ kind, urls }: EngineAddress): Promise<Dialect> {
+export async function loadDialect({ kind, urls }: EngineAddress): Promise<Dialect> {
   const badOption = (message: string): Error => clusterError('SETTEE_CLUSTER_BAD_OPTION', message)
   if (kind === 'postgres') {
     await importDriver('pg', () => import('pg'), badOption)
@@ -317,6 +317,6 @@ export class SqlEngine implements Engine {
   }
 }
 
-function bufferOf(bytes: Uint8Array): Buffer {
+export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }

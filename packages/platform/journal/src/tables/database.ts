@@ -1,0 +1,72 @@
+/** What SQLite, PostgreSQL and MySQL each provide for the control plane's tables. */
+import { isSetteeError, messageOf, type SetteeError } from '@settee/kit/internal'
+import { tableError } from './errors.ts'
+
+export type TableDialect = 'sqlite' | 'postgres' | 'mysql'
+
+/**
+ * Each purpose has connections of its own, so a short `read` never waits for a `write`, or for a
+ * `search`, which is any read that may take long.
+ */
+export type Purpose = 'read' | 'write' | 'search'
+
+/** The time limit of one statement, and of the wait for a connection, in ms. */
+export const timeLimitsMs: Readonly<Record<Purpose, number>> = {
+  read: 10_000,
+  write: 30_000,
+  search: 30_000,
+}
+
+export interface TableAnswer {
+  /** Convert a BIGINT with `Number`, because PostgreSQL returns it as a string. */
+  readonly rows: readonly Readonly<Record<string, unknown>>[]
+  /** The number of affected rows. */
+  readonly count: number
+}
+
+export type TableValue = string | number | Uint8Array | null
+
+/**
+ * Runs one statement, which has a `?` for each value. Each distinct text stays prepared, so the
+ * number of texts must be bounded.
+ */
+export type Query = (text: string, values?: readonly TableValue[]) => Promise<TableAnswer>
+
+export interface TableDatabase {
+  readonly dialect: TableDialect
+  /** The `?cluster=` name; empty for SQLite. */
+  readonly cluster: string
+  /** The file or address, without user and password. */
+  readonly shown: string
+  /** Whether it is certain, without opening anything, that no table was ever created. */
+  isUnused(): boolean
+  /**
+   * Lends a connection. If `work` rejects, its open transaction is rolled back. If its first
+   * statement finds an idle connection lost, it is repeated only if it is a SELECT or a BEGIN.
+   */
+  use<Result>(purpose: Purpose, work: (query: Query) => Promise<Result>): Promise<Result>
+  /** @throws SETTEE_JOURNAL_NOT_LEADER unless the lease names this process now. It takes no lock. */
+  checkLeader(query: Query): Promise<void>
+  /** Closes the connections when their work has ended. Later work opens and closes its own. */
+  close(): Promise<void>
+}
+
+export type TableProblem = 'away' | 'full' | 'noTable' | 'denied' | 'damaged'
+
+/** Returns the error for a statement that has failed. */
+export function explainProblem(shown: string, problem: TableProblem, cause: unknown): SetteeError {
+  const text = `the tables in ${shown} cannot be used: ${messageOf(cause)}`
+  const options = { cause, details: { problem } }
+  if (problem === 'away') return tableError('SETTEE_JOURNAL_TABLE_AWAY', text, options)
+  if (problem === 'full')
+    return tableError('SETTEE_JOURNAL_TABLE_FULL', `${text}; free disk space`, options)
+  const remedy =
+    problem === 'denied'
+      ? 'grant the missing right to the user of the control plane'
+      : 'bring back what is missing or damaged, or restore a backup'
+  return tableError('SETTEE_JOURNAL_TABLE_UNUSABLE', `${text}; ${remedy}`, options)
+}
+
+export function hasProblem(error: unknown, problem: TableProblem): boolean {
+  return isSetteeError(error) && error.details?.['problem'] === problem
+}

@@ -1,0 +1,12 @@
+/** The control plane's SQL tables, and the store of rows in them. */
+export { explainProblem, hasProblem, timeLimitsMs } from './database.ts'
+export type { Purpose, Query, TableAnswer, TableDatabase } from './database.ts'
+export type { TableDialect, TableProblem, TableValue } from './database.ts'
+export { DelayedRemoval } from './delayed-removal.ts'
+export { tableError } from './errors.ts'
+export { MemoryRowStore, type MemoryRows } from './memory-row-store.ts'
+export { compareRowKeys, formatRowKey } from './row-store.ts'
+export type { RowContent, RowKey, RowStore, StoredRow } from './row-store.ts'
+export { SqlRowStore } from './sql-row-store.ts'
+export { openSqlite } from './sqlite-database.ts'
+export { ddlWords, defineTables, Tables, type TableSchema } from './tables.ts'
