@@ -17,6 +17,7 @@ export {
 } from './barrier/table.ts'
 export { branchXid, lockOnlyXid } from '@settee/kit/internal'
 export {
+  createJoin,
   defineBranch,
   type BranchDefinition,
   type BranchKey,

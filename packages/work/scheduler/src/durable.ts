@@ -8,7 +8,8 @@ export {
 } from '@settee/tx/internal/resource'
 // The deprecated names of the three above.
 export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'
-export { jobClientOf, type SignalBranches } from './client/jobs.ts'
+export { checkConfirmed, jobClientOf } from './client/jobs.ts'
+export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { checkId, checkPayload } from './protocol/call.ts'

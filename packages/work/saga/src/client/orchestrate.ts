@@ -13,7 +13,7 @@ import type { RunnerOptions, SagaRunner } from './saga-runner.ts'
  * The same options as for a job. Waiting sagas do not count towards any concurrency limit.
  * `workerConcurrency` defaults to 64.
  */
-export type OrchestrateOptions = Pick<ScheduleOptions, keyof typeof optionNames>
+export type OrchestrateOptions = Pick<ScheduleOptions, keyof typeof orchestrateOptionNames>
 
 /** Only a process that runs sagas loads the engine. */
 let loadedRunner: typeof SagaRunner | undefined
@@ -22,7 +22,7 @@ async function loadRunner(): Promise<typeof SagaRunner> {
   return (loadedRunner = (await import('./saga-runner.ts')).SagaRunner)
 }
 
-const optionNames = {
+export const orchestrateOptionNames = {
   concurrency: true,
   workerConcurrency: true,
   priority: true,
@@ -31,8 +31,19 @@ const optionNames = {
 }
 
 /**
- * Runs the steps of one version of a saga in an application. If a process dies, another process
- * of the application resumes its sagas. Keep orchestrating an older version until all its sagas
+ * These limits of the job are generous because steps have their own limits. An attempt of the job
+ * fails only when its process dies.
+ */
+export const jobLimits: ScheduleOptions<never> = {
+  workerConcurrency: 64,
+  maxAttempts: 20,
+  backoff: { maxMs: 2000 },
+  timeoutMs: longestTimerMs,
+}
+
+/**
+ * Runs one version of a saga or workflow in an application. If a process dies, another process of
+ * the application resumes its work. Keep orchestrating an older version until all its instances
  * have ended.
  *
  * ```ts
@@ -41,8 +52,18 @@ const optionNames = {
  *
  * @throws SETTEE_SAGA_BAD_OPTION, SETTEE_JOB_BAD_OPTION.
  */
-export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions = {}): Module {
-  checkOptionNames('orchestrate()', options, optionNames, badOption)
+export function orchestrate<Options>(
+  workflow: { readonly toModule: (options?: Options) => Module },
+  options?: NoInfer<Options>,
+): Module
+export function orchestrate(saga: Saga, options?: OrchestrateOptions): Module
+export function orchestrate(
+  definition: Saga | { readonly toModule: (options?: never) => Module },
+  options: OrchestrateOptions = {},
+): Module {
+  if ('toModule' in definition) return definition.toModule(options as never)
+  const { graph, usesOf } = definition
+  checkOptionNames('orchestrate()', options, orchestrateOptionNames, badOption)
   if (graph.states.length === 0)
     throw badOption(`saga "${graph.name}" has no steps; pass the result of step() to orchestrate()`)
   const create = (ctx: AppContext): Handler<unknown> => {
@@ -73,17 +94,9 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
       return new Runner(runnerOptions, HandledRun.attemptOf(run), run.payload[0]).run()
     }
   }
-  // These job limits are generous because steps have their own limits. An attempt of this job fails
-  // only when its process dies.
-  const limits = {
-    workerConcurrency: 64,
-    maxAttempts: 20,
-    backoff: { maxMs: 2000 },
-    timeoutMs: longestTimerMs,
-  }
   const job = schedule<unknown>(
     jobNameOf(graph),
-    { ...limits, ...options, payload: packOutline(graph) },
+    { ...jobLimits, ...options, payload: packOutline(graph) },
     fromContext(create),
   )
   const start = async ({ log }: AppContext): Promise<void> => {

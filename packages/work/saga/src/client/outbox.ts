@@ -1,14 +1,14 @@
 /**
  * Signals and cancellations in a global transaction. Each is checked, stored in a branch, and sent
- * when that branch is confirmed. If the saga cannot take it by then, the control plane keeps it as
- * an incident, so that the transaction can end.
+ * when that branch is confirmed. If the saga or workflow cannot take it by then, the control plane
+ * keeps it as an incident, so that the transaction can end.
  */
 import type { AppContext } from '@settee/boot/internal'
 import { hash53, isSetteeError, type Clock } from '@settee/kit/internal'
 import type { SignalBranches } from '@settee/scheduler/internal/durable'
 import type { Refusal, Responses } from '../client-protocol.ts'
-import { sagaError } from '../errors.ts'
 import { unlessAborted } from './deadline.ts'
+import { hasCause } from './durable-kind.ts'
 import type { DurableLink, SignalCall } from './durable-link.ts'
 
 /** The context of a branch. `text` is base64, because JSON in JSON can double in size. @format */
@@ -21,7 +21,13 @@ export interface Delivery extends SignalCall {
   readonly awaitsStartUntil: number
 }
 
-export type Join = SignalBranches['join']
+export interface Branches {
+  readonly join: SignalBranches['join']
+  /** Returns the text, or a reference to a stored copy if the text does not fit into a branch. */
+  readonly shorten: (job: string, text: string) => string | Promise<string>
+  /** Deletes the stored copy, if `text` is such a reference. */
+  readonly release?: (job: string, text: string) => Promise<void>
+}
 
 export interface OutboxRequest extends SignalCall, Pick<Delivery, 'isCancel' | 'mayBeUnused'> {
   /** Whether the same transaction starts the saga. */
@@ -37,12 +43,12 @@ const cancelWaitMs = 2000
 export class Outbox {
   readonly #clock: Clock
   readonly #link: DurableLink
-  readonly #join: Join
+  readonly #branches: Branches
 
-  constructor({ clock }: AppContext, link: DurableLink, join: Join) {
+  constructor({ clock }: AppContext, link: DurableLink, branches: Branches) {
     this.#clock = clock
     this.#link = link
-    this.#join = join
+    this.#branches = branches
   }
 
   /** Joins the running transaction, unless the result has a refusal or `isDuplicate`. */
@@ -53,9 +59,9 @@ export class Outbox {
     if (checked?.refusal !== undefined || checked?.isDuplicate) return checked
     const name = job.split('@', 1)[0]!
     const awaitsStartUntil = checked ? 0 : Math.floor(this.#clock.now()) + startTimeoutMs
-    const base64 = Buffer.from(text).toString('base64')
+    const base64 = Buffer.from(await this.#branches.shorten(job, text)).toString('base64')
     const delivery: Delivery = { version, ...fields, text: base64, awaitsStartUntil }
-    await this.#join(delivery, {
+    await this.#branches.join(delivery, {
       summary: `${isCancel ? 'cancel' : 'signal'} ${name} with id ${id}`,
       orderKey: `saga:${hash53(`${name} ${id}`)}`,
       lane: name,
@@ -67,11 +73,12 @@ export class Outbox {
   /** The coordinator repeats this until it resolves. */
   async confirm(delivery: Delivery): Promise<void> {
     if (delivery.version !== version)
-      throw sagaError('SETTEE_SAGA_UNSUPPORTED', 'a newer release must confirm this branch')
+      throw this.#link.kind.error('UNSUPPORTED', 'a newer release must confirm this branch')
     const { job, id, signalId } = delivery
     const text = Buffer.from(delivery.text, 'base64').toString()
     const cause = await this.#deliver({ ...delivery, text })
-    if (cause === undefined || (cause === 'ended' && delivery.mayBeUnused)) return
+    if (cause === undefined || (cause === 'ended' && delivery.mayBeUnused))
+      return this.#branches.release?.(job, text)
     await this.#link.query('an undelivered signal', job, 'keep', { id, signalId, text, cause })
   }
 
@@ -85,7 +92,7 @@ export class Outbox {
       const checking = this.#link.query(feature, job, 'check', { id, signalId, isCancel })
       return await unlessAborted(checking, timeout.signal)
     } catch (error) {
-      if (request.followsStart && isSetteeError(error, 'SETTEE_SAGA_NOT_FOUND')) return undefined
+      if (request.followsStart && hasCause(error, this.#link.kind, 'NOT_FOUND')) return undefined
       if (isSetteeError(error) && error.retryable) return undefined
       throw error
     } finally {
@@ -104,11 +111,11 @@ export class Outbox {
       const decision = await this.#link.cancel({ job, id, signalId, text }, cancelWaitMs)
       if ('refusal' in decision) return decision.refusal.cause
       if (decision.outcome !== 'pending') return undefined
-      throw sagaError('SETTEE_SAGA_TIMEOUT', `no worker has decided on cancelling "${id}" yet`)
+      throw this.#link.kind.error('TIMEOUT', `no worker has decided on cancelling "${id}" yet`)
     } catch (error) {
-      if (!isSetteeError(error)) throw error
-      if (error.code === 'SETTEE_SAGA_CONFLICT') return error.details['cause'] as Refusal['cause']
-      if (error.code === 'SETTEE_SAGA_NOT_FOUND' && this.#clock.now() >= delivery.awaitsStartUntil)
+      const { kind } = this.#link
+      if (hasCause(error, kind, 'CONFLICT')) return error.details['cause'] as Refusal['cause']
+      if (hasCause(error, kind, 'NOT_FOUND') && this.#clock.now() >= delivery.awaitsStartUntil)
         return 'unknown'
       throw error
     }

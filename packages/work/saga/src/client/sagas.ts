@@ -24,7 +24,7 @@ export function sagas(ctx: AppContext): Sagas {
   return ctx.share(sagasKey, () => {
     const { jobs, signals } = jobClientOf(ctx)
     const starts = new Map<string, true>()
-    signals.confirm = async (delivery: Delivery) => (await loading).confirm(delivery)
+    signals.confirms.set('saga', async (delivery: Delivery) => (await loading).confirm(delivery))
     let client: SagaClient | undefined
     const loading: Promise<SagaClient> = import('./saga-client.ts').then(
       ({ SagaClient }) => (client = new SagaClient(ctx, signals.join, starts)),

@@ -15,7 +15,7 @@ import {
 } from '@settee/kit/internal'
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { transactions } from '@settee/tx/internal/client'
-import { defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
+import { createJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
@@ -112,18 +112,38 @@ export function jobs(ctx: AppContext): Jobs {
  */
 export interface SignalBranches {
   join: (context: SignalCall, options: JoinOptions) => Promise<unknown>
-  /** Set by the client that sends the signals. */
-  confirm?: (context: never) => Promise<void>
+  /** Like `join`, for a branch that must also be told of a rollback. */
+  joinWithCancel: SignalBranches['join']
+  /** Set by the clients that send the signals, by the prefix of their jobs, such as `saga`. */
+  readonly confirms: Map<string, (context: never) => Promise<void>>
+  cancel?: (context: never) => Promise<void>
 }
 
-export function jobClientOf(ctx: AppContext): { jobs: Jobs; signals: SignalBranches } {
-  return ctx.share(jobsKey, () => {
-    const signals = {} as SignalBranches
-    return { value: { jobs: createJobs(ctx, signals), signals }, instance: {} }
-  })
+/** Replaces the parts of an enqueue that cannot handle a large payload. */
+export interface EnqueueTransport {
+  /** Validates the call, and encodes its payload. */
+  readonly prepare: (call: Call, payload: unknown) => Promise<Call>
+  readonly send: (call: Call) => Promise<EnqueueVerdict>
+  readonly join: (call: Call, options: JoinOptions) => Promise<unknown>
 }
 
-function createJobs(ctx: AppContext, signals: SignalBranches): Jobs {
+interface JobClient {
+  readonly jobs: Jobs
+  readonly signals: SignalBranches
+  readonly enqueueWith: (
+    transport: EnqueueTransport | undefined,
+    job: Job<unknown> | string,
+    payload: unknown,
+    options?: EnqueueOptions,
+  ) => Promise<Enqueued>
+}
+
+export function jobClientOf(ctx: AppContext): JobClient {
+  return ctx.share(jobsKey, () => ({ value: createJobClient(ctx), instance: {} }))
+}
+
+function createJobClient(ctx: AppContext): JobClient {
+  const signals = { confirms: new Map() } as SignalBranches
   const { tracer } = ctx
   const schedulerClient = linkOf(ctx)
   const idPrefix = `${randomBytes(9).toString('hex')}-`
@@ -131,6 +151,7 @@ function createJobs(ctx: AppContext, signals: SignalBranches): Jobs {
   const enqueueInTransaction = defineEnqueueBranch(ctx, schedulerClient, signals)
 
   async function enqueue(
+    transport: EnqueueTransport | undefined,
     jobOrName: Job<unknown> | string,
     payload: unknown,
     options: EnqueueOptions,
@@ -143,19 +164,20 @@ function createJobs(ctx: AppContext, signals: SignalBranches): Jobs {
     span?.set('job.name', job.name)
     span?.set('job.key', id)
     try {
-      const call = buildCall(
+      let call = buildCall(
         job.name,
         id,
-        payload,
+        transport ? undefined : payload,
         options,
         span === undefined ? context : { ...context, span },
       )
       checkCall(call)
       if (job.schema !== undefined) await validatePayload(job, payload)
+      if (transport) call = await transport.prepare(call, payload)
       const isIdGiven = options.id !== undefined
       const verdict = await (context.xid === undefined
-        ? schedulerClient.enqueue(call)
-        : enqueueInTransaction(call, context.xid, isIdGiven))
+        ? (transport?.send(call) ?? schedulerClient.enqueue(call))
+        : enqueueInTransaction(call, context.xid, isIdGiven, transport?.join))
       // A generated id can be a duplicate only because this same call was retried.
       const result = isIdGiven ? toEnqueueResult(ctx, call, verdict) : { id }
       span?.end()
@@ -171,12 +193,12 @@ function createJobs(ctx: AppContext, signals: SignalBranches): Jobs {
     }
   }
 
-  return {
-    enqueue(job: Job<unknown> | string, payload?: unknown, options: EnqueueOptions = {}) {
-      const context = currentContext()
-      return trackWork('an enqueue of a job', enqueue(job, payload, options, context), context)
-    },
-  } as Jobs
+  const enqueueWith: JobClient['enqueueWith'] = (transport, job, payload, options = {}) => {
+    const context = currentContext()
+    const enqueuing = enqueue(transport, job, payload, options, context)
+    return trackWork('an enqueue of a job', enqueuing, context)
+  }
+  return { jobs: { enqueue: enqueueWith.bind(undefined, undefined) } as Jobs, signals, enqueueWith }
 }
 
 /** Returns a function that registers an enqueue as a transaction branch, unless its id is known. */
@@ -184,56 +206,67 @@ function defineEnqueueBranch(
   ctx: AppContext,
   schedulerClient: Link,
   signals: SignalBranches,
-): (call: Call, xid: string, isIdGiven: boolean) => Promise<EnqueueVerdict> {
-  // The branch stores the payload as base64, because JSON nested in JSON can double in size.
-  const registerBranch = defineBranch<Call | SignalCall>(transactions(ctx), {
-    name: `job:${ctx.identity.name}`,
+): (
+  call: Call,
+  xid: string,
+  isIdGiven: boolean,
+  join?: EnqueueTransport['join'],
+) => Promise<EnqueueVerdict> {
+  const [host, name] = [transactions(ctx), `job:${ctx.identity.name}`]
+  signals.joinWithCancel = defineBranch<Call | SignalCall>(host, {
+    name,
+    cancel: (call) => signals.cancel?.(call as never),
     async confirm(call) {
       if ('signalId' in call) {
-        if (signals.confirm) return signals.confirm(call as never)
-        throw badOption('call sagas(ctx) while the application starts')
+        const [kind = ''] = call.job.split(':')
+        const confirm = signals.confirms.get(kind)
+        if (confirm) return confirm(call as never)
+        throw badOption(`call ${kind}s(ctx) while the application starts`)
       }
       const payload = Buffer.from(call.payload, 'base64').toString()
-      const verdict = await schedulerClient.enqueue({ ...call, payload })
-      // Another enqueue has used the id since the check. The caller has already returned and cannot
-      // be notified, so the confirm fails instead.
-      if (verdict === 'different' || verdict === 'cancelled')
-        throw jobError(
-          'SETTEE_JOB_CONFLICT',
-          `${describeDrop(call, verdict)}, and resolve this branch`,
-        )
+      checkConfirmed(call, await schedulerClient.enqueue({ ...call, payload }))
     },
   })
-  signals.join = registerBranch
+  const registerBranch = (signals.join = createJoin(host, name, false))
+  // The branch stores the payload as base64, because JSON nested in JSON can double in size.
+  const joinPlain: EnqueueTransport['join'] = (call, options) =>
+    registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)
   /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
   const contentHashes = new Map<string, number>()
   const precheck = createPrecheck(ctx.clock, (job) =>
     schedulerClient.check({ job, id: '', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }),
   )
-  return async (call, xid, isIdGiven) => {
+  return async (call, xid, isIdGiven, join = joinPlain) => {
     if (!isIdGiven) await precheck(call.job)
     const verdict = isIdGiven ? await checkWithTimeout(ctx, schedulerClient, call) : 'stored'
     if (verdict !== 'stored' && verdict !== 'unknown') return verdict
-    const name = isIdGiven ? `${xid} ${call.job} ${call.id}` : ''
+    const key = isIdGiven ? `${xid} ${call.job} ${call.id}` : ''
     if (isIdGiven) {
       const contentHash = hash53(`${call.at} ${call.delayMs} ${call.payload}`)
-      if (contentHashes.has(name))
-        return contentHashes.get(name) === contentHash ? 'duplicate' : 'different'
-      if (contentHashes.set(name, contentHash).size > maxTrackedIds)
+      if (contentHashes.has(key))
+        return contentHashes.get(key) === contentHash ? 'duplicate' : 'different'
+      if (contentHashes.set(key, contentHash).size > maxTrackedIds)
         contentHashes.delete(contentHashes.keys().next().value!)
     }
     const requiredRight = ['enqueue', call.job.split('@', 1)[0]!] as const
     try {
-      await registerBranch(
-        { ...call, payload: Buffer.from(call.payload).toString('base64') },
-        { summary: `enqueue ${call.job} as ${call.id}`, lane: call.job, requiredRight },
-      )
+      const summary = `enqueue ${call.job} as ${call.id}`
+      await join(call, { summary, lane: call.job, requiredRight })
     } catch (error) {
-      contentHashes.delete(name)
+      contentHashes.delete(key)
       throw error
     }
     return verdict
   }
+}
+
+/**
+ * Throws if another enqueue has used the id since the check. The caller has already returned and
+ * cannot be notified, so the confirm fails instead.
+ */
+export function checkConfirmed(call: Call, verdict: EnqueueVerdict): void {
+  if (verdict !== 'different' && verdict !== 'cancelled') return
+  throw jobError('SETTEE_JOB_CONFLICT', `${describeDrop(call, verdict)}, and resolve this branch`)
 }
 
 function checkWithTimeout(
