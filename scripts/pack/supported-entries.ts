@@ -5,7 +5,7 @@
  */
 export const supportedEntries: Readonly<Record<string, string>> = {
   settee:
-    'What most applications need: the application, calls, transactions, messages, jobs, sagas and state.',
+    'What most applications need: the application, calls, transactions, messages, jobs, sagas, workflows and state.',
   'settee/testing':
     'Runs an application and a control plane inside a test, with a clock that the test advances.',
 
@@ -54,6 +54,7 @@ export const supportedEntries: Readonly<Record<string, string>> = {
   'settee/mq': 'Topics, producers and consumers.',
   'settee/scheduler': 'Jobs and their schedules.',
   'settee/saga': 'Sagas, their steps and their events.',
+  'settee/workflow': 'Workflows, their operations and their client.',
   'settee/seata': "Runs sagas that are written in Seata's state language.",
 
   'settee/state': 'State stores, locks and sequences.',

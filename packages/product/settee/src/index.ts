@@ -112,3 +112,11 @@ export {
   type StateOperation,
   type StateStore,
 } from '@settee/state'
+export {
+  defineWorkflow,
+  workflowEvent,
+  workflows,
+  type Flow,
+  type Workflow,
+  type Workflows,
+} from '@settee/workflow'

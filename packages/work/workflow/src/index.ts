@@ -1,3 +1,18 @@
-export type { Workflow, WorkflowOptions } from './client/workflow-types.ts'
+export type {
+  ListedWorkflow,
+  WorkflowListOptions,
+  WorkflowPage,
+  WorkflowProgress,
+  Workflows,
+  WorkflowStatus,
+} from './client/client-types.ts'
+export { defineWorkflow, workflowEvent } from './client/define.ts'
 export type { ChildOptions, Flow, FlowStepOptions } from './client/flow-types.ts'
+export type {
+  Workflow,
+  WorkflowModuleOptions,
+  WorkflowOptions,
+  WorkflowSchedule,
+} from './client/workflow-types.ts'
+export { workflows } from './client/workflows.ts'
 export { workflowErrors, type WorkflowErrorCode } from './errors.ts'

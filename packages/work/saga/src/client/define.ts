@@ -135,9 +135,8 @@ export function defineSaga<Input = void>(
 ): Steps<Input, unknown, undefined> {
   checkOptionNames('defineSaga()', options, { version: true, timeoutMs: true }, badOption)
   const version = String(options.version ?? 1)
-  checkName('a saga', name)
-  if (!/^[\w.-]{1,32}$/.test(version))
-    throw badOption(`version must be 1 to 32 letters, digits or _ . -, not "${version}"`)
+  const problem = findDefinitionProblem('a saga', name, version)
+  if (problem !== undefined) throw badOption(problem)
   const timeoutMs = numberOption('timeoutMs', options.timeoutMs, 0, longDurationRange, badOption)
   const variablesOf = (input: unknown) => ({ input })
   // prettier-ignore
@@ -348,10 +347,20 @@ function namesOf({ states }: Flow): string[] {
 }
 
 function checkName(subject: string, name: string): void {
-  if (typeof name === 'string' && /^\p{L}[\p{L}\p{N}_.-]{0,99}$/u.test(name)) return
-  throw badOption(
-    `the name of ${subject} must be a letter and up to 99 letters, digits or _ . -, not ${JSON.stringify(name)}`,
-  )
+  const problem = findDefinitionProblem(subject, name)
+  if (problem !== undefined) throw badOption(problem)
+}
+
+/** Returns what is wrong with a name or a version. */
+export function findDefinitionProblem(
+  subject: string,
+  name: string,
+  version = '1',
+): string | undefined {
+  if (typeof name !== 'string' || !/^\p{L}[\p{L}\p{N}_.-]{0,99}$/u.test(name))
+    return `the name of ${subject} must be a letter and up to 99 letters, digits or _ . -, not ${JSON.stringify(name)}`
+  if (/^[\w.-]{1,32}$/.test(version)) return undefined
+  return `version must be 1 to 32 letters, digits or _ . -, not "${version}"`
 }
 
 /** Returns the source position of the code that called a method of {@link Steps}. */

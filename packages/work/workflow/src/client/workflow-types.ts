@@ -1,6 +1,8 @@
 /** The public types of a workflow's definition. */
-import type { AppContext, FromContext } from '@settee/boot/internal'
+import type { AppContext, FromContext, Module } from '@settee/boot/internal'
 import type { StandardSchema } from '@settee/kit/internal'
+import type { OrchestrateOptions } from '@settee/saga/internal'
+import type { JobOptions } from '@settee/scheduler/internal'
 
 /** A workflow definition, created by `defineWorkflow`. */
 export interface Workflow<Input = never, Result = unknown> {
@@ -10,6 +12,8 @@ export interface Workflow<Input = never, Result = unknown> {
   readonly run: (flow: never, input: Input) => Promise<Result>
   readonly usesOf: (ctx: AppContext) => unknown
   readonly schema: StandardSchema<unknown> | undefined
+  /** `orchestrate` calls this. */
+  readonly toModule: (options?: WorkflowModuleOptions<Input>) => Module
 }
 
 /** Options of `defineWorkflow`. */
@@ -26,4 +30,27 @@ export interface WorkflowOptions<Input = unknown, Uses = undefined> {
   readonly using?: FromContext<Uses>
   /** Validates the input at the start, also if an operator starts the workflow. */
   readonly schema?: StandardSchema<Input>
+}
+
+/** Options of `orchestrate` for a workflow. */
+export interface WorkflowModuleOptions<Input = void> extends OrchestrateOptions {
+  /** Starts the workflow at these times. Give it to one version only. */
+  readonly schedule?: WorkflowSchedule<Input>
+}
+
+/**
+ * When to start a workflow, with the options of a job. Each time starts one workflow, however many
+ * processes run, and its id is `scheduled-` followed by the time in ISO 8601.
+ */
+export interface WorkflowSchedule<Input = void> extends Pick<
+  JobOptions,
+  'cron' | 'fixedRateMs' | 'at' | 'timeZone' | 'except' | 'calendar' | 'catchUp' | 'catchUpWindowMs'
+> {
+  /** Returns the workflow's input for a time. */
+  readonly input?: ((scheduledAt: Date) => Input) | undefined
+  /**
+   * What a time does while the workflow of an earlier time is running. `skip`, the default, starts
+   * nothing, and `beside` starts another workflow.
+   */
+  readonly overlap?: 'skip' | 'beside'
 }

@@ -1,0 +1,130 @@
+/** The public types of the workflow client. */
+import type { SagaEvent, SagaListOptions, SagaProgress } from '@settee/saga/internal'
+import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
+import type { Workflow } from './workflow-types.ts'
+
+/**
+ * See `workflows`. Inside `tx.run`, a start, a signal and a cancellation happen if and only if the
+ * transaction commits. The functions can be destructured, and throw the errors of a job's `enqueue`.
+ */
+export interface Workflows {
+  /**
+   * Starts a workflow, and resolves when the start is durable. Pass the business key as `id`: a
+   * workflow starts only once per id across all versions, and `isDuplicate` is set if the id was
+   * already used. The input can have up to 4 MiB.
+   */
+  readonly start: <Input>(
+    workflow: Workflow<Input>,
+    ...rest: undefined extends Input
+      ? [input?: NoInfer<Input>, options?: EnqueueOptions]
+      : [input: NoInfer<Input>, options?: EnqueueOptions]
+  ) => Promise<Enqueued>
+  /**
+   * Sends an event, and resolves when it is durable. The event is kept until the workflow waits for
+   * it. It is delivered once per `signalId`; `isDuplicate` means that this call stored nothing.
+   * @throws SETTEE_WORKFLOW_NOT_FOUND before the workflow has started, SETTEE_WORKFLOW_CONFLICT
+   *   after it has ended or when it has too many unread events, SETTEE_WORKFLOW_BAD_OPTION if
+   *   `value` does not match the event's schema.
+   */
+  readonly signal: <Value>(
+    workflow: Workflow,
+    id: string,
+    event: SagaEvent<Value>,
+    value: NoInfer<Value>,
+    options?: { readonly signalId?: string },
+  ) => Promise<{ readonly isDuplicate?: true }>
+  /**
+   * Sends an event, and starts the workflow with `input` if the id is new, both or neither.
+   * @throws SETTEE_WORKFLOW_CONFLICT if the workflow has ended.
+   */
+  readonly signalWithStart: <Input, Value>(
+    workflow: Workflow<Input>,
+    id: string,
+    event: SagaEvent<Value>,
+    value: NoInfer<Value>,
+    options: { readonly signalId?: string } & (undefined extends Input
+      ? { readonly input?: NoInfer<Input> }
+      : { readonly input: NoInfer<Input> }),
+  ) => Promise<{ readonly hasStarted: boolean }>
+  /**
+   * Asks the workflow to clean up and to compensate its steps. The call can be repeated. `pending`
+   * means that the request is stored, but no worker has decided on it yet. `reason` can have up to
+   * 200 characters.
+   * @throws SETTEE_WORKFLOW_CONFLICT if a pivot may have taken effect or the workflow has succeeded,
+   *   SETTEE_WORKFLOW_NOT_FOUND.
+   */
+  readonly cancel: (
+    workflow: Workflow,
+    id: string,
+    options?: { readonly reason?: string },
+  ) => Promise<{ readonly outcome: 'accepted' | 'pending' }>
+  /**
+   * Waits for the workflow to end, without a time limit, and returns its result. `signal` aborts
+   * the wait, not the workflow.
+   * @throws SETTEE_WORKFLOW_FAILED, with the workflow's error as its `cause`, or
+   *   SETTEE_WORKFLOW_NOT_FOUND if not even the archive has the workflow.
+   */
+  readonly result: <Result>(
+    workflow: Workflow<never, Result>,
+    id: string,
+    options?: { readonly signal?: AbortSignal },
+  ) => Promise<Result>
+  /**
+   * Returns the status, without a worker. It first waits up to `waitMs` for the workflow to end;
+   * the default is 0.
+   * @throws SETTEE_WORKFLOW_NOT_FOUND, like `result`.
+   */
+  readonly status: <Result>(
+    workflow: Workflow<never, Result>,
+    id: string,
+    options?: { readonly waitMs?: number },
+  ) => Promise<WorkflowStatus<Result>>
+  /**
+   * Returns one page of the workflows of all versions: the stuck ones and the other running ones,
+   * each oldest first, and then the ended ones, newest first.
+   */
+  readonly list: (workflow: Workflow, options?: WorkflowListOptions) => Promise<WorkflowPage>
+}
+
+/** Where a running workflow is. */
+export interface WorkflowProgress extends SagaProgress {
+  /** The last value of `flow.setStatus`. */
+  readonly customStatus?: unknown
+  /** Why the workflow needs an operator. */
+  readonly problem?: string
+}
+
+/**
+ * `failed` means that nothing had to be compensated. A `cancelled` workflow has been compensated. A
+ * `terminated` one was ended by an operator, and has run no further code.
+ */
+export type WorkflowStatus<Result> =
+  | ({ readonly status: 'running' } & WorkflowProgress)
+  | { readonly status: 'succeeded'; readonly result: Result }
+  | {
+      readonly status: 'compensated' | 'failed' | 'cancelled' | 'terminated'
+      readonly reason: string
+    }
+
+/** Options of {@link Workflows.list}. */
+export interface WorkflowListOptions extends Omit<SagaListOptions, 'status'> {
+  readonly status?: WorkflowStatus<unknown>['status'] | undefined
+}
+
+/** The result of {@link Workflows.list}. */
+export interface WorkflowPage {
+  readonly items: readonly ListedWorkflow[]
+  /** Absent on the last page. Any page may have fewer items than the limit. */
+  readonly next?: string
+}
+
+/** A workflow in a {@link WorkflowPage}. */
+export interface ListedWorkflow extends WorkflowProgress {
+  readonly id: string
+  readonly version: string
+  /** `unreadable` means that the workflow has ended and the control plane cannot read its result. */
+  readonly status: WorkflowStatus<unknown>['status'] | 'unreadable'
+  readonly startedAt: Date
+  /** Why the workflow ended without success. */
+  readonly reason?: string
+}

@@ -1,0 +1,58 @@
+/** `defineWorkflow` and `workflowEvent`. */
+import { isFromContext } from '@settee/boot/internal'
+import { checkOptionNames } from '@settee/kit/internal'
+import { findDefinitionProblem, sagaEvent } from '@settee/saga/internal'
+import { badOption } from '../errors.ts'
+import type { Flow } from './flow-types.ts'
+import { orchestrateWorkflow } from './orchestrate.ts'
+import type { Workflow, WorkflowOptions } from './workflow-types.ts'
+
+/**
+ * Defines a workflow: an async function that continues where it was, even if processes crash.
+ * `orchestrate` runs it in an application, and `workflows(ctx).start` starts one.
+ *
+ * ```ts
+ * export const renewal = defineWorkflow('renewal', async (flow, plan: Plan) => {
+ *   for (const month of plan.months) {
+ *     await flow.sleepUntil(month.start)
+ *     await flow.step('charge', (step) => bank.charge(month, step.idempotencyKey))
+ *   }
+ * })
+ * ```
+ *
+ * @param name 1 to 100 letters, digits or `_ . -`, unique among all applications.
+ * @throws SETTEE_WORKFLOW_BAD_OPTION.
+ */
+export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
+  name: string,
+  run: (flow: Flow<Uses>, input: Input) => Promise<Result>,
+  options: WorkflowOptions<Input, Uses> = {},
+): Workflow<Input, Result> {
+  const optionNames = { version: true, using: true, schema: true }
+  checkOptionNames('defineWorkflow()', options, optionNames, badOption)
+  const { using: factory, schema } = options
+  const version = String(options.version ?? 1)
+  const problem = findDefinitionProblem('a workflow', name, version)
+  if (problem !== undefined) throw badOption(problem)
+  if (typeof run !== 'function')
+    throw badOption(`write defineWorkflow('${name}', async (flow, input) => { … })`)
+  if (factory !== undefined && !isFromContext(factory))
+    throw badOption('using must be the result of fromContext()')
+  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+    throw badOption('schema must be a Standard Schema, such as one of Valibot or Zod')
+  const workflow: Workflow<Input, Result> = {
+    name,
+    version,
+    run,
+    schema,
+    usesOf: (ctx) => factory?.create(ctx),
+    toModule: (moduleOptions) => orchestrateWorkflow(workflow, moduleOptions),
+  }
+  return workflow
+}
+
+/**
+ * Defines an event that workflows wait for, and the type of its data:
+ * `workflowEvent<{ by: string }>('approved')`. It is the same function as `sagaEvent`.
+ */
+export const workflowEvent: typeof sagaEvent = sagaEvent
