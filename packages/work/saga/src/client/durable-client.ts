@@ -69,7 +69,7 @@ export class DurableClient {
       throw this.badOption(`signal() needs an event created by ${this.#kind.noun}Event()`)
     const { problem } = event.schema ? await checkQuietly(event.schema, value, 'value') : {}
     if (problem === undefined)
-      return this.#buildCall(definition, id, { event: event.name, value }, signalId)
+      return this.#buildCall(definition, id, { event: event.name, value }, signalId, event)
     const message = messageCatalog.format('saga.invalidEvent', { event: event.name, problem })
     throw badInput(this.#kind, message)
   }
@@ -178,11 +178,12 @@ export class DurableClient {
     id: string,
     signal: object,
     signalId: string = randomUUID(),
+    event?: SagaEvent<unknown>,
   ): SignalCall {
     try {
       checkId(signalId)
       if (typeof id !== 'string' || currentContext().xid !== undefined) checkId(id)
-      return { job, id, signalId, text: this.#kind.encodeSignal(job, signal) }
+      return { job, id, signalId, text: this.#kind.encodeSignal(job, signal, event) }
     } catch (error) {
       return this.link.throwTranslated(error)
     }

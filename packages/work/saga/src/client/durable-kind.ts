@@ -9,7 +9,7 @@ export interface DurableKind {
   readonly noun: 'saga' | 'workflow'
   readonly error: (cause: Cause, message: string, options?: ErrorOptions) => SetteeError
   /** Encodes a signal. Throws if it is too large. */
-  readonly encodeSignal: (job: string, signal: object) => string
+  readonly encodeSignal: (job: string, signal: object, event?: { mayBeUnused?: boolean }) => string
   /** The values of `status` that a list accepts. */
   readonly statuses: readonly string[]
 }
@@ -20,7 +20,11 @@ export interface Definition {
   readonly job: string
 }
 
-export function hasCause(error: unknown, { noun }: DurableKind, cause: Cause): error is SetteeError {
+export function hasCause(
+  error: unknown,
+  { noun }: DurableKind,
+  cause: Cause,
+): error is SetteeError {
   return isSetteeError(error) && error.code === `SETTEE_${noun.toUpperCase()}_${cause}`
 }
 

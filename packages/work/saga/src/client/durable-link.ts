@@ -86,7 +86,10 @@ export class DurableLink {
     return undefined
   }
 
-  async #watchOnce<End>(poll: Poll<End>, signal: AbortSignal | undefined): Promise<End | undefined> {
+  async #watchOnce<End>(
+    poll: Poll<End>,
+    signal: AbortSignal | undefined,
+  ): Promise<End | undefined> {
     if (this.#watchCount++ >= maxWatches)
       await new Promise<void>((resolve) => this.#waiters.push(resolve))
     try {

@@ -1,0 +1,4 @@
+// Written by `npm run entries`.
+import '@settee/kit/internal/node-version'
+
+export * from '@settee/workflow'

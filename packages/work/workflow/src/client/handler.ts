@@ -1,0 +1,20 @@
+/** Connects the engine to an application. */
+import type { AppContext } from '@settee/boot/internal'
+import type { Handler } from '@settee/scheduler/internal'
+import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
+import { longHistoryOf } from '@settee/scheduler/internal/long-history'
+import { createRunner } from '../runner/index.ts'
+import type { Workflow } from './workflow-types.ts'
+
+export function createHandler(
+  ctx: AppContext,
+  workflow: Workflow,
+  uses: unknown,
+): Handler<unknown> {
+  const { clock, random, tracer, log } = ctx
+  const worker = workerOf(ctx)
+  const link = longHistoryOf(ctx)
+  const isDraining = (): boolean => worker.isDraining
+  const runAttempt = createRunner({ workflow, uses, link, clock, random, tracer, log, isDraining })
+  return (run) => runAttempt(HandledRun.attemptOf(run))
+}

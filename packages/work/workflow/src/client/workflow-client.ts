@@ -1,0 +1,248 @@
+/** The functions of `Workflows`; client-types.ts describes them. */
+import type { AppContext } from '@settee/boot/internal'
+import { checkOptionNames, checkQuietly, currentContext, remember } from '@settee/kit/internal'
+import type { SagaEvent } from '@settee/saga/internal'
+import { badInput, DurableClient, hasCause } from '@settee/saga/internal/client'
+import type { Definition, Delivery, DurableKind, SignalOptions } from '@settee/saga/internal/client'
+import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
+import {
+  checkConfirmed,
+  jobClientOf,
+  type EnqueueTransport,
+} from '@settee/scheduler/internal/durable'
+import {
+  longHistoryOf,
+  type FiringOutcome,
+  type LongHistoryApi,
+} from '@settee/scheduler/internal/long-history'
+import { decodeResult } from '../core/summary.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { jobNameOf } from '../job.ts'
+import { decodeError, decodeValue, encodeInput, encodeValue } from '../values.ts'
+import type {
+  WorkflowListOptions,
+  WorkflowPage,
+  WorkflowProgress,
+  Workflows,
+  WorkflowStatus,
+} from './client-types.ts'
+import { StagedValues, type StagedValue } from './staged-values.ts'
+import type { Workflow } from './workflow-types.ts'
+
+type Call = Parameters<EnqueueTransport['send']>[0]
+type FirstSignal = Parameters<LongHistoryApi['launch']>[1]
+
+/** The context of the branch that starts a workflow. `text` is the payload in Base64. @format */
+interface Start extends Omit<Call, 'payload'> {
+  readonly kind: 'start'
+  readonly signalId: ''
+  readonly text: string
+  /** The caller does not care with which input the workflow was started first. */
+  readonly mayExist: boolean
+}
+
+/** The response to the query `status`. It has `result` if the workflow has ended. */
+interface StatusResponse extends Omit<WorkflowProgress, 'customStatus'>, Partial<FiringOutcome> {
+  readonly customStatus?: string
+}
+
+const workflowKind: DurableKind = {
+  noun: 'workflow',
+  error: (cause, message, options) => workflowError(`SETTEE_WORKFLOW_${cause}`, message, options),
+  encodeSignal: (_job, signal, { mayBeUnused } = {}) =>
+    encodeValue(mayBeUnused ? { ...signal, mayBeUnused } : signal, 'the data of an event')!,
+  statuses: ['running', 'succeeded', 'compensated', 'failed', 'cancelled', 'terminated'],
+}
+const maxTrackedStarts = 10_000
+
+export class WorkflowClient {
+  readonly #link: LongHistoryApi
+  readonly #jobs: ReturnType<typeof jobClientOf>
+  readonly #stagedValues: StagedValues
+  readonly #client: DurableClient
+  readonly #starts = new Map<string, true>()
+
+  constructor(ctx: AppContext) {
+    this.#link = longHistoryOf(ctx)
+    this.#jobs = jobClientOf(ctx)
+    const { shorten, release } = (this.#stagedValues = new StagedValues(
+      this.#link,
+      this.#jobs.signals,
+    ))
+    const branches = { join: this.#jobs.signals.join, shorten, release }
+    this.#client = new DurableClient(ctx, workflowKind, branches, this.#starts)
+  }
+
+  start(workflow: Workflow, input: unknown, options?: EnqueueOptions): Promise<Enqueued> {
+    return this.#start(workflow, input, options, { mayExist: false })
+  }
+
+  async signal(
+    workflow: Workflow,
+    id: string,
+    event: SagaEvent<unknown>,
+    value: unknown,
+    options?: SignalOptions,
+  ): ReturnType<Workflows['signal']> {
+    return this.#client.signal(definitionOf(workflow), id, event, value, options)
+  }
+
+  async signalWithStart(
+    workflow: Workflow,
+    id: string,
+    event: SagaEvent<unknown>,
+    value: unknown,
+    options: SignalOptions & { readonly input?: unknown } = {},
+  ): ReturnType<Workflows['signalWithStart']> {
+    checkOptionNames('signalWithStart()', options, { input: true, signalId: true }, badOption)
+    const { input, signalId } = options
+    const signal = await this.#client.buildSignal(
+      definitionOf(workflow),
+      id,
+      event,
+      value,
+      signalId,
+    )
+    const { isDuplicate } = await this.#start(workflow, input, { id }, { mayExist: true, signal })
+    if (currentContext().xid !== undefined)
+      await this.signal(workflow, id, event, value, { signalId })
+    return { hasStarted: !isDuplicate }
+  }
+
+  async cancel(
+    workflow: Workflow,
+    id: string,
+    options?: { readonly reason?: string },
+  ): ReturnType<Workflows['cancel']> {
+    return this.#client.cancel(definitionOf(workflow), id, options)
+  }
+
+  async result(
+    workflow: Workflow,
+    id: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<unknown> {
+    const outcome = await this.#client.waitForEnd(() => this.#poll(workflow, id), options)
+    const ended = readEnd(outcome)
+    if (ended.status === 'succeeded') return ended.result
+    const error = outcome.isTerminated ? undefined : decodeResult(outcome.result).value
+    throw workflowError(
+      'SETTEE_WORKFLOW_FAILED',
+      `workflow "${workflow.name}" with id "${id}" ended as ${ended.status}: ${ended.reason}`,
+      { details: { id, verdict: ended.status }, cause: error && decodeError(error) },
+    )
+  }
+
+  async status(
+    workflow: Workflow,
+    id: string,
+    options: { readonly waitMs?: number } = {},
+  ): Promise<WorkflowStatus<unknown>> {
+    const outcome = await this.#client.waitBriefly(() => this.#poll(workflow, id), options, 0)
+    if (outcome !== undefined) return readEnd(outcome)
+    const { result, isTerminated = false, ...progress } = await this.#queryStatus(workflow, id)
+    if (result !== undefined) return readEnd({ result, isTerminated })
+    return { status: 'running', ...decodeProgress(progress) }
+  }
+
+  async list(workflow: Workflow, options: WorkflowListOptions = {}): Promise<WorkflowPage> {
+    const page = await this.#client.list(definitionOf(workflow), options)
+    const items = page.items.map((one) => ({
+      ...decodeProgress(one),
+      startedAt: new Date(one.startedAt),
+    }))
+    return { ...page, items }
+  }
+
+  /** Phase two of a committed branch. The coordinator repeats it until it resolves. */
+  async confirm(branch: Delivery | Start | StagedValue): Promise<void> {
+    if (!('kind' in branch)) return this.#client.confirm(branch)
+    if (branch.kind === 'staged') return
+    const { kind: _kind, signalId: _signalId, text, mayExist, ...fields } = branch
+    const call = { ...fields, payload: Buffer.from(text, 'base64').toString() }
+    const verdict = await this.#link.launch(call)
+    if (!mayExist) checkConfirmed(call, verdict)
+    await this.#stagedValues.release(call.job, call.payload)
+  }
+
+  rollBack({ job, text }: StagedValue): Promise<void> {
+    return this.#stagedValues.release(job, text)
+  }
+
+  /** @param signal is sent only outside a transaction. */
+  async #start(
+    workflow: Workflow,
+    input: unknown,
+    options: EnqueueOptions | undefined,
+    { mayExist, signal }: { readonly mayExist: boolean; readonly signal?: FirstSignal },
+  ): Promise<Enqueued> {
+    const { name, job } = definitionOf(workflow)
+    const transport: EnqueueTransport = {
+      prepare: async (call) => ({
+        ...call,
+        payload: encodeInput(await checkInput(workflow, input)),
+      }),
+      send: async (call) => {
+        const verdict = await this.#link.launch(call, signal).catch(this.#throwLaunchError)
+        return mayExist && verdict === 'different' ? 'duplicate' : verdict
+      },
+      join: async ({ payload, ...call }, joinOptions) => {
+        const text = Buffer.from(await this.#stagedValues.shorten(job, payload)).toString('base64')
+        const start: Start = { ...call, kind: 'start', signalId: '', text, mayExist }
+        return this.#jobs.signals.join(start, joinOptions)
+      },
+    }
+    const { xid } = currentContext()
+    const started = await this.#jobs.enqueueWith(transport, job, undefined, options)
+    if (xid !== undefined)
+      remember(this.#starts, maxTrackedStarts, `${xid} ${name} ${started.id}`, true)
+    return started
+  }
+
+  readonly #throwLaunchError = (error: unknown): never => this.#client.link.throwTranslated(error)
+
+  /** Waits a few seconds for the end. The scheduler forgets an ended workflow before the archive does. */
+  async #poll(workflow: Workflow, id: string): Promise<FiringOutcome | undefined> {
+    try {
+      return await this.#link
+        .outcome(definitionOf(workflow).job, id)
+        .catch(this.#client.link.throwTranslated)
+    } catch (error) {
+      if (!hasCause(error, workflowKind, 'NOT_FOUND')) throw error
+      const { result, isTerminated = false } = await this.#queryStatus(workflow, id)
+      return result === undefined ? undefined : { result, isTerminated }
+    }
+  }
+
+  #queryStatus(workflow: Workflow, id: string): Promise<StatusResponse> {
+    return this.#client.link.query('status()', definitionOf(workflow).job, 'status', { id })
+  }
+}
+
+function definitionOf(workflow: Workflow): Definition {
+  if (typeof workflow?.run !== 'function') throw badOption('pass the result of defineWorkflow()')
+  return { name: workflow.name, job: jobNameOf(workflow) }
+}
+
+/** Returns the input unchanged, because the worker applies the schema's transformations. */
+async function checkInput({ name, schema }: Workflow, input: unknown): Promise<unknown> {
+  const { problem } = schema ? await checkQuietly(schema, input, 'input') : {}
+  if (problem === undefined) return input
+  throw badInput(workflowKind, `the input of workflow "${name}" is invalid: ${problem}`)
+}
+
+function decodeProgress<Progress extends object>(
+  progress: Progress & { customStatus?: string },
+): Progress {
+  const { customStatus } = progress
+  return customStatus === undefined
+    ? progress
+    : { ...progress, customStatus: decodeValue(customStatus) }
+}
+
+function readEnd(outcome: FiringOutcome): Exclude<WorkflowStatus<unknown>, { status: 'running' }> {
+  if (outcome.isTerminated)
+    return { status: 'terminated', reason: 'an operator terminated the workflow' }
+  const { status, value, reason = '' } = decodeResult(outcome.result)
+  return status === 'succeeded' ? { status, result: decodeValue(value) } : { status, reason }
+}
