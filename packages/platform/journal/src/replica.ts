@@ -146,7 +146,7 @@ export interface Replica<Command, Result> extends Service {
   stats(): ReplicaStats
   /** Begins a snapshot now, unless one is being saved or has just failed. */
   requestSnapshot?(): void
-  /** Sets the one observer of this replica. Call it before `start`. */
+  /** Adds an observer of this replica. Call it before `start`. */
   observe(observer: ReplicaObserver): void
   /** Refuses new commands, waits for those that are pending, closes the journal. */
   stop(): Promise<void>
@@ -204,7 +204,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   readonly #reader = new ByteReader()
   readonly #pending = new Queue<PendingCommand<Command, Result>>()
   #phase: 'stopped' | 'starting' | 'running' = 'stopped'
-  #observer: ReplicaObserver | undefined
+  readonly #observers: ReplicaObserver[] = []
   #failure: SetteeError | undefined
   #appliedIndex = 0
   #isSavingSnapshot = false
@@ -248,19 +248,18 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   }
 
   observe(observer: ReplicaObserver): void {
-    assert(this.#observer === undefined, 'a replica can have only one observer')
-    this.#observer = observer
+    this.#observers.push(observer)
   }
 
   async start(): Promise<void> {
     assert(this.#phase === 'stopped', 'a replica can be started only once')
     this.#phase = 'starting'
     try {
-      if (this.#observer !== undefined) await this.#observer.open(() => this.#appliedIndex)
+      for (const observer of this.#observers) await observer.open(() => this.#appliedIndex)
       await this.#journal.open(this)
     } catch (error) {
       this.#phase = 'stopped'
-      await this.#observer?.close()
+      await this.#callObservers('close')
       throw error
     }
     this.#phase = 'running'
@@ -319,7 +318,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     this.#refuseAllPending(
       journalError('SETTEE_JOURNAL_CLOSED', 'the replica stopped before the command was durable'),
     )
-    if (this.#observer !== undefined) await this.#observer.close()
+    if (this.#observers.length > 0) await this.#callObservers('close')
+  }
+
+  #callObservers(method: 'flush' | 'close'): Promise<unknown> {
+    return Promise.all(this.#observers.map((observer) => observer[method]()))
   }
 
   /** Called by the journal. */
@@ -330,7 +333,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
       refuseUnreadable(`the snapshot at ${index}`, bytes, cause)
     }
     this.#appliedIndex = index
-    this.#observer?.onRestored()
+    for (const observer of this.#observers) observer.onRestored()
   }
 
   /** Called by the journal. */
@@ -449,11 +452,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   /** Never rejects. A failed snapshot only costs disk space, and is retried after a delay. */
   async #saveSnapshot(): Promise<void> {
     try {
-      if (this.#observer !== undefined) {
-        await this.#observer.flush()
+      if (this.#observers.length > 0) {
+        await this.#callObservers('flush')
         if (this.#phase !== 'running' || this.#failure !== undefined) return
         // The snapshot also covers the commands that were applied during that flush.
-        void this.#observer.flush()
+        void this.#callObservers('flush')
       }
       await this.#takeSnapshot()
       this.#snapshotCount++

@@ -1,10 +1,6 @@
 /** The metrics of sagas. */
-import { defineMetrics, type Meter } from '@settee/kit/internal'
-
-const durationBuckets: readonly number[] = [
-  0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 300, 900, 3600, 21_600, 86_400, 259_200, 604_800,
-  2_592_000,
-]
+import { defineMetrics } from '@settee/kit/internal'
+import { durationBuckets, type KindMetrics } from './family/index.ts'
 
 export const metrics = defineMetrics({
   settee_saga_started_total: {
@@ -36,14 +32,16 @@ export const metrics = defineMetrics({
   settee_saga_troubled: { type: 'gauge', summary: 'Deprecated: use settee_saga_blocked.' },
 })
 
-/** Functions that return the current numbers of sagas. */
-export type SagaCounts = Readonly<Record<'open' | 'dead' | 'blocked', () => number>>
-
-export function measureSagas(meter: Meter, { open, dead, blocked }: SagaCounts): void {
-  metrics.register(meter, {
-    settee_saga_open: open,
-    settee_saga_dead: dead,
-    settee_saga_blocked: blocked,
-    settee_saga_troubled: blocked,
-  })
+export const sagaMetrics: KindMetrics = {
+  measure: (meter, { open, dead, blocked }) =>
+    metrics.register(meter, {
+      settee_saga_open: open,
+      settee_saga_dead: dead,
+      settee_saga_blocked: blocked,
+      settee_saga_troubled: blocked,
+    }),
+  bindStarted: (meter, saga) => metrics.bind(meter, 'settee_saga_started_total', { saga }),
+  bindEnded: (meter, saga, outcome) =>
+    metrics.bind(meter, 'settee_saga_ended_total', { saga, outcome }),
+  bindDuration: (meter, saga) => metrics.bind(meter, 'settee_saga_duration_seconds', { saga }),
 }

@@ -22,7 +22,7 @@ export { historyCompleteSince, historyOf } from './core/history.ts'
 export { shortageOf } from './core/limits.ts'
 export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
 export type { Firing, Job } from './core/state.ts'
-export type { OpenItem } from './server/open-work.ts'
+export { toOpenItem, type OpenItem } from './server/open-work.ts'
 export { incidentDelayMs, type Scheduler }
 
 /** @deprecated Use `incidentDelayMs`. */

@@ -1,43 +1,22 @@
-/**
- * An application's cancellation of a saga. It is stored as a signal, and a worker decides on it,
- * because only the worker knows whether it is about to start the pivot.
- */
-import { hash53, isSetteeError } from '@settee/kit/internal'
+/** Reads from a saga's log what has become of an application's cancellation. */
+import { hash53 } from '@settee/kit/internal'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
-import type { Refusal, Requests, Responses } from '../client-protocol.ts'
+import type { Refusal } from '../client-protocol.ts'
 import type { SagaLog } from '../core/saga-log.ts'
+import { isRunning, type CancelDecision, type CancelState } from '../family/client-queries.ts'
+import { hasEnded } from '../family/list.ts'
+import { sanitize, unreadable } from '../family/problem.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import { sanitize, unreadable, type SagaMonitor } from './monitor.ts'
 import { outcomeOf } from './outcome.ts'
-import { hasEnded, sagaLogOf } from './views.ts'
+import { sagaLogOf } from './views.ts'
 
-type Decision = Responses['cancel']
-
-export async function cancelSaga(
-  monitor: SagaMonitor,
-  firing: Firing,
-  { id, signalId, text }: Requests['cancel'],
-): Promise<Decision> {
-  const { durables, writer } = monitor.scheduler
-  const { job } = firing
-  const earlierDecision = findCancelDecision(firing, signalId)
-  if (earlierDecision !== undefined) return earlierDecision
-  try {
-    if (!hasPendingCancel(firing, sagaLogOf(firing)!))
-      await durables.signal({ job: job.name, id, signalId, text }, true)
-  } catch (error) {
-    // The saga has just ended, and its outcome decides.
-    if (!isSetteeError(error, 'SETTEE_JOB_CONFLICT')) throw error
-  }
-  // A signal does not wake a saga whose start is delayed.
-  if (firing.phase === 'deferred' && firing.memory!.entries.length === 0)
-    await writer.submit('due', { firing: firing.id })
-  const hasWorker = isRunning(firing) || (!job.isPaused && monitor.workerCountOf(job) > 0)
-  return findCancelDecision(firing, signalId) ?? { outcome: hasWorker ? 'pending' : 'queued' }
+export function examineCancel(firing: Firing, signalId: string): CancelState {
+  const decision = findCancelDecision(firing, signalId)
+  return { decision, isPending: !decision && hasPendingCancel(firing, sagaLogOf(firing)!) }
 }
 
 /** Returns the result of a cancellation, if the saga's log already determines it. */
-export function findCancelDecision(firing: Firing, signalId: string): Decision | undefined {
+function findCancelDecision(firing: Firing, signalId: string): CancelDecision | undefined {
   if (hasEnded(firing) || isOver(firing)) {
     const { status } = outcomeOf(firing)
     if (status === 'compensated' || status === 'failed') return { outcome: 'accepted' }
@@ -65,10 +44,6 @@ function hasPendingCancel({ memory }: Firing, { processed }: SagaLog): boolean {
   )
 }
 
-function isRunning({ runs }: Firing): boolean {
-  return runs[0]?.phase === 'leased'
-}
-
-function refuse(cause: Refusal['cause'], message: string): Decision {
+function refuse(cause: Refusal['cause'], message: string): CancelDecision {
   return { refusal: { cause, message } }
 }

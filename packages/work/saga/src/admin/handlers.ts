@@ -11,14 +11,19 @@ import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
 import { badOption, sagaError } from '../errors.ts'
+import type { Instances } from '../family/index.ts'
+import { splitName } from '../family/kind.ts'
+import { hasEnded } from '../family/list.ts'
+import { jobOf, requireLive, versionsOf } from '../family/lookup.ts'
+import type { Monitor } from '../family/monitor.ts'
+import { parseJsonOption } from '../family/parse-json.ts'
+import { hasUnhandledEvents, sanitize } from '../family/problem.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import type { SagaArchive } from './archive.ts'
 import { definitionOf } from './definition.ts'
-import { firingOf, jobOf, queryHandlers, versionsOf, type Handlers } from './queries.ts'
+import { sagaKind } from './kind.ts'
+import { queryHandlers, type Handlers } from './queries.ts'
 import { readEntry } from './log-views.ts'
-import { parseJsonOption } from './parse-json.ts'
-import { hasEnded, availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
-import { hasUnhandledEvents, sanitize, titleOf, type SagaMonitor } from './monitor.ts'
+import { availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
 
 interface ActionRequest {
   readonly saga: string
@@ -35,13 +40,14 @@ const actionTimeoutMs = 3000
 const actionPollIntervalMs = 50
 const dismissBatchSize = 200
 
-export function createHandlers(monitor: SagaMonitor, archive: SagaArchive): Handlers {
+export function createHandlers(instances: Instances): Handlers {
+  const { monitor } = instances
   const { scheduler } = monitor
   return {
-    ...queryHandlers(monitor, archive),
+    ...queryHandlers(instances),
     async start({ saga, id, input }, { describe }) {
       const job = jobOf(monitor, saga)
-      const payload = writeValue(input === '' ? [] : [parseJsonOption('input', input)])!
+      const payload = writeValue(input === '' ? [] : [parseJsonOption(sagaKind, 'input', input)])!
       const { lastFiringId } = scheduler.state
       const call = { job: job.name, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }
       const isNew = (await scheduler.enqueue(call)) > lastFiringId
@@ -50,7 +56,7 @@ export function createHandlers(monitor: SagaMonitor, archive: SagaArchive): Hand
           ? `started saga "${saga}" with id "${id}"`
           : `did not start saga "${saga}": id "${id}" already exists`,
       })
-      return { isNew, version: titleOf(job).version, workerCount: monitor.workerCountOf(job) }
+      return { isNew, version: splitName(job).version, workerCount: monitor.workerCountOf(job) }
     },
     signal: (request, call) => sendEvent(monitor, request, call),
     forward: (request, call) => requestAction(monitor, 'forward', request, call),
@@ -58,7 +64,7 @@ export function createHandlers(monitor: SagaMonitor, archive: SagaArchive): Hand
     skip: (request, call) => requestAction(monitor, 'skip', request, call),
     ...dismissHandlers(monitor),
     async abandon({ saga, id, withoutCompensation }, { describe }) {
-      const firing = firingOf(monitor, { saga, id })
+      const firing = await requireLive(monitor, saga, id)
       if (!withoutCompensation) {
         throw badOption(
           'abandoning a saga does not undo its completed steps, and its remaining steps never run. ' +
@@ -83,12 +89,12 @@ export function createHandlers(monitor: SagaMonitor, archive: SagaArchive): Hand
  * Handlers that dismiss unused events. For an ended saga this needs no worker, because the saga's
  * version may no longer be deployed.
  */
-function dismissHandlers(monitor: SagaMonitor): Pick<Handlers, 'dismiss' | 'dismissEnded'> {
+function dismissHandlers(monitor: Monitor): Pick<Handlers, 'dismiss' | 'dismissEnded'> {
   const closeFiring = ({ job, id }: Firing) =>
     monitor.scheduler.writer.submit('cancel', { job: job.name, firing: id, isDeadOnly: false })
   return {
     async dismiss({ saga, id }, call) {
-      const firing = firingOf(monitor, { saga, id })
+      const firing = await requireLive(monitor, saga, id)
       if (hasEnded(firing) || !hasUnhandledEvents(firing))
         throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
       if (!isOver(firing))
@@ -118,13 +124,13 @@ function dismissHandlers(monitor: SagaMonitor): Pick<Handlers, 'dismiss' | 'dism
 }
 
 async function sendEvent(
-  monitor: SagaMonitor,
+  monitor: Monitor,
   request: Parameters<Handlers['signal']>[0],
   { by, describe }: ApiCall,
 ): Promise<SagaView & { isNew: boolean; isConsumed?: boolean }> {
   const { saga, id, event, signalId = randomUUID() } = request
   const key = request.step || undefined
-  const firing = firingOf(monitor, { saga, id })
+  const firing = await requireLive(monitor, saga, id)
   const definition = definitionOf(firing.job)
   const events = new Set(
     definition.states
@@ -136,7 +142,12 @@ async function sendEvent(
     throw badOption(
       `saga "${saga}" never waits for event "${event}"; its events: ${[...events].join(', ') || 'none'}`,
     )
-  const text = writeValue({ event, value: parseJsonOption('value', request.value), key, by })!
+  const text = writeValue({
+    event,
+    value: parseJsonOption(sagaKind, 'value', request.value),
+    key,
+    by,
+  })!
   const findIndex = (): number => firing.memory!.signalIds.indexOf(hash53(signalId))
   // A repeated request gets the outcome of the first one, although the wait has ended by then.
   if (key !== undefined && findIndex() < 0) {
@@ -165,21 +176,23 @@ async function sendEvent(
 }
 
 async function requestAction(
-  monitor: SagaMonitor,
+  monitor: Monitor,
   action: Exclude<Offer['action'], 'dismiss'>,
   request: ActionRequest,
   { by, describe }: ApiCall,
 ): Promise<ActionResult> {
   const { durables, writer } = monitor.scheduler
-  const firing = firingOf(monitor, request)
+  const firing = await requireLive(monitor, request.saga, request.id)
   if (hasEnded(firing) || isOver(firing)) throw refusalError(messageCatalog.format('saga.ended'))
   const [job, memory, before] = [firing.job.name, firing.memory!, viewOf(firing).status]
   const key = resolveStep(firing, action, request.step)
-  let outcome: ActionResult['outcome'] = hasActiveWorker(monitor, firing) ? 'followed' : 'waiting'
+  let outcome: ActionResult['outcome'] = monitor.hasActiveWorker(firing.job)
+    ? 'followed'
+    : 'waiting'
   if (action === 'forward' && key === '') await writer.submit('retry', { job, firing: firing.id })
   else {
     const [signalId, from] = [randomUUID(), memory.entries.length]
-    const value = resultToWrites(firing, key, parseJsonOption('result', request.result))
+    const value = resultToWrites(firing, key, parseJsonOption(sagaKind, 'result', request.result))
     const text = writeValue({ order: action, key, value, by, signalId })!
     await durables.signal({ job, id: request.id, signalId, text }, true)
     // A signal does not wake a saga whose start is delayed, so start it now.
@@ -234,7 +247,7 @@ function resultToWrites({ job }: Firing, key: string, result: unknown): unknown 
  * @param isRead ends the wait for a signal that needs no log entry.
  */
 async function waitForActionOutcome(
-  monitor: SagaMonitor,
+  monitor: Monitor,
   firing: Firing,
   index: number,
   from: number,
@@ -249,16 +262,12 @@ async function waitForActionOutcome(
     }
     if (isRead()) return 'waiting'
     if (hasEnded(firing)) throw refusalError(messageCatalog.format('saga.ended'))
-    if (!hasActiveWorker(monitor, firing) || clock.monotonic() >= untilMs) return 'waiting'
+    if (!monitor.hasActiveWorker(firing.job) || clock.monotonic() >= untilMs) return 'waiting'
     await Promise.race([
       sleep(actionPollIntervalMs, clock),
       durables.watch(firing.job.name, firing.key),
     ])
   }
-}
-
-function hasActiveWorker(monitor: SagaMonitor, { job }: Firing): boolean {
-  return !job.isPaused && monitor.workerCountOf(job) > 0
 }
 
 function refusalError(reason: string): Error {

@@ -9,7 +9,7 @@ import * as v from 'valibot'
 import type { EntryView } from '../api.ts'
 import { operatorActions, type Entry } from '../core/saga-log.ts'
 import { definitionOf } from './definition.ts'
-import { sanitize, unreadable } from './monitor.ts'
+import { sanitize, unreadable } from '../family/problem.ts'
 
 const [key, why, optionalText] = [v.string(), v.string(), v.optional(v.string())]
 const at = v.pipe(v.number(), v.minValue(0), v.maxValue(never))

@@ -2,7 +2,7 @@
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { SagaView } from '../api.ts'
 import { readEntry } from './log-views.ts'
-import { sanitize } from './monitor.ts'
+import { sanitize } from '../family/problem.ts'
 
 type Outcome = Pick<SagaView, 'status' | 'why'>
 

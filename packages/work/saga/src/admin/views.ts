@@ -8,14 +8,10 @@ import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
 import { createOffer, findAvailableActions } from './actions.ts'
 import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
-import {
-  hasUnhandledEvents,
-  sanitize,
-  titleOf,
-  problemOf,
-  unreadable,
-  type SagaMonitor,
-} from './monitor.ts'
+import { splitName } from '../family/kind.ts'
+import { hasEnded } from '../family/list.ts'
+import type { Monitor } from '../family/monitor.ts'
+import { hasUnhandledEvents, problemOf, sanitize, unreadable } from '../family/problem.ts'
 import { outcomeOf } from './outcome.ts'
 
 type Wait = SagaView['waits'][number]
@@ -23,17 +19,14 @@ type Wait = SagaView['waits'][number]
 const maxWaits = 10
 const maxPendingSignals = 50
 
-export function hasEnded({ phase }: Firing): boolean {
-  return phase === 'succeeded' || phase === 'cancelled'
-}
-
 export function viewOf(firing: Firing): SagaView {
   const view = summarize(firing)
   return { ...view, standing: view.status }
 }
 
 function summarize(firing: Firing): Omit<SagaView, 'standing'> {
-  const baseView = { ...titleOf(firing.job), id: firing.key, startedAt: firing.scheduledAt }
+  const { name: saga, version } = splitName(firing.job)
+  const baseView = { saga, version, id: firing.key, startedAt: firing.scheduledAt }
   if (hasEnded(firing))
     return { ...baseView, ...outcomeOf(firing), endedAt: firing.endedAt, waits: [] }
   if (isOver(firing)) {
@@ -54,7 +47,7 @@ function summarize(firing: Firing): Omit<SagaView, 'standing'> {
   }
 }
 
-export function detailOf(monitor: SagaMonitor, firing: Firing): SagaDetail {
+export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
   const sagaLog = sagaLogOf(firing)
   const pendingSignals = firing.memory!.signals.filter(
     (_, i) => sagaLog?.processed.has(i) === false,

@@ -37,7 +37,7 @@ export class OpenWork {
   }
 }
 
-function toOpenItem(firing: Firing): OpenItem {
+export function toOpenItem(firing: Firing): OpenItem {
   const { id, key, scheduledAt, phase } = firing
   const { summary = '', trouble = '' }: { summary?: string; trouble?: string } = firing.memory ?? {}
   return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, summary, trouble, firing }

@@ -1,25 +1,46 @@
 /**
- * An ended saga as a record of the archive. The record has the saga's outline, so it can be shown
- * after its version has been removed.
+ * An ended saga or workflow as a record of the archive. The record has the payload of its job, which
+ * is a saga's outline, so it can be shown after its version has been removed.
  */
 import type { RecordCodec, RecordReader, RecordWriter } from '@settee/boot/internal/archive'
 import { makeEndedFiring, type Firing } from '@settee/scheduler/internal/module'
 
 const [idSlot, timeSlot] = [0, 1]
 
-export const sagaCodec: RecordCodec<Firing> = {
-  version: 1,
-  write: writeSaga,
-  read: readSaga,
-  orderOf: ({ endedAt }) => endedAt,
-  idOf: ({ id }) => id,
-  startedAtOf: ({ scheduledAt }) => scheduledAt,
-  endedAtOf: ({ endedAt }) => endedAt,
+/** The fields that a kind stores after the shared ones. */
+export interface CodecExtension {
+  /** Returns the entries and signals to store. */
+  historyOf(firing: Firing): Pick<NonNullable<Firing['memory']>, 'entries' | 'signals'>
+  write(firing: Firing, writer: RecordWriter): void
+  /** Adds the fields to a firing that has the shared ones. */
+  read(firing: Firing, reader: RecordReader): void
 }
 
-function writeSaga(firing: Firing, writer: RecordWriter): void {
+export function createCodec(extension?: CodecExtension): RecordCodec<Firing> {
+  return {
+    version: 1,
+    write(firing, writer) {
+      writeFiring(firing, writer, extension?.historyOf(firing))
+      extension?.write(firing, writer)
+    },
+    read(reader) {
+      const firing = readFiring(reader)
+      extension?.read(firing, reader)
+      return firing
+    },
+    orderOf: ({ endedAt }) => endedAt,
+    idOf: ({ id }) => id,
+    startedAtOf: ({ scheduledAt }) => scheduledAt,
+    endedAtOf: ({ endedAt }) => endedAt,
+  }
+}
+
+function writeFiring(
+  firing: Firing,
+  writer: RecordWriter,
+  { entries, signals }: ReturnType<CodecExtension['historyOf']> = firing.memory!,
+): void {
   const { job, endedAt } = firing
-  const { entries, signals } = firing.memory!
   writer.delta(idSlot, firing.id)
   writer.delta(timeSlot, endedAt)
   writer.offset(firing.scheduledAt, endedAt)
@@ -39,7 +60,7 @@ function writeSaga(firing: Firing, writer: RecordWriter): void {
   }
 }
 
-function readSaga(reader: RecordReader): Firing {
+function readFiring(reader: RecordReader): Firing {
   const [id, endedAt] = [reader.delta(idSlot), reader.delta(timeSlot)]
   return makeEndedFiring({
     id,

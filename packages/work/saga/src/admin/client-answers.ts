@@ -1,0 +1,62 @@
+/** Reads sagas for the queries of the client. */
+import { maxSignalsLength } from '@settee/scheduler/internal/durable'
+import type { Firing } from '@settee/scheduler/internal/module'
+import type { SagaProgress } from '../client/client-types.ts'
+import { answerQuery, isOpen, type ClientAnswers } from '../family/client-queries.ts'
+import type { Instances } from '../family/index.ts'
+import { peekLive, requireLive, withHistory } from '../family/lookup.ts'
+import type { Row } from '../family/open-rows.ts'
+import { examineCancel } from './cancel.ts'
+import { outcomeOf } from './outcome.ts'
+import { awaitedEventsOf, sagaLogOf, waitsOf } from './views.ts'
+
+const groupsByStatus = {
+  running: 'open',
+  succeeded: 'succeeded',
+  compensated: 'compensated',
+  failed: 'failed',
+  cancelled: 'abandoned',
+}
+
+export function answerSagaQuery(instances: Instances, job: string, json: string): Promise<string> {
+  const { monitor } = instances
+  const answers: ClientAnswers = {
+    groupsByStatus,
+    maxSignalsLength,
+    examineCancel,
+    statusOf,
+    async status(name, id) {
+      const firing = (await peekLive(monitor, name, id)) ?? (await requireLive(monitor, name, id))
+      return isOpen(firing) ? progressOf(firing) : { entries: firing.memory!.entries }
+    },
+    async awaitsEvent(row, event) {
+      const firing = await withHistory(monitor, row)
+      return firing !== undefined && awaitedEventsOf(firing).some((one) => one.event === event)
+    },
+    async detailsOf(row) {
+      const firing = await withHistory(monitor, row)
+      if (firing === undefined) return {}
+      if (isOpen(firing)) return progressOf(firing)
+      const reason = outcomeOf(firing).why
+      return reason === '' ? {} : { reason }
+    },
+  }
+  return answerQuery(instances, answers, job, json)
+}
+
+function statusOf({ firing }: Row): string {
+  if (firing === undefined || isOpen(firing)) return 'running'
+  const { status } = outcomeOf(firing)
+  return status === 'abandoned' ? 'cancelled' : status
+}
+
+/** Returns no member if the log is unreadable, because empty lists would mislead. */
+function progressOf(firing: Firing): SagaProgress {
+  const sagaLog = sagaLogOf(firing)
+  if (sagaLog === undefined) return {}
+  const events = awaitedEventsOf(firing, sagaLog).map(({ event }) => event)
+  return {
+    steps: Array.from(waitsOf(firing, sagaLog), ({ step }) => step).toReversed(),
+    awaitedEvents: [...new Set(events.toReversed())],
+  }
+}

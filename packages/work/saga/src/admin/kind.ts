@@ -1,0 +1,26 @@
+/** Describes sagas to the code that they share with workflows. */
+import { badOption } from '../errors.ts'
+import { createCodec, hasUnhandledEvents, type Kind } from '../family/index.ts'
+import { sagaMetrics } from '../metrics.ts'
+import { outcomeOf } from './outcome.ts'
+
+export const sagaKind: Kind = {
+  name: 'saga',
+  undeliveredPrefix: 'undelivered:',
+  codec: createCodec(),
+  outcomes: ['succeeded', 'compensated', 'failed', 'abandoned', 'unreadable'],
+  metrics: sagaMetrics,
+  outcomeOf,
+  // The verdict is part of the last log entry. An abandoned saga has none, but it is cancelled.
+  archiveHintOf: (status) => (status === 'abandoned' ? 'cancelled' : `"verdict":"${status}"`),
+  incidentKindOf(firing) {
+    if (firing.phase === 'dead') return 'dead'
+    return hasUnhandledEvents(firing) ? 'unhandledEvent' : 'troubled'
+  },
+  describeIncident(kind, reason) {
+    if (kind === 'dead')
+      return `cannot be run by its workers (${reason}); fix the cause, then run "settee saga forward"`
+    return kind === 'troubled' ? `is stuck: ${reason}` : `has an unused event: ${reason}`
+  },
+  badOption,
+}

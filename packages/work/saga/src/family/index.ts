@@ -1,0 +1,74 @@
+/** The part of a control plane's module that sagas and workflows share, and that loads at its start. */
+import { leaderMeter, type AppContext, type ModuleInstance } from '@settee/boot/internal'
+import {
+  findArchiveIncidents,
+  type Archive,
+  type archiveSettings,
+} from '@settee/boot/internal/archive'
+import type { Config } from '@settee/kit/internal'
+import { schedulerOf, type Firing } from '@settee/scheduler/internal/module'
+import { createArchive } from './archive.ts'
+import { Counters } from './counters.ts'
+import { isOfKind, type Kind } from './kind.ts'
+import { Monitor } from './monitor.ts'
+
+export { createCodec } from './archive-codec.ts'
+export { durationBuckets } from './counters.ts'
+export { fullNameOf, pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
+export type { Monitor } from './monitor.ts'
+export { hasUnhandledEvents, problemOf, sanitize, unreadable } from './problem.ts'
+
+/** The open and the ended sagas, or the open and the ended workflows. */
+export interface Instances {
+  readonly monitor: Monitor
+  readonly archive: Archive<Firing>
+}
+
+type Hooks = Required<
+  Pick<ModuleInstance, 'incidents' | 'recordOf' | 'leaderPorts' | 'start' | 'stop'>
+>
+
+/**
+ * Connects the archive, metrics, incidents and client queries of a kind to the scheduler.
+ * @param answerQuery serves client-protocol.ts.
+ */
+export function attachKind(
+  ctx: AppContext,
+  settings: Config<typeof archiveSettings>,
+  kind: Kind,
+  answerQuery: (instances: Instances, job: string, text: string) => Promise<string>,
+): { readonly instances: Instances; readonly hooks: Hooks } {
+  const scheduler = schedulerOf(ctx)
+  const monitor = new Monitor(kind, scheduler, leaderMeter(ctx))
+  const archive = createArchive(ctx, settings, monitor)
+  const counters = new Counters(monitor, ctx.meter)
+  const instances = { monitor, archive }
+  const { state, durables } = scheduler
+  // The listeners of the other kind get the firings that are not of this kind.
+  const { onDurableEnqueued, onDurableEnded } = state
+  state.onDurableEnqueued = (firing) => {
+    if (isOfKind(kind, firing.job.name)) counters.countStart(firing)
+    else onDurableEnqueued?.(firing)
+  }
+  state.onDurableEnded = (firing) => {
+    if (!isOfKind(kind, firing.job.name)) return onDurableEnded?.(firing)
+    archive.add(firing)
+    counters.countEnd(firing)
+  }
+  durables.queryHandlers.set(`${kind.name}:`, (job, text) => answerQuery(instances, job, text))
+  const hooks: Hooks = {
+    incidents: () => [
+      ...monitor.incidents(),
+      ...findArchiveIncidents(archive, kind.name, `/${kind.name}s`),
+    ],
+    recordOf: ({ input: _input, value: _value, result: _result, ...rest }) =>
+      rest['dryRun'] === true ? null : rest,
+    leaderPorts: [],
+    async start() {
+      monitor.start()
+      counters.bindKnownNames()
+    },
+    stop: async () => monitor.stop(),
+  }
+  return { instances, hooks }
+}

@@ -1,0 +1,51 @@
+/** What the control plane's shared code must know about sagas or about workflows. */
+import type { RecordCodec } from '@settee/boot/internal/archive'
+import type { Counter, Histogram, Meter, SetteeError } from '@settee/kit/internal'
+import type { Firing, Job } from '@settee/scheduler/internal/module'
+
+export interface Kind {
+  /** Names the module and its archive. Jobs start with `NAME:`, and console pages with `/NAMEs`. */
+  readonly name: 'saga' | 'workflow'
+  /** The start of the names of the jobs that keep undelivered signals. @format */
+  readonly undeliveredPrefix: string
+  readonly codec: RecordCodec<Firing>
+  /** All statuses that `outcomeOf` can return. */
+  readonly outcomes: readonly string[]
+  readonly metrics: KindMetrics
+  /** Returns the status and reason of a firing that has ended. */
+  outcomeOf(firing: Firing): { readonly status: string; readonly why: string }
+  /** Returns a text that the archived records with this status contain, or an empty one. */
+  archiveHintOf(status: string): string
+  /** Classifies a firing that is dead or has reported a problem. */
+  incidentKindOf(firing: Firing): string
+  /** Returns the words of an incident's message that follow the name and id. */
+  describeIncident(incidentKind: string, reason: string): string
+  badOption(message: string): SetteeError
+}
+
+export interface KindMetrics {
+  /** Registers the gauges. */
+  measure(meter: Meter, counts: Readonly<Record<'open' | 'dead' | 'blocked', () => number>>): void
+  bindStarted(meter: Meter, name: string): Counter
+  bindEnded(meter: Meter, name: string, outcome: string): Counter
+  bindDuration(meter: Meter, name: string): Histogram
+}
+
+export function isOfKind({ name }: Kind, job: string): boolean {
+  return job.startsWith(`${name}:`) && job.includes('@')
+}
+
+/** Returns `NAME@VERSION`. */
+export function fullNameOf({ name }: Pick<Job, 'name'>): string {
+  return name.slice(name.indexOf(':') + 1)
+}
+
+export function splitName(job: Pick<Job, 'name'>): Record<'name' | 'version', string> {
+  const [name = '', version = ''] = fullNameOf(job).split('@')
+  return { name, version }
+}
+
+/** Returns the path of the page in the console. */
+export function pageOf({ name }: Kind, { job, key }: Pick<Firing, 'job' | 'key'>): string {
+  return `/${name}s/${encodeURIComponent(splitName(job).name)}/${encodeURIComponent(key)}`
+}
