@@ -6,11 +6,12 @@ import {
   type AppContext,
   type Module,
 } from '@settee/boot/internal'
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { assert, type Config, type ConfigSchema, hostSetting } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
-import { defaultLimits } from './core/limits.ts'
+import { defaultLimits, defaultLongLimits } from './core/limits.ts'
 import { JobMonitor } from './admin/monitor.ts'
 import { createListener } from './server/listener.ts'
 import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
@@ -21,6 +22,8 @@ export { makeEndedFiring } from './core/ended-firing.ts'
 export { historyCompleteSince, historyOf } from './core/history.ts'
 export { shortageOf } from './core/limits.ts'
 export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
+export { isLong, type LongFiring } from './core/long-memory.ts'
+export { isTerminated } from './core/long-signals.ts'
 export type { Firing, Job } from './core/state.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
 export { incidentDelayMs, type Scheduler }
@@ -63,6 +66,14 @@ const settings = {
     schema: v.pipe(v.number(), v.maxValue(2 ** 28, 'must be at most 256MiB')),
     summary: 'Maximum total payload size of waiting or running firings. One job may use a quarter.',
   },
+  'max-history-size': {
+    type: 'sizeBytes',
+    default: defaultLongLimits.maxHistoryBytes,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(2 ** 29, 'must be at most 512MiB')),
+    summary:
+      'Maximum total size of the histories of open workflows in memory. Starts are refused at three quarters; clean-up may use a quarter more.',
+  },
 } as const satisfies ConfigSchema
 
 /** The scheduler module, which stores jobs and assigns their runs to workers. */
@@ -75,7 +86,8 @@ export const scheduler: Module = defineModule({
   create(ctx, config) {
     const limits = limitsOf(config)
     config.onChange(() => Object.assign(limits, limitsOf(config)))
-    const engine = new Scheduler({ ...ctx, meter: leaderMeter(ctx) }, limits)
+    const findEarlierNode = () => describeEarlierNode(ctx.cluster?.peers)
+    const engine = new Scheduler({ ...ctx, meter: leaderMeter(ctx), findEarlierNode }, limits)
     const listener = createListener(engine, ctx, config.host, config.port)
     ctx.access.onChange(() => engine.reviewRights())
     const monitor = new JobMonitor(engine)
@@ -130,5 +142,6 @@ function limitsOf(config: Config<typeof settings>): SchedulerLimits {
     maxJobs: config['max-jobs'],
     maxOpen: config['max-open'],
     maxOpenBytes: config['max-open-size'],
+    maxHistoryBytes: config['max-history-size'],
   }
 }

@@ -18,7 +18,7 @@ export function createArchive(
   const listRestored = () => {
     const jobs = [...state.jobs.values()].filter(({ name }) => isOfKind(kind, name))
     return {
-      items: jobs.flatMap((job) => historyOf(state, job)),
+      items: jobs.flatMap((job) => historyOf(state, job)).filter((one) => !one.memory?.isTrimmed),
       completeSince: jobs.reduce((at, job) => Math.max(at, historyCompleteSince(state, job)), 0),
     }
   }

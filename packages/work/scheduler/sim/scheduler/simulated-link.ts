@@ -18,6 +18,7 @@ import type {
   Report,
 } from '../../src/protocol/worker-api.ts'
 import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
+import type { LongHistoryApi } from '../../src/protocol/long-history.ts'
 import { Freezer } from '@settee/sim/freezer'
 import type { Incarnation, Machine } from './machine.ts'
 import type { World } from './world.ts'
@@ -41,7 +42,7 @@ const timeoutMs = 6000
 const unconfirmed = jobError('SETTEE_JOB_UNCONFIRMED', 'no answer has come')
 const unreachable = jobError('SETTEE_JOB_UNREACHABLE', 'it was not taken')
 
-export class SimulatedLink implements Omit<Link, 'watch' | 'check'> {
+export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistoryApi {
   readonly process: SimulatedProcess
   /** The timers of a process wait while it is frozen. */
   readonly clock: Clock
@@ -113,6 +114,27 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'> {
   signal(signal: SignalCall): Promise<boolean> {
     return this.#call(({ scheduler }) => scheduler.durables.signal(signal))
   }
+
+  readonly launch: LongHistoryApi['launch'] = (call, signal) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.launch(call, signal))
+
+  readonly append: LongHistoryApi['append'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.attempts.append(this.#id, ...args))
+
+  readonly read: LongHistoryApi['read'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.attempts.read(this.#id, ...args))
+
+  readonly listen: LongHistoryApi['listen'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.attempts.listen(this.#id, ...args), true)
+
+  readonly outcome: LongHistoryApi['outcome'] = (job, id) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.outcome(job, id), true)
+
+  readonly stage: LongHistoryApi['stage'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.staging.stage(...args))
+
+  readonly unstage: LongHistoryApi['unstage'] = (...args) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.staging.unstage(...args))
 
   /** Called when the client's process ends. */
   async close(): Promise<void> {
@@ -236,7 +258,7 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'> {
     const refuse = (error: unknown): void => {
       if (
         !isSetteeError(error) ||
-        !/_JOB_(FULL|NOT_FOUND|CONFLICT|BUSY|CLOSED|UNCONFIRMED)$/.test(error.code)
+        !/_JOB_(FULL|NOT_FOUND|CONFLICT|TOO_LARGE|BUSY|CLOSED|UNCONFIRMED)$/.test(error.code)
       )
         throw error
       reply(() => this.#onRefused(call, error))
@@ -252,7 +274,7 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'> {
 
   #onRefused(call: PendingCall, error: SetteeError): void {
     this.#world.count(error.code)
-    if (/FULL|NOT_FOUND|CONFLICT/.test(error.code)) return call.end(error)
+    if (/FULL|NOT_FOUND|CONFLICT|TOO_LARGE/.test(error.code)) return call.end(error)
     call.isSent = false
     call.isInDoubt ||= error.code === unconfirmed.code
     this.clock.after(300, () => this.#attempt(call))

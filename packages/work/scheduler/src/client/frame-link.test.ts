@@ -47,6 +47,7 @@ async function openListener(
     }
   const served: ListenerHandlers = {
     durables: undefined as never,
+    longHistories: undefined as never,
     managedJobs: undefined as never,
     workerApiOf: (worker) => ({
       join: noting([worker]),

@@ -19,13 +19,23 @@ import {
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
+import type { LongLink } from './long-link.ts'
+
+/** The names of jobs with a long history, whose texts can be too large for the usual requests. */
+const longJob = /^workflow:.*@/
 
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
   readonly #caller: Caller
+  #longLink: Promise<LongLink> | undefined
 
   constructor(options: CallerOptions) {
     this.#caller = new Caller(protocol, options)
+  }
+
+  /** The connection, which `LongLink` shares. */
+  get caller(): Caller {
+    return this.#caller
   }
 
   join(profile: Profile): Promise<readonly string[]> {
@@ -49,6 +59,7 @@ export class FrameLink implements Link {
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
+    if (longJob.test(call.job)) return this.#long().then((link) => link.check(call))
     return this.#caller.bulk(exchanges.check, { ...call, trace: '' }, call.payload.length)
   }
 
@@ -57,6 +68,7 @@ export class FrameLink implements Link {
   }
 
   signal(signal: SignalCall): Promise<boolean> {
+    if (longJob.test(signal.job)) return this.#long().then((link) => link.signal(signal))
     return this.#caller.bulk(exchanges.signal, signal, signal.text.length)
   }
 
@@ -86,5 +98,10 @@ export class FrameLink implements Link {
 
   async close(): Promise<void> {
     this.#caller.close()
+  }
+
+  #long(): Promise<LongLink> {
+    this.#longLink ??= import('./long-link.ts').then(({ LongLink }) => new LongLink(this.#caller))
+    return this.#longLink
   }
 }

@@ -19,7 +19,7 @@ import {
   type Stop,
 } from '../protocol/worker-api.ts'
 import { decodeJobTrace } from './job-trace.ts'
-import type { Checkpoint } from '../protocol/durable.ts'
+import type { LongCheckpoint } from '../protocol/long-history.ts'
 import { decodePayload } from './job.ts'
 
 /** The argument of a job handler. Its functions can be destructured. */
@@ -90,7 +90,7 @@ export class Attempt {
   readonly startMs: number
   stopReason: SetteeError | undefined
   /** For a durable firing: the checkpoint that is sent with the outcome. */
-  checkpoint: Checkpoint | undefined
+  checkpoint: LongCheckpoint | undefined
   hasBegun = false
   /** Whether there are log lines or progress that the scheduler has not received. */
   hasNews = false

@@ -17,6 +17,8 @@ import { defaultPolicy, type JobOptions } from '../core/options.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { measureHandler } from '../metrics.ts'
+import { lengthOfEntries } from '../protocol/durable.ts'
+import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import {
   batchLength,
   maxConcurrency,
@@ -296,7 +298,8 @@ export class Worker {
     let error: unknown
     let hasReturned = false
     try {
-      const payload = decodePayload(start.payload)
+      // The handler of a long history decodes the payload itself, and only if it needs it.
+      const payload = start.history ? undefined : decodePayload(start.payload)
       const result = await handle(
         attempt,
         job.schema === undefined ? payload : await validatePayload(job, payload),
@@ -315,13 +318,8 @@ export class Worker {
     if (attempt.hasBegun)
       seconds[kind === 'succeeded' ? 'ok' : 'failed'].record(durationMs / 1000, context.span)
     context.span?.end(error)
-    this.#outcomes.set(start.token, {
-      token: start.token,
-      kind,
-      text,
-      traceId,
-      checkpoint: attempt.checkpoint,
-    })
+    const outcome = { token: start.token, kind, text, traceId, checkpoint: attempt.checkpoint }
+    this.#outcomes.set(start.token, start.history ? toLongOutcome(outcome) : outcome)
     this.#report()
   }
 
@@ -390,9 +388,15 @@ export class Worker {
     }
     for (const outcome of this.#outcomes.values()) {
       if (length >= batchLength || outcomes.length >= maxReportItems) break
+      const { text, checkpoint } = outcome
+      const longBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
+      // Nothing else may fit into the frame of a large checkpoint.
+      if (longBytes > maxEncodedBytes / 2) {
+        if (outcomes.length === 0) return { notes, outcomes: [outcome] }
+        break
+      }
       outcomes.push(outcome)
-      length += outcome.text.length
-      for (const entry of outcome.checkpoint?.entries ?? []) length += entry.length
+      length += text.length + (longBytes || lengthOfEntries(checkpoint?.entries ?? []))
       addNote(this.#attempts.get(outcome.token))
     }
     for (const attempt of this.#attempts.values())
@@ -431,6 +435,14 @@ export class Worker {
   #wake(): void {
     for (const recheck of this.#waiters) recheck()
   }
+}
+
+/** A checkpoint that no frame can hold would block all later reports, so it is left out. */
+function toLongOutcome({ checkpoint, ...outcome }: Outcome): Outcome {
+  if (checkpoint === undefined) return outcome
+  if (measureBytes(checkpoint) > maxEncodedBytes)
+    return { ...outcome, kind: 'hopeless', text: 'the checkpoint is too large' }
+  return { ...outcome, checkpoint: { ...checkpoint, effects: checkpoint.effects ?? [] } }
 }
 
 function classifyFailure({ hasBegun, stopReason }: Attempt, error: unknown): Outcome['kind'] {

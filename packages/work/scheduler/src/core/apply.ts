@@ -3,7 +3,7 @@
  * changes nothing and returns 0. `call` returns the id of its firing; the others return how many
  * items changed.
  */
-import { hash53, type TaskOutcome } from '@settee/kit/internal'
+import type { TaskOutcome } from '@settee/kit/internal'
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, JournalRecord } from './commands.ts'
 import { stripLog } from './failure-log.ts'
@@ -20,8 +20,14 @@ import {
   stopRun,
 } from './firings.ts'
 import { removeFromHistory, addToHistory } from './history.ts'
-import { callName, hasSignal } from './memory.ts'
+import { append } from './long-append.ts'
+import { longResults } from './long-commands.ts'
+import { isLong } from './long-memory.ts'
+import { post, replyToParents } from './long-signals.ts'
+import { launch, reopen } from './long-starts.ts'
+import { addSignalId, callName, extend, hasSignal } from './memory.ts'
 import { isUnstarted } from './past-shards.ts'
+import { stage, unstage } from './staging.ts'
 import type { Ending, Firing, Job, Run, State } from './state.ts'
 
 const maxStoredAttempts = 10
@@ -33,7 +39,11 @@ const signalOverhead = 100
 export function applyRecord(state: State, { at, steadyMs, commands }: JournalRecord): number[] {
   state.at = at
   state.steadyMs = steadyMs
-  return commands.map(({ kind, content }) => commandHandlers[kind](state, content as never))
+  return commands.map(({ kind, content }) => {
+    const result = commandHandlers[kind](state, content as never)
+    replyToParents(state)
+    return result
+  })
 }
 
 const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K>) => number } = {
@@ -211,12 +221,12 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const { from, entries, seen, wakeAt, trouble } = content.checkpoint
     const firing = findLeasedRun(state, content)?.firing
     const memory = firing?.memory
-    if (memory === undefined || from > memory.entries.length) return 0
+    if (memory === undefined || isLong(firing) || from > memory.entries.length) return 0
     const newEntries = entries.slice(memory.entries.length - from)
     const entriesLength = memory.entriesLength + lengthOfEntries(newEntries)
     if (entriesLength > maxEntriesLength) return 0
     updateMemory(state, firing!, {
-      entries: memory.entries.concat(newEntries),
+      entries: extend(memory.entries, newEntries),
       entriesLength,
       seen,
       wakeAt,
@@ -229,15 +239,22 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const firing = state.firings.get(id)
     if (firing?.memory === undefined || firing.memory.signalsLength >= maxLength) return 0
     if (hasSignal(firing, signalId)) return 0
-    const { signals, signalIds, signalsLength, wakeAt } = firing.memory
+    const { signals, signalsLength, wakeAt } = firing.memory
+    addSignalId(firing.memory, signalId)
     updateMemory(state, firing, {
-      signals: signals.concat([{ at: state.at, text }]),
-      signalIds: signalIds.concat(hash53(signalId)),
+      signals: extend(signals, [{ at: state.at, text }]),
       signalsLength: signalsLength + text.length + signalOverhead,
     })
     if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0)) fire(state, firing)
     return 1
   },
+
+  launch: (state, content) => longResults.indexOf(launch(state, content)),
+  post: (state, content) => longResults.indexOf(post(state, content)),
+  append: (state, content) => append(state, findLeasedRun(state, content), content),
+  stage,
+  unstage,
+  reopen,
 }
 
 const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {

@@ -7,16 +7,16 @@ import { defaultTiming } from './options.ts'
 import { causes, endings, firingPhases, State, stops } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
+import { liveLong } from '../../test/support/core/long.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
 
 const read = (hex: string) => journalRecord.read(new ByteReader(Buffer.from(hex, 'hex')))
 
 it('each kind of command is encoded and decoded as in stored journals', () => {
   const last = new Map<string, ReturnType<typeof read>>(
-    [...liveResharded().records, ...liveDurably().records, ...liveFully().records].map((one) => [
-      one.commands[0]!.kind,
-      one,
-    ]),
+    [liveLong(), liveResharded(), liveDurably(), liveFully()]
+      .flatMap(({ records }) => records)
+      .map((one) => [one.commands[0]!.kind, one]),
   )
   for (const [kind, hex] of Object.entries(goldenRecords)) {
     const writer = new ByteWriter()
@@ -48,7 +48,8 @@ it('a replay without an observer gives the same state', () => {
 })
 
 it('a command for a missing item or another version does nothing', () => {
-  const { define, calendar: _calendar, call: _call, ...others } = goldenRecords
+  const { define, calendar: _calendar, call: _call, ...rest } = goldenRecords
+  const { launch: _launch, stage: _stage, unstage: _unstage, ...others } = rest
   const cases = [
     [new State(4), Object.values(others)],
     [liveFully().state, [define, others.move, others.fire]],

@@ -16,6 +16,7 @@ import {
   type ValueOf,
 } from '@settee/kit/internal/fields'
 import { checkpoint } from '../protocol/durable.ts'
+import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { causes, endings } from './state.ts'
 
@@ -97,6 +98,7 @@ const fields = {
   signal: struct({ firing: uint, signalId: text, text, maxLength: uint }),
   /** Written only when a time fires again after the shard count of its job has changed. */
   reshard: struct({ firing: uint, shardCount: uint }),
+  ...longCommandFields,
 }
 
 export type Kind = keyof typeof fields

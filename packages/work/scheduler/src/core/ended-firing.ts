@@ -1,11 +1,16 @@
-/** Rebuilds an ended durable firing outside the state, for the archive of sagas. */
+/** Rebuilds an ended durable firing outside the state, for an archive. */
+import { hasLongHistory } from '../protocol/long-history.ts'
 import { makeFiring, makeRun } from './firings.ts'
+import { makeLong } from './long-memory.ts'
 import { type Memory, makeJob, type Firing } from './state.ts'
 
 export interface EndedFiring
   extends
     Pick<Firing, 'id' | 'key' | 'scheduledAt' | 'endedAt' | 'phase' | 'payload'>,
-    Pick<Memory, 'entries' | 'signals'> {
+    Pick<
+      Memory,
+      'entries' | 'signals' | 'summary' | 'result' | 'generation' | 'parent' | 'isContinued'
+    > {
   readonly job: Record<'name' | 'app' | 'payload', string>
   /** The trace of the last attempt. */
   readonly traceId: string
@@ -23,5 +28,9 @@ export function makeEndedFiring(ended: EndedFiring): Firing {
     { token: 0, worker: '', startedAt: endedAt, endedAt, ending: 'succeeded', reason: '', traceId },
   ]
   Object.assign(firing.memory!, { entries, signals })
+  if (hasLongHistory(job.name)) {
+    const { summary = '', result = '', generation = 0, parent, isContinued = false } = ended
+    makeLong(firing, { summary, result, generation, parent, isContinued })
+  }
   return Object.assign(firing, { phase, endedAt, runs: [run] })
 }

@@ -2,8 +2,9 @@
 import { hash53, MinHeap } from '@settee/kit/internal'
 import { maxShards } from '../protocol/worker-api.ts'
 import { addToHistory } from './history.ts'
+import { retireLong } from './long-ended.ts'
+import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-memory.ts'
 import { indexDurable, lengthOf, createMemory } from './memory.ts'
-import type { Memory } from './state.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
 
@@ -164,7 +165,8 @@ export function endFiringIfDone(state: State, firing: Firing): void {
   if (runs.some(({ phase }) => phase !== 'done' && phase !== 'dead')) return
   const startsDelay = firing.cause === 'time' && isLive(firing) && job.timing.fixedDelayMs > 0
   const isDone = runs.length > 0 && runs.every(hasSucceeded)
-  const willResume = (firing.memory?.wakeAt ?? 0) > 0
+  const willResume =
+    (firing.memory?.wakeAt ?? 0) > 0 || (isLong(firing) && hasUnseenSignal(firing.memory))
   if (isDone && willResume && stop === '') return suspend(state, firing)
   firing.endedAt = state.at
   if (isDone && !willResume) {
@@ -180,15 +182,18 @@ export function endFiringIfDone(state: State, firing: Firing): void {
 }
 
 function suspend(state: State, firing: Firing): void {
-  const { signals, seen } = firing.memory!
   firing.runs = emptyList
   setPhase(firing, 'deferred')
-  if (signals.length > seen) fire(state, firing)
+  if (hasUnseenSignal(firing.memory!)) fire(state, firing)
   else state.observer?.onFiring(firing)
 }
 
 /** Updates the stored data of an open durable firing. */
-export function updateMemory(state: State, firing: Firing, change: Partial<Memory>): void {
+export function updateMemory<One extends Firing>(
+  state: State,
+  firing: One,
+  change: Partial<NonNullable<One['memory']>>,
+): void {
   adjustSize(state, firing, -1)
   Object.assign(firing.memory!, change)
   adjustSize(state, firing, 1)
@@ -213,7 +218,8 @@ function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   state.firings.delete(firing.id)
   job.backlog!.firings.delete(firing)
   if (job.backlog!.firings.size === 0) job.backlog = undefined
-  addToHistory(state, firing)
+  if (isLong(firing)) retireLong(state, firing)
+  else addToHistory(state, firing)
   if (firing.memory !== undefined) state.onDurableEnded?.(firing)
 }
 
@@ -242,6 +248,10 @@ function adjustSize(state: State, firing: Firing, sign: 1 | -1): void {
   const { job, payload, trace, results, memory } = firing
   if (memory !== undefined && memory.trouble !== '')
     state.blocked[sign === 1 ? 'add' : 'delete'](firing)
+  if (isLong(firing)) {
+    longStateOf(state).sizeBytes += sign * sizeOfLong(firing)
+    return
+  }
   let sizeBytes = payload.length + trace.length + lengthOf(firing)
   for (const result of results) sizeBytes += result.length
   state.sizeBytes += sign * sizeBytes

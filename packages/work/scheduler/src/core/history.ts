@@ -4,6 +4,8 @@
  * share one list.
  */
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
+import { hasLongHistory } from '../protocol/long-history.ts'
+import { isLong, overheadBytes } from './long-memory.ts'
 import { lengthOf, unindexDurable } from './memory.ts'
 import type { Firing, Job, State } from './state.ts'
 
@@ -24,6 +26,8 @@ const maxListLength = 500
 const durableBudget = 2 ** 23
 const durableOverhead = 2000
 const maxStoredPayloadLength = 500
+/** The result of a long history counts up to this length here; long-ended.ts limits larger ones. */
+export const maxSmallResultLength = 2 ** 16
 
 export function addToHistory(state: State, firing: Firing): void {
   const { history } = state
@@ -59,7 +63,11 @@ export function toHistoryPayload(payload: string): string {
 const listSizes = new WeakMap<Firing[], number>()
 
 function sizeOf(firing: Firing): number {
-  return durableOverhead + firing.payload.length + lengthOf(firing)
+  const size = durableOverhead + firing.payload.length + lengthOf(firing)
+  if (!isLong(firing)) return size
+  const { summary, result, signalIds } = firing.memory
+  const resultLength = Math.min(result.length, maxSmallResultLength)
+  return size + summary.length + resultLength + signalIds.length * overheadBytes.signalId
 }
 
 function trimBySize(state: State, entries: Firing[]): void {
@@ -80,7 +88,7 @@ export function historyOf({ history }: State, job: Job): readonly Firing[] {
  * The history has all durable firings of the job that ended after the returned time. That is 0 if
  * the list is so small that even the largest firing would not have been evicted from it.
  */
-export function historyCompleteSince({ history }: State, job: Job): number {
+export function historyCompleteSince({ history, long }: State, job: Job): number {
   const ownList = history.get(job.name)
   const entries = ownList ?? history.get(sharedList) ?? []
   const maxFiringSize = 2 * (maxEntriesLength + maxSignalsLength)
@@ -88,7 +96,8 @@ export function historyCompleteSince({ history }: State, job: Job): number {
     ownList === undefined
       ? entries.length >= minListLength
       : entries.reduce((sum, one) => sum + sizeOf(one), 0) > durableBudget - maxFiringSize
-  return mayBeFull ? entries[0]!.endedAt : 0
+  const omittedAt = hasLongHistory(job.name) ? (long?.omittedAt ?? 0) : 0
+  return Math.max(mayBeFull ? entries[0]!.endedAt : 0, omittedAt)
 }
 
 /** Finds an ended firing of the job. */
@@ -100,6 +109,18 @@ export function findFiring(state: State, job: Job, id: number): Firing | undefin
 export function mayHaveEvictedHistory({ history }: State, job: Job): boolean {
   const entries = history.get(job.name) ?? history.get(sharedList) ?? []
   return entries.length >= minListLength
+}
+
+/** Removes one ended firing. */
+export function dropFromHistory(state: State, firing: Firing): void {
+  for (const name of [firing.job.name, sharedList]) {
+    const entries = state.history.get(name) ?? []
+    const index = entries.lastIndexOf(firing)
+    if (index < 0) continue
+    entries.splice(index, 1)
+    listSizes.delete(entries)
+  }
+  unindexDurable(state, firing)
 }
 
 export function removeFromHistory(state: State, job: Job): void {

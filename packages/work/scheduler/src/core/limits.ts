@@ -13,6 +13,10 @@ export interface Limits {
    * this limit.
    */
   readonly maxOpenBytes: number
+  /** The maximum total size of open long histories, which do not count towards `maxOpenBytes`. */
+  readonly maxHistoryBytes?: number
+  /** The maximum number of signals in one long history that no attempt has seen. */
+  readonly maxUnseenSignals?: number
 }
 
 export const defaultLimits: Limits = {
@@ -20,6 +24,8 @@ export const defaultLimits: Limits = {
   maxOpen: 500_000,
   maxOpenBytes: 128 * 2 ** 20,
 }
+
+export const defaultLongLimits = { maxHistoryBytes: 256 * 2 ** 20, maxUnseenSignals: 2 ** 16 }
 
 /** Returns why the job cannot accept another firing, or an empty string if it can. */
 export function shortageOf(state: State, limits: Limits, job: Job): string {

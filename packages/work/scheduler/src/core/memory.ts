@@ -3,6 +3,11 @@ import { hash53 } from '@settee/kit/internal'
 import { endedPrefix } from '../protocol/durable.ts'
 import type { Firing, Memory, State } from './state.ts'
 
+/** A shorter list is copied when it grows, which saves the spare capacity, and has no index. */
+const minGrowingLength = 32
+/** An index of each long list of signal ids. It is built on first use. */
+const signalIdSets = new WeakMap<readonly number[], Set<number>>()
+
 export function createMemory(job: string): Memory | undefined {
   if (!job.includes('@')) return undefined
   return {
@@ -38,12 +43,29 @@ export function indexDurable({ durables }: State, firing: Firing): void {
   if (firing.memory !== undefined) durables.set(callName(firing.job.name, firing.key), firing)
 }
 
-export function unindexDurable({ durables }: State, firing: Firing): void {
+export function unindexDurable({ durables, long }: State, firing: Firing): void {
+  long?.largeResults.delete(firing)
   if (firing.memory !== undefined) durables.delete(callName(firing.job.name, firing.key))
 }
 
 export function hasSignal({ memory }: Firing, signalId: string): boolean {
-  return memory!.signalIds.includes(hash53(signalId))
+  const { signalIds } = memory!
+  if (signalIds.length <= minGrowingLength) return signalIds.includes(hash53(signalId))
+  if (!signalIdSets.has(signalIds)) signalIdSets.set(signalIds, new Set(signalIds))
+  return signalIdSets.get(signalIds)!.has(hash53(signalId))
+}
+
+export function addSignalId(memory: Memory, signalId: string): void {
+  const hash = hash53(signalId)
+  memory.signalIds = extend(memory.signalIds, [hash])
+  signalIdSets.get(memory.signalIds)?.add(hash)
+}
+
+/** Returns the list with the items at its end, in a time that does not depend on its length. */
+export function extend<Item>(list: readonly Item[], items: readonly Item[]): readonly Item[] {
+  if (list.length < minGrowingLength) return list.concat(items)
+  for (const item of items) (list as Item[]).push(item)
+  return list
 }
 
 /** Whether the work of a durable firing has ended, and the firing remains only as an incident. */

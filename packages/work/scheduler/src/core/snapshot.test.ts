@@ -5,7 +5,12 @@ import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { State } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { liveDurably, liveFully } from '../../test/support/core/core.ts'
-import { goldenDurableSnapshot, goldenSnapshot } from '../../test/support/core/golden.ts'
+import { liveLong } from '../../test/support/core/long.ts'
+import {
+  goldenDurableSnapshot,
+  goldenLongSnapshot,
+  goldenSnapshot,
+} from '../../test/support/core/golden.ts'
 
 function restore(hex: string): State {
   const state = new State(4)
@@ -17,6 +22,7 @@ it('a snapshot is encoded as in stored files, and restores the whole state', () 
   for (const [{ state }, hex] of [
     [liveFully(), goldenSnapshot],
     [liveDurably(), goldenDurableSnapshot],
+    [liveLong(), goldenLongSnapshot],
   ] as const) {
     const writer = new ByteWriter()
     writeSnapshot(writer, state)
@@ -26,5 +32,5 @@ it('a snapshot is encoded as in stored files, and restores the whole state', () 
 })
 
 it('a snapshot from a newer release is refused', () => {
-  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
+  assert.throws(() => restore(`02${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })

@@ -1,4 +1,7 @@
-/** The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls. */
+/**
+ * The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls.
+ * Version 2 adds long histories, and is written only once they have been used.
+ */
 import { taskPhases } from '@settee/kit/internal'
 import {
   bytes,
@@ -15,8 +18,11 @@ import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedSignals } from '../protocol/durable.ts'
 import { specFields } from './commands.ts'
 import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
+import { isLong } from './long-memory.ts'
+import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
 import { indexDurable } from './memory.ts'
 import {
+  type LongFields,
   type Memory,
   causes,
   endings,
@@ -27,7 +33,7 @@ import {
   type State,
 } from './state.ts'
 
-const format = formatVersion('the snapshot of the scheduler', 1)
+const format = formatVersion('the snapshot of the scheduler', 2)
 const counters = struct({
   lastJobId: uint,
   lastFiringId: uint,
@@ -57,15 +63,16 @@ const firingFields = struct({
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore
-const memory = struct<Memory>({
+const memory = struct<Omit<Memory, keyof LongFields>>({
   entries: list(text), signals: storedSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, trouble: text,
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {
-  format.write(writer, 1)
+  const hasLong = state.long !== undefined
+  format.write(writer, hasLong ? 2 : 1)
   counters.write(writer, state)
-  createBodyCodec(state).write(writer, {
+  createBodyCodec(state, hasLong).write(writer, {
     lastToken: state.leases.lastToken,
     calendars: Array.from(state.calendars, ([name, except]) => ({ name, except })),
     jobs: [...state.jobs.values()],
@@ -73,13 +80,14 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
     history: Array.from(state.history, ([name, entries]) => ({ name, entries })),
     recentCalls: state.recentCalls.save(),
   })
+  if (hasLong) writeLongState(writer, state)
 }
 
 /** Reads a snapshot into an empty state. */
 export function readSnapshot(reader: ByteReader, state: State): void {
-  format.read(reader)
+  const hasLong = format.read(reader) >= 2
   Object.assign(state, counters.read(reader))
-  const body = createBodyCodec(state).read(reader)
+  const body = createBodyCodec(state, hasLong).read(reader)
   state.leases.lastToken = body.lastToken
   for (const { name, except } of body.calendars) state.calendars.set(name, except)
   for (const { name, entries } of body.history) state.history.set(name, [...entries])
@@ -89,10 +97,11 @@ export function readSnapshot(reader: ByteReader, state: State): void {
       if (one.phase !== 'done') state.leases.restore(one)
   }
   state.recentCalls.restore(body.recentCalls)
+  if (hasLong) readLongState(reader, state)
 }
 
 /** Jobs are added to the state as they are read, because firings refer to them. */
-function createBodyCodec(state: State) {
+function createBodyCodec(state: State, hasLong: boolean) {
   const jobs = list<Job>({
     write: (writer, job) => jobFields.write(writer, job),
     read(reader) {
@@ -103,8 +112,10 @@ function createBodyCodec(state: State) {
   const firing: Field<Firing> = {
     write(writer, one) {
       text.write(writer, one.job.name)
-      firingFields.write(writer, one)
-      if (one.memory !== undefined) memory.write(writer, one.memory)
+      firingFields.write(writer, isLong(one) ? { ...one, payload: '' } : one)
+      if (hasLong) flag.write(writer, isLong(one))
+      if (isLong(one)) writeLongFiring(writer, one)
+      else if (one.memory !== undefined) memory.write(writer, one.memory)
     },
     read(reader) {
       const job = state.jobs.get(text.read(reader))!
@@ -116,8 +127,10 @@ function createBodyCodec(state: State) {
           storedRun,
         ),
       )
-      if (one.memory !== undefined) Object.assign(one.memory, memory.read(reader))
-      return Object.assign(one, fields, { runs })
+      Object.assign(one, fields, { runs })
+      if (hasLong && flag.read(reader)) readLongFiring(reader, one)
+      else if (one.memory !== undefined) Object.assign(one.memory, memory.read(reader))
+      return one
     },
   }
   const firings = list(firing)

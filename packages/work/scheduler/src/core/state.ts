@@ -10,6 +10,7 @@
 import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit/internal'
 import type { StoredSignal } from '../protocol/durable.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
+import type { LongState } from './long-memory.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { Timing } from './timing.ts'
 
@@ -77,8 +78,24 @@ export class Backlog {
   sizeBytes = 0
 }
 
-/** The extra data of a durable firing; see protocol/durable.ts. */
-export interface Memory {
+/** What only a firing with a long history has; see protocol/long-history.ts. */
+export interface LongFields {
+  /** `summary` and `result` come from the last checkpoint that had them. @format */
+  summary: string
+  result: string
+  generation: number
+  parent: { readonly job: string; readonly id: string } | undefined
+  /** The firing has ended, and the next generation has its id. */
+  isContinued: boolean
+  /** The firing has ended, and only the archive has its payload, entries and signals. */
+  isTrimmed: boolean
+}
+
+/**
+ * The extra data of a durable firing; see protocol/durable.ts. The lists of an open firing may grow
+ * in place.
+ */
+export interface Memory extends Partial<LongFields> {
   entries: readonly string[]
   signals: readonly StoredSignal[]
   /**
@@ -161,6 +178,8 @@ export interface Observer {
   onFiring(firing: Firing): void
   /** An attempt has started, must stop, or has ended. */
   onRun(run: Run): void
+  /** A firing with a long history has a new signal. */
+  onSignal?(firing: Firing): void
 }
 
 const recentCallCount = 500_000
@@ -178,6 +197,8 @@ export class State {
   readonly durables = new Map<string, Firing>()
   /** The open durable firings whose last checkpoint reported a problem. */
   readonly blocked = new Set<Firing>()
+  /** Undefined until the first long history is used. */
+  long?: LongState
   lastJobId = 0
   lastFiringId = 0
   lastRunId = 0

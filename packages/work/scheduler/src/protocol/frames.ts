@@ -36,6 +36,7 @@ import type {
   Stop,
 } from './worker-api.ts'
 import { checkpoint, storedSignals } from './durable.ts'
+import { historyPage, longCheckpoint, longText } from './long-fields.ts'
 import { managedName, managedPage, putRequest } from './managed.ts'
 
 const maxLabels = 1000
@@ -63,7 +64,7 @@ const profile = struct<Profile>({
 })
 
 const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
-const start = struct<Start>({
+const startFields = struct<Omit<Start, 'memory' | 'history'>>({
   token: uint,
   job: text,
   jobId: uint,
@@ -78,8 +79,26 @@ const start = struct<Start>({
   results: list(text, maxShards),
   wantsResult: flag,
   trace: text,
-  memory: optional(struct({ at: uint, entries: list(text), signals: storedSignals })),
 })
+/** The form of a start's memory and of an outcome's checkpoint. Release 0.2.0 lacks `long`. */
+const form = oneOf(['none', 'short', 'long'])
+const memory = struct({ at: uint, entries: list(text), signals: storedSignals })
+const longStart = struct({ payload: longText, history: historyPage })
+const start: Field<Start> = {
+  write(writer, value) {
+    const { history, payload } = value
+    startFields.write(writer, history ? { ...value, payload: '' } : value)
+    form.write(writer, history ? 'long' : value.memory ? 'short' : 'none')
+    if (history) longStart.write(writer, { payload, history })
+    else if (value.memory) memory.write(writer, value.memory)
+  },
+  read(reader) {
+    const fields = startFields.read(reader)
+    const kind = form.read(reader)
+    if (kind === 'long') return Object.assign(fields, longStart.read(reader))
+    return Object.assign(fields, { memory: kind === 'short' ? memory.read(reader) : undefined })
+  },
+}
 const assignments = struct<Assignments>({
   isUnknown: flag,
   starts: list(start, maxHeld),
@@ -94,16 +113,28 @@ const note = struct<Note>({
   linesBefore: uint,
   lines: list(struct({ at: clampedUint, text }), maxNoteLines),
 })
+/** A checkpoint has the long form if it has `effects`. */
+const lastCheckpoint: Field<Outcome['checkpoint']> = {
+  write(writer, value) {
+    form.write(writer, value?.effects ? 'long' : value ? 'short' : 'none')
+    if (value) (value.effects ? longCheckpoint : checkpoint).write(writer, value)
+  },
+  read(reader) {
+    const kind = form.read(reader)
+    if (kind === 'none') return undefined
+    return kind === 'short' ? checkpoint.read(reader) : longCheckpoint.read(reader)
+  },
+}
 const outcome = struct<Outcome>({
   token: uint,
   kind: oneOf(outcomeKinds),
   text,
   traceId: text,
-  checkpoint: optional(checkpoint),
+  checkpoint: lastCheckpoint,
 })
 const report = struct<Report>({ notes: list(note, maxHeld), outcomes: list(outcome, maxHeld) })
 
-const call = struct<Call>({
+export const callFields = {
   job: text,
   id: text,
   payload: text,
@@ -111,7 +142,8 @@ const call = struct<Call>({
   at: uint,
   delayMs: uint,
   priority: uint,
-})
+}
+const call = struct<Call>(callFields)
 
 const verdictByte = oneOf(enqueueVerdicts)
 /**

@@ -16,12 +16,22 @@ export const maxRecordBytes = 7 * 2 ** 20
 /** The maximum total length of a firing's entries, and of its signals, in characters. */
 export const maxHistoryLength = 2 ** 27
 export const maxSummaryLength = 4096
+export const stagedPrefix = '!staged '
+
+export function hasLongHistory(job: string): boolean {
+  return job.startsWith(longHistoryPrefix) && job.includes('@')
+}
+
+/** Returns what `launch` and `signal` accept in place of a text that was staged under this id. */
+export function stagedRef(stageId: string): string {
+  return stagedPrefix + stageId
+}
 
 export interface LongHistoryApi {
   /**
    * Like `enqueue`, with a payload of up to {@link maxRecordBytes}. `signal` is stored in the same
-   * command, whether the firing is new or open. If the firing has ended, the call throws
-   * SETTEE_JOB_CONFLICT.
+   * command, whether the firing is new or open. If the firing has ended, a call with a signal throws
+   * SETTEE_JOB_CONFLICT. Throws SETTEE_JOB_REFUSED if a node is of release 0.2.0 or older.
    */
   launch(call: Call, signal?: Pick<SignalCall, 'signalId' | 'text'>): Promise<EnqueueVerdict>
   /**
@@ -40,6 +50,13 @@ export interface LongHistoryApi {
   listen(token: number, seen: number): Promise<LongReceipt | undefined>
   /** Like `watch`, but returns only the result, and follows the firing across `continue`. */
   outcome(job: string, id: string): Promise<FiringOutcome | undefined>
+  /**
+   * Stores a text for a later `launch` or `signal` of any version of `job`; see {@link stagedRef}.
+   * The text stays until such a call is accepted, or until `unstage`.
+   */
+  stage(job: string, stageId: string, text: string): Promise<void>
+  /** Removes a staged text. A later `stage` with this id throws SETTEE_JOB_CONFLICT. */
+  unstage(job: string, stageId: string): Promise<void>
 }
 
 /** A checkpoint, for `append` and for the outcome of an attempt. */

@@ -8,7 +8,8 @@
  * A poll lists the runs that the worker has, and the response is the difference from what it should
  * have. So any request may safely be lost or repeated.
  */
-import type { Checkpoint, DurableApi, MemorySnapshot } from './durable.ts'
+import type { DurableApi, MemorySnapshot } from './durable.ts'
+import type { HistoryPage, LongCheckpoint } from './long-history.ts'
 
 export interface WorkerApi {
   /** Resolves with one message for each job declaration that is refused. */
@@ -109,6 +110,8 @@ export interface Start {
   readonly trace: string
   /** The stored entries and signals of a durable firing. */
   readonly memory?: MemorySnapshot | undefined
+  /** Replaces `memory` if the firing has a long history. */
+  readonly history?: HistoryPage | undefined
 }
 
 /** `lost` means that the run is no longer assigned to this worker. */
@@ -135,7 +138,7 @@ export interface Outcome {
   /** Empty if the attempt has no trace. */
   readonly traceId: string
   /** The last checkpoint of a durable firing. */
-  readonly checkpoint?: Checkpoint | undefined
+  readonly checkpoint?: LongCheckpoint | undefined
 }
 
 /** The progress and new log lines of an attempt, for the console. */

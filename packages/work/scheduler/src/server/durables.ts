@@ -1,4 +1,6 @@
 /** The scheduler's side of protocol/durable.ts. */
+import { isLong } from '../core/long-memory.ts'
+import { isInProgress } from '../core/long-signals.ts'
 import { callName, hasSignal, isOver } from '../core/memory.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
@@ -8,22 +10,25 @@ import {
   lengthOfEntries,
   maxEntriesLength,
   maxSignalsLength,
-  watchWaitMs,
 } from '../protocol/durable.ts'
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
+import { hasLongHistory, type LongCheckpoint } from '../protocol/long-history.ts'
+import type { History, LongHistories, Signal } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
+import { Waits } from './waits.ts'
 
-type Dependencies = Pick<SchedulerCore, 'state' | 'roster' | 'writer' | 'now' | 'steadyMs'>
-
-interface Watch extends PromiseWithResolvers<void> {
-  readonly untilMs: number
+interface Dependencies extends Pick<
+  SchedulerCore,
+  'state' | 'roster' | 'writer' | 'now' | 'steadyMs'
+> {
+  readonly longHistories: Pick<LongHistories, 'signal' | 'reopen'>
 }
 
 export class Durables {
   /** The handlers of queries, by the prefix of the job names that they serve, such as `saga:`. */
   readonly queryHandlers = new Map<string, (job: string, text: string) => Promise<string>>()
   readonly #scheduler: Dependencies
-  readonly #watches = new Map<Firing, Watch>()
+  readonly #watches = new Waits<Firing>()
   /** Signals that are being written to the journal. */
   readonly #pendingSignals = new Set<{ readonly firing: Firing }>()
   /**
@@ -49,6 +54,25 @@ export class Durables {
     throw jobError('SETTEE_JOB_NOT_FOUND', `"${job.split('@')[0]}" with id "${id}" ${detail}`)
   }
 
+  /** Like {@link firingOf}. Admin code uses this, because a firing need not be in memory. */
+  async find(job: string, id: string): Promise<Firing> {
+    return this.firingOf(job, id)
+  }
+
+  /** Returns a copy of the history as it is now. It is empty if `memory.isTrimmed`. */
+  async readHistory({ payload, memory }: Firing): Promise<History> {
+    return { payload, entries: memory!.entries.slice(), signals: memory!.signals.slice() }
+  }
+
+  /**
+   * Creates a firing with the id, generation and long history of an ended one, which may come from
+   * the archive, and adds the signal. The parent gets no second reply. Throws SETTEE_JOB_CONFLICT
+   * and _FULL.
+   */
+  reopen(ended: Firing, signal: Signal): Promise<Firing> {
+    return this.#scheduler.longHistories.reopen(ended, signal)
+  }
+
   async save(worker: string, token: number, checkpoint: Checkpoint): Promise<Receipt | undefined> {
     const { roster, writer, now } = this.#scheduler
     const run = roster.members.get(worker)?.runs.get(token)
@@ -66,8 +90,10 @@ export class Durables {
    * @param isAction marks an operator action, which is accepted even when events have reached the
    *   size limit for signals.
    */
-  async signal({ job, id, signalId, text }: SignalCall, isAction = false): Promise<boolean> {
-    const { writer } = this.#scheduler
+  async signal(call: SignalCall, isAction = false): Promise<boolean> {
+    const { writer, longHistories } = this.#scheduler
+    const { job, id, signalId, text } = call
+    if (hasLongHistory(job)) return longHistories.signal(call, isAction)
     checkId(signalId)
     checkPayload(job, text)
     const firing = this.firingOf(job, id)
@@ -112,11 +138,8 @@ export class Durables {
   async watch(job: string, id: string): Promise<WatchResult> {
     const { steadyMs } = this.#scheduler
     const firing = this.firingOf(job, id)
-    if (this.#isInProgress(firing)) {
-      if (!this.#watches.has(firing))
-        this.#watches.set(firing, { ...Promise.withResolvers(), untilMs: steadyMs + watchWaitMs })
-      await this.#watches.get(firing)!.promise
-    }
+    if (isLong(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)
+    if (this.#isInProgress(firing)) await this.#watches.wait(firing, steadyMs)
     const hasEnded = !this.#isInProgress(firing)
     return { hasEnded, entries: hasEnded ? firing.memory!.entries : [] }
   }
@@ -129,8 +152,7 @@ export class Durables {
 
   /** Resolves the pending `watch` requests for this firing. */
   notify(firing: Firing): void {
-    this.#watches.get(firing)?.resolve()
-    this.#watches.delete(firing)
+    this.#watches.resolve(firing)
   }
 
   /** @deprecated Use {@link notify}. */
@@ -139,15 +161,16 @@ export class Durables {
   }
 
   sweep(nowMs: number): void {
-    for (const [firing, { untilMs }] of this.#watches) if (untilMs <= nowMs) this.notify(firing)
+    this.#watches.sweep(nowMs)
   }
 
   #isInProgress(firing: Firing): boolean {
-    return this.#scheduler.state.firings.has(firing.id) && !isOver(firing)
+    return isInProgress(this.#scheduler.state, firing)
   }
 }
 
 /** Whether a checkpoint fits into a journal record. */
-export function fitsInRecord({ entries }: Checkpoint): boolean {
-  return lengthOfEntries(entries) <= maxEntriesLength
+export function fitsInRecord(checkpoint: LongCheckpoint): boolean {
+  // The long form can have texts that the command `save` cannot encode.
+  return !('effects' in checkpoint) && lengthOfEntries(checkpoint.entries) <= maxEntriesLength
 }

@@ -6,8 +6,10 @@
 import type { Replica } from '@settee/journal/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { Command, Content, Decide, Kind, JournalRecord } from '../core/commands.ts'
+import { longCommandFields } from '../core/long-commands.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
+import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 
 interface Waiter {
   readonly resolve: (result: number) => void
@@ -21,6 +23,8 @@ interface Batch {
   /** Waiters for the batch as a whole. */
   readonly batchWaiters: Waiter[]
   weight: number
+  /** The part of `weight` that belongs to long histories, in bytes. */
+  longBytes: number
 }
 
 export interface JournalWriterOptions {
@@ -47,6 +51,7 @@ export class JournalWriter {
   /** Batches that the journal has accepted but not applied yet. */
   readonly #proposedBatches = new Set<Batch>()
   #pendingSize = 0
+  #proposedLongBytes = 0
 
   constructor(options: JournalWriterOptions) {
     this.#options = options
@@ -93,11 +98,19 @@ export class JournalWriter {
     return this.isProposed(kind, predicate)
   }
 
-  /** Proposes the waiting batches. This also retries a journal that has refused writes. */
-  flush(): void {
+  /**
+   * Proposes the waiting batches. This also retries a journal that has refused writes.
+   *
+   * @param isLast false lets large values wait until earlier ones are applied. A journal with a full
+   *   queue would refuse the requests of all clients.
+   */
+  flush(isLast = false): void {
     const { replica, stamp } = this.#options
     while (this.#batches.length > 0) {
       const batch = this.#batches[0]!
+      const isQueueFull =
+        this.#proposedLongBytes > 0 && this.#proposedLongBytes + batch.longBytes > maxEncodedBytes
+      if (isQueueFull && !isLast && this.refusal === undefined) return
       this.refusal = undefined
       replica.propose({ ...stamp(), commands: batch.commands }, (error, results) => {
         if (error === undefined) return this.#resolveBatch(batch, results!)
@@ -107,13 +120,17 @@ export class JournalWriter {
       })
       if (this.refusal !== undefined) return this.#rejectRequests(this.refusal)
       this.#proposedBatches.add(batch)
+      this.#proposedLongBytes += batch.longBytes
       this.#batches.shift()
     }
   }
 
   #add(command: Command, commandWaiter: Waiter | undefined): void {
-    const batch = this.#lastBatch()
-    const weight = estimateSize(command)
+    const longBytes = command.kind in longCommandFields ? measureBytes(command.content) : 0
+    const weight = longBytes || estimateSize(command)
+    // A large value leaves no room for other commands in its record.
+    const batch = longBytes > maxBatchSize ? this.#addBatch() : this.#lastBatch()
+    batch.longBytes += longBytes
     batch.commands.push(command)
     batch.commandWaiters.push(commandWaiter)
     batch.weight += weight
@@ -122,16 +139,20 @@ export class JournalWriter {
   }
 
   #lastBatch(): Batch {
-    if ((this.#batches.at(-1)?.weight ?? maxBatchSize) >= maxBatchSize) {
-      this.#batches.push({ commands: [], commandWaiters: [], batchWaiters: [], weight: 0 })
-      this.#options.wake()
-    }
-    return this.#batches.at(-1)!
+    const last = this.#batches.at(-1)
+    return last !== undefined && last.weight < maxBatchSize ? last : this.#addBatch()
+  }
+
+  #addBatch(): Batch {
+    const batch = { commands: [], commandWaiters: [], batchWaiters: [], weight: 0, longBytes: 0 }
+    this.#batches.push(batch)
+    this.#options.wake()
+    return batch
   }
 
   #resolveBatch(batch: Batch, results: readonly number[]): void {
     this.#removeFromPending(batch)
-    this.#proposedBatches.delete(batch)
+    if (this.#proposedBatches.delete(batch)) this.#proposedLongBytes -= batch.longBytes
     for (let i = 0; i < results.length; i++) batch.commandWaiters[i]?.resolve(results[i]!)
     for (const { resolve } of batch.batchWaiters) resolve(0)
     this.#options.wake()

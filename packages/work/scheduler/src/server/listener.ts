@@ -8,9 +8,11 @@ import { openAccess } from '@settee/kit/internal'
 import type { Listener } from '@settee/wire/internal'
 import type { JobRights } from '../core/roster.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
-import { protocol, type exchanges } from '../protocol/frames.ts'
+import { exchanges, protocol } from '../protocol/frames.ts'
+import { longExchanges } from '../protocol/long-frames.ts'
 import type { Durables } from './durables.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
+import type { LongHistories } from './long-histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { Receipts } from './receipts.ts'
 
@@ -19,6 +21,7 @@ export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
+  readonly longHistories: Pick<LongHistories, 'launch' | 'outcome' | 'attempts' | 'staging'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'check'>
   /**
@@ -37,7 +40,7 @@ export function createListener(
   port: number,
 ): Listener {
   return createExchangeListener({
-    protocol,
+    protocol: { ...protocol, exchanges: { ...exchanges, ...longExchanges } },
     ctx,
     name: 'job',
     host,
@@ -55,8 +58,8 @@ function createAnswerer(
   scheduler: ListenerHandlers,
   worker: string,
   rights: JobRights,
-): Answerer<typeof exchanges> {
-  const { durables, receipts, managedJobs } = scheduler
+): Answerer<typeof exchanges & typeof longExchanges> {
+  const { durables, longHistories: long, receipts, managedJobs } = scheduler
   /** Returns the request if the client has the right `enqueue` on its job. */
   const allow = <Request extends { readonly job: string }>(request: Request): Request => {
     requireEnqueue(rights, request.job)
@@ -65,7 +68,7 @@ function createAnswerer(
   return {
     join: (profile) => scheduler.workerApiOf(worker, undefined, rights).join(profile),
     poll: (heldRuns) => scheduler.workerApiOf(worker).poll(heldRuns),
-    report: (report) => scheduler.workerApiOf(worker).report(report),
+    report: (report) => scheduler.workerApiOf(worker, undefined, rights).report(report),
     save: ({ token, checkpoint }) => durables.save(worker, token, checkpoint),
     signal: (signal) => durables.signal(allow(signal)),
     watch: (request) => durables.watch(allow(request).job, request.id),
@@ -76,5 +79,16 @@ function createAnswerer(
     get: async (name) => managedJobs.get(allow(name)),
     delete: (name) => managedJobs.delete(allow(name)),
     list: async ({ app, after }) => managedJobs.list(app, after, rights),
+    launch: ({ call, signal }) => long.launch(allow(call), signal),
+    probe: async (call) => receipts.check(allow(call)),
+    post: (signal) => durables.signal(allow(signal)),
+    append: ({ token, checkpoint }) => long.attempts.append(worker, token, checkpoint, rights),
+    read: ({ token, entryIndex, signalIndex }) =>
+      long.attempts.read(worker, token, entryIndex, signalIndex),
+    listen: ({ token, seen }) => long.attempts.listen(worker, token, seen, false),
+    outcome: (request) => long.outcome(allow(request).job, request.id),
+    stage: (request) =>
+      long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
+    unstage: (request) => long.staging.unstage(allow(request).job, request.id),
   }
 }

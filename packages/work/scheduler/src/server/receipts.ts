@@ -5,10 +5,14 @@
 import { findFiring, toHistoryPayload } from '../core/history.ts'
 import { idOfCall } from '../core/memory.ts'
 import type { State } from '../core/state.ts'
+import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { LongHistories } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
-type Dependencies = Pick<SchedulerCore, 'state' | 'enqueue'>
+interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
+  readonly longHistories: Pick<LongHistories, 'launch' | 'check'>
+}
 
 export class Receipts {
   readonly #scheduler: Dependencies
@@ -24,7 +28,8 @@ export class Receipts {
 
   /** Resolves when the firing is durable, or is known to be a duplicate. */
   async enqueue(call: Call): Promise<EnqueueVerdict> {
-    const { state } = this.#scheduler
+    const { state, longHistories } = this.#scheduler
+    if (hasLongHistory(call.job)) return longHistories.launch(call)
     const { lastFiringId } = state
     const id = await this.#scheduler.enqueue(call)
     if (id <= lastFiringId || id <= this.#lastStoredId) return compareWithOriginal(state, call, id)
@@ -34,7 +39,8 @@ export class Receipts {
 
   /** Returns what {@link enqueue} would return now, without storing anything. */
   check(call: Call): EnqueueVerdict {
-    const { state } = this.#scheduler
+    const { state, longHistories } = this.#scheduler
+    if (hasLongHistory(call.job)) return longHistories.check(call)
     const id = idOfCall(state, call.job, call.id)
     return id === undefined ? 'stored' : compareWithOriginal(state, call, id)
   }

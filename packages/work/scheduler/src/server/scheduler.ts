@@ -19,6 +19,7 @@ import {
   type Timer,
 } from '@settee/kit/internal'
 import { Dispatcher } from '../core/dispatcher.ts'
+import { isLong } from '../core/long-memory.ts'
 import { idOfCall } from '../core/memory.ts'
 import { totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
@@ -28,11 +29,13 @@ import { keyOf, type Firing, type Job, type Observer, type State } from '../core
 import { jobError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
+import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
 import { findScheduleDenial } from './job-access.ts'
+import { LongHistories } from './long-histories.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
@@ -45,7 +48,10 @@ export type SchedulerContext = Pick<
   AppContext,
   'clock' | 'random' | 'log' | 'meter' | 'replicate'
 > &
-  Partial<Pick<AppContext, 'access'>>
+  Partial<Pick<AppContext, 'access'>> & {
+    /** Describes a node of the cluster that is of release 0.2.0 or older. */
+    readonly findEarlierNode?: () => string | undefined
+  }
 
 export interface SchedulerLimits extends Limits {
   /** A worker is declared dead after this long without a request. */
@@ -81,7 +87,9 @@ export class Scheduler {
   readonly roster = new Roster()
   readonly attemptLogs = new AttemptLogs()
   readonly catalog = new Catalog(this)
-  readonly durables = new Durables(this)
+  readonly durables: Durables = new Durables(this)
+  readonly longHistories: LongHistories = new LongHistories(this)
+  readonly findEarlierNode: () => string | undefined
   readonly receipts = new Receipts(this)
   readonly openWork = new OpenWork()
   readonly missedTimes = new MissedTimes(this)
@@ -103,10 +111,19 @@ export class Scheduler {
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined
 
   constructor(
-    { clock, random, log, meter, replicate, access = openAccess }: SchedulerContext,
+    {
+      clock,
+      random,
+      log,
+      meter,
+      replicate,
+      access = openAccess,
+      findEarlierNode,
+    }: SchedulerContext,
     limits: SchedulerLimits,
   ) {
     this.#access = access
+    this.findEarlierNode = findEarlierNode ?? (() => undefined)
     const machine = createMachine(limits.rememberedCalls)
     this.clock = clock
     this.random = random
@@ -158,10 +175,11 @@ export class Scheduler {
     this.#isRunning = false
     this.#sweepTimer?.cancel()
     this.#alarm?.timer.cancel()
-    this.writer.flush()
+    this.writer.flush(true)
     this.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#workers.close()
     this.durables.sweep(Infinity)
+    this.longHistories.sweep(Infinity)
     await durable?.catch(() => {})
   }
 
@@ -170,7 +188,7 @@ export class Scheduler {
     return {
       join: (profile) => this.#workers.join(worker, silenceMs, profile, rights),
       poll: (heldRuns) => this.#workers.poll(worker, heldRuns),
-      report: (report) => this.#workers.report(worker, report),
+      report: (report) => this.#workers.report(worker, report, rights),
     }
   }
 
@@ -215,6 +233,10 @@ export class Scheduler {
   async enqueue(call: Call, cause: 'call' | 'person' = 'call'): Promise<number> {
     const { state, limits } = this
     const { job: name, id: key, payload, trace, delayMs, priority } = call
+    if (hasLongHistory(name)) {
+      await this.longHistories.launch(call, undefined, cause)
+      return idOfCall(state, name, key)!
+    }
     checkCall(call)
     try {
       const job = state.jobs.get(name)
@@ -335,6 +357,7 @@ export class Scheduler {
     this.#workers.sweep(sweepIntervalMs)
     this.#planner.sweep()
     this.durables.sweep(this.steadyMs)
+    this.longHistories.sweep(this.steadyMs)
     this.managedJobs.removeEnded()
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + steadyTimeWriteIntervalMs)
@@ -355,14 +378,17 @@ export class Scheduler {
       this.missedTimes.add(firing)
       this.managedJobs.review(firing.job)
       if (firing.memory !== undefined) this.durables.notify(firing)
+      this.longHistories.notify(firing)
       this.#measures.countFiring(firing)
       this.#logFiring(firing)
     },
     onRun: (run) => {
       if (run.phase === 'leased') this.#workers.notify(run.consumer)
       else this.dispatcher.forget(run)
+      if (isLong(run.firing)) this.longHistories.attempts.notify(run.firing)
       this.#measures.countRun(run)
     },
+    onSignal: (firing) => this.longHistories.attempts.notify(firing),
   }
 
   #logFiring(firing: Firing): void {

@@ -2,9 +2,10 @@
 import { backoffMs } from '@settee/kit/internal'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
+import { isLong } from '../core/long-memory.ts'
 import { lengthOf } from '../core/memory.ts'
 import type { JobRights, Member } from '../core/roster.ts'
-import { keyOf, type Ending, type Run } from '../core/state.ts'
+import { keyOf, type Ending, type Firing, type Run } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import {
@@ -27,12 +28,16 @@ import type {
 } from '../protocol/worker-api.ts'
 import type { Catalog } from './catalog.ts'
 import { fitsInRecord, type Durables } from './durables.ts'
+import { buildFirstPage, maxShortHistoryLength } from './history-pages.ts'
+import type { LongAttempts } from './long-attempts.ts'
+import { findContinue } from './long-effects.ts'
 import { copyPrefix } from './attempt-logs.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming' | 'enqueue'> {
   readonly catalog: Pick<Catalog, 'reconcile' | 'refusals'>
   readonly durables: Pick<Durables, 'settle'>
+  readonly longHistories: { readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'> }
 }
 
 interface Poll {
@@ -136,7 +141,11 @@ export class WorkerRegistry {
     })
   }
 
-  async report(id: string, { notes, outcomes }: Report): Promise<readonly number[]> {
+  async report(
+    id: string,
+    { notes, outcomes }: Report,
+    rights: JobRights,
+  ): Promise<readonly number[]> {
     const { roster, attemptLogs, writer, log } = this.#scheduler
     const runs = roster.members.get(id)?.runs
     for (const note of notes) {
@@ -147,7 +156,20 @@ export class WorkerRegistry {
     for (const outcome of outcomes) {
       const { token, kind } = outcome
       const run = runs?.get(token)
-      if (run?.token === token) this.#end(run, outcome)
+      if (run?.token === token && isLong(run.firing)) {
+        const { attempts } = this.#scheduler.longHistories
+        const { checkpoint } = outcome
+        const isContinuing = checkpoint !== undefined && findContinue(checkpoint) !== undefined
+        const carried = isContinuing
+          ? await attempts.loadCarried(run.firing, checkpoint)
+          : undefined
+        // The attempt may have ended during the wait.
+        if (!runs!.has(token)) continue
+        this.#end(run, {
+          ...attempts.conclude(run, outcome, rights, carried),
+          checkpoint: undefined,
+        })
+      } else if (run?.token === token) this.#end(run, outcome)
       else if (this.#fencedAttempts.has(token)) {
         lateTokens.push(token)
         log.warn(`refused the outcome "${kind}", because its attempt had already ended`, {
@@ -324,6 +346,11 @@ function computeAssignments(member: Member, { held }: Poll, at: number): Assignm
     if (run.stop !== '') {
       if (held.get(token) !== false) stops.push({ token, why: run.stop })
     } else if (!held.has(token) && length < batchLength) {
+      // A large payload needs a response of its own.
+      if (length > 0 && run.firing.payload.length > batchLength) {
+        length = batchLength
+        continue
+      }
       const isFinalAttempt = run.attempt >= run.firing.job.policy.maxAttempts
       if (isFinalAttempt && hasFinalAttempt) {
         if (token > member.sentToken) (member.skippedTokens ??= new WeakMap()).set(run, token)
@@ -332,22 +359,25 @@ function computeAssignments(member: Member, { held }: Poll, at: number): Assignm
       hasFinalAttempt ||= isFinalAttempt
       member.skippedTokens?.delete(run)
       member.sentToken = Math.max(member.sentToken, token)
-      const start = buildStart(run)
-      const { memory } = run.firing
-      starts[isFinalAttempt ? 'unshift' : 'push'](
-        memory
-          ? { ...start, memory: { at, entries: memory.entries, signals: memory.signals } }
-          : start,
-      )
+      const start = addMemory(buildStart(run), run.firing, at)
+      starts[isFinalAttempt ? 'unshift' : 'push'](start)
       length +=
         start.key.length +
-        lengthOf(run.firing) +
+        Math.min(lengthOf(run.firing), start.history ? maxShortHistoryLength : Infinity) +
         start.payload.length +
         start.trace.length +
         start.results.length * maxResultBytes
     }
   }
   return { isUnknown: false, starts, stops }
+}
+
+function addMemory(start: Start, firing: Firing, at: number): Start {
+  if (isLong(firing))
+    return { ...start, payload: firing.payload, history: buildFirstPage(firing, at) }
+  if (firing.memory === undefined) return start
+  const { entries, signals } = firing.memory
+  return { ...start, memory: { at, entries: entries.slice(), signals: signals.slice() } }
 }
 
 /** Builds the start message for a leased run. */

@@ -3,9 +3,20 @@ import type { Firing, Job, Run, State } from '../../../src/core/state.ts'
 
 /** Returns everything that a journal replay must restore, as text. */
 export function contentOf(state: State): string {
-  const { jobs, calendars, firings, history, leases, recentCalls, observer: _, ...counters } = state
+  const {
+    jobs,
+    calendars,
+    firings,
+    history,
+    leases,
+    recentCalls,
+    observer: _,
+    long,
+    ...counters
+  } = state
   return JSON.stringify([
     counters,
+    long && [long, [...long.staged], Array.from(long.largeResults, ({ id }) => id)],
     [...calendars],
     Array.from(jobs.values(), jobOf),
     Array.from(firings.values(), firingOf),

@@ -1,0 +1,100 @@
+/** The client of long histories. Only a process that uses workflows loads it. */
+import { randomUUID } from 'node:crypto'
+import type { Caller } from '@settee/bolt/internal'
+import { isSetteeError } from '@settee/kit/internal'
+import { jobError } from '../errors.ts'
+import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
+import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { longExchanges } from '../protocol/long-frames.ts'
+import { stagedRef } from '../protocol/long-history.ts'
+import type { FiringOutcome, HistoryPage, LongCheckpoint } from '../protocol/long-history.ts'
+import type { LongHistoryApi, LongReceipt } from '../protocol/long-history.ts'
+import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+
+type Signal = Pick<SignalCall, 'signalId' | 'text'>
+
+/** A larger append waits for the flow control window, so that it cannot delay a heartbeat. */
+const maxUrgentBytes = 2 ** 15
+/** What a read counts against the window, which limits the large responses that are in flight. */
+const readCostBytes = 2 ** 18
+
+export class LongLink implements LongHistoryApi {
+  readonly #caller: Caller
+
+  constructor(caller: Caller) {
+    this.#caller = caller
+  }
+
+  async launch(call: Call, signal?: Signal): Promise<EnqueueVerdict> {
+    const sizeBytes = measureBytes([call, signal])
+    if (signal !== undefined && sizeBytes > maxEncodedBytes) return this.#launchStaged(call, signal)
+    return this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes).catch(explain)
+  }
+
+  check(call: Call): Promise<EnqueueVerdict> {
+    return this.#caller.bulk(longExchanges.probe, call, call.payload.length).catch(explain)
+  }
+
+  signal(signal: SignalCall): Promise<boolean> {
+    return this.#caller.bulk(longExchanges.post, signal, signal.text.length).catch(explain)
+  }
+
+  append(token: number, checkpoint: LongCheckpoint): Promise<LongReceipt | undefined> {
+    const sizeBytes = measureBytes(checkpoint)
+    return sizeBytes > maxUrgentBytes
+      ? this.#caller.bulk(longExchanges.append, { token, checkpoint }, sizeBytes)
+      : this.#caller.call(longExchanges.append, { token, checkpoint })
+  }
+
+  read(token: number, entryIndex: number, signalIndex: number): Promise<HistoryPage | undefined> {
+    return this.#caller.bulk(longExchanges.read, { token, entryIndex, signalIndex }, readCostBytes)
+  }
+
+  async listen(token: number, seen: number): Promise<LongReceipt | undefined> {
+    const receipt = await this.#caller.poll(longExchanges.listen, { token, seen }, watchWaitMs)
+    const omitsLargeSignal = receipt?.signals.length === 0 && receipt.signalCount > seen
+    return omitsLargeSignal ? this.read(token, Number.MAX_SAFE_INTEGER, seen) : receipt
+  }
+
+  outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
+    return this.#caller.poll(longExchanges.outcome, { job, id }, watchWaitMs).catch(explain)
+  }
+
+  async stage(job: string, id: string, text: string, isTemporary = false): Promise<void> {
+    const request = { job, id, text, isTemporary }
+    await this.#caller.bulk(longExchanges.stage, request, text.length).catch(explain)
+  }
+
+  async unstage(job: string, id: string): Promise<void> {
+    try {
+      await this.#caller.bulk(longExchanges.unstage, { job, id }, 0)
+    } catch (error) {
+      // A scheduler that does not know the request has staged nothing.
+      if (!isUnknownRequest(error)) throw error
+    }
+  }
+
+  /** Sends the signal first, because it does not fit into one frame with the payload. */
+  async #launchStaged(call: Call, { signalId, text }: Signal): Promise<EnqueueVerdict> {
+    const stageId = randomUUID()
+    await this.stage(call.job, stageId, text, true)
+    const request = { call, signal: { signalId, text: stagedRef(stageId) } }
+    try {
+      return await this.#caller.bulk(longExchanges.launch, request, call.payload.length)
+    } catch (error) {
+      // If this fails too, the text expires.
+      this.unstage(call.job, stageId).catch(() => {})
+      throw error
+    }
+  }
+}
+
+function isUnknownRequest(error: unknown): error is Error {
+  return isSetteeError(error, 'SETTEE_JOB_REFUSED') && /unknown to this server/.test(error.message)
+}
+
+function explain(cause: unknown): never {
+  if (!isUnknownRequest(cause)) throw cause
+  const message = `workflows need a control plane of 0.3.0 or later: ${cause.message}`
+  throw jobError('SETTEE_JOB_REFUSED', message, { cause })
+}

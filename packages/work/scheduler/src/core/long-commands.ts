@@ -1,0 +1,70 @@
+/** The journal commands for long histories. Release 0.2.0 cannot read them. */
+import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import type { ValueOf } from '@settee/kit/internal/fields'
+import { checkpointFields, longSignals, longText, variants } from '../protocol/long-fields.ts'
+import { signalEffect, startEffect } from '../protocol/long-fields.ts'
+import { replyKinds, type Effect, type Reply } from '../protocol/long-history.ts'
+import { causes } from './state.ts'
+
+/** An effect as the leader has decided it. */
+export type DecidedEffect =
+  | Exclude<Effect, { kind: 'continue' }>
+  | { readonly kind: 'refuse'; readonly reply: Reply }
+  /**
+   * The next generation gets the `carriedCount` signals that are staged under `stageKey`, and then
+   * all from `carryFrom` on. So the command reads no signal that an attempt has seen.
+   */
+  | {
+      readonly kind: 'continue'
+      readonly job: string
+      readonly payload: string
+      readonly stageKey: string
+      readonly carriedCount: number
+      readonly carryFrom: number
+    }
+
+// prettier-ignore
+const effect = variants<DecidedEffect>({
+  start: startEffect,
+  signal: signalEffect,
+  refuse: struct({ reply: struct<Reply>({ tag: text, kind: oneOf(replyKinds), result: text }) }),
+  continue: struct({ job: text, payload: longText, stageKey: text, carriedCount: uint, carryFrom: uint }),
+})
+
+export const parentField = optional(struct({ job: text, id: text }))
+
+/** The limits for the signals of one firing. They are twice as high for an action. */
+const signalLimits = struct({ maxUnseen: uint, maxLength: uint })
+export type SignalLimits = ValueOf<typeof signalLimits>
+
+const signal = struct({ signalId: text, text: longText, isAction: flag, limits: signalLimits })
+export type SignalContent = ValueOf<typeof signal>
+
+// prettier-ignore
+export const longCommandFields = {
+  launch: struct({
+    job: text, cause: oneOf(causes), key: text, payload: longText, trace: text, at: uint, priority: uint,
+    signal: optional(signal),
+  }),
+  /** A signal. It names the firing by its key, so it reaches the current generation. */
+  post: struct({ job: text, key: text, signal }),
+  append: struct({ run: uint, token: uint, ...checkpointFields, effects: list(effect), limits: signalLimits }),
+  /** Adds texts after the first `from` ones. A `from` of 0 starts again. */
+  stage: struct({ stageKey: text, from: uint, items: longSignals, expiresAt: uint }),
+  unstage: struct({ stageKey: text }),
+  /** The staged texts are the payload, the entries and the signals of the firing `previousId`. */
+  reopen: struct({
+    job: text, key: text, previousId: uint, generation: uint, parent: parentField, summary: longText,
+    stageKey: text, entryCount: uint, signalCount: uint, signalId: text, text: longText,
+  }),
+}
+
+/**
+ * `launch` and `post` return a position in this list. `unstaged` means that a text to which the
+ * command refers is not staged.
+ */
+// prettier-ignore
+export const longResults = [
+  'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged',
+] as const
+export type LongResult = (typeof longResults)[number]

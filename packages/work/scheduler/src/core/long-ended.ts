@@ -1,0 +1,53 @@
+/**
+ * What memory keeps of an ended firing with a long history. The archive gets the whole firing.
+ *
+ *     continued            nothing, because the next generation has the id
+ *     a large history      a trimmed copy, with the summary and the result
+ *     a large result       stays until newer large results, of any job, exceed their budget
+ */
+import { addToHistory, dropFromHistory, maxSmallResultLength } from './history.ts'
+import { keptSignalIds, longStateOf, type LongFiring } from './long-memory.ts'
+import { callName, lengthOf } from './memory.ts'
+import type { State } from './state.ts'
+
+/** In characters. */
+const maxUntrimmedLength = 2 ** 20
+const largeResultBudget = 2 ** 26
+
+export function retireLong(state: State, firing: LongFiring): void {
+  const long = longStateOf(state)
+  const { job, key, payload, memory } = firing
+  const isLarge = payload.length + lengthOf(firing) > maxUntrimmedLength
+  if (memory.isContinued || isLarge) long.omittedAt = state.at
+  if (memory.isContinued) return
+  if (memory.replyTag !== '') long.endedChildren.push(firing)
+  const name = callName(job.name, key)
+  if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, firing.id)
+  const kept = isLarge ? copyTrimmed(firing) : firing
+  state.durables.set(name, kept)
+  addToHistory(state, kept)
+  if (memory.result.length > maxSmallResultLength) addLargeResult(state, kept)
+}
+
+function copyTrimmed(firing: LongFiring): LongFiring {
+  // prettier-ignore
+  const memory = {
+    ...firing.memory, entries: [], signals: [], entriesLength: 0, signalsLength: 0, seen: 0, sizeBytes: 0,
+    signalIds: firing.memory.signalIds.slice(-keptSignalIds), isTrimmed: true, replyTag: '',
+  }
+  const copy = { ...firing, payload: '', memory }
+  copy.runs = firing.runs.map((run) => ({ ...run, firing: copy }))
+  return copy
+}
+
+function addLargeResult(state: State, firing: LongFiring): void {
+  const { largeResults } = longStateOf(state)
+  largeResults.add(firing)
+  let length = largeResults.values().reduce((sum, { memory }) => sum + memory!.result!.length, 0)
+  for (const oldest of largeResults) {
+    if (length <= largeResultBudget) return
+    length -= oldest.memory!.result!.length
+    dropFromHistory(state, oldest)
+    state.long!.omittedAt = Math.max(state.long!.omittedAt, oldest.endedAt)
+  }
+}

@@ -1,0 +1,94 @@
+/** Stores signals and replies in long histories. */
+import { encodeReply, type Reply } from '../protocol/long-history.ts'
+import type { Content } from './commands.ts'
+import { fire, updateMemory } from './firings.ts'
+import type { LongResult, SignalContent } from './long-commands.ts'
+import { isLong, overheadBytes, signalCountOf, sizeOfSignal } from './long-memory.ts'
+import type { LongFiring } from './long-memory.ts'
+import { addSignalId, callName, extend, hasSignal, isOver } from './memory.ts'
+import { consumeText, resolveText } from './staging.ts'
+import type { Firing, State } from './state.ts'
+
+/** Whether the firing is open and its work has not ended. */
+export function isInProgress({ firings }: State, firing: Firing): boolean {
+  return firings.has(firing.id) && !isOver(firing)
+}
+
+/** Whether the firing was cancelled before its work ended. */
+export function isTerminated(firing: Firing): boolean {
+  return firing.stop !== '' && firing.phase !== 'succeeded' && !isOver(firing)
+}
+
+/** Returns what {@link postSignal} would do. `name` is the `callName` of the firing. */
+export function judgeSignal(state: State, name: string, signal: SignalContent): LongResult {
+  const firing = state.durables.get(name)
+  if (!isLong(firing)) return state.recentCalls.get(name) === undefined ? 'missing' : 'closed'
+  if (hasSignal(firing, signal.signalId)) return 'duplicate'
+  // A firing that is being cancelled would never see the signal.
+  if (!isInProgress(state, firing) || firing.stop !== '') return 'closed'
+  const { memory } = firing
+  const factor = signal.isAction ? 2 : 1
+  const isFull =
+    signalCountOf(memory) - memory.seen >= factor * signal.limits.maxUnseen ||
+    memory.signalsLength >= factor * signal.limits.maxLength
+  return isFull ? 'full' : 'stored'
+}
+
+export function postSignal(state: State, name: string, signal: SignalContent): LongResult {
+  const result = judgeSignal(state, name, signal)
+  if (result !== 'stored') return result
+  const firing = state.durables.get(name) as LongFiring
+  addSignalId(firing.memory, signal.signalId)
+  addSignal(state, firing, signal.text)
+  return result
+}
+
+/** Applies the signal of a client, whose text may be staged. */
+export function post(state: State, { job, key, signal }: Content<'post'>): LongResult {
+  const name = callName(job, key)
+  const text = resolveText(state, job, signal.text)
+  if (text === undefined) {
+    const result = judgeSignal(state, name, signal)
+    return result === 'stored' ? 'unstaged' : result
+  }
+  const result = postSignal(state, name, { ...signal, text })
+  if (result === 'stored' || result === 'duplicate') consumeText(state, job, signal.text)
+  return result
+}
+
+/** Stores a signal regardless of any limit, and wakes the firing. */
+export function addSignal(state: State, firing: LongFiring, text: string): void {
+  const { signals, signalsLength, sizeBytes, wakeAt } = firing.memory
+  updateMemory(state, firing, {
+    signals: extend(signals, [{ at: state.at, text }]),
+    signalsLength: signalsLength + text.length + overheadBytes.signal,
+    sizeBytes: sizeBytes + sizeOfSignal(text),
+  })
+  if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0))
+    fire(state, firing, true)
+  state.observer?.onSignal?.(firing)
+}
+
+export function addReply(state: State, firing: LongFiring, reply: Reply): void {
+  if (reply.tag !== '') addSignal(state, firing, encodeReply(reply))
+}
+
+/** Tells the current generation of the parent that a child has ended, unless it was told before. */
+export function replyToParent(state: State, child: LongFiring): void {
+  const { replyTag: tag, parent: link, result } = child.memory
+  if (tag === '') return
+  child.memory.replyTag = ''
+  const parent = state.durables.get(callName(link!.job, link!.id))
+  if (!isLong(parent) || !isInProgress(state, parent)) return
+  const reply: Reply = isTerminated(child)
+    ? { tag, kind: 'terminated', result: '' }
+    : { tag, kind: 'ended', result }
+  addReply(state, parent, reply)
+}
+
+/** Runs after each command, so that no transition of one firing is nested in that of another. */
+export function replyToParents(state: State): void {
+  const children = state.long?.endedChildren
+  if (children === undefined || children.length === 0) return
+  for (const child of children.splice(0)) replyToParent(state, child)
+}

@@ -1,0 +1,52 @@
+/** The parts that version 2 of the snapshot adds for long histories. */
+import { flag, list, struct, text, uint } from '@settee/kit/internal/fields'
+import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
+import { longSignals, longText } from '../protocol/long-fields.ts'
+import { parentField } from './long-commands.ts'
+import { longStateOf, makeLong, type LongFiring, type LongMemory } from './long-memory.ts'
+import { callName } from './memory.ts'
+import { stage } from './staging.ts'
+import type { Firing, State } from './state.ts'
+
+// prettier-ignore
+const memory = struct<LongMemory>({
+  entries: list(longText), signals: longSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
+  seen: uint, wakeAt: uint, trouble: longText, summary: longText, result: longText, generation: uint,
+  parent: parentField, isContinued: flag, isTrimmed: flag, replyTag: text, inputHash: uint, sizeBytes: uint,
+  lastFrom: uint, lastEffectCount: uint,
+})
+
+const longState = struct({
+  omittedAt: uint,
+  staged: list(struct({ stageKey: text, expiresAt: uint, items: longSignals })),
+  /** The keys in `State.durables`. */
+  largeResults: list(text),
+})
+
+export function writeLongFiring(writer: FieldWriter, firing: LongFiring): void {
+  longText.write(writer, firing.payload)
+  memory.write(writer, firing.memory)
+}
+
+export function readLongFiring(reader: FieldReader, firing: Firing): void {
+  firing.payload = longText.read(reader)
+  makeLong(firing, memory.read(reader))
+}
+
+export function writeLongState(writer: FieldWriter, state: State): void {
+  const { omittedAt, staged, largeResults } = longStateOf(state)
+  longState.write(writer, {
+    omittedAt,
+    staged: Array.from(staged, ([stageKey, one]) => ({ stageKey, ...one })),
+    largeResults: Array.from(largeResults, ({ job, key }) => callName(job.name, key)),
+  })
+}
+
+/** Call this after the firings were restored. */
+export function readLongState(reader: FieldReader, state: State): void {
+  const { omittedAt, staged, largeResults } = longState.read(reader)
+  const long = longStateOf(state)
+  long.omittedAt = omittedAt
+  for (const one of staged) stage(state, { ...one, from: 0 })
+  for (const name of largeResults) long.largeResults.add(state.durables.get(name)!)
+}

@@ -1,0 +1,109 @@
+/** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
+import { hash53 } from '@settee/kit/internal'
+import { lengthOfEntries } from '../protocol/durable.ts'
+import type { EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { Content } from './commands.ts'
+import { addOpenFiring, cancelAll, fire, makeFiring } from './firings.ts'
+import { dropFromHistory } from './history.ts'
+import type { LongResult } from './long-commands.ts'
+import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './long-memory.ts'
+import { keptSignalIds, sizeOfSignal, type LongFiring, type LongMemory } from './long-memory.ts'
+import { addSignal, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
+import { addSignalId, callName, hasSignal, idOfCall, isOver } from './memory.ts'
+import { consumeText, resolveText, takeStaged } from './staging.ts'
+import type { State } from './state.ts'
+
+type Origin = Omit<Content<'launch'>, 'signal'>
+
+/** Adds a firing, and makes it due unless `at` is in the future. */
+export function openLong(state: State, origin: Origin, fields: Partial<LongMemory>): LongFiring {
+  const { job, cause, key, payload, at } = origin
+  const { entries = [], signals = [], signalIds = [] } = fields
+  longStateOf(state)
+  const id = ++state.lastFiringId
+  const firing = makeLong(makeFiring(id, state.jobOf(job), cause, at || state.at, origin), {
+    ...fields,
+    inputHash: fields.inputHash ?? hash53(payload),
+    entriesLength: lengthOfEntries(entries),
+    signalsLength: signals.reduce((sum, { text }) => sum + text.length + overheadBytes.signal, 0),
+    sizeBytes:
+      Buffer.byteLength(payload) +
+      sizeOfEntries(entries) +
+      signals.reduce((sum, { text }) => sum + sizeOfSignal(text), 0) +
+      signalIds.length * overheadBytes.signalId,
+  })
+  const name = callName(job, key)
+  if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, id)
+  addOpenFiring(state, firing)
+  state.onDurableEnqueued?.(firing)
+  if (at > state.at) state.observer?.onFiring(firing)
+  else fire(state, firing, true)
+  return firing
+}
+
+/** Returns the verdict on a start. `payload` is undefined if it is no longer staged. */
+export function judgeStart(
+  state: State,
+  job: string,
+  key: string,
+  payload: string | undefined,
+): Exclude<EnqueueVerdict, 'unknown'> {
+  if (idOfCall(state, job, key) === undefined) return 'stored'
+  const firing = state.durables.get(callName(job, key))
+  if (!isLong(firing)) return 'duplicate'
+  if (isTerminated(firing)) return 'cancelled'
+  const isSame = payload === undefined || hash53(payload) === firing.memory.inputHash
+  return isSame ? 'duplicate' : 'different'
+}
+
+/** Stores both the firing and the signal, or neither. */
+export function launch(state: State, { signal, ...origin }: Content<'launch'>): LongResult {
+  const { job, key } = origin
+  const name = callName(job, key)
+  const payload = resolveText(state, job, origin.payload)
+  const verdict = judgeStart(state, job, key, payload)
+  const isNew = verdict === 'stored'
+  if (isNew && payload === undefined) return 'unstaged'
+  const text = signal && resolveText(state, job, signal.text)
+  if (signal !== undefined) {
+    const result = isNew ? 'stored' : judgeSignal(state, name, signal)
+    if (result === 'stored' && text === undefined) return 'unstaged'
+    if (result !== 'stored' && result !== 'duplicate') return result
+    consumeText(state, job, signal.text)
+  }
+  consumeText(state, job, origin.payload)
+  if (isNew) openLong(state, { ...origin, payload: payload! }, {})
+  if (text !== undefined) postSignal(state, name, { ...signal!, text })
+  return verdict
+}
+
+/** Returns the id of the new firing, or 0 if the key has another firing than the previous one. */
+export function reopen(state: State, content: Content<'reopen'>): number {
+  const { job, key, previousId, generation, parent, summary, entryCount, signalCount } = content
+  const items = takeStaged(state, content.stageKey)
+  const current = state.durables.get(callName(job, key))
+  if (current !== undefined && current.id !== previousId)
+    return hasSignal(current, content.signalId) ? current.id : 0
+  if (items.length !== 1 + entryCount + signalCount) return 0
+  if (current !== undefined && state.firings.has(current.id)) {
+    if (!isOver(current) || current.phase === 'active') return 0
+    cancelAll(state, [current], 'cancelled')
+  }
+  const ended = state.durables.get(callName(job, key))
+  if (ended !== undefined) dropFromHistory(state, ended)
+  const payload = items[0]!.text
+  const origin = { job, cause: 'person', key, payload, trace: '', at: 0, priority: 0 } as const
+  const firing = openLong(state, origin, {
+    generation,
+    parent,
+    summary,
+    entries: items.slice(1, 1 + entryCount).map(({ text }) => text),
+    signals: items.slice(1 + entryCount),
+    seen: signalCount,
+    signalIds: ended?.memory!.signalIds.slice(-keptSignalIds) ?? [],
+    ...(isLong(ended) && { inputHash: ended.memory.inputHash }),
+  })
+  addSignalId(firing.memory, content.signalId)
+  addSignal(state, firing, content.text)
+  return firing.id
+}

@@ -1,0 +1,60 @@
+/** Texts that are stored ahead of the command that consumes them. */
+import type { StoredSignal } from '../protocol/durable.ts'
+import { stagedPrefix } from '../protocol/long-history.ts'
+import type { Content } from './commands.ts'
+import { longStateOf, sizeOfSignal } from './long-memory.ts'
+import { callName } from './memory.ts'
+import type { State } from './state.ts'
+
+/** Each workflow has its own stage ids. No job name starts with the prefix. */
+export function stageKeyOf(job: string, stageId: string): string {
+  return stagedPrefix + callName(job, stageId)
+}
+
+export function stage(
+  state: State,
+  { stageKey, from, items, expiresAt }: Content<'stage'>,
+): number {
+  // A request to stage can arrive after the rollback of its transaction.
+  if (state.recentCalls.get(stageKey) !== undefined) return 0
+  const long = longStateOf(state)
+  if (from === 0) {
+    takeStaged(state, stageKey)
+    long.staged.set(stageKey, { expiresAt, items: [], sizeBytes: 0 })
+  }
+  const staged = long.staged.get(stageKey)
+  if (staged?.items.length !== from) return 0
+  for (const item of items) {
+    const sizeBytes = sizeOfSignal(item.text)
+    staged.items.push(item)
+    staged.sizeBytes += sizeBytes
+    long.sizeBytes += sizeBytes
+  }
+  return 1
+}
+
+export function unstage(state: State, { stageKey }: Content<'unstage'>): number {
+  if (state.recentCalls.get(stageKey) === undefined) state.recentCalls.set(stageKey, 0)
+  return takeStaged(state, stageKey).length
+}
+
+/** Removes and returns the texts. */
+export function takeStaged({ long }: State, stageKey: string): readonly StoredSignal[] {
+  const staged = long?.staged.get(stageKey)
+  if (staged === undefined) return []
+  long!.staged.delete(stageKey)
+  long!.sizeBytes -= staged.sizeBytes
+  return staged.items
+}
+
+/** Returns the text itself, or the staged text to which it refers. Undefined if that is missing. */
+export function resolveText({ long }: State, job: string, text: string): string | undefined {
+  if (!text.startsWith(stagedPrefix)) return text
+  return long?.staged.get(stageKeyOf(job, text.slice(stagedPrefix.length)))?.items[0]?.text
+}
+
+/** Removes the staged text to which `text` refers, if it is a reference. */
+export function consumeText(state: State, job: string, text: string): void {
+  if (text.startsWith(stagedPrefix))
+    takeStaged(state, stageKeyOf(job, text.slice(stagedPrefix.length)))
+}

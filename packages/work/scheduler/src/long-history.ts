@@ -1,0 +1,12 @@
+/** Internal exports for `@settee/workflow`. They are not a stable API. */
+import type { AppContext } from '@settee/boot/internal'
+import { linkOf } from './client/link.ts'
+import { LongLink } from './client/long-link.ts'
+import type { LongHistoryApi } from './protocol/long-history.ts'
+
+export * from './protocol/long-history.ts'
+
+/** Uses the application's connection to the scheduler. */
+export function longHistoryOf(ctx: AppContext): LongHistoryApi {
+  return new LongLink(linkOf(ctx).caller)
+}

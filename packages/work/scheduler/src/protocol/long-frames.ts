@@ -1,0 +1,34 @@
+/** The requests of long-history.ts as Bolt exchanges, which extend those of frames.ts. */
+import { exchange } from '@settee/bolt/internal'
+import { flag, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import { callFields } from './frames.ts'
+import { historyPage, longCheckpoint, longSignals, longText } from './long-fields.ts'
+import { enqueueVerdicts, type Call } from './worker-api.ts'
+
+const firing = { job: text, id: text }
+const signal = { signalId: text, text: longText }
+const receipt = optional(struct({ at: uint, signals: longSignals, signalCount: uint }))
+const call = struct<Call>({ ...callFields, payload: longText })
+const verdict = oneOf(enqueueVerdicts)
+
+export const longExchanges = {
+  launch: exchange('launch', struct({ call, signal: optional(struct(signal)) }), verdict),
+  /** `check` for a long history. */
+  probe: exchange('probe', call, verdict),
+  /** `signal` for a long history. */
+  post: exchange('post', struct({ ...firing, ...signal }), flag),
+  append: exchange('append', struct({ token: uint, checkpoint: longCheckpoint }), receipt),
+  read: exchange(
+    'read',
+    struct({ token: uint, entryIndex: uint, signalIndex: uint }),
+    optional(historyPage),
+  ),
+  listen: exchange('listen', struct({ token: uint, seen: uint }), receipt),
+  outcome: exchange(
+    'outcome',
+    struct(firing),
+    optional(struct({ isTerminated: flag, result: longText })),
+  ),
+  stage: exchange('stage', struct({ ...firing, text: longText, isTemporary: flag }), struct({})),
+  unstage: exchange('unstage', struct(firing), struct({})),
+}

@@ -1,0 +1,86 @@
+/** Divides a long history into pages that fit into a frame. */
+import { entryCountOf, signalCountOf, type LongFiring } from '../core/long-memory.ts'
+import { lengthOf } from '../core/memory.ts'
+import type { HistoryPage, LongReceipt } from '../protocol/long-history.ts'
+
+/** The lengths are in characters, each of which takes up to 3 bytes. */
+const pageLength = 2 ** 19
+const receiptLength = 2 ** 16
+export const maxShortHistoryLength = 2 ** 15
+const itemOverhead = 16
+
+/** The space that is left in a page. */
+class Budget {
+  #length: number
+  #takesAnySize: boolean
+
+  /** @param takesAnySize whether the first item may exceed the length. */
+  constructor(length: number, takesAnySize: boolean) {
+    this.#length = length
+    this.#takesAnySize = takesAnySize
+  }
+
+  take<Item>(items: readonly Item[], from: number, textOf: (item: Item) => string): Item[] {
+    let end = from
+    for (; end < items.length; end++) {
+      this.#length -= textOf(items[end]!).length + itemOverhead
+      if (this.#length < 0 && !this.#takesAnySize) break
+      this.#takesAnySize = false
+    }
+    return items.slice(from, end)
+  }
+}
+
+/** Returns at least one entry or signal, if there is one from these indexes on. */
+export function buildPage(
+  firing: LongFiring,
+  at: number,
+  entryIndex: number,
+  signalIndex: number,
+): HistoryPage {
+  return fillPage(firing, at, [entryIndex, signalIndex], new Budget(pageLength, true))
+}
+
+/** Returns all of a short history, and none of a long one. */
+export function buildFirstPage(firing: LongFiring, at: number): HistoryPage {
+  const isShort = lengthOf(firing) <= maxShortHistoryLength
+  return fillPage(firing, at, [0, 0], new Budget(isShort ? Infinity : 0, false))
+}
+
+/** @param takesAnySize whether the first unseen signal is included even if it is large. */
+export function buildReceipt(
+  firing: LongFiring,
+  at: number,
+  seen: number,
+  takesAnySize: boolean,
+): LongReceipt {
+  return fillReceipt(firing, at, seen, new Budget(receiptLength, takesAnySize))
+}
+
+function fillPage(
+  firing: LongFiring,
+  at: number,
+  [entryIndex, signalIndex]: readonly [number, number],
+  budget: Budget,
+): HistoryPage {
+  const { id: firingId, memory } = firing
+  return {
+    firingId,
+    generation: memory.generation,
+    entries: budget.take(memory.entries, entryIndex, (text) => text),
+    entryCount: entryCountOf(memory),
+    ...fillReceipt(firing, at, signalIndex, budget),
+  }
+}
+
+function fillReceipt(
+  { memory }: LongFiring,
+  at: number,
+  from: number,
+  budget: Budget,
+): LongReceipt {
+  const signals = budget.take(memory.signals, from, ({ text }) => text)
+  // `at` promises that the attempt knows all earlier signals.
+  const omittedAt = memory.signals[from + signals.length]?.at ?? at
+  return { at: Math.min(at, omittedAt), signals, signalCount: signalCountOf(memory) }
+}

@@ -1,0 +1,194 @@
+/** Serves the attempts of firings with a long history: `append`, `read`, `listen` and outcomes. */
+import { messageOf } from '@settee/kit/internal'
+import type { Content } from '../core/commands.ts'
+import type { DecidedEffect } from '../core/long-commands.ts'
+import { entryCountOf, isLong, signalCountOf, type LongFiring } from '../core/long-memory.ts'
+import { allRights, type JobRights } from '../core/roster.ts'
+import type { Firing, Run } from '../core/state.ts'
+import { jobError } from '../errors.ts'
+import { lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
+import { measureBytes } from '../protocol/long-fields.ts'
+import { maxHistoryLength } from '../protocol/long-history.ts'
+import type { HistoryPage, LongCheckpoint, LongReceipt } from '../protocol/long-history.ts'
+import type { Outcome } from '../protocol/worker-api.ts'
+import { buildPage, buildReceipt } from './history-pages.ts'
+import type { Cost, LongAdmission } from './long-admission.ts'
+import { checkCheckpoint, decideEffect, findContinue } from './long-effects.ts'
+import type { LongStaging } from './long-staging.ts'
+import type { SchedulerCore } from './scheduler-core.ts'
+import { Waits } from './waits.ts'
+
+export interface AttemptDependencies extends Pick<
+  SchedulerCore,
+  'state' | 'roster' | 'writer' | 'log' | 'now' | 'steadyMs'
+> {
+  readonly durables: {
+    readHistory(firing: Firing): Promise<{ readonly signals: readonly StoredSignal[] }>
+  }
+}
+
+interface LongRun extends Run {
+  readonly firing: LongFiring
+}
+
+/** The seen signals that `continue` carries over, and the index from which all others follow. */
+export interface Carried {
+  readonly signals: readonly StoredSignal[]
+  readonly from: number
+}
+
+/** How many characters a clean-up may add to a history that is at its limit. */
+const historyReserve = 2 ** 24
+
+export class LongAttempts {
+  readonly #scheduler: AttemptDependencies
+  readonly #admission: LongAdmission
+  readonly #staging: LongStaging
+  readonly #listeners = new Waits<Firing>()
+
+  constructor(scheduler: AttemptDependencies, admission: LongAdmission, staging: LongStaging) {
+    this.#scheduler = scheduler
+    this.#admission = admission
+    this.#staging = staging
+  }
+
+  async append(
+    worker: string,
+    token: number,
+    checkpoint: LongCheckpoint,
+    rights = allRights,
+  ): Promise<LongReceipt | undefined> {
+    const run = this.#findRun(worker, token)
+    if (run === undefined) return undefined
+    const { firing } = run
+    checkCheckpoint(firing, checkpoint)
+    const carried = findContinue(checkpoint) && (await this.loadCarried(firing, checkpoint))
+    const findShortage = () => this.#findShortage(firing, checkpoint, checkpoint.usesReserve)
+    const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
+    if (shortage !== '') throw jobError('SETTEE_JOB_TOO_LARGE', shortage)
+    const { writer, now } = this.#scheduler
+    const { content, cost } = this.#decide(run, checkpoint, rights, carried)
+    const write = writer.submit('append', { ...content, token })
+    if ((await this.#admission.during(cost, write)) === 0) return undefined
+    return buildReceipt(firing, now, checkpoint.seen, false)
+  }
+
+  async read(
+    worker: string,
+    token: number,
+    entryIndex: number,
+    signalIndex: number,
+  ): Promise<HistoryPage | undefined> {
+    const run = this.#findRun(worker, token)
+    return run && buildPage(run.firing, this.#settledAt, entryIndex, signalIndex)
+  }
+
+  /** @param takesAnySize false if the client reads a large signal with a separate request. */
+  async listen(
+    worker: string,
+    token: number,
+    seen: number,
+    takesAnySize = true,
+  ): Promise<LongReceipt | undefined> {
+    const firing = this.#findRun(worker, token)?.firing
+    if (firing !== undefined && signalCountOf(firing.memory) <= seen)
+      await this.#listeners.wait(firing, this.#scheduler.steadyMs)
+    const run = this.#findRun(worker, token)
+    return run && buildReceipt(run.firing, this.#settledAt, seen, takesAnySize)
+  }
+
+  /** Call this before {@link conclude} if the checkpoint continues the firing. */
+  async loadCarried(firing: Firing, checkpoint: LongCheckpoint): Promise<Carried> {
+    const from = Math.max(checkpoint.seen, firing.memory!.seen)
+    const unread = new Set(findContinue(checkpoint)!.unread)
+    if (unread.size === 0 && from === checkpoint.seen) return { signals: [], from }
+    const { signals } = await this.#scheduler.durables.readHistory(firing)
+    const isCarried = (_: unknown, index: number): boolean =>
+      index < from && (index >= checkpoint.seen || unread.has(index))
+    return { signals: signals.filter(isCarried), from }
+  }
+
+  /** Writes the checkpoint of an outcome. Returns the outcome with which the attempt ends. */
+  conclude(run: Run, outcome: Outcome, rights: JobRights, carried: Carried | undefined): Outcome {
+    const { writer } = this.#scheduler
+    const { firing } = run as LongRun
+    const { checkpoint } = outcome
+    if (checkpoint === undefined) return outcome
+    try {
+      checkCheckpoint(firing, checkpoint)
+    } catch (error) {
+      return { ...outcome, kind: 'hopeless', text: messageOf(error) }
+    }
+    // The end of a firing frees its memory.
+    const isEnd = outcome.kind === 'succeeded' && checkpoint.wakeAt === 0
+    const shortage = isEnd ? '' : this.#findShortage(firing, checkpoint, true)
+    if (shortage !== '') return { ...outcome, kind: 'failed', text: shortage }
+    const { content, cost } = this.#decide(run as LongRun, checkpoint, rights, carried)
+    writer.decide('append', content)
+    this.#admission.during(cost, writer.durable()).catch(() => {})
+    return outcome
+  }
+
+  /** Resolves the pending `listen` requests for this firing. */
+  notify(firing: Firing): void {
+    this.#listeners.resolve(firing)
+  }
+
+  sweep(nowMs: number): void {
+    this.#listeners.sweep(nowMs)
+  }
+
+  /** A time before which no further signal can be stored. */
+  get #settledAt(): number {
+    const { state, writer, now } = this.#scheduler
+    return writer.pendingCount === 0 ? now : state.at
+  }
+
+  #findRun(worker: string, token: number): LongRun | undefined {
+    const run = this.#scheduler.roster.members.get(worker)?.runs.get(token)
+    return run?.token === token && isLong(run.firing) ? (run as LongRun) : undefined
+  }
+
+  #findShortage({ key, memory }: LongFiring, checkpoint: LongCheckpoint, usesReserve = false) {
+    const newEntries = checkpoint.entries.slice(Math.max(entryCountOf(memory) - checkpoint.from, 0))
+    if (newEntries.length === 0 || findContinue(checkpoint) !== undefined) return ''
+    const maxLength = maxHistoryLength + (usesReserve ? historyReserve : 0)
+    if (memory.entriesLength + lengthOfEntries(newEntries) > maxLength)
+      return `the history of "${key}" would exceed ${maxLength} characters`
+    const sizeBytes = measureBytes(newEntries) + measureBytes(checkpoint.effects)
+    return this.#admission.findMemoryShortage(sizeBytes, usesReserve ? 'reserve' : 'growth')
+  }
+
+  /** Returns the command. The signals that it carries over are written at once. */
+  #decide(
+    { offset, token, firing }: LongRun,
+    checkpoint: LongCheckpoint,
+    rights: JobRights,
+    carried: Carried | undefined,
+  ): { content: Content<'append'>; cost: Cost } {
+    const { state, writer, log } = this.#scheduler
+    const { from, entries, seen, wakeAt, trouble, summary, result } = checkpoint
+    const cost = { sizeBytes: measureBytes(entries), startCount: 0 }
+    const context = { state, admission: this.#admission, rights, cost }
+    const effects = (checkpoint.effects ?? []).map((effect): DecidedEffect => {
+      if (effect.kind === 'continue') {
+        const { signals, from: carryFrom } = carried!
+        const { stageKey, pages } = this.#staging.plan(signals)
+        for (const page of pages) writer.decide('stage', page)
+        const { kind, job, payload } = effect
+        return { kind, job, payload, stageKey, carriedCount: signals.length, carryFrom }
+      }
+      const sizeBytes = measureBytes(effect)
+      cost.sizeBytes += sizeBytes
+      const decided = decideEffect(context, effect)
+      if (decided.kind !== 'refuse') return decided
+      cost.sizeBytes -= sizeBytes
+      if (effect.tag === '')
+        log.warn(`refused an effect: ${decided.reply.result}`, { job: firing.job.name })
+      return decided
+    })
+    const limits = this.#admission.signalLimits
+    const progress = { seen, wakeAt, trouble, summary, result }
+    return { content: { run: offset, token, from, entries, ...progress, effects, limits }, cost }
+  }
+}

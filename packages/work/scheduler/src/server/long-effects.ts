@@ -1,0 +1,96 @@
+/** Validates a checkpoint of a long history, and decides which of its effects are refused. */
+import { messageOf } from '@settee/kit/internal'
+import type { DecidedEffect } from '../core/long-commands.ts'
+import type { LongFiring } from '../core/long-memory.ts'
+import { callName, idOfCall } from '../core/memory.ts'
+import { checkName } from '../core/options.ts'
+import type { JobRights } from '../core/roster.ts'
+import type { State } from '../core/state.ts'
+import { badOption, jobError } from '../errors.ts'
+import { checkCall, checkId } from '../protocol/call.ts'
+import { maxEntryBytes } from '../protocol/durable.ts'
+import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { hasLongHistory, maxSummaryLength, replyPrefix } from '../protocol/long-history.ts'
+import type { Effect, LongCheckpoint } from '../protocol/long-history.ts'
+import { checkLongText, type Cost, type LongAdmission } from './long-admission.ts'
+
+export type Continue = Extract<Effect, { kind: 'continue' }>
+
+export interface EffectContext {
+  readonly state: State
+  readonly admission: LongAdmission
+  readonly rights: JobRights
+  /** Grows with each accepted start. */
+  readonly cost: Cost
+}
+
+const maxRefusalLength = 500
+
+/** Throws SETTEE_JOB_TOO_LARGE or _BAD_OPTION. */
+export function checkCheckpoint(firing: LongFiring, checkpoint: LongCheckpoint): void {
+  const { entries, effects = [], summary = '', result = '', trouble } = checkpoint
+  if (measureBytes(checkpoint) > maxEncodedBytes)
+    throw jobError('SETTEE_JOB_TOO_LARGE', `a checkpoint exceeds ${maxEncodedBytes} bytes`)
+  for (const entry of entries) checkLongText('an entry', entry)
+  checkLongText('a result', result)
+  if (summary.length > maxSummaryLength || trouble.length > maxEntryBytes)
+    throw badOption('the summary or the problem of a checkpoint is too long')
+  if (effects.length > 0 && entries.length === 0)
+    throw badOption('a checkpoint with effects must have an entry')
+  for (const effect of effects) {
+    if (effect.kind !== 'continue') {
+      if (effect.tag.includes('\n')) throw badOption('the tag of an effect has a line break')
+      continue
+    }
+    checkName('the name of a job', effect.job)
+    checkLongText('a payload', effect.payload)
+    if (effect !== effects.at(-1) || callName(effect.job, '') !== callName(firing.job.name, ''))
+      throw badOption('"continue" must be the last effect, and name a version of the same job')
+  }
+}
+
+export function findContinue({ effects }: LongCheckpoint): Continue | undefined {
+  const last = effects?.at(-1)
+  return last?.kind === 'continue' ? last : undefined
+}
+
+/** Throws SETTEE_JOB_BAD_OPTION. */
+export function checkLongJob(job: string): void {
+  checkName('the name of a job', job)
+  if (!hasLongHistory(job)) throw badOption(`job "${job}" is not a version of a workflow`)
+}
+
+export function decideEffect(
+  { state, admission, rights, cost }: EffectContext,
+  effect: Exclude<Effect, Continue>,
+): DecidedEffect {
+  const refuse = (kind: 'denied' | 'full', why: string): DecidedEffect => ({
+    kind: 'refuse',
+    reply: { tag: effect.tag, kind, result: why.slice(0, maxRefusalLength).toWellFormed() },
+  })
+  const denial = findDefect(effect) ?? rights('enqueue', effect.job)?.message
+  if (denial !== undefined) return refuse('denied', denial)
+  if (effect.kind === 'signal' || idOfCall(state, effect.job, effect.id) !== undefined)
+    return effect
+  const shortage = admission.findStartShortage(effect.job, cost)
+  if (shortage !== '') return refuse('full', shortage)
+  cost.startCount++
+  return effect
+}
+
+function findDefect(effect: Exclude<Effect, Continue>): string | undefined {
+  try {
+    if (effect.kind === 'start') {
+      checkLongJob(effect.job)
+      checkCall({ ...effect, payload: '', at: 0, delayMs: 0, priority: 0 })
+      checkLongText('a payload', effect.payload)
+      return undefined
+    }
+    checkId(effect.signalId)
+    checkLongText('a signal', effect.text)
+    if (!hasLongHistory(effect.job)) return `job "${effect.job}" is not a workflow`
+    return effect.text.startsWith(replyPrefix) ? 'only the scheduler sends replies' : undefined
+  } catch (error) {
+    return messageOf(error)
+  }
+}

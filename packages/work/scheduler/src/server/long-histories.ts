@@ -1,0 +1,196 @@
+/** The scheduler's side of protocol/long-history.ts, for clients and operators. */
+import { longResults, type LongResult, type SignalContent } from '../core/long-commands.ts'
+import { isLong } from '../core/long-memory.ts'
+import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
+import { judgeStart } from '../core/long-starts.ts'
+import { callName, idOfCall } from '../core/memory.ts'
+import { resolveText } from '../core/staging.ts'
+import type { Firing } from '../core/state.ts'
+import { badOption, jobError } from '../errors.ts'
+import { checkCall, checkId } from '../protocol/call.ts'
+import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
+import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
+import { replyPrefix, stagedPrefix, type FiringOutcome } from '../protocol/long-history.ts'
+import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
+import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
+import { checkLongJob } from './long-effects.ts'
+import { LongStaging } from './long-staging.ts'
+import { Waits } from './waits.ts'
+
+export type Signal = Pick<SignalCall, 'signalId' | 'text'>
+
+export interface History extends Pick<Firing, 'payload'> {
+  readonly entries: readonly string[]
+  readonly signals: NonNullable<Firing['memory']>['signals']
+}
+
+interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 'durables'> {
+  readonly durables: {
+    /** Throws SETTEE_JOB_NOT_FOUND. */
+    find(job: string, id: string): Promise<Firing>
+    readHistory(firing: Firing): Promise<History>
+  }
+}
+
+export class LongHistories {
+  readonly attempts: LongAttempts
+  readonly staging: LongStaging
+  readonly #scheduler: Dependencies
+  readonly #admission: LongAdmission
+  /** By `callName`, which all generations share. */
+  readonly #outcomes = new Waits<string, FiringOutcome>()
+
+  constructor(scheduler: Dependencies) {
+    this.#scheduler = scheduler
+    this.#admission = new LongAdmission(scheduler)
+    this.staging = new LongStaging(scheduler, this.#admission)
+    this.attempts = new LongAttempts(scheduler, this.#admission, this.staging)
+  }
+
+  async launch(
+    call: Call,
+    signal?: Signal,
+    cause: 'call' | 'person' = 'call',
+  ): Promise<EnqueueVerdict> {
+    const { state, writer, now } = this.#scheduler
+    const { job, id: key, payload, trace, delayMs, priority } = call
+    checkLongJob(job)
+    checkCall({ ...call, payload: '' })
+    checkLongText(`the payload of job "${job}"`, payload)
+    const content = signal && this.#toContent(signal, false)
+    const sizeBytes = Buffer.byteLength(payload) + Buffer.byteLength(signal?.text ?? '')
+    if (measureBytes([call, signal]) > maxEncodedBytes)
+      throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
+    this.#admission.requireNewNodes()
+    const findShortage = (): string =>
+      idOfCall(state, job, key) === undefined
+        ? this.#findStartShortage(call, sizeBytes)
+        : this.#findSignalShortage(callName(job, key), content)
+    const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
+    if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
+    const isNew = idOfCall(state, job, key) === undefined
+    if (!isNew && content === undefined && !payload.startsWith(stagedPrefix))
+      return this.check(call)
+    const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
+    const command = { job, cause, key, payload, trace, at, priority, signal: content }
+    const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
+    const result = await this.#admission.during(cost, writer.submit('launch', command))
+    return this.#requireAccepted(longResults[result]!, job, key)
+  }
+
+  /** Returns what {@link launch} would return now, without storing anything. */
+  check({ job, id, payload }: Call): EnqueueVerdict {
+    const { state } = this.#scheduler
+    this.#admission.requireNewNodes()
+    return judgeStart(state, job, id, resolveText(state, job, payload))
+  }
+
+  /** Like `Durables.signal`, which calls this for a long history. */
+  async signal({ job, id: key, ...signal }: SignalCall, isAction = false): Promise<boolean> {
+    const { state, writer, durables } = this.#scheduler
+    const content = this.#toContent(signal, isAction)
+    const name = callName(job, key)
+    if (!state.durables.has(name)) await durables.find(job, key)
+    this.#admission.requireNewNodes()
+    const findShortage = (): string => this.#findSignalShortage(name, content)
+    const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
+    if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
+    const cost = { sizeBytes: Buffer.byteLength(signal.text), startCount: 0 }
+    const write = writer.submit('post', { job, key, signal: content })
+    const result = longResults[await this.#admission.during(cost, write)]!
+    return this.#requireAccepted(result, job, key) === 'stored'
+  }
+
+  /** Throws SETTEE_JOB_NOT_FOUND. */
+  async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
+    const { state, durables, steadyMs } = this.#scheduler
+    const name = callName(job, id)
+    const firing = state.durables.get(name) ?? (await durables.find(job, id))
+    return isInProgress(state, firing) ? this.#outcomes.wait(name, steadyMs) : outcomeOf(firing)
+  }
+
+  /** See `Durables.reopen`. */
+  async reopen(ended: Firing, signal: Signal): Promise<Firing> {
+    const { state, writer, durables } = this.#scheduler
+    const { job, key, id: previousId } = ended
+    const refuse = (why: string) =>
+      jobError('SETTEE_JOB_CONFLICT', `"${job.name}" with id "${key}" cannot be reopened: ${why}`)
+    this.#toContent(signal, true)
+    if (!isLong(ended) || ended.memory.isTrimmed) throw refuse('its history is not available')
+    if (ended.memory.isContinued) throw refuse('it has continued as new')
+    if (isInProgress(state, ended)) throw refuse('it has not ended')
+    this.#admission.requireNewNodes()
+    const { payload, entries, signals } = await durables.readHistory(ended)
+    const items = [payload, ...entries].map((text) => ({ at: 0, text })).concat(signals)
+    const cost = { sizeBytes: measureBytes(items), startCount: 0 }
+    const shortage = this.#admission.findStartShortage(job.name, cost)
+    if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
+    const { stageKey, pages } = this.staging.plan(items)
+    for (const page of pages) await writer.submit('stage', page)
+    const { generation, parent, summary } = ended.memory
+    // prettier-ignore
+    const id = await writer.submit('reopen', {
+      job: job.name, key, previousId, generation, parent, summary, stageKey, entryCount: entries.length,
+      signalCount: signals.length, signalId: signal.signalId, text: signal.text,
+    })
+    if (id === 0) throw refuse('it was changed concurrently')
+    return durables.find(job.name, key)
+  }
+
+  /** Resolves the pending `outcome` requests, if the work of this firing has ended. */
+  notify(firing: Firing): void {
+    if (!isLong(firing) || firing.memory.isContinued) return
+    if (!isInProgress(this.#scheduler.state, firing))
+      this.#outcomes.resolve(callName(firing.job.name, firing.key), outcomeOf(firing))
+  }
+
+  sweep(nowMs: number): void {
+    this.#outcomes.sweep(nowMs)
+    this.attempts.sweep(nowMs)
+    this.staging.sweep()
+  }
+
+  #toContent({ signalId, text }: Signal, isAction: boolean): SignalContent {
+    checkId(signalId)
+    checkLongText('a signal', text)
+    if (text.startsWith(replyPrefix) && !text.startsWith(stagedPrefix))
+      throw badOption(`a signal must not start with "${replyPrefix}"`)
+    return { signalId, text, isAction, limits: this.#admission.signalLimits }
+  }
+
+  /** A staged payload is counted already, and its transaction may have committed. */
+  #findStartShortage({ job, payload }: Call, sizeBytes: number): string {
+    if (payload.startsWith(stagedPrefix)) return ''
+    return this.#admission.findStartShortage(job, { sizeBytes, startCount: 0 })
+  }
+
+  #findSignalShortage(name: string, signal: SignalContent | undefined): string {
+    if (signal === undefined || signal.text.startsWith(stagedPrefix)) return ''
+    if (judgeSignal(this.#scheduler.state, name, signal) !== 'stored') return ''
+    // An operator must be able to cancel workflows in order to free memory.
+    if (signal.isAction && signal.text.length <= maxEntryBytes) return ''
+    return this.#admission.findMemoryShortage(Buffer.byteLength(signal.text), 'growth')
+  }
+
+  #requireAccepted(result: LongResult, job: string, id: string): EnqueueVerdict {
+    const subject = `"${job.split('@')[0]}" with id "${id}"`
+    if (result === 'missing') throw jobError('SETTEE_JOB_NOT_FOUND', `${subject} is not stored`)
+    if (result === 'closed')
+      throw jobError('SETTEE_JOB_CONFLICT', `${subject} has ended, so the signal was not stored`)
+    if (result === 'unstaged')
+      throw jobError('SETTEE_JOB_BAD_PAYLOAD', `the text for ${subject} is not staged`)
+    if (result !== 'full') return result
+    const { maxUnseen, maxLength } = this.#admission.signalLimits
+    throw jobError(
+      'SETTEE_JOB_FULL',
+      `the signals of "${id}" have reached the limit of ${maxUnseen} that no worker has seen, or of ${maxLength} characters in all`,
+    )
+  }
+}
+
+function outcomeOf(firing: Firing): FiringOutcome {
+  return isTerminated(firing)
+    ? { isTerminated: true, result: '' }
+    : { isTerminated: false, result: firing.memory!.result ?? '' }
+}

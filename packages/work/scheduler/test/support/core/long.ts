@@ -1,0 +1,42 @@
+/** A scenario for the stored formats of long histories. */
+import type { Content } from '../../../src/core/commands.ts'
+import { stageKeyOf } from '../../../src/core/staging.ts'
+import { Core } from './core.ts'
+
+const job = 'workflow:w@1'
+const limits = { maxUnseen: 9, maxLength: 900 }
+
+/** Applies each command and effect of long histories, and leaves every kind of item. */
+export function liveLong(): Core {
+  const core = new Core()
+  const stage = (id: string, ...texts: string[]): string => {
+    const items = texts.map((text) => ({ at: 7, text }))
+    core.apply('stage', { stageKey: stageKeyOf(job, id), from: 0, items, expiresAt: 9000 })
+    return stageKeyOf(job, id)
+  }
+  core.define(job)
+  const signal = { signalId: 's', text: 'é', isAction: false, limits }
+  const origin = { job, cause: 'call', key: 'a', payload: '[1]', trace: 't', at: 0 } as const
+  core.apply('launch', { ...origin, priority: 2, signal })
+  core.apply('post', { job, key: 'a', signal: { ...signal, signalId: 't', isAction: true } })
+  const { offset: run, token } = core.start(core.state.firings.get(1)!)
+  // prettier-ignore
+  const effects: Content<'append'>['effects'] = [
+    { kind: 'start', tag: 'c', job, id: 'b', payload: '[2]', trace: '', isDetached: false },
+    { kind: 'signal', tag: 'd', job, id: 'b', signalId: 'u', text: 'v', isAction: false },
+    { kind: 'refuse', reply: { tag: 'e', kind: 'denied', result: 'no' } },
+    { kind: 'continue', job, payload: '[3]', stageKey: stage('k', 'é'), carriedCount: 1, carryFrom: 2 },
+  ]
+  const progress = { seen: 2, wakeAt: 0, trouble: '', summary: 'sum', result: undefined }
+  core.apply('append', { run, token, from: 0, entries: ['x'], ...progress, effects, limits })
+  core.cancel(core.state.firings.get(2)!)
+  // prettier-ignore
+  core.apply('reopen', {
+    job, key: 'b', previousId: 2, generation: 0, parent: { job, id: 'a' }, summary: 'm',
+    stageKey: stage('r', '[2]', 'y', 'v'), entryCount: 1, signalCount: 1, signalId: 'w', text: 'go',
+  })
+  core.cancel(core.state.firings.get(4)!)
+  core.apply('unstage', { stageKey: stage('gone', 'z') })
+  stage('kept', 'z')
+  return core
+}
