@@ -10,6 +10,7 @@ import { cluster } from '../../src/module.ts'
 import { TestCluster } from '../../src/testing.ts'
 import { checkEngineRules, takeCheckpointsUnderLoad } from './engine-rules.ts'
 import { away, batchOf, JournalFixture, insist, origin } from './fixture.ts'
+import { checkTableCreation, checkTables } from './table-rules.ts'
 
 export interface Subject {
   /** The URL of an administrator. */
@@ -28,6 +29,7 @@ export function checkRules(subject: Subject): void {
   describe('commits', () => checkCommits(subject))
   describe('checkpoints', () => checkCheckpoints(subject))
   describe('what cannot be trusted', () => checkDamage(subject))
+  describe('the tables', () => checkTables(subject.url))
   describe('the start', () => checkStart(subject))
 }
 
@@ -187,6 +189,7 @@ function checkStart({ url, createClerk, unflushed }: Subject): void {
     assert.equal(others.length, 0)
     await leader!.a.add('x')
     assert.equal((await (await fixture.engine(clerk)).findRisks())[0]?.setting, unflushed)
+    await checkTableCreation(fixture, clerk)
   })
 
   test('a wrong password or address is reported without any secret', async () => {
