@@ -62,6 +62,7 @@ export async function mergeModules(
     preserveEntrySignatures: 'strict',
     treeshake: { moduleSideEffects: 'no-external' },
     checks: { ineffectiveDynamicImport: false, pluginTimings: false },
+    experimental: { attachDebugInfo: 'none' },
     plugins: [plugin],
   }
   await using build = await rolldown({
