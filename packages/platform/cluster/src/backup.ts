@@ -6,6 +6,7 @@ import type { JournalCut } from '@settee/journal/internal'
 import type { SqlEngine } from './server/engine/sql-engine.ts'
 import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
 
+export { openCopySession } from './server/engine/copy-session.ts'
 export { openEngine } from './server/engine/sql-engine.ts'
 export { readCut, readCutDespiteLoss } from './server/journal/cut.ts'
 export { isRaftUrl } from './server/raft/address.ts'
@@ -13,13 +14,20 @@ export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
 
 /**
  * Writes a backup into existing tables.
+ * @param writeMore runs in the same transaction, once no other journal can have this name.
  * @throws SETTEE_CLUSTER_OTHER_JOURNAL unless they are empty; SETTEE_CLUSTER_ENGINE_AWAY.
  */
-export function writeCut(engine: SqlEngine, secret: string, cut: JournalCut): Promise<void> {
+export function writeCut(
+  engine: SqlEngine,
+  secret: string,
+  cut: JournalCut,
+  writeMore?: () => Promise<void>,
+): Promise<void> {
   return engine.atomically(async () => {
     assertNoOtherJournal((await engine.prepare(secret)) === secret)
     const fence = await engine.readLease(0)
     assertNoOtherJournal(fence.last === 0)
+    await writeMore?.()
     await writeRows(engine, cut, fence)
   })
 }

@@ -1,8 +1,9 @@
 /** What the control plane's tables must do in PostgreSQL and in MySQL. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defineTables, rowSchema, SqlRowStore, Tables } from '@settee/journal/internal/tables'
+import { defineTables, SqlRowStore, Tables } from '@settee/journal/internal/tables'
 import { timeLimitsMs } from '@settee/journal/internal/tables'
+import { rowSchema } from '@settee/journal/internal/tables-backup'
 import type { Fence } from '../../src/core/engine.ts'
 import { openTableDatabase } from '../../src/server/engine/table-database.ts'
 import { JournalFixture } from './fixture.ts'

@@ -118,7 +118,10 @@ export class Tables {
     if (this.#found.has(schema)) return true
     if (this.#database.isUnused()) return false
     const text = 'SELECT version FROM settee_format WHERE name = ?'
-    const answer = await this.query(purpose, text, [schema.name]).catch(ignoreMissingTable)
+    const answer = await this.query(purpose, text, [schema.name]).catch((error: unknown) => {
+      // To a user with rights for single tables, MySQL does not reveal that another one is missing.
+      if (this.dialect !== 'mysql' || !hasProblem(error, 'denied')) ignoreMissingTable(error)
+    })
     const [row] = answer?.rows ?? []
     if (row === undefined) return false
     const subject = `the table of ${schema.name} in ${this.shown}`

@@ -2,9 +2,10 @@
 import { defineContract, method } from '@settee/kit/internal'
 
 export const backupApi = defineContract('backup', {
-  take: method<{}, unknown>({
+  take: method<{ archive?: boolean }, unknown>({
     http: 'POST /file',
     role: 'admin',
-    summary: 'Download all state as one file (application/octet-stream).',
+    summary:
+      'Download all state as one file (application/octet-stream); with `archive`, also the files of the archive.',
   }),
 })

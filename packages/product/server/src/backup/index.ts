@@ -1,4 +1,4 @@
-export { checkBackup, type Summary } from './format.ts'
+export { checkBackup, type Summary } from './check.ts'
 export { repairFolder, type FolderRepair } from './repair.ts'
 export { restoreBackup } from './restore.ts'
 export { takeOffline } from './take.ts'

@@ -29,11 +29,11 @@ export const backup: Module = defineModule({
      * The stream starts only after the change log entry for this backup is written, so that the
      * backup contains the complete entry.
      */
-    async function* streamBackup(): AsyncGenerator<Uint8Array> {
+    async function* streamBackup(archive: boolean): AsyncGenerator<Uint8Array> {
       if (isBusy) throw serverError('SETTEE_BACKUP_BUSY', 'another backup is in progress')
       isBusy = true
       try {
-        yield* (await import('./take.ts')).takeOnline(ctx)
+        yield* (await import('./take.ts')).takeOnline(ctx, { archive })
       } catch (error) {
         ctx.log.warn(error)
         throw error
@@ -43,9 +43,11 @@ export const backup: Module = defineModule({
     }
     return {
       handlers: {
-        take(_request, { describe }) {
+        take({ archive }, { describe }) {
           describe({ message: 'requested a backup' })
-          return process.getBuiltinModule('node:stream/web').ReadableStream.from(streamBackup())
+          return process
+            .getBuiltinModule('node:stream/web')
+            .ReadableStream.from(streamBackup(archive === true))
         },
       },
     }

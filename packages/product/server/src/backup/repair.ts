@@ -1,11 +1,12 @@
 /**
- * Repairs the `--data` folder of a stopped process: the queue, and the journal if it is stored in
- * that folder.
+ * Repairs the `--data` folder of a stopped process: the queue, and the journal and the tables if
+ * they are stored in that folder.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeFiles } from '@settee/journal/internal'
 import { describeRanges, repairGroup, type GroupRepair } from '@settee/journal/internal/damage'
+import { repairTables, type TablesRepair } from '@settee/journal/internal/tables-backup'
 import { quarantineDirAt, repairQueue, type QueueRepair } from '@settee/mq/internal/backup'
 import type { QueueRepairProgress } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
@@ -33,12 +34,15 @@ interface Progress {
   readonly quarantineName: string
   readonly journal?: JournalRepair
   readonly queue?: QueueRepairProgress
+  readonly tables?: TablesRepair
 }
 
 export interface FolderRepair {
   /** `queue` and `journal` are absent if the folder has no queue or no journal. */
   readonly queue?: QueueRepair
   readonly journal?: JournalRepair
+  /** Present if the SQLite file was damaged or missing. */
+  readonly tables?: TablesRepair
   /** The folder to which the damaged bytes were moved, if the repair changed anything. */
   readonly quarantineDir: string
 }
@@ -82,7 +86,18 @@ export async function repairFolder(dir: string, options: RepairOptions): Promise
       progress: progress.queue,
       saveProgress: (next) => save({ queue: next }),
     }))
-  const repair = { ...(queue && { queue }), ...(journal && { journal }), quarantineDir }
+  const tablesOptions = {
+    quarantineDir,
+    isDryRun: !mayChange,
+    beforeChange: (tables: TablesRepair) => save({ tables }),
+  }
+  const tables = hasJournal && ((await repairTables(dir, tablesOptions)) ?? progress.tables)
+  const repair = {
+    ...(queue && { queue }),
+    ...(journal && { journal }),
+    ...(tables && { tables }),
+    quarantineDir,
+  }
   options.report?.(repair)
   if (mayChange) await removeProgress(dir)
   return repair

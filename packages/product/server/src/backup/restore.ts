@@ -1,10 +1,10 @@
 /**
  * Restores a backup.
  *
- *     check file and target ─► mark the folder ─► queue ─► journal ─► rename the mark
+ *     check file and target ─► mark the folder ─► queue, archive ─► rows, journal ─► rename the mark
  *
- * A control plane refuses to start on a marked folder, and the journal is written to a database in
- * one transaction. That journal's secret is derived from the mark, so a second run can detect that
+ * A control plane refuses to start on a marked folder, and the journal and the rows are written to a
+ * database in one transaction. That journal's secret is derived from the mark, so a second run can detect that
  * the first has committed. For Raft, the journal is written to the folder, and the node replicates
  * it at the cluster's first start. The renamed mark stays until that start, so that a repeated
  * command recognizes its own result.
@@ -23,18 +23,24 @@ import {
 } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRaftUrl, openEngine, writeCut, writeRaftCut } from '@settee/cluster/internal/backup'
-import { JournalCut, nodeFiles, unpack } from '@settee/journal/internal'
+import { openCopySession } from '@settee/cluster/internal/backup'
+import { nodeFiles, type JournalCut } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
+import { tablesDirName, tablesMarkName } from '@settee/journal/internal/tables-backup'
+import { several } from '@settee/kit/internal'
 import { serverError } from '../errors.ts'
-import { checkFile, readEntries, type CheckOptions, type Summary } from './format.ts'
+import { archiveDirName, restoreArchive } from './archive-files.ts'
+import { checkFile, type CheckOptions, type Summary } from './check.ts'
+import { readEntries, readJournalCut } from './format.ts'
 import { markName, restoredMarkName } from './folder.ts'
+import { prepareRowsInDatabase, restoreRowsToFolder } from './rows.ts'
 
 /**
  * Files that a new disk, an operator, the lock or the registry may leave in a folder that still
  * counts as empty.
  */
 const ignoredNames = ['lost+found', 'config.key', 'owner', 'owner.json', 'registry.json']
-const restoredNames = ['mq', 'journal', 'witness', 'raft-import']
+const stateNames = ['mq', 'journal', 'witness', 'raft-import', tablesDirName, tablesMarkName]
 
 /**
  * Restores a backup. If it fails, no control plane can start on the partial result.
@@ -52,17 +58,19 @@ export async function restoreBackup(
   await using resources = new AsyncDisposableStack()
   const file = resources.use(await open(path))
   const summary = await checkFile(file, options)
+  if (isRaftUrl(url)) refuseEvictedWork(summary)
+  const restoredNames = summary.hasArchive ? [...stateNames, archiveDirName] : stateNames
   await nodeFiles.makeDir(dir)
   // Check the folder before locking it, because the lock creates files in it. Check it again while
   // holding the lock.
   const engineKind = url === '' ? 'folder' : isRaftUrl(url) ? 'raft' : 'database'
   const subject = ` ${engineKind} ${summary.checksum}`
-  await readMark(dir, subject)
+  await readMark(dir, subject, restoredNames)
   resources.defer(await nodeFiles.lockDir(dir))
-  const found = await readMark(dir, subject)
+  const found = await readMark(dir, subject, restoredNames)
   const id = found.id || randomUUID()
   const secret = hash('sha256', id + summary.checksum, 'base64')
-  const existingSecret = await useDatabase(url, (engine) => engine.findSecret())
+  const existingSecret = engineKind === 'database' ? await findSecret(url) : undefined
   if (found.isFinished) {
     if (engineKind !== 'database' || existingSecret === secret) return summary
     throw notEmptyError(dir, restoredMarkName)
@@ -77,11 +85,14 @@ export async function restoreBackup(
     // commit.
     if (url === '') await mkdir(join(dir, 'journal'), 0o700)
     else await writeFile(join(dir, 'witness'), '', { mode: 0o600 })
-    const cut = await unpackFile(file, join(dir, 'mq'))
+    await restoreQueue(file, join(dir, 'mq'))
+    await restoreArchive(file, dir)
+    if (url === '') await restoreRowsToFolder(file, dir)
+    const cut = await readJournalCut(file)
     await nodeFiles.syncDir(dir)
     if (url === '') await writeFileJournalGroup(join(dir, 'journal'), cut)
     else if (isRaftUrl(url)) await writeRaftCut(dir, url, secret, cut)
-    else await useDatabase(url, (engine) => writeCut(engine, secret, cut))
+    else await writeDatabase(file, url, secret, cut)
   } else if (existingSecret !== secret) {
     const message =
       'the database already has a journal; use an empty database, or another ?cluster=NAME'
@@ -92,17 +103,31 @@ export async function restoreBackup(
   return summary
 }
 
-/**
- * Opens a new connection for each use, so that no connection sits idle while the queue files are
- * written, which may take a long time.
- */
-async function useDatabase<Result>(
-  url: string,
-  work: (engine: Awaited<ReturnType<typeof openEngine>>) => Promise<Result>,
-): Promise<Result | undefined> {
-  if (url === '' || isRaftUrl(url)) return undefined
+function refuseEvictedWork({ evictedCount }: Summary): void {
+  if (evictedCount === undefined) return
+  throw serverError(
+    'SETTEE_BACKUP_REFUSED',
+    `the backup has ${several(evictedCount, 'row')} of waiting work, and a Raft journal has no ` +
+      'table for rows. Run the old control plane, or a single server that is restored from this ' +
+      'file, with --job.evict-after 0 until it has loaded that work into memory, and take another backup',
+  )
+}
+
+/** Closes its connection, which would sit idle while the queue files are written. */
+async function findSecret(url: string): Promise<string | undefined> {
   const engine = await openEngine(url)
-  return work(engine).finally(() => engine.close())
+  return engine.findSecret().finally(() => engine.close())
+}
+
+async function writeDatabase(
+  file: FileHandle,
+  url: string,
+  secret: string,
+  cut: JournalCut,
+): Promise<void> {
+  await using session = await openCopySession(url)
+  const replaceRows = await prepareRowsInDatabase(file, session.tables)
+  await writeCut(session.engine, secret, cut, () => replaceRows(session.query))
 }
 
 /**
@@ -112,6 +137,7 @@ async function useDatabase<Result>(
 async function readMark(
   dir: string,
   subject: string,
+  restoredNames: readonly string[],
 ): Promise<{ id: string; isFinished: boolean }> {
   const names = await readdir(dir)
   const name = [markName, restoredMarkName].find((one) => names.includes(one))
@@ -131,25 +157,14 @@ function notEmptyError(dir: string, name: string): Error {
   return serverError('SETTEE_BACKUP_REFUSED', message)
 }
 
-/** Writes the queue files, and returns the content of the journal. */
-async function unpackFile(file: FileHandle, queueDir: string): Promise<JournalCut> {
-  const cut = new JournalCut()
-  const pieces = new Map<string, Uint8Array[]>()
-  for await (const [head, body] of readEntries(file)) {
-    if (head.kind === 'queue') {
+async function restoreQueue(file: FileHandle, queueDir: string): Promise<void> {
+  for await (const [head, body] of readEntries(file, ['queue'])) {
+    if (head.kind === 'queue')
       await appendFile(join(queueDir, head.name), Buffer.concat([body], head.sizeBytes))
-    } else if (head.kind === 'records') {
-      for (const record of unpack(body)) cut.of(head.name).add(record)
-    } else if (head.kind === 'snapshot') {
-      cut.of(head.name).index = head.index
-      pieces.set(head.name, [...(pieces.get(head.name) ?? []), body])
-    }
   }
-  for (const [name, chunks] of pieces) cut.of(name).snapshot = Buffer.concat(chunks)
   for (const name of await readdir(queueDir)) {
     await using queueFile = await open(join(queueDir, name), 'r+')
     await queueFile.sync()
   }
   await nodeFiles.syncDir(queueDir)
-  return cut
 }

@@ -2,24 +2,48 @@
  * Takes a backup: first a consistent cut of the journal, then the queue files. This order
  * guarantees that a message that is moving from the coordinator to the queue is in the journal cut,
  * in the queue files, or in both.
+ *
+ * The rows of evicted work must include all that the cut refers to. A running leader removes none
+ * until the backup has ended. A backup directly from the database reads both in one transaction.
  */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AppContext } from '@settee/boot/internal'
-import { isRaftUrl, openEngine, readCut, readRaftCut } from '@settee/cluster/internal/backup'
+import { tablesOf } from '@settee/boot/internal/tables'
+import { isRaftUrl, openCopySession, readCut, readRaftCut } from '@settee/cluster/internal/backup'
 import { readCutDespiteLoss } from '@settee/cluster/internal/backup'
 import { createFileJournalGroup, JournalCut } from '@settee/journal/internal'
 import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/internal/backup'
+import { hasProblem, openSqlite, Tables } from '@settee/journal/internal/tables'
 import { isSetteeError, processLogger } from '@settee/kit/internal'
 import { brokerOf, mq, verifyQueueFile } from '@settee/mq/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
+import { assertArchiveInFolder, readArchiveEntries } from './archive-files.ts'
 import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
 import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
 import { Gaps, prepareQueue } from './gaps.ts'
+import { openRowEntries } from './rows.ts'
 
-interface OfflineOptions {
+interface OnlineOptions {
+  /** Whether to include the files of the archive. Default false. */
+  readonly archive?: boolean
+}
+
+/** The journal, and the rows that it may refer to. */
+interface State {
+  readonly cut: JournalCut
+  readonly rows?: AsyncIterable<Entry> | undefined
+}
+
+interface Content extends State {
+  /** The `--data` folder, if its archive is included. */
+  readonly archiveOf: string | undefined
+  readonly queue: readonly HeldFile[] | undefined
+}
+
+interface OfflineOptions extends OnlineOptions {
   /** Whether to go on if the folder or the database is known to lack something. Default false. */
   readonly acceptIncomplete?: boolean
 }
@@ -28,10 +52,17 @@ interface OfflineOptions {
 const maxAttempts = 4
 const emptyBody = new Uint8Array(0)
 
-export async function* takeOnline(ctx: AppContext): AsyncGenerator<Uint8Array> {
+export async function* takeOnline(
+  ctx: AppContext,
+  options: OnlineOptions,
+): AsyncGenerator<Uint8Array> {
   await using resources = new AsyncDisposableStack()
   const [{ dataDir }, at] = [ctx, ctx.clock.now()]
+  const tables = tablesOf(ctx)
+  if (options.archive) assertArchiveInFolder(dataDir, tables?.isShared === true)
+  resources.use(tables?.hold())
   const cut = await withRetries(() => ctx.cutJournal())
+  const rows = tables && (await openRowEntries(tables))
   const holdQueueFiles = () =>
     holdLogFiles(join(dataDir!, 'mq'), brokerOf(ctx).store.journal, resources)
   const hasQueue = dataDir !== null && ctx.modules.some(({ module }) => module === mq)
@@ -42,7 +73,8 @@ export async function* takeOnline(ctx: AppContext): AsyncGenerator<Uint8Array> {
     if (ctx.journal.confirm === undefined) resolve()
     else ctx.journal.confirm((error) => (error ? reject(error) : resolve()))
   })
-  yield* encodeBackup(entriesOf({ at, gaps: [] }, cut, queue, (name) => verifyQueueFile(ctx, name)))
+  const content = { cut, rows, queue, archiveOf: options.archive ? dataDir! : undefined }
+  yield* encodeBackup(entriesOf({ at, gaps: [] }, content, (name) => verifyQueueFile(ctx, name)))
 }
 
 /**
@@ -63,10 +95,28 @@ export async function* takeOffline(
     refuseHalfRepaired(dir)
   }
   const gaps = new Gaps(options?.acceptIncomplete === true)
-  const cut = await (url === '' ? cutFolder(dir, resources) : cutCluster(dir, url, gaps, resources))
+  if (options?.archive) assertArchiveInFolder(dir, url !== '' && !isRaftUrl(url))
+  const { cut, rows } = await (url === ''
+    ? readFolder(dir, gaps, resources)
+    : readCluster(dir, url, gaps, resources))
   const hasQueue = await prepareQueue(dir, url !== '', cut, { gaps, resources })
   const queue = hasQueue ? await holdLogFiles(join(dir, 'mq'), undefined, resources) : undefined
-  yield* encodeBackup(entriesOf({ at: Date.now(), gaps: gaps.texts }, cut, queue))
+  const content = { cut, rows, queue, archiveOf: options?.archive ? dir : undefined }
+  yield* encodeBackup(entriesOf({ at: Date.now(), gaps: gaps.texts }, content))
+}
+
+async function readFolder(
+  dir: string,
+  gaps: Gaps,
+  resources: AsyncDisposableStack,
+): Promise<State> {
+  const cut = await cutFolder(dir, resources)
+  const tables = resources.adopt(new Tables(openSqlite(dir)), (one) => one.close())
+  const rows = await openRowEntries(tables).catch((error: unknown) => {
+    if (!isSetteeError(error) || !hasProblem(error, 'damaged')) throw error
+    return void gaps.add('the backup lacks the data of all work that had left memory', error)
+  })
+  return { cut, rows }
 }
 
 async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<JournalCut> {
@@ -93,24 +143,28 @@ async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<
   return group.cut()
 }
 
-async function cutCluster(
+async function readCluster(
   dir: string,
   url: string,
   gaps: Gaps,
   resources: AsyncDisposableStack,
-): Promise<JournalCut> {
-  if (isRaftUrl(url)) return readRaftCut(dir, (text) => void gaps.texts.push(String(text)))
-  const engine = resources.adopt(await openEngine(url), (one) => one.close())
+): Promise<State> {
+  if (isRaftUrl(url))
+    return { cut: await readRaftCut(dir, (text) => void gaps.texts.push(String(text))) }
+  const { engine, tables, query, beginSnapshot } = resources.use(await openCopySession(url))
   if (!(await engine.findSecret())) {
     const message = 'the database of --journal has no journal for this cluster name'
     throw serverError('SETTEE_BACKUP_REFUSED', message)
   }
-  return withRetries(() => readCut(engine)).catch(async (error: unknown) => {
+  await beginSnapshot()
+  // A retry would use a new connection, outside the transaction.
+  const cut = await readCut(engine).catch(async (error: unknown) => {
     if (!isSetteeError(error, 'SETTEE_CLUSTER_COMMITS_LOST')) throw error
     const { loss } = await engine.readLease(0)
     gaps.add(`the backup lacks the decisions that the database has lost (${loss})`, error)
-    return withRetries(() => readCutDespiteLoss(engine))
+    return readCutDespiteLoss(engine)
   })
+  return { cut, rows: await openRowEntries(tables, query) }
 }
 
 function withRetries<Result>(
@@ -124,12 +178,15 @@ function withRetries<Result>(
 
 async function* entriesOf(
   { at, gaps }: { at: number; gaps: readonly string[] },
-  cut: JournalCut,
-  queue?: readonly HeldFile[],
+  { cut, rows, queue, archiveOf }: Content,
   verify?: (name: string) => Promise<void>,
 ): AsyncGenerator<Entry> {
   const hasQueue = Boolean(queue?.length)
-  yield [{ kind: 'about', version, at, hasQueue, ...(gaps.length > 0 && { gaps }) }, emptyBody]
+  const optional = {
+    ...(archiveOf !== undefined && { hasArchive: true as const }),
+    ...(gaps.length > 0 && { gaps }),
+  }
+  yield [{ kind: 'about', version, at, hasQueue, ...optional }, emptyBody]
   for (const [name, { index, snapshot, packs }] of cut) {
     for (let start = 0; start <= snapshot.length; start += pieceBytes) {
       yield [{ kind: 'snapshot', name, index }, snapshot.subarray(start, start + pieceBytes)]
@@ -137,6 +194,8 @@ async function* entriesOf(
     for (const pack of packs) yield [{ kind: 'records', name }, pack]
   }
   cut.clear()
+  if (archiveOf !== undefined) yield* readArchiveEntries(archiveOf)
+  yield* rows ?? []
   const zeros = Buffer.alloc(pieceBytes)
   for (const { name, handle, endsAt } of queue ?? []) {
     // Verifying may repair the file. A repair writes in place, so the open file handle sees the

@@ -52,6 +52,8 @@ export interface Dialect {
   readonly tableProblems: Readonly<Record<string, TableProblem>>
   /** Returns the statement that adapts a session of the journal to the control plane's tables. */
   setUpTables(purpose: Purpose, timeoutMs: number): string
+  /** The statements that begin a read-only transaction whose reads all see one instant. */
+  readonly beginSnapshot: readonly string[]
   /** Returns a query for the least or greatest `number` that reads only one index entry. */
   selectEnd(end: 'MIN' | 'MAX', from: string): string
   createSession(url: URL): Session

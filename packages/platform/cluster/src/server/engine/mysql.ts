@@ -37,6 +37,10 @@ export const mysqlDialect: Dialect = {
     timeoutMs,
   ) => `SET innodb_lock_wait_timeout = ${Math.ceil(timeoutMs / 1000)}
     /*!50708 , max_execution_time = ${timeoutMs} */ /*M! , max_statement_time = ${timeoutMs / 1000} */`,
+  beginSnapshot: [
+    'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ',
+    'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY',
+  ],
   selectEnd: (end, from) => `SELECT ${end}(number) ${from}`,
   createSession,
   findRisks,

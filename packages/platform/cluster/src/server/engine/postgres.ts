@@ -66,6 +66,7 @@ export const postgres: Dialect = {
     set_config('statement_timeout', '${timeoutMs}', false),
     set_config('idle_in_transaction_session_timeout', '${timeoutMs}', false),
     set_config('enable_bitmapscan', '${purpose === 'search' ? 'on' : 'off'}', false)`,
+  beginSnapshot: ['BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'],
   selectEnd: (end, from) =>
     `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,
   createSession,

@@ -115,7 +115,7 @@ class SharedDatabase implements TableDatabase {
  * After a failure, all further statements fail too. The connection would otherwise reconnect, and
  * run them outside their transaction.
  */
-function createQuery({ engine, dialect }: Connection, shown: string): Query {
+export function createQuery({ engine, dialect }: Connection, shown: string): Query {
   let mayBeStale = engine.isOpen
   let failure: Error | undefined
   const query: Query = async (text, values = []) => {

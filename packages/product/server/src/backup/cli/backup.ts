@@ -18,7 +18,9 @@ import type { Summary } from '../index.ts'
 const stateOptions = {
   data: { type: 'string', default: '', summary: 'The data folder, as for settee server.' },
   journal: { type: 'secret', default: '', summary: 'The journal URL, as for settee server.' },
-  'accept-damage': booleanOption('Continue even if queue files in the backup are damaged.'),
+  'accept-damage': booleanOption(
+    'Continue even if queue files or rows of waiting work in the backup are damaged.',
+  ),
 } as const
 
 export const backupCommand: Command = defineCommand({
@@ -29,6 +31,7 @@ export const backupCommand: Command = defineCommand({
   options: {
     offline: booleanOption('Read --data, --journal or both directly, without a control plane.'),
     ...stateOptions,
+    archive: booleanOption('Include the archive of ended work, unless it is in a database.'),
     'accept-incomplete': booleanOption(
       'With --offline, continue even if messages or decisions are known to be missing.',
     ),
@@ -70,11 +73,12 @@ async function runAndReport(
     throw cliError('SETTEE_CLI_REFUSED', `the ${verb} has failed: ${messageOf(cause)}`, { cause })
   })
   if (isJson) return printJson(summary)
-  const { at, version, sizeBytes, hasQueue, damage, gaps = [] } = summary
-  const verdict = damage === undefined ? 'is intact' : 'has a damaged queue'
+  const { at, version, sizeBytes, hasQueue, damage, lostWork, gaps = [] } = summary
+  const verdict = damage ? 'has a damaged queue' : lostWork ? 'lacks rows' : 'is intact'
   print(`${path} ${options['verify'] === false ? 'was restored' : verdict}: ${sizeBytes} bytes.
 Taken at ${new Date(at).toISOString()} by Settee ${version}, ${hasQueue ? 'with' : 'WITHOUT'} the queue's messages.
-Not included: traces, and config.key, without which secret settings cannot be decrypted.`)
+Not included: ${summary.hasArchive ? '' : 'the archive, '}traces, and config.key, without which secret settings cannot be decrypted.`)
+  if (lostWork !== undefined) print(`Warning: it was taken with ${printable(lostWork)}.`)
   for (const gap of gaps) print(`Warning: ${printable(gap)}.`)
   if (damage === undefined) return
   print(`In the queue, ${damage.join('; ')}.\nAfter a restore, run settee repair --data DIR.`)
@@ -95,15 +99,20 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
   const removeInterruptHandler = onInterrupt(() => rmSync(partialPath, { force: true }))
   try {
     const acceptIncomplete = options['accept-incomplete'] === true
+    const archive = options['archive'] === true
     const bytes = isOffline
-      ? takeOffline(dir, url, { acceptIncomplete })
-      : await client.call(backupApi.methods.take)
+      ? takeOffline(dir, url, { acceptIncomplete, archive })
+      : await client.call(backupApi.methods.take, archive ? { archive } : {})
     await writeFile(partialPath, bytes as AsyncIterable<Uint8Array>, { flush: true }).catch(
       (cause: NodeJS.ErrnoException) => {
         throw !isOffline && cause.code === 'ECONNRESET' ? brokenTransferError(cause) : cause
       },
     )
     const summary = await checkBackup(partialPath, checkOptionsOf(options))
+    if (archive && !summary.hasArchive) {
+      const message = `--archive needs a newer control plane than ${summary.version}; copy DIR/archive`
+      throw cliError('SETTEE_CLI_REFUSED', message)
+    }
     await rename(partialPath, path)
     await nodeFiles.syncDir(dirname(path))
     return summary

@@ -14,7 +14,7 @@ import type { FolderRepair } from '../index.ts'
 export const repairCommand: Command = defineCommand({
   words: 'repair',
   summary: 'Check and repair the data folder of a stopped process; requires --data DIR.',
-  details: `Checks the queue and the journal, corrects what the checksums can correct, moves
+  details: `Checks the queue, the journal and the tables, corrects what the checksums can correct, moves
 other damaged bytes to DIR/quarantine, and lists what is lost.`,
   group: 'Maintain',
   options: {
@@ -62,13 +62,17 @@ const queueLossWarning =
   'and show whether groups will receive finished messages again. To see that first, repair a copy ' +
   'of the folder.'
 
-function render({ queue, journal, quarantineDir }: FolderRepair, isDryRun: boolean): string {
+function render(
+  { queue, journal, tables, quarantineDir }: FolderRepair,
+  isDryRun: boolean,
+): string {
   const files = [...(journal?.files ?? []), ...(queue?.files ?? [])]
-  if (files.length === 0 && !queue?.keptIn) return 'No damage was found.'
+  if (files.length === 0 && !queue?.keptIn && !tables) return 'No damage was found.'
   const isDone = !isDryRun && journal?.isDone !== false
   return [
     ...renderDamagedFiles(files),
     ...(journal ? describeJournal(journal) : []),
+    ...(tables ? [describeTables(tables)] : []),
     ...(queue?.keptIn ? describeQueue(queue) : []),
     ...(!isDone && queue?.files.some((file) => file.lostRecordCount > 0) ? [queueLossWarning] : []),
     ...(isDone ? [`The damaged bytes are kept in ${quarantineDir}.`] : []),
@@ -100,6 +104,13 @@ function describeJournal({
       'rolled back, and a job may run again or never. Reconcile your databases, and check ' +
       'settee incidents and settee tx orphans.',
   ]
+}
+
+function describeTables({ file, problem, keptCount }: NonNullable<FolderRepair['tables']>): string {
+  return (
+    `${file} ${problem}; intact pieces of rows for a new file: ${keptCount}. Waiting work that has ` +
+    'lost its row raises an incident when it wakes, and settee backup names it earlier.'
+  )
 }
 
 function describeQueue(queue: NonNullable<FolderRepair['queue']>): string[] {
