@@ -145,5 +145,8 @@ export class Monitor {
         {},
         `no new ${noun} "${name}" can start: ${shortage}; raise --job.max-open and --job.max-open-size`,
       )
+    const memoryShortage = this.scheduler.longHistories.describeShortage(job.name)
+    if (shortage === '' && memoryShortage !== '')
+      yield incident('full', {}, `no new ${noun} "${name}" can start: ${memoryShortage}`)
   }
 }

@@ -6,9 +6,12 @@
 import type { Run as Handled } from '../../src/client/run.ts'
 import { applyRecord } from '../../src/core/apply.ts'
 import type { Command, Kind, JournalRecord } from '../../src/core/commands.ts'
+import { longCommandFields } from '../../src/core/long-commands.ts'
+import { isLong } from '../../src/core/long-memory.ts'
 import { State, type Firing, type Job, type Run } from '../../src/core/state.ts'
 import type { Call } from '../../src/protocol/worker-api.ts'
 import { AttemptModel } from './attempt-model.ts'
+import { LongModel } from './long-model.ts'
 import { isLive, TimeModel } from './time-model.ts'
 import type { World } from './world.ts'
 
@@ -41,6 +44,7 @@ export class Auditor {
   /** An attempt has added to the memory of a durable firing. */
   onSaved: ((firing: Firing, token: number) => void) | undefined
   readonly #world: World
+  readonly #long: LongModel
   readonly #entries = new Map<Firing, Entry>()
   readonly #open = new Set<Firing>()
   /** By job and key. */
@@ -54,6 +58,7 @@ export class Auditor {
     this.#world = world
     this.times = new TimeModel(world)
     this.attempts = new AttemptModel(world)
+    this.#long = new LongModel(world, this.state, this.attempts)
     this.state.observer = {
       onJob() {},
       onCursor() {},
@@ -106,6 +111,24 @@ export class Auditor {
     const job = 'job' in content ? state.jobs.get(content.job) : firing?.job
     const details = kind === 'define' ? content.declared + content.edits : JSON.stringify(content)
     this.#world.trace.add(job?.name ?? '', `at ${at} ${kind} ${details} gives ${result}`)
+    const isForLong = isLong(firing) || kind in longCommandFields
+    if (isForLong && run !== undefined && result !== 0) {
+      this.#long.onRun(command, run, this.#atMs)
+      if (kind === 'append') this.onSaved?.(run.firing, content.token)
+    }
+    this.#long.check(command, this.#atMs)
+    if (!isForLong) this.#checkCommand(command, result!, run, firing, lastFiringId)
+  }
+
+  #checkCommand(
+    command: AnyCommand,
+    result: number,
+    run: Run | undefined,
+    firing: Firing | undefined,
+    lastFiringId: number,
+  ): void {
+    const { kind, content } = command
+    const job = 'job' in content ? this.state.jobs.get(content.job) : firing?.job
     if (kind === 'cancel' || kind === 'retry') this.#onAsked(command)
     else if (result === 0) this.#world.count(`${kind} without effect`)
     else if (kind === 'start') {

@@ -20,12 +20,12 @@ export function retireLong(state: State, firing: LongFiring): void {
   const isLarge = payload.length + lengthOf(firing) > maxUntrimmedLength
   if (memory.isContinued || isLarge) long.omittedAt = state.at
   if (memory.isContinued) return
-  if (memory.replyTag !== '') long.endedChildren.push(firing)
   const name = callName(job.name, key)
   if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, firing.id)
   const kept = isLarge ? copyTrimmed(firing) : firing
   state.durables.set(name, kept)
   addToHistory(state, kept)
+  if (memory.replyTag !== '') long.endedChildren.push(kept)
   if (memory.result.length > maxSmallResultLength) addLargeResult(state, kept)
 }
 
@@ -33,7 +33,7 @@ function copyTrimmed(firing: LongFiring): LongFiring {
   // prettier-ignore
   const memory = {
     ...firing.memory, entries: [], signals: [], entriesLength: 0, signalsLength: 0, seen: 0, sizeBytes: 0,
-    signalIds: firing.memory.signalIds.slice(-keptSignalIds), isTrimmed: true, replyTag: '',
+    signalIds: firing.memory.signalIds.slice(-keptSignalIds), isTrimmed: true,
   }
   const copy = { ...firing, payload: '', memory }
   copy.runs = firing.runs.map((run) => ({ ...run, firing: copy }))

@@ -73,17 +73,30 @@ export function addReply(state: State, firing: LongFiring, reply: Reply): void {
   if (reply.tag !== '') addSignal(state, firing, encodeReply(reply))
 }
 
-/** Tells the current generation of the parent that a child has ended, unless it was told before. */
+/**
+ * Tells the current generation of the parent that a child has ended, unless it was told before. If
+ * the parent has ended, the child keeps its tag, because the parent may be reopened.
+ */
 export function replyToParent(state: State, child: LongFiring): void {
   const { replyTag: tag, parent: link, result } = child.memory
   if (tag === '') return
-  child.memory.replyTag = ''
   const parent = state.durables.get(callName(link!.job, link!.id))
   if (!isLong(parent) || !isInProgress(state, parent)) return
+  child.memory.replyTag = ''
   const reply: Reply = isTerminated(child)
     ? { tag, kind: 'terminated', result: '' }
     : { tag, kind: 'ended', result }
   addReply(state, parent, reply)
+}
+
+/** Gives a reopened firing the replies of the children that ended while it was closed. */
+export function collectReplies(state: State, parent: LongFiring): void {
+  const isOwing = (one: Firing): one is LongFiring =>
+    isLong(one) && one.memory.replyTag !== '' && one.memory.parent!.id === parent.key
+  const children = [[...state.blocked].filter(isOver), ...state.history.values()]
+    .flatMap((firings) => firings.filter(isOwing))
+    .sort((one, other) => one.id - other.id)
+  for (const child of children) replyToParent(state, child)
 }
 
 /** Runs after each command, so that no transition of one firing is nested in that of another. */

@@ -8,7 +8,7 @@ import { dropFromHistory } from './history.ts'
 import type { LongResult } from './long-commands.ts'
 import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './long-memory.ts'
 import { keptSignalIds, sizeOfSignal, type LongFiring, type LongMemory } from './long-memory.ts'
-import { addSignal, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
+import { addSignal, collectReplies, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
 import { addSignalId, callName, hasSignal, idOfCall, isOver } from './memory.ts'
 import { consumeText, resolveText, takeStaged } from './staging.ts'
 import type { State } from './state.ts'
@@ -101,8 +101,10 @@ export function reopen(state: State, content: Content<'reopen'>): number {
     signals: items.slice(1 + entryCount),
     seen: signalCount,
     signalIds: ended?.memory!.signalIds.slice(-keptSignalIds) ?? [],
-    ...(isLong(ended) && { inputHash: ended.memory.inputHash }),
+    ...(isLong(ended) && { inputHash: ended.memory.inputHash, replyTag: ended.memory.replyTag }),
   })
+  if (isLong(ended)) ended.memory.replyTag = ''
+  collectReplies(state, firing)
   addSignalId(firing.memory, content.signalId)
   addSignal(state, firing, content.text)
   return firing.id

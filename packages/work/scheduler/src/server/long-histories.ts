@@ -1,6 +1,7 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
+import { isSetteeError } from '@settee/kit/internal'
 import { longResults, type LongResult, type SignalContent } from '../core/long-commands.ts'
-import { isLong } from '../core/long-memory.ts'
+import { isLong, overheadBytes } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { judgeStart } from '../core/long-starts.ts'
 import { callName, idOfCall } from '../core/memory.ts'
@@ -10,7 +11,8 @@ import { badOption, jobError } from '../errors.ts'
 import { checkCall, checkId } from '../protocol/call.ts'
 import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
-import { replyPrefix, stagedPrefix, type FiringOutcome } from '../protocol/long-history.ts'
+import { hasLongHistory, replyPrefix, stagedPrefix } from '../protocol/long-history.ts'
+import type { FiringOutcome } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
 import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
@@ -53,6 +55,18 @@ export class LongHistories {
     signal?: Signal,
     cause: 'call' | 'person' = 'call',
   ): Promise<EnqueueVerdict> {
+    try {
+      return await this.#launch(call, signal, cause)
+    } catch (error) {
+      throw this.#toUnconfirmedIfProposed(error, 'launch', call.id)
+    }
+  }
+
+  async #launch(
+    call: Call,
+    signal: Signal | undefined,
+    cause: 'call' | 'person',
+  ): Promise<EnqueueVerdict> {
     const { state, writer, now } = this.#scheduler
     const { job, id: key, payload, trace, delayMs, priority } = call
     checkLongJob(job)
@@ -70,8 +84,8 @@ export class LongHistories {
     const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const isNew = idOfCall(state, job, key) === undefined
-    if (!isNew && content === undefined && !payload.startsWith(stagedPrefix))
-      return this.check(call)
+    const addsNothing = !isNew && (content === undefined || this.#isKnown(job, key, content))
+    if (addsNothing && !payload.startsWith(stagedPrefix)) return this.check(call)
     const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
@@ -87,12 +101,21 @@ export class LongHistories {
   }
 
   /** Like `Durables.signal`, which calls this for a long history. */
-  async signal({ job, id: key, ...signal }: SignalCall, isAction = false): Promise<boolean> {
+  async signal(call: SignalCall, isAction = false): Promise<boolean> {
+    try {
+      return await this.#signal(call, isAction)
+    } catch (error) {
+      throw this.#toUnconfirmedIfProposed(error, 'post', call.id)
+    }
+  }
+
+  async #signal({ job, id: key, ...signal }: SignalCall, isAction: boolean): Promise<boolean> {
     const { state, writer, durables } = this.#scheduler
     const content = this.#toContent(signal, isAction)
     const name = callName(job, key)
     if (!state.durables.has(name)) await durables.find(job, key)
     this.#admission.requireNewNodes()
+    if (this.#isKnown(job, key, content)) return false
     const findShortage = (): string => this.#findSignalShortage(name, content)
     const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
@@ -138,6 +161,12 @@ export class LongHistories {
     return durables.find(job.name, key)
   }
 
+  /** Returns why the memory of long histories allows no start of this job, or an empty string. */
+  describeShortage(job: string): string {
+    if (!hasLongHistory(job)) return ''
+    return this.#admission.findMemoryShortage(overheadBytes.firing, 'start')
+  }
+
   /** Resolves the pending `outcome` requests, if the work of this firing has ended. */
   notify(firing: Firing): void {
     if (!isLong(firing) || firing.memory.isContinued) return
@@ -149,6 +178,20 @@ export class LongHistories {
     this.#outcomes.sweep(nowMs)
     this.attempts.sweep(nowMs)
     this.staging.sweep()
+  }
+
+  /** Whether the signal is stored, and has no staged text to consume. */
+  #isKnown(job: string, key: string, signal: SignalContent): boolean {
+    const result = judgeSignal(this.#scheduler.state, callName(job, key), signal)
+    return result === 'duplicate' && !signal.text.startsWith(stagedPrefix)
+  }
+
+  /** A full disk refuses a retried request, whose first attempt may still be stored. */
+  #toUnconfirmedIfProposed(error: unknown, kind: 'launch' | 'post', key: string): unknown {
+    const { writer } = this.#scheduler
+    if (error !== writer.refusal || !isSetteeError(error, 'SETTEE_JOB_FULL')) return error
+    const isInDoubt = writer.isProposed(kind, (content) => content.key === key)
+    return isInDoubt ? jobError('SETTEE_JOB_UNCONFIRMED', error.message) : error
   }
 
   #toContent({ signalId, text }: Signal, isAction: boolean): SignalContent {

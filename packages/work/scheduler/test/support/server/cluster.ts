@@ -34,6 +34,8 @@ export class TestCluster {
   /** Workers whose calls do not arrive. */
   readonly cut = new Set<string>()
   scheduler!: Scheduler
+  /** A node of the cluster that is of an earlier release. */
+  earlierNode: string | undefined
   readonly #limits: SchedulerLimits
   readonly #ctx
   #offsetMs = startAt
@@ -148,6 +150,7 @@ export class TestCluster {
     this.scheduler = new Scheduler(
       {
         ...this.#ctx,
+        findEarlierNode: () => this.earlierNode,
         replicate: (machine) => {
           const replica = createReplica({
             journal: this.journal,

@@ -1,0 +1,57 @@
+/**
+ * Follows the attempts of firings with a long history. One command can change several of them, so
+ * the auditor does not predict their phases; the workflow simulation checks what they do.
+ */
+import { isLong, signalCountOf, sizeOfLong } from '../../src/core/long-memory.ts'
+import type { Run, State } from '../../src/core/state.ts'
+import type { AttemptModel } from './attempt-model.ts'
+import type { AnyCommand } from './auditor.ts'
+import type { World } from './world.ts'
+
+export class LongModel {
+  readonly #world: World
+  readonly #state: State
+  readonly #attempts: AttemptModel
+
+  constructor(world: World, state: State, attempts: AttemptModel) {
+    this.#world = world
+    this.#state = state
+    this.#attempts = attempts
+  }
+
+  /** Called for a command that has changed the run. */
+  onRun({ kind, content }: AnyCommand, run: Run, atMs: number): void {
+    const attempts = this.#attempts
+    if (kind === 'start') attempts.onStarted(run, content, atMs)
+    else if (kind === 'timeout') attempts.onStopped(run, kind, atMs)
+    else if (kind === 'end') attempts.onEnded(content, atMs)
+    else if (kind === 'append' && run.firing.memory!.isContinued) {
+      attempts.attempts.get(content.token)!.ending = 'succeeded'
+      // If the handler is still running, it is told that its run is lost.
+      attempts.orphans.add(content.token)
+    }
+  }
+
+  /** Called after each command. */
+  check({ kind, content }: AnyCommand, atMs: number): void {
+    const { long, firings } = this.#state
+    if (long === undefined) return
+    let sizeBytes = long.staged.values().reduce((sum, one) => sum + one.sizeBytes, 0)
+    for (const firing of firings.values()) {
+      if (!isLong(firing)) continue
+      const { job, phase, stop, memory, runs } = firing
+      sizeBytes += sizeOfLong(firing)
+      const isWaiting = phase === 'deferred' && memory.wakeAt > 0
+      this.#world.check(
+        !isWaiting || signalCountOf(memory) === memory.seen,
+        'a firing does not wait with an unseen signal',
+        job.name,
+      )
+      // A signal or an operator gives a dead firing new attempts.
+      if (phase === 'active' && runs[0]!.attempt === 0) this.#attempts.onRetried(firing)
+      if (kind === 'cancel' && stop !== '' && content.job === job.name)
+        for (const run of runs) this.#attempts.onStopped(run, stop, atMs)
+    }
+    this.#world.check(sizeBytes === long.sizeBytes, 'long histories are counted exactly', kind)
+  }
+}
