@@ -4,7 +4,7 @@ import { differenceOf } from '@settee/boot/internal/api'
 import { checkOptionNames, hash32, messageOf } from '@settee/kit/internal'
 import type { Edited } from '../api.ts'
 import { findDueTimes } from '../core/catch-up.ts'
-import { isSaga } from '../core/memory.ts'
+import { managerOf } from '../core/memory.ts'
 import { decodePayload } from '../client/job.ts'
 import {
   checkName,
@@ -136,7 +136,7 @@ async function defineJob(
   const changes = changesOf(previous ?? emptySpec, draft).map((one) =>
     version === 0 ? { ...one, before: null } : one,
   )
-  if (isSaga(job)) checkSagaEdit(job, version, changes)
+  if (managerOf(job)) checkSagaEdit(job, version, changes)
   // A one-time job whose time is in the past fires immediately, so show that time.
   const after = Math.max(timing.at > 0 ? 0 : now, previous?.firedAt ?? 0)
   const warning = timing.cron === previous?.timing.cron ? undefined : describeAmbiguity(timing.cron)
@@ -167,7 +167,7 @@ async function defineJob(
 function checkSagaEdit(job: string, version: number, changes: Edited['changes']): void {
   if (version > 0 && changes.every(({ key }) => sagaOptions.includes(key))) return
   throw badOption(
-    `job "${job}" is a saga and is declared in code; only these options can be edited: ${sagaOptions.join(', ')}`,
+    `job "${job}" is a ${managerOf(job)} and is declared in code; only these options can be edited: ${sagaOptions.join(', ')}`,
   )
 }
 

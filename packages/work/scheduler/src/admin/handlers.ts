@@ -1,7 +1,7 @@
 /** Admin API handlers of the scheduler, loaded on the first request. */
 import { randomBytes } from 'node:crypto'
 import { isDuration, parseDuration, several } from '@settee/kit/internal'
-import { isSaga } from '../core/memory.ts'
+import { isSaga, managerOf } from '../core/memory.ts'
 import { catchUp, keepsTimes, maxMissedCount } from '../core/catch-up.ts'
 import { historyOf } from '../core/history.ts'
 import { instantOf, hasSchedule } from '../core/options.ts'
@@ -125,7 +125,8 @@ function firingActions(
   const { state, catalog, roster } = scheduler
   return {
     async run({ job, payload, id = `by-hand-${randomBytes(6).toString('hex')}` }, { describe }) {
-      if (isSaga(job)) throw refusalError(`job "${job}" is a saga; use "settee saga start"`)
+      const manager = managerOf(job)
+      if (manager) throw refusalError(`job "${job}" is a ${manager}; use "settee ${manager} start"`)
       const { policy, timing } = catalog.jobOf(job)
       checkPayloadParses(scheduler, policy, payload)
       const call = {
@@ -160,6 +161,10 @@ function firingActions(
       if (isSaga(job))
         throw refusalError(
           `job "${job}" is a saga, and cancelling it would not undo its steps; use "settee saga compensate" or "settee saga abandon"`,
+        )
+      if (managerOf(job) === 'workflow')
+        throw refusalError(
+          `job "${job}" is a workflow, and cancelling its firings would not undo their steps; use "settee workflow cancel" or "settee workflow terminate"`,
         )
       if ([firing, dead, all].filter(Boolean).length !== 1) {
         throw badOption(

@@ -2,7 +2,7 @@
  * Scans jobs and their open firings in slices, so that scheduling continues in between. The scan
  * sorts nothing, and keeps at most 500 items of each status.
  */
-import { isSaga } from '../core/memory.ts'
+import { managerOf } from '../core/memory.ts'
 import type { Firing, Job } from '../core/state.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { statusOf, scheduleStatusOf } from './status.ts'
@@ -67,8 +67,8 @@ export class JobScan {
     let [now, remainingInSlice] = [this.at, sliceLength]
     const startSlice = () => ([now, remainingInSlice] = [scheduler.now, sliceLength])
     for (const job of jobs) {
-      // Include a saga's job only if it was requested by name.
-      if (isSaga(job.name) && !Array.isArray(jobs)) continue
+      // Include the job of a saga or workflow only if it was requested by name.
+      if (managerOf(job.name) && !Array.isArray(jobs)) continue
       let status: Status = 'idle'
       let worstFiring: Firing | undefined
       if (job.backlog !== undefined) {

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { TimelineEvent } from '@settee/boot/internal'
 import { businessKeyName, several } from '@settee/kit/internal'
 import { historyOf } from '../core/history.ts'
-import { isSaga } from '../core/memory.ts'
+import { managerOf } from '../core/memory.ts'
 import type { Firing, State } from '../core/state.ts'
 import { sliceLength } from './job-scan.ts'
 import { pageOf } from './status.ts'
@@ -75,7 +75,7 @@ async function findFiringsByKey(
   const matches = new Set<Firing>()
   let count = 0
   const addIfMatching = (one: Firing): void => {
-    if (matches.size >= 2 * maxTimelineFirings || isSaga(one.job.name)) return
+    if (matches.size >= 2 * maxTimelineFirings || managerOf(one.job.name)) return
     if (one.key === key || one.trace.includes(middlePattern) || one.trace.includes(endPattern))
       matches.add(one)
   }

@@ -1,6 +1,7 @@
 /** Creates, indexes and reads the extra data of a durable firing; see protocol/durable.ts. */
 import { hash53 } from '@settee/kit/internal'
 import { endedPrefix } from '../protocol/durable.ts'
+import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Firing, Memory, State } from './state.ts'
 
 /** A shorter list is copied when it grows, which saves the spare capacity, and has no index. */
@@ -25,6 +26,12 @@ export function createMemory(job: string): Memory | undefined {
 /** Whether the job runs a saga. Operators manage such jobs through `@settee/saga`. */
 export function isSaga(job: string): boolean {
   return job.startsWith('saga:') && job.includes('@')
+}
+
+/** Returns the module through which operators manage the job, unless it is an ordinary job. */
+export function managerOf(job: string): 'saga' | 'workflow' | undefined {
+  if (isSaga(job)) return 'saga'
+  return hasLongHistory(job) ? 'workflow' : undefined
 }
 
 /** Returns the global key of an enqueue id. All versions of a job share their ids. */

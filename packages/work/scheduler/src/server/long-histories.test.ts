@@ -84,8 +84,12 @@ it('an effect that cannot apply gets a reply that says why', async () => {
   const secret = { job: 'workflow:secret@1' }
   const rights = (_: string, name: string) => (name === secret.job ? new Error('no') : undefined)
   const effects = [
-    ...[startOf('ended'), signalOf('late', 'ended'), signalOf('lost', 'nobody')],
-    ...[startOf('x', secret), signalOf('y', 'x', secret), startOf('plain', { job: 'mail' })],
+    startOf('ended'),
+    signalOf('late', 'ended'),
+    signalOf('lost', 'nobody'),
+    startOf('x', secret),
+    signalOf('y', 'x', secret),
+    startOf('plain', { job: 'mail' }),
     signalOf('forged', 'a', { text: '!ended x\n1' }),
     ...['1', '2', '3', '4'].map((id) => startOf(id, { job: idleJob, isDetached: true })),
   ]
