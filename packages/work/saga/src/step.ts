@@ -3,3 +3,6 @@ export { RunningStep, runAttempt, type StepAttempt, type StepNotes } from './cli
 export { readStepOptions, type StepSettings } from './client/step-options.ts'
 export type { Ending, Outcome } from './core/graph.ts'
 export { classifyFailure, type FailurePolicy } from './core/step-failure.ts'
+export { AttemptChannel } from './client/attempt-channel.ts'
+export { checkEventData } from './client/check-event.ts'
+export { retryPolicy } from './core/pass.ts'

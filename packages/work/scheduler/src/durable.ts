@@ -10,6 +10,7 @@ export {
 export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'
 export { checkConfirmed, jobClientOf } from './client/jobs.ts'
 export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
+export { encodeJobTrace } from './client/job-trace.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { checkId, checkPayload } from './protocol/call.ts'

@@ -63,15 +63,16 @@ export function encodeInput(input: unknown): string {
   return encodeValue(input === undefined ? [] : [input], 'the input of a workflow')!
 }
 
-/** An unreadable signal has only `at`. It cannot be removed, so it must not block later ones. */
+/** An unreadable signal has no content. It cannot be removed, so it must not block later ones. */
 export function readSignal({ at, text }: StoredSignal): Signal {
+  const { length } = text
   const reply = decodeReply(text)
-  if (reply !== undefined) return { at, reply }
+  if (reply !== undefined) return { at, length, reply }
   try {
     const { reply: _, ...signal } = decodeValue(text) as Signal
-    return { ...signal, at }
+    return { ...signal, at, length }
   } catch {
-    return { at }
+    return { at, length }
   }
 }
 

@@ -18,12 +18,13 @@ export async function checkEventData(
   schema: StandardSchema<unknown>,
   data: unknown,
   isJson: boolean,
+  maxBytes: number = maxEntryBytes,
 ): Promise<Checked<unknown>> {
   try {
     const checked = await checkQuietly(schema, isJson ? await retype(schema, data) : data, 'value')
     if (checked.problem !== undefined || checked.value === undefined) return checked
     const text = writeValue(checked.value)!
-    if (Buffer.byteLength(text) + entryOverheadBytes > maxEntryBytes)
+    if (Buffer.byteLength(text) + entryOverheadBytes > maxBytes)
       return { problem: 'the output of the schema is too large to be stored' }
     // Return the value as it would be read after a restart.
     return { value: readValue(text) }

@@ -51,7 +51,12 @@ export interface Problem {
  * A step that must succeed is first retried after 1 s. The delay doubles up to ten minutes, and
  * automatic retries end after about 15 hours.
  */
-const retryPolicy = { minMs: 1000, maxMs: 600_000, attemptsBeforeIncident: 5, maxAttempts: 100 }
+export const retryPolicy = {
+  minMs: 1000,
+  maxMs: 600_000,
+  attemptsBeforeIncident: 5,
+  maxAttempts: 100,
+}
 
 export class Pass {
   readonly engineInput: EngineInput

@@ -3,18 +3,31 @@ import type { AppContext } from '@settee/boot/internal'
 import type { Handler } from '@settee/scheduler/internal'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
-import { createRunner } from '../runner/index.ts'
+import { createRunner, type RunnerOptions } from '../runner/index.ts'
 import type { Workflow } from './workflow-types.ts'
 
 export function createHandler(
   ctx: AppContext,
   workflow: Workflow,
   uses: unknown,
+  overrides?: Pick<RunnerOptions, 'limits' | 'replaysEveryStep'>,
 ): Handler<unknown> {
-  const { clock, random, tracer, log } = ctx
+  const { clock, random, tracer } = ctx
   const worker = workerOf(ctx)
   const link = longHistoryOf(ctx)
   const isDraining = (): boolean => worker.isDraining
-  const runAttempt = createRunner({ workflow, uses, link, clock, random, tracer, log, isDraining })
+  const runAttempt = createRunner({
+    workflow,
+    uses,
+    link,
+    clock,
+    random,
+    tracer,
+    isDraining,
+    release: ctx.identity.version,
+    // Only a test has a manual clock.
+    replaysEveryStep: 'advance' in clock,
+    ...overrides,
+  })
   return (run) => runAttempt(HandledRun.attemptOf(run))
 }

@@ -49,6 +49,8 @@ export interface Outcome {
   readonly hasPassed?: true
   /** A compensation stopped because its barrier has no record of the step. */
   readonly isUnrecorded?: true
+  /** Nobody knows whether a global transaction of the step has committed. An operator must decide. */
+  readonly undecided?: string
 }
 
 /** An operation has ended. The value is what the schema of an event returned. */
@@ -58,6 +60,15 @@ export interface End {
   readonly status: 'succeeded' | 'failed' | 'timedOut' | 'cancelled'
   /** The index of the event or reply that the operation consumed. */
   readonly signal?: number
+}
+
+/** A cancellation was accepted. */
+export interface Cancel {
+  readonly is: 'cancel'
+  readonly signal: number
+  readonly reason: string
+  /** The function was stuck, so it does not receive the cancellation. */
+  readonly isForced?: true
 }
 
 /**
@@ -71,27 +82,28 @@ export interface Close {
   readonly job?: string
 }
 
-export type EntryData = { readonly value?: string | undefined } & (
-  | { readonly is: 'start'; readonly format: number; readonly seed: string }
-  | Begin
-  /** Durable before a step or compensation is called. `code` is the hash of the release. */
-  | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
-  /** The value is a note that the running attempt has stored. */
-  | { readonly is: 'note'; readonly key: string }
-  | Outcome
-  | End
-  | { readonly is: 'patch'; readonly name: string }
-  /** A cancellation was accepted. */
-  | { readonly is: 'cancel'; readonly signal: number; readonly reason: string }
-  /** The child `key` was asked to cancel. */
-  | { readonly is: 'cancelChild'; readonly key: string }
-  /** An action was applied, or with `refusal`, an action or event was not. */
-  | { readonly is: 'processed'; readonly signal: number; readonly refusal?: string }
-  /** The operations from the step `key` on are discarded, and the function starts again. */
-  | { readonly is: 'rewind'; readonly key: string; readonly signal: number }
-  | Close
-  | { readonly is: 'finish'; readonly status: FinalStatus }
-)
+export type EntryData = { readonly value?: string | undefined } &
+  /** The value is what the workflow's schema returned for the input, in a list. */
+  (
+    | { readonly is: 'start'; readonly format: number; readonly seed: string }
+    | Begin
+    /** Durable before a step or compensation is called. `code` is the hash of the release. */
+    | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
+    /** The value is a note that the running attempt has stored. */
+    | { readonly is: 'note'; readonly key: string }
+    | Outcome
+    | End
+    | { readonly is: 'patch'; readonly name: string }
+    | Cancel
+    /** The child `key` was asked to cancel. */
+    | { readonly is: 'cancelChild'; readonly key: string }
+    /** An action was applied, or with `refusal`, an action or event was not. */
+    | { readonly is: 'processed'; readonly signal: number; readonly refusal?: string }
+    /** The operations from the step `key` on are discarded, and the function starts again. */
+    | { readonly is: 'rewind'; readonly key: string; readonly signal: number }
+    | Close
+    | { readonly is: 'finish'; readonly status: FinalStatus }
+  )
 
 /** `at` is in ms since the Unix epoch, by the clock of the control plane. */
 export type Entry = EntryData & { readonly at: number }
@@ -100,12 +112,15 @@ export type EntryOf<Kind extends Entry['is']> = Extract<Entry, { readonly is: Ki
 /** An event, an action (stored as `order`), or the scheduler's reply. `readSignal` decodes it. */
 export interface Signal {
   readonly at: number
+  /** The length of the stored text. */
+  readonly length: number
   readonly event?: string
   /** The event raises no incident if it stays unread. */
   readonly mayBeUnused?: boolean
   /**
    * `retry` repeats a waiting step or compensation now, and rewinds to a step that has ended. `skip`
-   * ends a step, compensation or sleep. `dismiss` drops the events that are invalid.
+   * ends a step, compensation or sleep. `dismiss` drops the events that are invalid. A `cancel` with
+   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect.
    */
   readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss'
   readonly key?: string

@@ -22,6 +22,7 @@ export class History {
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
   finish: EntryOf<'finish'> | undefined
+  newestRefusal: { readonly signal: number; readonly message: string } | undefined
   entryCount = 0
   stepCount = 0
   rewindCount = 0
@@ -77,7 +78,7 @@ export class History {
       case 'cancelChild':
         return (this.find(entry.key)!.isChildCancelled = true)
       case 'processed':
-        return entry.refusal !== undefined && this.refusals.set(entry.signal, entry.refusal)
+        return this.#addRefusal(entry)
       case 'rewind':
         return this.#rewind(this.operations.get(entry.key)!.position)
       case 'close':
@@ -85,6 +86,12 @@ export class History {
       case 'finish':
         return (this.finish = entry)
     }
+  }
+
+  #addRefusal({ signal, refusal }: EntryOf<'processed'>): void {
+    if (refusal === undefined) return
+    this.refusals.set(signal, refusal)
+    this.newestRefusal = { signal, message: refusal.slice(0, 500) }
   }
 
   #addToScript(entry: ScriptEntry): void {

@@ -1,0 +1,61 @@
+/** The requests of one attempt to the control plane, and the time that their responses give. */
+import { backoffMs, isSetteeError, sleep, type Clock, type Random } from '@settee/kit/internal'
+import type { Attempt } from '@settee/scheduler/internal/durable'
+
+const requestBackoff = { minMs: 100, maxMs: 2000 }
+
+export class AttemptChannel {
+  /** The control plane's time in its last response. */
+  confirmedAt: number
+  readonly #sources: { readonly clock: Clock; readonly random: Random }
+  readonly #attempt: Attempt
+  /** The local monotonic time at which the request for that response was sent. */
+  #requestSentMs: number
+
+  /** @param startAt the control plane's time in the message that started the attempt. */
+  constructor(sources: { clock: Clock; random: Random }, attempt: Attempt, startAt: number) {
+    this.#sources = sources
+    this.#attempt = attempt
+    this.confirmedAt = startAt
+    this.#requestSentMs = attempt.startMs
+  }
+
+  /**
+   * The current time by the control plane's clock, which is the clock that ends sleeps. Every
+   * response corrects this estimate, because the message that started the attempt may have been
+   * delayed in transit.
+   */
+  get now(): number {
+    return this.confirmedAt + Math.floor(this.#sources.clock.monotonic() - this.#requestSentMs)
+  }
+
+  /**
+   * Retries without limit, so that a step's result is not lost while the control plane is down.
+   * @param send resolves with undefined if the attempt has lost its run.
+   * @throws the attempt's `stopReason`, or an error that is not retryable.
+   */
+  async request<Response extends { readonly at: number }>(
+    send: (token: number) => Promise<Response | undefined>,
+    afterPause?: () => void,
+  ): Promise<Response> {
+    const { clock, random } = this.#sources
+    const attempt = this.#attempt
+    for (let failures = 1; attempt.stopReason === undefined; failures++) {
+      try {
+        const requestSentMs = clock.monotonic()
+        const response = await send(attempt.start.token)
+        if (response === undefined) attempt.stop('lost')
+        if (attempt.stopReason !== undefined) break
+        this.confirmedAt = response!.at
+        this.#requestSentMs = requestSentMs
+        return response!
+      } catch (error) {
+        if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
+          throw error
+        await sleep(backoffMs(failures, requestBackoff, random), clock)
+        afterPause?.()
+      }
+    }
+    throw attempt.stopReason
+  }
+}

@@ -1,0 +1,104 @@
+/** Applies or refuses cancellations and the actions of operators. */
+import type { Agenda } from './agenda.ts'
+import { undoSuffix, type Signal } from './entries.ts'
+import type { Mailbox } from './mailbox.ts'
+import { hasSucceeded, type Operation } from './operation.ts'
+import { findRetryPoints } from './retry-points.ts'
+import type { Steps } from './steps.ts'
+
+const maxReasonLength = 500
+
+export class Actions {
+  readonly #agenda: Agenda
+  readonly #steps: Steps
+  readonly #mailbox: Mailbox
+
+  constructor(agenda: Agenda, steps: Steps, mailbox: Mailbox) {
+    this.#agenda = agenda
+    this.#steps = steps
+    this.#mailbox = mailbox
+  }
+
+  apply(action: Signal, index: number): void {
+    const { host } = this.#agenda
+    // The next generation gets the cancellation.
+    if (action.order === 'cancel' && host.history.close?.how === 'continued') return
+    const refusal = this.#applyOrRefuse(action, index)
+    if (host.history.processed.has(index)) return
+    host.add({ is: 'processed', signal: index, ...(refusal !== undefined && { refusal }) })
+  }
+
+  /** Like the methods that it calls, this returns the reason of a refusal. */
+  #applyOrRefuse(action: Signal, index: number): string | undefined {
+    const { order, key = '' } = action
+    if (order === 'cancel') return this.#cancel(action, index)
+    if (order === 'dismiss') return this.#dismiss()
+    if (order !== 'retry' && order !== 'skip') return `the action "${order}" is unknown`
+    const { host } = this.#agenda
+    const operation = host.history.find(key)
+    if (operation === undefined) return `the workflow has no step "${key}"`
+    if (host.running.has(key)) return `step "${key}" is running`
+    if (order === 'skip') return this.#skip(operation, key, action.value)
+    if (key === operation.key && !host.history.open.has(operation)) return this.#rewind(key, index)
+    if (!this.#isStuck(operation, key)) return `step "${key}" is not waiting for a retry`
+    if (key !== operation.key && !host.hasCompensation(operation))
+      return `the code has no compensation for step "${operation.key}"`
+    this.#steps.start(operation, key)
+    return undefined
+  }
+
+  #cancel({ key, by, value }: Signal, signal: number): string | undefined {
+    const { host } = this.#agenda
+    const { cancellation, close, finish, pivots } = host.history
+    if (cancellation !== undefined) return undefined
+    if (finish !== undefined || close?.how === 'returned') return 'the workflow has ended'
+    for (const pivot of pivots.values()) {
+      const isDenied = by !== undefined && key === pivot.key && pivot.outcome?.status === 'unknown'
+      if (!isDenied) return `step "${pivot.key}" may have taken effect, and cannot be undone`
+    }
+    const reason = (typeof value === 'string' ? value : '').slice(0, maxReasonLength)
+    host.add({ is: 'cancel', signal, reason, ...(host.isBlocked && { isForced: true }) })
+    return undefined
+  }
+
+  #dismiss(): string | undefined {
+    const { invalid } = this.#mailbox
+    if (invalid.size === 0) return 'the workflow has no invalid events'
+    const refusal = 'an operator dismissed the event'
+    for (const signal of invalid.keys()) this.#agenda.host.add({ is: 'processed', signal, refusal })
+    invalid.clear()
+    return undefined
+  }
+
+  #skip(operation: Operation, key: string, result: unknown): string | undefined {
+    const { host, mayEnd } = this.#agenda
+    if (operation.begin.kind === 'sleep' && host.history.open.has(operation) && mayEnd)
+      host.add({ is: 'end', key: operation.key, status: 'succeeded' })
+    else if (this.#isStuck(operation, key))
+      host.add({ is: 'outcome', key, status: 'skipped', value: host.encode(result) })
+    else return `step "${key}" is not waiting for a retry, so it cannot be skipped`
+    return undefined
+  }
+
+  /** Whether the step or compensation `key` has failed, and may get another attempt. */
+  #isStuck(operation: Operation, key: string): boolean {
+    const { host, problems } = this.#agenda
+    if (problems.has(key)) return true
+    const isUndo = key.endsWith(undoSuffix)
+    const outcome = (isUndo ? operation.undoAttempts : operation.attempts).at(-1)?.outcome
+    if (outcome === undefined || hasSucceeded(outcome)) return false
+    if (isUndo) return true
+    if (operation.undoAttempts.length > 0 || this.#steps.isStopped(operation)) return false
+    return host.history.open.has(operation)
+  }
+
+  #rewind(key: string, signal: number): string | undefined {
+    const { host } = this.#agenda
+    const [runningKey] = host.running
+    if (runningKey !== undefined) return `step "${runningKey}" is running`
+    const refusal = findRetryPoints(host.history).get(key) ?? `"${key}" is not a step that has run`
+    if (refusal !== '') return refusal
+    host.add({ is: 'rewind', key, signal })
+    return undefined
+  }
+}

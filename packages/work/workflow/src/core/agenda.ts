@@ -1,0 +1,62 @@
+/** The working state that the parts of the decider share. All of it follows from the history. */
+import { MinHeap, Queue } from '@settee/kit/internal'
+import type { retryPolicy } from '@settee/saga/internal/step'
+import type { EntryData, Signal } from './entries.ts'
+import type { History } from './history.ts'
+import type { Operation } from './operation.ts'
+import type { Problem } from './summary.ts'
+
+/** What the decider needs from the workflow's code and from the runner. */
+export interface Host {
+  readonly history: History
+  /** Precedes the tags of effects, because a reply may reach a later generation. */
+  readonly tagPrefix: string
+  readonly signals: readonly Signal[]
+  /** The keys of the steps and compensations that this process is running. */
+  readonly running: ReadonlySet<string>
+  /** The number of durable entries. The replies that they caused at once are among `signals`. */
+  readonly savedCount: number
+  /** The function has thrown or is stuck, but the workflow may not end. It gets no outcome. */
+  readonly isBlocked: boolean
+  /** For a step or compensation that must succeed. */
+  readonly retryPolicy: typeof retryPolicy
+  /** Appends an entry to the history. */
+  add(entry: EntryData): void
+  /** Appends an `attempt` entry, and calls the step or compensation when that is durable. */
+  call(operation: Operation, key: string): void
+  /** Whether only races that have ended were waiting for the operation. */
+  isDormant(operation: Operation): boolean
+  hasCompensation(operation: Operation): boolean
+  encode(value: unknown): string | undefined
+}
+
+export class Agenda {
+  readonly host: Host
+  /** The operations whose state has changed. */
+  readonly changed = new Queue<Operation>()
+  /** May hold timers that no longer apply. */
+  readonly timers = new MinHeap<Operation>()
+  /** By the key of a step or compensation. */
+  readonly problems = new Map<string, Problem>()
+  /** Timers up to this time have fired. It trails the signals, so both take effect in their order. */
+  firedUntil = 0
+
+  constructor(host: Host) {
+    this.host = host
+  }
+
+  /** If `at` has not come yet, the operation is inspected again at that time. */
+  isDue(operation: Operation, at: number): boolean {
+    if (at <= this.firedUntil) return true
+    this.timers.push(at, operation)
+    return false
+  }
+
+  get mayEnd(): boolean {
+    return !this.host.isBlocked
+  }
+
+  inspectOpen(): void {
+    for (const operation of this.host.history.open) this.changed.push(operation)
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Decides which entry a history gets next. Its cost does not grow with the history or with the
+ * number of open operations, because it inspects only the operations whose state has changed.
+ *
+ *     running ─ the function ends ─► closing ─ nothing is open ─► compensating ─► finished
+ *
+ * Closing lets the running steps end, and cancels and awaits the children.
+ */
+import { Actions } from './actions.ts'
+import { Agenda, type Host } from './agenda.ts'
+import type { Entry, FinalStatus } from './entries.ts'
+import { Mailbox, type Match } from './mailbox.ts'
+import type { Operation } from './operation.ts'
+import { Steps } from './steps.ts'
+import { decodeResult, type Problem } from './summary.ts'
+
+export class Decider {
+  readonly mailbox: Mailbox
+  readonly steps: Steps
+  readonly #host: Host
+  readonly #agenda: Agenda
+  readonly #actions: Actions
+  /** The indexes of the replies that have taken effect, by `effectKey`. */
+  readonly #replies = new Map<string, number>()
+  /** The children that can be cancelled only when their start is known to have succeeded. */
+  #unconfirmed: Operation[] = []
+  /** The steps to compensate, the next one last. */
+  #compensations: Operation[] | undefined
+  #nextSignal: number
+  #pivotCount: number
+
+  constructor(host: Host) {
+    this.#host = host
+    this.#agenda = new Agenda(host)
+    this.mailbox = new Mailbox(host)
+    this.steps = new Steps(this.#agenda)
+    this.#actions = new Actions(this.#agenda, this.steps, this.mailbox)
+    this.#nextSignal = host.history.firstUnprocessed
+    this.#pivotCount = host.history.pivots.size
+    for (const operation of host.history.open) this.#adopt(operation)
+  }
+
+  get problem(): Problem | undefined {
+    return this.#agenda.problems.values().next().value
+  }
+
+  /** When to decide again, unless a step ends or a signal arrives earlier. */
+  get wakeAt(): number {
+    return this.#agenda.timers.length === 0 ? Infinity : this.#agenda.timers.minKey
+  }
+
+  /** Whether a decision is waiting for entries to become durable. */
+  get needsSave(): boolean {
+    return this.#unconfirmed.some((child) => child.end === undefined)
+  }
+
+  get compensating(): Operation | undefined {
+    return this.#compensations?.at(-1)
+  }
+
+  /** Must be called for each entry that is added to the history. */
+  onEntry(entry: Entry): void {
+    const { history } = this.#host
+    if (entry.is === 'begin') this.#adopt(history.find(entry.key)!)
+    if (entry.is === 'outcome') this.#agenda.changed.push(history.find(entry.key)!)
+    const hasLostPivots = this.#pivotCount > 0 && history.pivots.size === 0
+    this.#pivotCount = history.pivots.size
+    if (entry.is === 'cancel' || entry.is === 'close' || hasLostPivots) this.#agenda.inspectOpen()
+  }
+
+  onSaved(): void {
+    for (const child of this.#unconfirmed) this.#agenda.changed.push(child)
+    this.#unconfirmed = []
+  }
+
+  /**
+   * Makes at most one decision, so that the code can react to it before the next. Returns false if
+   * there was nothing to decide. For a match, the caller validates the event and ends the wait.
+   * @param confirmedAt all signals that were sent before this time are known.
+   */
+  decide(confirmedAt: number): boolean | Match {
+    const operation = this.#agenda.changed.shift()
+    if (operation !== undefined) {
+      this.#inspect(operation)
+      return true
+    }
+    const match = this.#host.isBlocked ? undefined : this.mailbox.findMatch()
+    if (match !== undefined) return match
+    const signalAt = this.#host.signals[this.#nextSignal]?.at
+    if (this.wakeAt <= confirmedAt && this.wakeAt < (signalAt ?? Infinity)) this.#fireTimer()
+    else if (signalAt === undefined) return this.#close()
+    else this.#admitSignal(this.#nextSignal++)
+    return true
+  }
+
+  #adopt(operation: Operation): void {
+    const { kind, until } = operation.begin
+    if (kind === 'wait') this.mailbox.addWait(operation)
+    if (until !== undefined) this.#agenda.timers.push(until, operation)
+    this.#agenda.changed.push(operation)
+  }
+
+  #fireTimer(): void {
+    const agenda = this.#agenda
+    agenda.firedUntil = Math.max(agenda.firedUntil, agenda.timers.minKey)
+    const operation = agenda.timers.pop()!
+    const { key, kind } = operation.begin
+    if (kind === 'step') agenda.changed.push(operation)
+    else if (this.#host.history.open.has(operation) && agenda.mayEnd)
+      this.#host.add({ is: 'end', key, status: kind === 'wait' ? 'timedOut' : 'succeeded' })
+  }
+
+  #admitSignal(index: number): void {
+    const { history, signals, tagPrefix } = this.#host
+    const signal = signals[index]!
+    if (history.processed.has(index)) return
+    if (signal.reply !== undefined) {
+      const { tag } = signal.reply
+      if (!tag.startsWith(tagPrefix)) return
+      const effectKey = tag.slice(tagPrefix.length)
+      this.#replies.set(effectKey, index)
+      const operation = history.operations.get(effectKey.replace(/~\d+$/, ''))
+      if (operation !== undefined) this.#agenda.changed.push(operation)
+    } else if (signal.event !== undefined) this.mailbox.addEvent(signal.event, index)
+    else if (signal.order !== undefined) this.#actions.apply(signal, index)
+    else this.#host.add({ is: 'processed', signal: index, refusal: 'the signal cannot be read' })
+  }
+
+  #inspect(operation: Operation): void {
+    const { key, kind } = operation.begin
+    if (operation === this.compensating) this.#compensateNext()
+    else if (!this.#host.history.open.has(operation)) return
+    else if (kind === 'step') this.steps.advance(operation)
+    else if (!this.#agenda.mayEnd) return
+    else if (kind !== 'sleep' && kind !== 'wait') this.#awaitReply(operation)
+    else if (operation.isCancelled) this.#host.add({ is: 'end', key, status: 'cancelled' })
+  }
+
+  #awaitReply(operation: Operation): void {
+    const host = this.#host
+    const { key, isCancelled, effectKey } = operation
+    const signal = this.#replies.get(effectKey)
+    if (signal !== undefined) {
+      this.#replies.delete(effectKey)
+      const { kind, result } = host.signals[signal]!.reply!
+      const isDone =
+        kind === 'ended' ? decodeResult(result).status === 'succeeded' : kind === 'done'
+      const status = isDone ? 'succeeded' : 'failed'
+      return host.add({ is: 'end', key, status: isCancelled ? 'cancelled' : status, signal })
+    }
+    if (operation.begin.kind !== 'child' || operation.isChildCancelled) return
+    if (!isCancelled && host.history.close === undefined) return
+    // If the start was refused, the id belongs to another workflow, which must not be cancelled.
+    const isConfirmed =
+      operation.entryIndex < host.savedCount && this.#nextSignal >= host.signals.length
+    if (isConfirmed) host.add({ is: 'cancelChild', key })
+    else this.#unconfirmed.push(operation)
+  }
+
+  /** Returns true if the compensation has begun, or the workflow has finished. */
+  #close(): boolean {
+    const { history } = this.#host
+    if (history.close === undefined || history.open.size > 0 || history.finish !== undefined)
+      return false
+    if (this.#compensations === undefined) {
+      this.#compensations = history.isCompensating ? this.#listCompensations() : []
+      this.#compensateNext()
+    } else if (this.#compensations.length > 0) return false
+    else this.#host.add({ is: 'finish', status: this.#finalStatus() })
+    return true
+  }
+
+  #listCompensations(): Operation[] {
+    const { operations, discarded } = this.#host.history
+    return [...discarded.values(), ...operations.values()]
+      .filter((operation) => this.steps.needsCompensation(operation))
+      .toSorted((one, other) => one.entryIndex - other.entryIndex)
+  }
+
+  #compensateNext(): void {
+    while (this.compensating !== undefined && this.steps.compensate(this.compensating))
+      this.#compensations!.pop()
+  }
+
+  #finalStatus(): FinalStatus {
+    const { cancellation, isCompensating, operations } = this.#host.history
+    if (cancellation !== undefined) return 'cancelled'
+    if (!isCompensating) return 'succeeded'
+    return operations.values().some((one) => one.isUndone) ? 'compensated' : 'failed'
+  }
+}

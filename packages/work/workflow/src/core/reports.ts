@@ -1,0 +1,91 @@
+/** Derives from a history what its checkpoints report: summary, result and problems with events. */
+import type { Host } from './agenda.ts'
+import type { Decider } from './decider.ts'
+import { undoSuffix } from './entries.ts'
+import type { History } from './history.ts'
+import type { Operation } from './operation.ts'
+import type { OpenOperation, Problem, Summary, WorkflowResult } from './summary.ts'
+
+const maxOpenOperations = 10
+/** Dormant waits can pile up in front of the operations that matter. */
+const maxInspected = 100
+
+/** @param awaited the open operations that the code is waiting for. */
+export function summarize(
+  { history, signals }: Host,
+  decider: Decider,
+  awaited: Iterable<Operation>,
+  customStatus: string | undefined,
+): Summary {
+  const { finish, close, cancellation, pivots, stepCount, newestRefusal } = history
+  const open = decider.compensating === undefined ? [] : [describe(decider.compensating, true)]
+  let count = 0
+  for (const operation of close === undefined ? awaited : history.open) {
+    if (history.open.has(operation)) open.push(describe(operation, false))
+    if (open.length === maxOpenOperations || ++count === maxInspected) break
+  }
+  return {
+    status: finish?.status ?? 'running',
+    stepCount,
+    open,
+    awaitedEvents: decider.mailbox.awaitedEvents(),
+    seen: signals.length,
+    customStatus,
+    pivot: pivots.keys().next().value,
+    isCancelled: cancellation && true,
+    isCompensating: (history.isCompensating && finish === undefined) || undefined,
+    hasReturned: close?.how === 'returned' || undefined,
+    refusal: newestRefusal,
+  }
+}
+
+function describe(operation: Operation, isCompensating: boolean): OpenOperation {
+  const { key, kind, at, until, events, target } = operation.begin
+  if (kind !== 'step') return { key, kind, since: at, until, events, target }
+  const isUndo = isCompensating || operation.undoAttempts.length > 0
+  const attempts = isUndo ? operation.undoAttempts : operation.attempts
+  const outcome = attempts.at(-1)?.outcome
+  return {
+    key: isUndo ? key + undoSuffix : key,
+    kind,
+    since: attempts[0]?.begin?.at ?? at,
+    until: outcome?.retryMs === undefined ? undefined : outcome.at + outcome.retryMs,
+    attempts: attempts.length,
+  }
+}
+
+/** The history must have finished. */
+export function resultOf({ finish, close, cancellation }: History): WorkflowResult {
+  const { status } = finish!
+  if (cancellation !== undefined) return { status, reason: cancellation.reason }
+  return { status, reason: close!.reason, value: close!.value }
+}
+
+/** The indexes of the events and cancellations that no entry has consumed. */
+export function findUnread({ history, signals }: Host): number[] {
+  const unread: number[] = []
+  for (let index = history.firstUnprocessed; index < signals.length; index++) {
+    const { event, order } = signals[index]!
+    if ((event ?? order) !== undefined && !history.processed.has(index)) unread.push(index)
+  }
+  return unread
+}
+
+/** For a workflow that has finished. */
+export function findUnusedEvents(host: Host): Problem | undefined {
+  const { history, signals } = host
+  const events = findUnread(host).filter((index) => {
+    const { event, mayBeUnused } = signals[index]!
+    return event !== undefined && mayBeUnused !== true && !history.mayBeUnused.has(event)
+  })
+  if (events.length === 0) return undefined
+  const names = [...new Set(events.map((index) => `"${signals[index]!.event}"`))].slice(0, 5)
+  const sentence = `no step will handle the event ${names.join(', ')}; handle it manually, then dismiss it`
+  return { key: '', sentence, kind: 'events', events: events.slice(0, 100) }
+}
+
+export function findInvalidEvents({ mailbox: { invalid } }: Decider): Problem | undefined {
+  const [sentence] = invalid.values()
+  if (sentence === undefined) return undefined
+  return { key: '', sentence, kind: 'events', events: [...invalid.keys().take(100)] }
+}

@@ -1,0 +1,130 @@
+/**
+ * Decides what happens next to a step, and to its compensation.
+ *
+ *     attempt ─► succeeded ─────────────────────────────────► the code gets the result
+ *        ▲   ├─► refused ───────────────────────────────────► the code gets the error
+ *        └───┴─► unknown ─ last attempt ─► compensation ────► the code gets the error
+ *                            └─ at or after a pivot ─► incident, and further attempts
+ */
+import type { Agenda } from './agenda.ts'
+import { undoSuffix, type EntryOf } from './entries.ts'
+import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
+
+const lostAttemptMessage = 'the process ended while the step was running'
+
+export class Steps {
+  readonly #agenda: Agenda
+  /** The steps and compensations that wait for their turn to run, by key. */
+  readonly #ready = new Map<string, Operation>()
+
+  constructor(agenda: Agenda) {
+    this.#agenda = agenda
+  }
+
+  get hasReady(): boolean {
+    return this.#ready.size > 0
+  }
+
+  startReady(maxRunning: number): void {
+    const { host } = this.#agenda
+    for (const [key, operation] of this.#ready) {
+      if (host.running.size >= maxRunning) return
+      this.start(operation, key)
+    }
+  }
+
+  start(operation: Operation, key: string): void {
+    this.#ready.delete(key)
+    this.#agenda.host.call(operation, key)
+  }
+
+  /** Whether the step gets no further attempt, because the workflow is cancelled or has failed. */
+  isStopped(operation: Operation): boolean {
+    return operation.isCancelled || this.#agenda.host.history.isCompensating
+  }
+
+  /** Takes an open step one transition further. */
+  advance(operation: Operation): void {
+    const { host, problems } = this.#agenda
+    const { key } = operation
+    this.#ready.delete(key)
+    if (host.running.has(key)) return
+    const outcome = this.#lastOutcome(key, operation.attempts)
+    if (outcome?.undecided !== undefined) return this.#report(key, outcome, false)
+    problems.delete(key)
+    if (operation.undoAttempts.length > 0) {
+      if (this.compensate(operation)) this.#end(operation, 'failed')
+    } else if (hasSucceeded(outcome)) this.#end(operation, 'succeeded')
+    else if (this.isStopped(operation)) this.#end(operation, 'cancelled')
+    else if (outcome === undefined) this.#ready.set(key, operation)
+    else if (outcome.retryMs !== undefined) this.#retry(operation, outcome, outcome.retryMs)
+    else this.#afterLastAttempt(operation, outcome)
+  }
+
+  /** Takes the compensation one transition further. Returns true when it is done. */
+  compensate(operation: Operation): boolean {
+    const { host, problems } = this.#agenda
+    const key = operation.key + undoSuffix
+    this.#ready.delete(key)
+    if (host.running.has(key)) return false
+    const outcome = this.#lastOutcome(key, operation.undoAttempts)
+    problems.delete(key)
+    if (hasSucceeded(outcome)) return true
+    if (!host.hasCompensation(operation)) {
+      const sentence = `step "${operation.key}" may have taken effect, but the code has no compensation for it any more; deploy it again, or undo the step manually and skip "${key}"`
+      problems.set(key, { key, sentence, kind: 'step' })
+    } else if (outcome === undefined) this.#ready.set(key, operation)
+    else this.#insist(operation, outcome, operation.undoAttempts.length)
+    return false
+  }
+
+  needsCompensation(operation: Operation): boolean {
+    if (!operation.mayHaveEffect || operation.isUndone) return false
+    return operation.begin.hasCompensation ?? this.#agenda.host.hasCompensation(operation)
+  }
+
+  #afterLastAttempt(operation: Operation, outcome: EntryOf<'outcome'>): void {
+    const { history } = this.#agenda.host
+    if (operation.mayHaveEffect && history.pivots.size > 0 && history.cancellation === undefined)
+      this.#insist(operation, outcome, operation.attempts.length)
+    else if (!this.needsCompensation(operation)) this.#end(operation, 'failed')
+    else if (this.#agenda.mayEnd) this.compensate(operation)
+  }
+
+  /** Retries a step or compensation that must succeed, and raises an incident if it does not. */
+  #insist(operation: Operation, outcome: EntryOf<'outcome'>, attemptCount: number): void {
+    const { minMs, maxMs, attemptsBeforeIncident, maxAttempts } = this.#agenda.host.retryPolicy
+    const isUndo = outcome.key !== operation.key
+    const isRetried = outcome.isHopeless !== true && (isUndo || attemptCount < maxAttempts)
+    if (!isRetried || attemptCount >= attemptsBeforeIncident)
+      this.#report(outcome.key, outcome, isRetried)
+    const pauseMs = outcome.retryMs ?? Math.min(minMs * 2 ** (attemptCount - 1), maxMs)
+    if (isRetried) this.#retry(operation, outcome, pauseMs)
+  }
+
+  #retry(operation: Operation, { key, at }: EntryOf<'outcome'>, pauseMs: number): void {
+    if (pauseMs === 0 || this.#agenda.isDue(operation, at + pauseMs))
+      this.#ready.set(key, operation)
+  }
+
+  #report(key: string, { error }: EntryOf<'outcome'>, isRetried: boolean): void {
+    const state = isRetried ? 'is still being retried' : 'will not be retried automatically'
+    const sentence = `step "${key}" has failed and ${state}: ${error}`
+    this.#agenda.problems.set(key, { key, sentence, kind: 'step' })
+  }
+
+  /** Records the outcome of an attempt whose process has died. */
+  #lastOutcome(key: string, attempts: readonly RecordedAttempt[]): EntryOf<'outcome'> | undefined {
+    const last = attempts.at(-1)
+    if (last !== undefined && last.outcome === undefined) {
+      const ending = { status: 'unknown', error: lostAttemptMessage, retryMs: 0 } as const
+      this.#agenda.host.add({ is: 'outcome', key, ...ending })
+    }
+    return last?.outcome
+  }
+
+  #end({ key, isCancelled }: Operation, status: EntryOf<'end'>['status']): void {
+    if (!this.#agenda.mayEnd) return
+    this.#agenda.host.add({ is: 'end', key, status: isCancelled ? 'cancelled' : status })
+  }
+}

@@ -1,0 +1,125 @@
+/** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
+import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
+import type { SagaEvent } from '@settee/saga/internal'
+import { readStepOptions } from '@settee/saga/internal/step'
+import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
+import type { Workflow } from '../client/workflow-types.ts'
+import { badOption } from '../errors.ts'
+import { jobNameOf } from '../job.ts'
+import { encodeInput, encodeValue } from '../values.ts'
+import type { Draft, StepCode, WaitCode } from './request.ts'
+
+// prettier-ignore
+const stepOptionNames = {
+  compensate: 1, kind: 1, maxAttempts: 1, refusesOn: 1, backoff: 1, timeoutMs: 1, ifUnrecorded: 1,
+}
+const namePattern = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u
+const isoTimePattern = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/
+/** A hundred years. */
+const delayRange = { min: 0, max: 36_525 * 86_400_000, unit: 'ms' }
+const latestTime = Date.UTC(9999)
+const maxEvents = 100
+
+export function checkName(subject: string, name: string): void {
+  if (typeof name === 'string' && namePattern.test(name)) return
+  throw badOption(`the name of ${subject} must be 1 to 100 printable characters`)
+}
+
+export function draftStep(
+  name: string,
+  run: StepCode['run'],
+  options: FlowStepOptions<unknown, unknown>,
+  random: Random,
+): Draft {
+  checkName('a step', name)
+  checkOptionNames(`step "${name}"`, options, stepOptionNames, badOption)
+  const { compensate, kind } = options
+  if (typeof run !== 'function' || !['function', 'undefined'].includes(typeof compensate))
+    throw badOption(`step "${name}" and its compensation must be functions`)
+  if (kind !== undefined && (kind !== 'pivot' || compensate !== undefined))
+    throw badOption(`step "${name}" can have either compensate or kind: 'pivot'`)
+  return {
+    label: name,
+    begin: {
+      kind: 'step',
+      ...(kind && { isPivot: true }),
+      ...(compensate && { hasCompensation: true }),
+    },
+    step: { name, run, compensate, ...readStepOptions(options, random, badOption) },
+  }
+}
+
+export function draftSleep(durationMs: number): Draft {
+  // The difference of two times may be negative or a fraction.
+  const ms = typeof durationMs === 'number' ? Math.max(Math.ceil(durationMs), 0) : NaN
+  const delayMs = numberOption('the length of a sleep', ms, 0, delayRange, badOption)
+  return { label: 'sleep()', begin: { kind: 'sleep' }, delayMs }
+}
+
+export function draftSleepUntil(time: Date | number | string): Draft {
+  const isValid =
+    typeof time === 'string'
+      ? isoTimePattern.test(time)
+      : typeof time === 'number' || time instanceof Date
+  const until = Math.max(Math.ceil(typeof time === 'string' ? Date.parse(time) : Number(time)), 0)
+  if (isValid && until <= latestTime) return { label: 'sleep()', begin: { kind: 'sleep', until } }
+  throw badOption(
+    `sleepUntil() needs a Date, ms since 1970 or an ISO 8601 time with an offset, not ${String(time)}`,
+  )
+}
+
+export function draftWait(wait: WaitCode, options: { readonly timeoutMs?: number }): Draft {
+  checkOptionNames('a wait', options, { timeoutMs: true }, badOption)
+  const events = wait.events.map(([, event]) => checkEvent(event))
+  const names = events.map(({ name }) => name).toSorted()
+  if (names.length === 0 || names.length > maxEvents || new Set(names).size < names.length)
+    throw badOption(`waitForAny() needs 1 to ${maxEvents} different events`)
+  const mayBeUnused = events.filter((one) => one.mayBeUnused === true).map(({ name }) => name)
+  const joined = names.join()
+  return {
+    label: `waitFor(${joined.length > 100 ? `${joined.slice(0, 99)}…` : joined})`,
+    begin: { kind: 'wait', events: names, ...(mayBeUnused.length > 0 && { mayBeUnused }) },
+    delayMs: options.timeoutMs === undefined ? undefined : draftSleep(options.timeoutMs).delayMs,
+    wait,
+  }
+}
+
+export function draftStart(
+  kind: 'child' | 'start',
+  workflow: Workflow,
+  input: unknown,
+  options: ChildOptions,
+): Draft {
+  checkOptionNames(`flow.${kind}()`, options, { id: true }, badOption)
+  const id = options.id === undefined ? undefined : checkId(options.id)
+  const message = { job: jobOf(workflow), id, text: encodeInput(input) }
+  return { label: `${kind}(${workflow.name})`, begin: { kind }, message }
+}
+
+export function draftSignal(
+  workflow: Workflow,
+  id: string,
+  event: SagaEvent<unknown>,
+  value: unknown,
+): Draft {
+  const { name, mayBeUnused } = checkEvent(event)
+  const signal = { event: name, value, ...(mayBeUnused === true && { mayBeUnused }) }
+  const text = encodeValue(signal, `event "${name}"`)!
+  const message = { job: jobOf(workflow), id: checkId(id), text }
+  return { label: `signal(${workflow.name})`, begin: { kind: 'signal' }, message }
+}
+
+function jobOf(workflow: Workflow): string {
+  if (typeof workflow?.run === 'function') return jobNameOf(workflow)
+  throw badOption('the first argument must be a workflow created by defineWorkflow()')
+}
+
+function checkEvent(event: SagaEvent<unknown>): SagaEvent<unknown> {
+  if (typeof event === 'object' && typeof event?.name === 'string') return event
+  throw badOption("an event must be created by workflowEvent(), such as workflowEvent('paid')")
+}
+
+function checkId(id: string): string {
+  if (typeof id === 'string' && id !== '' && id.length <= 200 && id.isWellFormed()) return id
+  throw badOption('the id of a workflow must be a string of 1 to 200 characters')
+}

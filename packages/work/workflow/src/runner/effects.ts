@@ -1,0 +1,70 @@
+/** Builds the entries that affect other workflows, and the effects that are stored with them. */
+import { hash } from 'node:crypto'
+import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Begin, EntryOf } from '../core/entries.ts'
+import type { History } from '../core/history.ts'
+import { roundAfter, type Operation } from '../core/operation.ts'
+import { encodeValue } from '../values.ts'
+import type { Identity, Request } from './request.ts'
+
+const maxIdLength = 200
+
+export function beginOf(
+  request: Request,
+  history: History,
+  identity: Identity,
+  now: number,
+): Begin {
+  const { key, draft, isCleanUp } = request
+  const { message, delayMs } = draft
+  const begin = { is: 'begin' as const, key, ...draft.begin, ...(isCleanUp && { isCleanUp }) }
+  if (delayMs !== undefined) return { ...begin, until: now + delayMs }
+  if (message === undefined) return begin
+  const discarded = history.discarded.get(key)
+  const round = roundAfter(discarded)
+  // After a retry, an effect that still holds is adopted, and is not repeated.
+  if (discarded?.round === round) return { ...begin, target: discarded.begin.target! }
+  const id =
+    message.id ?? deriveId(identity, `${begin.kind}${key.slice(key.lastIndexOf('#') + 1)}`, round)
+  return { ...begin, target: { job: message.job, id } }
+}
+
+/** Such as `renewal:ada:child3`. The job of the new workflow has its name. */
+function deriveId({ name, id, generation }: Identity, ordinal: string, round: number): string {
+  const suffix = `${ordinal}${generation === 0 ? '' : `g${generation}`}${round === 0 ? '' : `r${round}`}`
+  const readable = `${name}:${id}:${suffix}`
+  return readable.length <= maxIdLength ? readable : `${name}:${hash('sha256', id)}:${suffix}`
+}
+
+export function tagPrefixOf({ generation }: Identity): string {
+  return `${generation}/`
+}
+
+export function effectOfBegin(
+  operation: Operation,
+  text: string,
+  sender: { readonly history: History; readonly identity: Identity; readonly trace: string },
+): Effect | undefined {
+  if (operation.predecessor !== undefined) return undefined
+  const { kind, target } = operation.begin
+  const tag = tagPrefixOf(sender.identity) + operation.effectKey
+  if (kind === 'signal') {
+    const signalId = signalIdOf(operation, sender.history, sender.identity)
+    return { kind, tag, ...target!, signalId, text, isAction: false }
+  }
+  const isDetached = kind === 'start'
+  return { kind: 'start', tag, ...target!, payload: text, trace: sender.trace, isDetached }
+}
+
+export function effectOfCancel(child: Operation, history: History, identity: Identity): Effect {
+  const cause = history.cancellation === undefined ? 'has ended' : 'was cancelled'
+  const text = encodeValue({ order: 'cancel', value: `its parent ${cause}` }, 'a cancellation')!
+  const signalId = signalIdOf(child, history, identity)
+  return { kind: 'signal', tag: '', ...child.begin.target!, signalId, text, isAction: true }
+}
+
+/** The seed tells apart two workflows that have had the same id. */
+function signalIdOf({ effectKey }: Operation, { script }: History, identity: Identity): string {
+  const { seed } = script[0] as EntryOf<'start'>
+  return hash('sha256', JSON.stringify([identity, seed, effectKey]), 'base64url').slice(0, 22)
+}

@@ -1,0 +1,50 @@
+/** Decides what the end of the workflow's function means: a `close` entry, or an incident. */
+import { isSetteeError } from '@settee/kit/internal'
+import type { EntryData } from '../core/entries.ts'
+import type { History } from '../core/history.ts'
+import type { Problem } from '../core/summary.ts'
+import { encodeError, encodeValue } from '../values.ts'
+import { describeThrown, type Ending } from './execution.ts'
+
+export function judgeEnding(ending: Ending, history: History): EntryData | Problem {
+  if (history.cancellation !== undefined) return { is: 'close', how: 'cancelled' }
+  switch (ending.how) {
+    case 'returned':
+      return judgeResult(ending.value, history)
+    case 'continued':
+      return { is: 'close', how: 'continued', job: ending.job, value: ending.payload }
+    case 'failed':
+      return history.pivots.size === 0
+        ? closeWithError(ending.error)
+        : pastPivot(ending.error, history)
+    case 'bug': {
+      const sentence = `the workflow's code has a bug: ${describeThrown(ending.error)}; deploy a fix to resume the workflow, or cancel it`
+      return { key: '', kind: 'bug', sentence }
+    }
+  }
+}
+
+export function closeWithError(error: unknown): EntryData {
+  return { is: 'close', how: 'failed', reason: describeThrown(error), value: encodeError(error) }
+}
+
+function judgeResult(result: unknown, history: History): EntryData | Problem {
+  try {
+    return {
+      is: 'close',
+      how: 'returned',
+      value: encodeValue(result, 'the result of the workflow'),
+    }
+  } catch (error) {
+    const how = isSetteeError(error, 'SETTEE_WORKFLOW_TOO_LARGE') ? 'failed' : 'bug'
+    return judgeEnding({ how, error }, history)
+  }
+}
+
+function pastPivot(error: unknown, { pivots, script, operations }: History): Problem {
+  const [pivot] = pivots.keys()
+  const last = script.findLast((entry) => entry.is === 'end')
+  const isStep = last?.status === 'failed' && operations.get(last.key)!.begin.kind === 'step'
+  const sentence = `the workflow has failed, but step "${pivot}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: ${describeThrown(error)}`
+  return { key: isStep ? last.key : '', kind: 'step', sentence }
+}

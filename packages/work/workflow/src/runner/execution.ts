@@ -1,0 +1,231 @@
+/**
+ * One run of the workflow's function. It receives outcomes one at a time. What it does between two
+ * outcomes is a turn. The function is never interrupted: its promises stay pending, and it is dropped.
+ */
+import {
+  callWithContext,
+  currentContext,
+  currentWork,
+  describeError,
+  errorsWithin,
+  isSetteeError,
+  type RequestContext,
+} from '@settee/kit/internal'
+import type { EntryOf } from '../core/entries.ts'
+import type { Limits } from '../core/limits.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { drainMicrotasks, handleRejections } from './drain.ts'
+import { FlowPromise } from './flow-promise.ts'
+import type { Draft, Request, StepCode } from './request.ts'
+import { cancelledError } from './settlement.ts'
+
+export type Ending =
+  | { readonly how: 'returned'; readonly value: unknown }
+  /** A step has failed, or the application has thrown one of its declared errors. */
+  | { readonly how: 'failed'; readonly error: unknown }
+  | { readonly how: 'continued'; readonly job: string; readonly payload: string }
+  | { readonly how: 'bug'; readonly error: unknown }
+
+const scopeKey = Symbol('settee.workflowScope')
+type ScopedContext = RequestContext & {
+  readonly [scopeKey]?: { readonly execution: Execution; readonly isCleanUp: boolean }
+}
+
+/** Code that keeps catching refusals is stopped after this many, or after this many turns with one. */
+const maxRefusals = 200_000
+const maxRefusingTurns = 16
+const foreignAwaitMessage =
+  'the function awaits something that does not come from `flow`, such as a timer or a request; move it into a step'
+
+export class Execution {
+  /** The operations that have not ended, by key. */
+  readonly open = new Map<string, Request>()
+  /** The keys of the open operations that the code may be waiting for. */
+  readonly awaited = new Set<string>()
+  /** The steps that have a compensation, by key. */
+  readonly compensable = new Map<string, StepCode>()
+  readonly patches = new Map<string, boolean>()
+  /** What the code has done in this turn. */
+  requests: Request[] = []
+  newPatches: string[] = []
+  ending: Ending | undefined
+  cancellation: EntryOf<'cancel'> | undefined
+  /** Whether the history already has this turn. */
+  isReplaying = false
+  /** Whether the outcome of this turn was read from storage, so that `flow.log` omits its lines. */
+  isSilent = true
+  now = 0
+  /** The size of the values that the code has received, in characters. */
+  receivedLength = 0
+  customStatus: string | undefined
+  /** Called when the code waits again for an operation that may have been dormant. */
+  onAwait: (key: string) => void = () => {}
+  readonly #limits: Limits
+  readonly #counts = new Map<string, number>()
+  readonly #issuedErrors = new WeakSet<object>()
+  #operationCount = 0
+  #isInTurn = false
+  #stopHandling: (() => void) | undefined
+  #limitError: Error | undefined
+  #mayUseReserve = false
+  #refusalCount = 0
+  #refusingTurns = 0
+
+  constructor(limits: Limits) {
+    this.#limits = limits
+  }
+
+  get isHalfFull(): boolean {
+    const { maxOperations, maxLength } = this.#limits
+    return 2 * this.#operationCount >= maxOperations || 2 * this.receivedLength >= maxLength
+  }
+
+  /** Calls `begin`, and waits until the code has nothing left to do. */
+  async runTurn(begin: () => void): Promise<void> {
+    const refusalCount = this.#refusalCount
+    this.requests = []
+    this.newPatches = []
+    this.#isInTurn = true
+    try {
+      begin()
+      await drainMicrotasks()
+    } finally {
+      this.#isInTurn = false
+      this.#stopHandling?.()
+      this.#stopHandling = undefined
+    }
+    if (this.#refusalCount > refusalCount) this.#refusingTurns++
+    if (this.ending === undefined && !this.#isWaiting()) this.#endAsBug(foreignAwaitMessage)
+  }
+
+  /** The function keeps the trace and the baggage, but no transaction and no unit of work. */
+  start(run: () => Promise<unknown>): void {
+    const { span, baggage } = currentContext()
+    const context = { ...(span && { span }), ...(baggage && { baggage }) }
+    void this.#inScope(context, false, async () => {
+      try {
+        this.end({ how: 'returned', value: await run() })
+      } catch (error) {
+        this.end({ how: this.#isFailure(error) ? 'failed' : 'bug', error })
+      }
+    })
+  }
+
+  cleanUp<Result>(run: () => Result): Result {
+    return this.#inScope(currentContext(), true, run)
+  }
+
+  end(ending: Ending): void {
+    if (this.#isInTurn) this.ending ??= ending
+    else this.#endAsBug(foreignAwaitMessage)
+  }
+
+  /**
+   * Returns false if the call must have no effect, because the function has ended.
+   * @throws SETTEE_WORKFLOW_BAD_OPTION inside a step.
+   */
+  admit(method: string): boolean {
+    if (currentContext()[currentWork] !== undefined) {
+      const message = `flow.${method}() was called inside a step; call it in the workflow's function, or use a child workflow`
+      throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', message, { details: { isNested: true } })
+    }
+    if (!this.#isInTurn) this.#endAsBug(foreignAwaitMessage)
+    return this.ending === undefined
+  }
+
+  request(draft: Draft): Promise<unknown> {
+    const isCleanUp = (currentContext() as ScopedContext)[scopeKey]?.isCleanUp === true
+    const refusal = this.#findRefusal(draft, isCleanUp)
+    if (refusal !== undefined) return this.refuse(refusal)
+    const count = (this.#counts.get(draft.label) ?? 0) + 1
+    const key = `${draft.label}#${count}`
+    const promise = new FlowPromise(() => this.#onSubscribe(key))
+    const request = { key, draft, isCleanUp, promise }
+    this.#counts.set(draft.label, count)
+    this.#operationCount++
+    this.open.set(key, request)
+    this.requests.push(request)
+    if (draft.step?.compensate !== undefined) this.compensable.set(key, draft.step)
+    return promise
+  }
+
+  /** Rejects without an entry. The reason must be the same in every replay. */
+  refuse(error: Error): Promise<never> {
+    const promise = new FlowPromise<never>(() => {})
+    if (++this.#refusalCount <= maxRefusals && this.#refusingTurns < maxRefusingTurns)
+      this.reject(promise, error)
+    else this.ending ??= { how: 'failed', error }
+    return promise
+  }
+
+  reject(promise: Pick<FlowPromise, 'fail'>, error: Error): void {
+    this.#issuedErrors.add(error)
+    const isOwn = () => (currentContext() as ScopedContext)[scopeKey]?.execution === this
+    this.#stopHandling ??= handleRejections(isOwn)
+    promise.fail(error)
+  }
+
+  take(key: string): Request | undefined {
+    const request = this.open.get(key)
+    this.open.delete(key)
+    this.awaited.delete(key)
+    return request
+  }
+
+  /** Iterates over the keys of the operations that the code is waiting for. */
+  *awaitedKeys(): Generator<string> {
+    for (const key of this.awaited) {
+      if (this.open.get(key)!.promise.isAwaited) yield key
+      else this.awaited.delete(key)
+    }
+  }
+
+  #isWaiting(): boolean {
+    return this.awaitedKeys().next().done !== true
+  }
+
+  #onSubscribe(key: string): void {
+    if (!this.open.has(key)) return
+    this.awaited.add(key)
+    this.onAwait(key)
+  }
+
+  #findRefusal({ begin }: Draft, isCleanUp: boolean): Error | undefined {
+    if (this.cancellation !== undefined) {
+      const waits = begin.kind === 'sleep' || begin.kind === 'wait' || begin.kind === 'child'
+      if (begin.isPivot === true || (waits && !isCleanUp)) return cancelledError(this.cancellation)
+    }
+    const { maxOperations, reservedOperations } = this.#limits
+    const limit = maxOperations + (this.#mayUseReserve ? reservedOperations : 0)
+    if (this.#operationCount < limit) return undefined
+    // The reserve is for the code that reacts to the error, not for the rest of a fan-out.
+    if (this.#limitError === undefined) queueMicrotask(() => (this.#mayUseReserve = true))
+    return (this.#limitError ??= workflowError(
+      'SETTEE_WORKFLOW_TOO_LARGE',
+      `the workflow has reached its limit of ${maxOperations} operations; use flow.continueAsNew() or child workflows`,
+    ))
+  }
+
+  #inScope<Result>(context: RequestContext, isCleanUp: boolean, run: () => Result): Result {
+    const scoped: ScopedContext = { ...context, [scopeKey]: { execution: this, isCleanUp } }
+    return callWithContext(scoped, run)
+  }
+
+  #isFailure(thrown: unknown): boolean {
+    return errorsWithin(thrown)
+      .keys()
+      .some((error) => {
+        if (this.#issuedErrors.has(error as object)) return true
+        if (!isSetteeError(error)) return false
+        return error.code === 'SETTEE_SAGA_REFUSED' || !error.code.startsWith('SETTEE_')
+      })
+  }
+
+  #endAsBug(message: string): void {
+    this.ending ??= { how: 'bug', error: badOption(message) }
+  }
+}
+
+export function describeThrown(error: unknown): string {
+  return describeError(error, 500)
+}

@@ -1,0 +1,133 @@
+/** Builds `flow`, the first argument of a workflow's function. */
+import { hash } from 'node:crypto'
+import { currentContext, currentWork, isSetteeError, type Random } from '@settee/kit/internal'
+import type { SagaEvent } from '@settee/saga/internal'
+import type { Flow } from '../client/flow-types.ts'
+import type { Workflow } from '../client/workflow-types.ts'
+import { badOption } from '../errors.ts'
+import { jobNameOf } from '../job.ts'
+import { encodeInput, encodeValue } from '../values.ts'
+import * as drafts from './drafts.ts'
+import type { Execution } from './execution.ts'
+import type { Draft, Identity, WaitCode } from './request.ts'
+import { cancelledError } from './settlement.ts'
+
+export interface FlowOptions {
+  readonly workflow: Workflow
+  readonly identity: Identity
+  /** For the jitter of retries. */
+  readonly random: Random
+  readonly log: Flow['log']
+}
+
+type WaitOptions = { readonly timeoutMs?: number }
+/** The methods without their type parameters, which only the workflow's code needs. */
+type UntypedFlow = { readonly [Key in keyof Flow]: unknown }
+
+const maxStatusLength = 1024
+const never = (): Promise<never> => new Promise(() => {})
+
+/** @param seed makes `random` and `uuid` the same in every replay. */
+export function createFlow(execution: Execution, options: FlowOptions, seed: string): UntypedFlow {
+  const request = (method: string, draft: () => Draft): Promise<unknown> =>
+    attempt(execution, method, () => execution.request(draft()))
+  const wait = (method: string, code: WaitCode, waitOptions: WaitOptions = {}) =>
+    request(method, () => drafts.draftWait(code, waitOptions))
+  let drawCount = 0
+  const draw = (method: string): string => {
+    execution.admit(method)
+    return hash('sha256', JSON.stringify([options.identity, seed, drawCount++]))
+  }
+  const methods: Omit<Flow<unknown>, 'step' | 'waitFor' | 'waitForAny' | 'shouldContinueAsNew'> = {
+    id: options.identity.id,
+    sleep: (ms) => request('sleep', () => drafts.draftSleep(ms)) as never,
+    sleepUntil: (time) => request('sleepUntil', () => drafts.draftSleepUntil(time)) as never,
+    child: (workflow, input, child = {}) =>
+      request('child', () => drafts.draftStart('child', workflow, input, child)) as never,
+    start: (workflow, input, child = {}) =>
+      request('start', () => drafts.draftStart('start', workflow, input, child)) as never,
+    signal: (...all) => request('signal', () => drafts.draftSignal(...all)) as never,
+    continueAsNew: (input, { version = options.workflow.version } = {}) =>
+      continueAsNew(execution, { name: options.workflow.name, version: String(version) }, input),
+    patched: (name) => isPatched(execution, name),
+    cleanUp: (run) => (execution.admit('cleanUp') ? execution.cleanUp(run) : never()),
+    setStatus: (value) => setStatus(execution, value),
+    now: () => new Date(execution.now),
+    random: () => Number.parseInt(draw('random').slice(0, 13), 16) / 2 ** 52,
+    uuid: () => formatUuid(draw('uuid')),
+    log: (message, fields) => {
+      if (!execution.isSilent || currentContext()[currentWork]) options.log(message, fields)
+    },
+  }
+  return {
+    ...methods,
+    step: (name: string, run: () => unknown, stepOptions = {}) =>
+      request('step', () => drafts.draftStep(name, run, stepOptions, options.random)),
+    waitFor: (event: SagaEvent<unknown>, waitOptions?: WaitOptions) => {
+      const present: WaitCode['present'] = (_, value) => (waitOptions ? { value } : value)
+      return wait('waitFor', { events: [['', event]], present }, waitOptions)
+    },
+    waitForAny: (events: Record<string, SagaEvent<unknown>>, waitOptions?: WaitOptions) => {
+      const present: WaitCode['present'] = (event, value) => ({ event, value })
+      return wait('waitForAny', { events: Object.entries(events), present }, waitOptions)
+    },
+    get shouldContinueAsNew() {
+      return execution.isHalfFull
+    },
+  }
+}
+
+/** A value beyond its limit fails the operation. Any other invalid argument is a bug, and throws. */
+function attempt<Result>(
+  execution: Execution,
+  method: string,
+  begin: () => Promise<Result>,
+): Promise<Result> {
+  if (!execution.admit(method)) return never()
+  try {
+    return begin()
+  } catch (error) {
+    if (isSetteeError(error, 'SETTEE_WORKFLOW_TOO_LARGE')) return execution.refuse(error)
+    throw error
+  }
+}
+
+function continueAsNew(
+  execution: Execution,
+  next: Pick<Workflow, 'name' | 'version'>,
+  input: unknown,
+): Promise<never> {
+  return attempt(execution, 'continueAsNew', () => {
+    if (!/^[\w.-]{1,32}$/.test(next.version))
+      throw badOption(`version must be 1 to 32 letters, digits or _ . -, not "${next.version}"`)
+    if (execution.cancellation !== undefined)
+      return execution.refuse(cancelledError(execution.cancellation))
+    execution.end({ how: 'continued', job: jobNameOf(next), payload: encodeInput(input) })
+    return never()
+  })
+}
+
+/** The first answer for a name holds for the rest of the generation. */
+function isPatched(execution: Execution, name: string): boolean {
+  execution.admit('patched')
+  drafts.checkName('a patch', name)
+  if (!execution.patches.has(name)) {
+    execution.patches.set(name, !execution.isReplaying)
+    if (!execution.isReplaying) execution.newPatches.push(name)
+  }
+  return execution.patches.get(name)!
+}
+
+function setStatus(execution: Execution, value: unknown): void {
+  if (!execution.admit('setStatus')) return
+  const text = encodeValue(value, 'the status')
+  if (text !== undefined && text.length > maxStatusLength)
+    throw badOption(`the status has ${text.length} characters, and may have ${maxStatusLength}`)
+  execution.customStatus = text
+}
+
+/** Version 4, variant 1. */
+function formatUuid(hex: string): string {
+  const variant = '89ab'[Number.parseInt(hex[16]!, 16) % 4]
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`
+}

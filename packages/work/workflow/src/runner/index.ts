@@ -1,0 +1,115 @@
+/** The engine's two entry points: running a workflow's firing, and checking code against a history. */
+import { hash53, isSetteeError, systemRandom } from '@settee/kit/internal'
+import type { Attempt, StoredSignal } from '@settee/scheduler/internal/durable'
+import type { LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import type { Workflow } from '../client/workflow-types.ts'
+import { defaultLimits, type Limits } from '../core/limits.ts'
+import type { Problem } from '../core/summary.ts'
+import { HistoryChannel, type ChannelOptions } from './history-channel.ts'
+import { InstanceCache } from './instance-cache.ts'
+import { Instance, type InstanceOptions } from './instance.ts'
+import { faultPauseMs, Run } from './run.ts'
+import { StepCalls, type StepCallsOptions } from './step-calls.ts'
+
+export interface RunnerOptions extends ChannelOptions, StepCallsOptions {
+  readonly workflow: Workflow
+  readonly isDraining: () => boolean
+  /** The version of the application. */
+  readonly release?: string
+  /** For tests: fails a workflow whose function does something else when it runs again. */
+  readonly replaysEveryStep?: boolean
+  readonly limits?: Partial<Limits> | undefined
+}
+
+export interface StoredHistory {
+  readonly id: string
+  readonly generation: number
+  readonly payload: string
+  readonly entries: readonly string[]
+  readonly signals: readonly StoredSignal[]
+}
+
+/** The returned function leaves the attempt's last checkpoint in `attempt.checkpoint`. */
+export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) => Promise<void> {
+  const { workflow, clock, release = '', replaysEveryStep = false } = runnerOptions
+  const code = hash53(release + String(workflow.run))
+  const limits = { ...defaultLimits, ...runnerOptions.limits }
+  const options = { ...runnerOptions, code, limits, replaysEveryStep }
+  const cache = new InstanceCache()
+  const startedMs = clock.monotonic()
+  let startedAt: number | undefined
+  return async (attempt) => {
+    const { firingId, at, signalCount, entryCount } = attempt.start.history!
+    startedAt ??= at - Math.ceil(attempt.startMs - startedMs)
+    const channel = new HistoryChannel(options, attempt)
+    let instance: Instance
+    try {
+      const resumed = cache.has(firingId) ? await cache.resume(channel) : undefined
+      instance = resumed ?? (await loadInstance(options, channel))
+    } catch (error) {
+      const trouble = JSON.stringify(problemWithFormat(error))
+      const wakeAt = channel.now + faultPauseMs
+      const checkpoint = { from: entryCount, entries: [], seen: signalCount, wakeAt, trouble }
+      attempt.checkpoint = checkpoint satisfies LongCheckpoint
+      return
+    }
+    const calls = new StepCalls(options, attempt, instance.identity, { code, startedAt })
+    attempt.checkpoint = await new Run(options, channel, instance, calls).run()
+    cache.put(firingId, instance)
+  }
+}
+
+/** Returns what would stop `workflow` from continuing the history. Calls no step and stores nothing. */
+export async function checkHistory(
+  workflow: Workflow,
+  { id, generation, payload, entries, signals }: StoredHistory,
+): Promise<Problem | undefined> {
+  const options = {
+    workflow,
+    random: systemRandom,
+    limits: defaultLimits,
+    replaysEveryStep: false,
+    code: 0,
+  }
+  const instance = new Instance(options, { name: workflow.name, id, generation }, payload)
+  instance.driver = { now: 0, confirmedAt: 0, trace: '', log: () => {} }
+  instance.addSignals(signals)
+  try {
+    await instance.load(entries)
+  } catch (error) {
+    return problemWithFormat(error)
+  }
+  // A failure after a pivot is the state of the workflow, and says nothing about the code.
+  return instance.fault?.kind === 'step'
+    ? undefined
+    : (instance.fault ?? findLostCompensation(instance))
+}
+
+function findLostCompensation(instance: Instance): Problem | undefined {
+  if (instance.history.finish !== undefined) return undefined
+  for (const operation of instance.history.operations.values()) {
+    const { key, begin, mayHaveEffect, isUndone } = operation
+    if (!begin.hasCompensation || !mayHaveEffect || isUndone || instance.hasCompensation(operation))
+      continue
+    const sentence = `step "${key}" may have taken effect, but the code has no compensation for it any more`
+    return { key, kind: 'mismatch', sentence }
+  }
+  return undefined
+}
+
+async function loadInstance(options: InstanceOptions, channel: HistoryChannel): Promise<Instance> {
+  const { key: id, payload, history } = channel.attempt.start
+  const identity = { name: options.workflow.name, id, generation: history!.generation }
+  const { entries, signals } = await channel.load(0, 0)
+  const instance = new Instance(options, identity, payload)
+  instance.driver = channel
+  instance.addSignals(signals)
+  await instance.load(entries)
+  return instance
+}
+
+/** Rethrows any other error. */
+function problemWithFormat(error: unknown): Problem {
+  if (!isSetteeError(error, 'SETTEE_FORMAT_NEWER')) throw error
+  return { key: '', kind: 'format', sentence: error.message }
+}

@@ -1,0 +1,319 @@
+/**
+ * One generation of a workflow in a worker's memory: its history, its function and its decider. It
+ * does no I/O, and can outlive the attempt that has loaded it.
+ */
+import type { LogFields, Random } from '@settee/kit/internal'
+import { retryPolicy } from '@settee/saga/internal/step'
+import type { StoredSignal } from '@settee/scheduler/internal/durable'
+import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Workflow } from '../client/workflow-types.ts'
+import type { Host } from '../core/agenda.ts'
+import { Decider } from '../core/decider.ts'
+import { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
+import type { Entry, EntryData, Signal } from '../core/entries.ts'
+import { History } from '../core/history.ts'
+import type { Limits } from '../core/limits.ts'
+import type { Match } from '../core/mailbox.ts'
+import type { Operation } from '../core/operation.ts'
+import { findInvalidEvents, summarize } from '../core/reports.ts'
+import type { Problem, Summary } from '../core/summary.ts'
+import { badOption } from '../errors.ts'
+import { encodeValue, readSignal } from '../values.ts'
+import { beginOf, effectOfBegin, effectOfCancel, tagPrefixOf } from './effects.ts'
+import { closeWithError, judgeEnding } from './endings.ts'
+import { Replay } from './replay.ts'
+import type { Identity, Request, StepCode } from './request.ts'
+import { Unsaved } from './unsaved.ts'
+import { validate, validateInput } from './validation.ts'
+
+export interface InstanceOptions {
+  readonly workflow: Workflow
+  readonly random: Random
+  readonly limits: Limits
+  readonly replaysEveryStep: boolean
+  /** The hash of the release. */
+  readonly code: number
+}
+
+/** The attempt that is advancing an instance. */
+export interface Driver {
+  readonly now: number
+  readonly confirmedAt: number
+  readonly trace: string
+  log(level: 'info' | 'warn', message: unknown, fields?: LogFields): void
+}
+
+/** A step or compensation whose `attempt` entry has been added. */
+export interface Call {
+  readonly key: string
+  readonly operation: Operation
+  readonly code: StepCode
+}
+
+/** Beyond this length of the script, `replaysEveryStep` replays only when the length has doubled. */
+const maxAlwaysReplayed = 200
+
+export class Instance implements Host {
+  readonly identity: Identity
+  readonly tagPrefix: string
+  readonly history = new History()
+  readonly signals: Signal[] = []
+  readonly running = new Set<string>()
+  readonly unsaved = new Unsaved()
+  readonly retryPolicy = retryPolicy
+  driver!: Driver
+  calls: Call[] = []
+  signalsLength = 0
+  readonly #options: InstanceOptions
+  readonly #payload: string
+  /** The waits that the mailbox has dropped. */
+  readonly #dormant = new Set<Operation>()
+  #replay!: Replay
+  #decider!: Decider
+  /** Why the function's end does not close the workflow. */
+  #obstacle: Problem | undefined
+  #checkedLength = 0
+
+  constructor(options: InstanceOptions, identity: Identity, payload: string) {
+    this.#options = options
+    this.identity = identity
+    this.tagPrefix = tagPrefixOf(identity)
+    this.#payload = payload
+    this.#restart()
+  }
+
+  get payloadLength(): number {
+    return this.#payload.length
+  }
+
+  get savedCount(): number {
+    return this.unsaved.savedCount
+  }
+
+  get isBlocked(): boolean {
+    return this.#replay.execution.ending !== undefined && this.history.close === undefined
+  }
+
+  /** A problem that a deployment may solve. The function is then run again from its start. */
+  get fault(): Problem | undefined {
+    return this.#replay.mismatch ?? (this.isBlocked ? this.#obstacle : undefined)
+  }
+
+  get problem(): Problem | undefined {
+    return this.fault ?? this.#decider.problem ?? findInvalidEvents(this.#decider)
+  }
+
+  get wakeAt(): number {
+    return this.#replay.mismatch === undefined ? this.#decider.wakeAt : Infinity
+  }
+
+  /** Whether there is more to do at once, after a save or in another process. */
+  get hasWork(): boolean {
+    return this.#decider.needsSave || this.#decider.steps.hasReady
+  }
+
+  get needsSave(): boolean {
+    return this.#decider.needsSave
+  }
+
+  /** Undefined if the code does not fit the history, because it could not say what it waits for. */
+  summarize(): Summary | undefined {
+    const { execution, mismatch } = this.#replay
+    if (mismatch !== undefined) return undefined
+    const awaited = execution.awaitedKeys().flatMap((key) => {
+      const operation = this.history.operations.get(key)
+      return operation === undefined ? [] : [operation]
+    })
+    return summarize(this, this.#decider, awaited, execution.customStatus)
+  }
+
+  addSignals(signals: readonly StoredSignal[]): void {
+    for (const signal of signals) {
+      this.signals.push(readSignal(signal))
+      this.signalsLength += signal.text.length
+    }
+  }
+
+  /**
+   * Adds entries that were read from the control plane, and replays them. Their signals must be
+   * known. Returns false if the code does not fit them.
+   * @throws SETTEE_FORMAT_NEWER.
+   */
+  async load(texts: readonly string[]): Promise<boolean> {
+    if (texts.length === 0) return true
+    const { rewindCount } = this.history
+    for (const text of texts) {
+      this.history.add(readEntry(text))
+      this.unsaved.addSaved(text)
+    }
+    if (this.history.rewindCount > rewindCount) this.#restart()
+    else this.#decider = new Decider(this)
+    if (this.#needsCode) await this.#runCode(true)
+    return this.#replay.mismatch === undefined
+  }
+
+  onSaved(): void {
+    this.#decider.onSaved()
+  }
+
+  /** Decides and runs the function until the workflow has to wait. Fills `calls`. */
+  async advance(mayCall: boolean): Promise<void> {
+    const { history } = this
+    if (history.entryCount === 0) await this.#start()
+    for (;;) {
+      if (this.#replay.isBehind && this.#needsCode) await this.#runCode(false)
+      if (this.#replay.mismatch !== undefined) return
+      if (this.isBlocked) this.#record([])
+      const decision = this.#decider.decide(this.driver.confirmedAt)
+      if (typeof decision === 'object') await this.#consume(decision)
+      else if (!decision && (!this.#isReplayDue() || (await this.#replaysEqually()))) break
+    }
+    if (mayCall) this.#decider.steps.startReady(this.#options.limits.maxRunningSteps)
+  }
+
+  add(data: EntryData): void {
+    const entry = { ...data, at: this.driver.now } as Entry
+    this.#apply(entry)
+    this.unsaved.push(writeRecord(entry), this.#effectOf(entry))
+  }
+
+  /** For an entry that was stored before it was applied, when nothing else was unsaved. */
+  addSaved(entry: Entry, text: string): void {
+    this.#apply(entry)
+    this.unsaved.addSaved(text)
+  }
+
+  call(operation: Operation, key: string): void {
+    const { open, compensable } = this.#replay.execution
+    const isUndo = key !== operation.key
+    const code = isUndo ? compensable.get(operation.key) : open.get(key)?.draft.step
+    const recordsCode = !isUndo && operation.begin.hasCompensation === true
+    this.add({ is: 'attempt', key, ...(recordsCode && { code: this.#options.code }) })
+    this.running.add(key)
+    this.calls.push({ key, operation, code: code! })
+  }
+
+  isDormant(wait: Operation): boolean {
+    if (this.#replay.execution.open.get(wait.key)?.promise.isDormant !== true) return false
+    this.#dormant.add(wait)
+    return true
+  }
+
+  hasCompensation({ key }: Operation): boolean {
+    return this.#replay.execution.compensable.has(key)
+  }
+
+  encode(value: unknown): string | undefined {
+    return encodeValue(value, 'the result of a step')
+  }
+
+  /** A workflow that has finished, or whose input was invalid, does not run its function. */
+  get #needsCode(): boolean {
+    const { finish, close, operations, discarded } = this.history
+    return finish === undefined && (close === undefined || operations.size + discarded.size > 0)
+  }
+
+  #apply(entry: Entry): void {
+    this.history.add(entry)
+    if (entry.is === 'outcome') this.running.delete(entry.key)
+    if (entry.is === 'rewind') this.#restart()
+    else this.#decider.onEntry(entry)
+  }
+
+  #effectOf(entry: Entry): Effect | undefined {
+    const { history, identity } = this
+    if (entry.is === 'cancelChild')
+      return effectOfCancel(history.find(entry.key)!, history, identity)
+    if (entry.is !== 'begin' || entry.target === undefined) return undefined
+    const { text } = this.#replay.execution.open.get(entry.key)!.draft.message!
+    const sender = { history, identity, trace: this.driver.trace }
+    return effectOfBegin(history.find(entry.key)!, text, sender)
+  }
+
+  #restart(): void {
+    this.#replay = this.#createReplay()
+    this.#decider = new Decider(this)
+    this.#dormant.clear()
+    this.#replay.execution.onAwait = (key) => {
+      const wait = this.history.operations.get(key)
+      if (wait !== undefined && this.#dormant.delete(wait)) this.#decider.mailbox.addWait(wait)
+    }
+  }
+
+  #createReplay(): Replay {
+    const { workflow, random, limits } = this.#options
+    const { history, signals, identity } = this
+    const log = (message: unknown, fields?: LogFields) => this.driver.log('info', message, fields)
+    const payload = this.#payload
+    return new Replay({ workflow, random, limits, history, signals, identity, payload, log })
+  }
+
+  async #start(): Promise<void> {
+    const { workflow, random } = this.#options
+    const { value, problem } = await validateInput(workflow, this.#payload)
+    const seed = random.u32().toString(36) + random.u32().toString(36)
+    this.add({ is: 'start', format: historyFormat, seed, value })
+    if (problem !== undefined)
+      this.add(closeWithError(badOption(`the input is invalid: ${problem}`)))
+  }
+
+  async #runCode(isSilent: boolean): Promise<void> {
+    const requests = await this.#replay.catchUp(isSilent)
+    if (this.#replay.mismatch === undefined && this.history.close === undefined)
+      this.#record(requests)
+  }
+
+  /** Records what the function has done in its last turn, unless that turn ends in an incident. */
+  #record(requests: readonly Request[]): void {
+    const { history, identity } = this
+    const { execution } = this.#replay
+    const { ending } = execution
+    const isForced = history.cancellation?.isForced === true
+    const verdict = isForced
+      ? ({ is: 'close', how: 'cancelled' } as const)
+      : ending && judgeEnding(ending, history)
+    if (ending?.how === 'bug' && this.#obstacle === undefined) this.driver.log('warn', ending.error)
+    if (verdict !== undefined && 'sentence' in verdict) {
+      this.#obstacle = verdict
+      return
+    }
+    for (const name of execution.newPatches.splice(0)) this.add({ is: 'patch', name })
+    for (const request of requests) this.add(beginOf(request, history, identity, this.driver.now))
+    if (verdict !== undefined) this.add(verdict)
+    this.#replay.skipToEnd()
+  }
+
+  /** Ends a wait with an event, unless the event's schema refuses the data. */
+  async #consume({ wait: { key }, index }: Match): Promise<void> {
+    const { event, value: data, by } = this.signals[index]!
+    const { events } = this.#replay.execution.open.get(key)!.draft.wait!
+    const { schema } = events.find(([, { name }]) => name === event)![1]
+    const { value, problem } = schema ? await validate(schema, data, by !== undefined) : {}
+    if (problem === undefined)
+      return this.add({ is: 'end', key, status: 'succeeded', signal: index, value })
+    const refusal = `the data of event "${event}" is invalid: ${problem}`
+    this.driver.log('warn', refusal)
+    if (by === undefined) this.#decider.mailbox.invalid.set(index, refusal)
+    else this.add({ is: 'processed', signal: index, refusal })
+  }
+
+  #isReplayDue(): boolean {
+    const { script, close } = this.history
+    if (!this.#options.replaysEveryStep || close !== undefined || this.isBlocked) return false
+    if (script.length <= maxAlwaysReplayed) return script.length !== this.#checkedLength
+    return script.length >= 2 * this.#checkedLength
+  }
+
+  /** Fails the workflow if a second run of the function differs, so that a test notices it. */
+  async #replaysEqually(): Promise<boolean> {
+    this.#checkedLength = this.history.script.length
+    const difference = await this.#createReplay().findDifference()
+    if (difference === undefined) return true
+    const error = badOption(
+      `workflow "${this.identity.name}" is not deterministic: ${difference}; use flow.now(), flow.random() or a step`,
+    )
+    this.driver.log('warn', error)
+    this.add(closeWithError(error))
+    return false
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * Feeds a history's script to the workflow's function, and compares what the function does in each
+ * turn with what is recorded. A new outcome takes the same way as one that was recorded long ago.
+ */
+import { setImmediate } from 'node:timers/promises'
+import type { EntryOf, Signal } from '../core/entries.ts'
+import type { History, ScriptEntry } from '../core/history.ts'
+import type { Limits } from '../core/limits.ts'
+import type { Problem } from '../core/summary.ts'
+import { decodeValue } from '../values.ts'
+import { describeThrown, Execution } from './execution.ts'
+import { createFlow, type FlowOptions } from './flow.ts'
+import type { Request } from './request.ts'
+import { errorOf, valueOf } from './settlement.ts'
+
+export interface ReplayOptions extends FlowOptions {
+  readonly history: History
+  readonly signals: readonly Signal[]
+  readonly payload: string
+  readonly limits: Limits
+}
+
+type Input = EntryOf<'start' | 'end' | 'cancel'>
+
+/** A long replay lets heartbeats and other work through after this many turns. */
+const turnsPerPause = 500
+
+export class Replay {
+  readonly execution: Execution
+  /** Set when the code does not fit the history. */
+  mismatch: Problem | undefined
+  readonly #options: ReplayOptions
+  #difference: string | undefined
+  #position = 0
+  #turnCount = 0
+  #unrecorded: readonly Request[] = []
+
+  constructor(options: ReplayOptions) {
+    this.#options = options
+    this.execution = new Execution(options.limits)
+  }
+
+  get isBehind(): boolean {
+    return this.mismatch === undefined && this.#position < this.#options.history.script.length
+  }
+
+  /** Runs the function to the end of the script. Returns the operations that it began beyond that. */
+  async catchUp(isSilent: boolean): Promise<readonly Request[]> {
+    this.execution.isSilent = isSilent
+    const { script } = this.#options.history
+    while (this.isBehind) {
+      const entry = script[this.#position++]!
+      if (entry.is === 'close' || (entry.is === 'cancel' && entry.isForced === true)) {
+        this.#unrecorded = []
+        this.#position = script.length
+      } else if (entry.is === 'begin' || entry.is === 'patch') {
+        this.#setMismatch(entry.is === 'begin' ? entry.key : entry.name)
+      } else if (this.#unrecorded.length > 0) this.#setMismatch(undefined)
+      else await this.#runTurn(entry)
+      if (++this.#turnCount % turnsPerPause === 0) await setImmediate()
+    }
+    return this.#unrecorded
+  }
+
+  /** Replays a history that the same code has just written. */
+  async findDifference(): Promise<string | undefined> {
+    const unrecorded = await this.catchUp(true)
+    if (this.mismatch === undefined && unrecorded.length > 0) this.#setMismatch(undefined)
+    return this.#difference
+  }
+
+  /** Call this when the result of {@link catchUp} has been added to the history. */
+  skipToEnd(): void {
+    this.#unrecorded = []
+    this.#position = this.#options.history.script.length
+  }
+
+  async #runTurn(input: Input): Promise<void> {
+    const { execution } = this
+    const { script } = this.#options.history
+    const begins: EntryOf<'begin'>[] = []
+    execution.isReplaying = this.#position < script.length
+    execution.now = Math.max(execution.now, input.at)
+    for (let next = script[this.#position]; isOutput(next); next = script[++this.#position]) {
+      if (next.is === 'begin') begins.push(next)
+      else execution.patches.set(next.name, true)
+    }
+    await execution.runTurn(() => this.#deliver(input))
+    if (begins.length === 0) this.#unrecorded = execution.requests
+    else this.#compare(begins)
+  }
+
+  #deliver(input: Input): void {
+    const { execution } = this
+    const { workflow, history, signals, payload } = this.#options
+    if (input.is === 'cancel') execution.cancellation = input
+    if (input.is === 'start') {
+      const flow = createFlow(execution, this.#options, input.seed) as never
+      const [value] = decodeValue(input.value ?? payload) as [never]
+      execution.start(() => workflow.run(flow, value))
+    }
+    if (input.is !== 'end') return
+    const request = execution.take(input.key)!
+    const operation = history.operations.get(input.key)!
+    const signal = input.signal === undefined ? undefined : signals[input.signal]
+    execution.receivedLength += signal?.length ?? operation.outcome?.value?.length ?? 0
+    if (input.status === 'succeeded' || input.status === 'timedOut')
+      request.promise.fulfil(valueOf(request, operation, signal))
+    else execution.reject(request.promise, errorOf(history, operation, signal))
+  }
+
+  /** The order within a turn does not matter. */
+  #compare(begins: readonly EntryOf<'begin'>[]): void {
+    const requests = new Map(this.execution.requests.map((request) => [request.key, request]))
+    const missing = begins.filter(({ key, kind, events }) => {
+      const begin = requests.get(key)?.draft.begin
+      const fits = begin?.kind === kind && begin.events?.join() === events?.join()
+      return !(fits && requests.delete(key))
+    })
+    this.#unrecorded = [...requests.values()]
+    if (missing.length > 0) this.#setMismatch(missing[0]!.key)
+  }
+
+  #setMismatch(recordedKey: string | undefined): void {
+    const { ending } = this.execution
+    const requestedKey = this.#unrecorded[0]?.key
+    let action = ending === undefined ? 'does not begin it' : 'ends'
+    if (requestedKey !== undefined) action = `begins "${requestedKey}"`
+    else if (ending !== undefined && 'error' in ending)
+      action = `fails: ${describeThrown(ending.error)}`
+    const recorded = recordedKey === undefined ? 'no new operation' : `"${recordedKey}"`
+    this.#difference = `the history has ${recorded} where the code ${action}`
+    this.mismatch = {
+      key: recordedKey ?? requestedKey!,
+      kind: 'mismatch',
+      sentence: `the code does not fit: ${this.#difference}; deploy the earlier code again, and use flow.patched() or a new version for the change`,
+    }
+  }
+}
+
+function isOutput(entry: ScriptEntry | undefined): entry is EntryOf<'begin' | 'patch'> {
+  return entry?.is === 'begin' || entry?.is === 'patch'
+}

@@ -1,0 +1,50 @@
+/** An operation as the workflow's code has requested it. */
+import type { SagaEvent, Step } from '@settee/saga/internal'
+import type { StepSettings } from '@settee/saga/internal/step'
+import type { Begin } from '../core/entries.ts'
+import type { FlowPromise } from './flow-promise.ts'
+
+export interface StepCode extends StepSettings {
+  readonly name: string
+  readonly run: (step: Step<unknown>) => unknown
+  readonly compensate: ((step: Step<unknown>, result: unknown) => unknown) | undefined
+}
+
+export interface WaitCode {
+  readonly events: readonly (readonly [key: string, event: SagaEvent<unknown>])[]
+  /** Builds what the code gets for the event with this key. */
+  readonly present: (key: string, value: unknown) => unknown
+}
+
+export interface Message {
+  readonly job: string
+  /** Undefined if the id of a new workflow is derived. */
+  readonly id: string | undefined
+  /** The payload or the signal. */
+  readonly text: string
+}
+
+export interface Draft {
+  /** With a counter, it gives the key. */
+  readonly label: string
+  readonly begin: Omit<Begin, 'is' | 'key' | 'target'>
+  /** Gives `begin.until` when the operation is recorded. */
+  readonly delayMs?: number | undefined
+  readonly step?: StepCode
+  readonly wait?: WaitCode
+  readonly message?: Message
+}
+
+export interface Request {
+  readonly key: string
+  readonly draft: Draft
+  readonly isCleanUp: boolean
+  readonly promise: FlowPromise
+}
+
+/** Identifies one generation of a workflow. */
+export interface Identity {
+  readonly name: string
+  readonly id: string
+  readonly generation: number
+}

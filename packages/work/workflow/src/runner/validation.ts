@@ -1,0 +1,33 @@
+/** Applies the schemas of a workflow's input and of its events. */
+import type { StandardSchema } from '@settee/kit/internal'
+import { checkEventData } from '@settee/saga/internal/step'
+import type { Workflow } from '../client/workflow-types.ts'
+import { decodeValue, encodeInput } from '../values.ts'
+
+export interface Validated {
+  /** The output of the schema in a list, if there is a schema. */
+  readonly value?: string | undefined
+  readonly problem?: string | undefined
+}
+
+/** @param isJson whether an operator may have typed the data. */
+export async function validate(
+  schema: StandardSchema<unknown>,
+  data: unknown,
+  isJson: boolean,
+): Promise<Validated> {
+  const checked = await checkEventData(schema, data, isJson, Infinity)
+  try {
+    return checked.problem === undefined ? { value: encodeInput(checked.value) } : checked
+  } catch {
+    return { problem: 'the output of the schema is too large to be stored' }
+  }
+}
+
+/** Omits the value if the schema has not changed the input. */
+export async function validateInput({ schema }: Workflow, payload: string): Promise<Validated> {
+  if (!/^(?:~?\[|z)/.test(payload)) return { problem: 'a workflow cannot be started as a job' }
+  if (schema === undefined) return {}
+  const validated = await validate(schema, (decodeValue(payload) as unknown[])[0], true)
+  return validated.value === payload ? {} : validated
+}
