@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defineTables, SqlRowStore, Tables } from '@settee/journal/internal/tables'
 import { timeLimitsMs } from '@settee/journal/internal/tables'
-import { rowSchema } from '@settee/journal/internal/tables-backup'
+import { decodePack, readPacks, rowSchema } from '@settee/journal/internal/tables-backup'
+import { openCopySession } from '../../src/server/engine/copy-session.ts'
 import type { Fence } from '../../src/core/engine.ts'
 import { openTableDatabase } from '../../src/server/engine/table-database.ts'
 import { JournalFixture } from './fixture.ts'
@@ -56,6 +57,22 @@ export function checkTables(url: string): void {
     await otherStore.put([rowOf(1)])
     await otherStore.remove([row])
     await assertStored(store, [row])
+  })
+
+  test('a copy sees the rows of one instant, in packs of a bounded size', async () => {
+    await using fixture = new JournalFixture(url)
+    const { store } = await openAsLeader(fixture)
+    const rows = [rowOf(0, 5 * 2 ** 20), ...Array.from({ length: 2100 }, (_, i) => rowOf(1, 9, i))]
+    await store.put(rows)
+    const { engine, query, beginSnapshot } = fixture.use(await openCopySession(fixture.url))
+    await beginSnapshot()
+    await engine.readLease(0)
+    await store.remove(rows.slice(0, 9))
+    await store.put([rowOf(2)])
+    const packs = await Array.fromAsync(readPacks(query, fixture.name))
+    assert.ok(packs.every(({ length }) => length < 3 * 2 ** 20))
+    const copied = packs.flatMap((pack) => decodePack(pack)!).map(({ bytes }) => bytes)
+    assert.ok(Buffer.concat(copied).equals(Buffer.concat(rows.map(({ bytes }) => bytes))))
   })
 
   test('open writes delay neither a read nor a takeover', async () => {

@@ -57,7 +57,8 @@ export const postgres: Dialect = {
     XX001: 'damaged',
     XX002: 'damaged',
   },
-  // The name keeps a large write from being terminated as that of a frozen node.
+  // The name keeps a large write from being terminated as that of a frozen node. A plan for a
+  // read is not cached, because it may have been made while the table was still small.
   setUpTables: (
     purpose,
     timeoutMs,
@@ -65,7 +66,7 @@ export const postgres: Dialect = {
     set_config('lock_timeout', '${timeoutMs}', false),
     set_config('statement_timeout', '${timeoutMs}', false),
     set_config('idle_in_transaction_session_timeout', '${timeoutMs}', false),
-    set_config('enable_bitmapscan', '${purpose === 'search' ? 'on' : 'off'}', false)`,
+    set_config('plan_cache_mode', '${purpose === 'write' ? 'auto' : 'force_custom_plan'}', false)`,
   beginSnapshot: ['BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'],
   selectEnd: (end, from) =>
     `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,
