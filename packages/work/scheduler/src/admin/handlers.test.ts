@@ -374,3 +374,17 @@ it('a payload that its worker cannot parse is refused immediately', async () => 
     await assert.rejects(ask(name, { job: 'pay', payload: '{id:1}' }), /not valid JSON/)
   await ask('add', { job: 'java', app: 'app', payload: 'any text' })
 })
+
+it('the jobs of sagas and workflows are not listed, and cannot be run, cancelled or rescheduled', async () => {
+  const { cluster, ask } = await open()
+  for (const kind of ['saga', 'workflow']) {
+    const job = `${kind}:order@1`
+    await cluster.addWorker(kind, { [job]: [{}, hang] })
+    await cluster.call(job)
+    const refusal = { message: new RegExp(`is a ${kind}\\b`) }
+    await assert.rejects(ask('run', { job }), refusal)
+    await assert.rejects(ask('cancel', { job, all: true }), refusal)
+    await assert.rejects(ask('edit', { job, cron: '0 2 * * *' }), refusal)
+  }
+  assert.doesNotMatch(JSON.stringify(await ask('list')), /order@1/)
+})

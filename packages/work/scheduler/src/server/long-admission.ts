@@ -61,6 +61,12 @@ export class LongAdmission {
     return `the histories of open workflows have ${usedBytes} bytes, and ${sizeBytes} more would exceed ${subject} of ${maxBytes}; let workflows end, or raise --job.max-history-size`
   }
 
+  /** Refusals keep the histories just below the limit for starts, so this has a margin of 1 %. */
+  describeShortage(): string {
+    const { maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = this.#scheduler.limits
+    return this.findMemoryShortage(overheadBytes.firing + Math.ceil(maxHistoryBytes / 100), 'start')
+  }
+
   /**
    * Returns why the job cannot take another firing, or an empty string if it can.
    *

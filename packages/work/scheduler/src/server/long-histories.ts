@@ -1,7 +1,7 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
 import { isSetteeError } from '@settee/kit/internal'
 import { longResults, type LongResult, type SignalContent } from '../core/long-commands.ts'
-import { isLong, overheadBytes } from '../core/long-memory.ts'
+import { isLong } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { judgeStart } from '../core/long-starts.ts'
 import { callName, idOfCall } from '../core/memory.ts'
@@ -161,10 +161,10 @@ export class LongHistories {
     return durables.find(job.name, key)
   }
 
-  /** Returns why the memory of long histories allows no start of this job, or an empty string. */
+  /** Returns why the memory of long histories is too full for starts of this job, or an empty string. */
   describeShortage(job: string): string {
     if (!hasLongHistory(job)) return ''
-    return this.#admission.findMemoryShortage(overheadBytes.firing, 'start')
+    return this.#admission.describeShortage()
   }
 
   /** Resolves the pending `outcome` requests, if the work of this firing has ended. */
