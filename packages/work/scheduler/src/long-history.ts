@@ -2,9 +2,10 @@
 import type { AppContext } from '@settee/boot/internal'
 import { linkOf } from './client/link.ts'
 import { LongLink } from './client/long-link.ts'
-import type { LongHistoryApi } from './protocol/long-history.ts'
+import type { LongHistoryApi } from './protocol/long-api.ts'
 
 export * from './protocol/long-history.ts'
+export type { LongHistoryApi }
 
 /** Uses the application's connection to the scheduler. */
 export function longHistoryOf(ctx: AppContext): LongHistoryApi {

@@ -5,17 +5,17 @@
  */
 import type { Run as Handled } from '../../src/client/run.ts'
 import { applyRecord } from '../../src/core/apply.ts'
-import type { Command, Kind, JournalRecord } from '../../src/core/commands.ts'
+import type { Command, JournalRecord } from '../../src/core/commands.ts'
 import { longCommandFields } from '../../src/core/long-commands.ts'
 import { isLong } from '../../src/core/long-memory.ts'
 import { State, type Firing, type Job, type Run } from '../../src/core/state.ts'
 import type { Call } from '../../src/protocol/worker-api.ts'
 import { AttemptModel } from './attempt-model.ts'
-import { LongModel } from './long-model.ts'
+import { LongModel, type AnyCommand } from './long-model.ts'
 import { isLive, TimeModel } from './time-model.ts'
 import type { World } from './world.ts'
 
-export type AnyCommand = { [One in Kind]: Command<One> }[Kind]
+export type { AnyCommand }
 
 /** The values that the handlers of a firing must receive. */
 interface Given {

@@ -2,11 +2,13 @@
  * Follows the attempts of firings with a long history. One command can change several of them, so
  * the auditor does not predict their phases; the workflow simulation checks what they do.
  */
+import type { Command, Kind } from '../../src/core/commands.ts'
 import { isLong, signalCountOf, sizeOfLong } from '../../src/core/long-memory.ts'
 import type { Run, State } from '../../src/core/state.ts'
 import type { AttemptModel } from './attempt-model.ts'
-import type { AnyCommand } from './auditor.ts'
 import type { World } from './world.ts'
+
+export type AnyCommand = { [One in Kind]: Command<One> }[Kind]
 
 export class LongModel {
   readonly #world: World

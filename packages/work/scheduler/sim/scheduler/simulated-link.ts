@@ -18,7 +18,7 @@ import type {
   Report,
 } from '../../src/protocol/worker-api.ts'
 import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
-import type { LongHistoryApi } from '../../src/protocol/long-history.ts'
+import type { LongHistoryApi } from '../../src/protocol/long-api.ts'
 import { Freezer } from '@settee/sim/freezer'
 import type { Incarnation, Machine } from './machine.ts'
 import type { World } from './world.ts'

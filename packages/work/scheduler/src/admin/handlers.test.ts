@@ -375,7 +375,7 @@ it('a payload that its worker cannot parse is refused immediately', async () => 
   await ask('add', { job: 'java', app: 'app', payload: 'any text' })
 })
 
-it('the jobs of sagas and workflows are not listed, and cannot be run, cancelled or rescheduled', async () => {
+it('the jobs of sagas and workflows are not listed, and cannot be run, cancelled or edited freely', async () => {
   const { cluster, ask } = await open()
   for (const kind of ['saga', 'workflow']) {
     const job = `${kind}:order@1`
@@ -384,7 +384,7 @@ it('the jobs of sagas and workflows are not listed, and cannot be run, cancelled
     const refusal = { message: new RegExp(`is a ${kind}\\b`) }
     await assert.rejects(ask('run', { job }), refusal)
     await assert.rejects(ask('cancel', { job, all: true }), refusal)
-    await assert.rejects(ask('edit', { job, cron: '0 2 * * *' }), refusal)
+    await assert.rejects(ask('edit', { job, maxAttempts: 1 }), refusal)
   }
   assert.doesNotMatch(JSON.stringify(await ask('list')), /order@1/)
 })

@@ -4,11 +4,12 @@ import type { Caller } from '@settee/bolt/internal'
 import { isSetteeError } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
+import type { LongHistoryApi } from '../protocol/long-api.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import { longExchanges } from '../protocol/long-frames.ts'
 import { stagedRef } from '../protocol/long-history.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint } from '../protocol/long-history.ts'
-import type { LongHistoryApi, LongReceipt } from '../protocol/long-history.ts'
+import type { LongReceipt } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 
 type Signal = Pick<SignalCall, 'signalId' | 'text'>

@@ -1,6 +1,6 @@
 /** The data of firings with a long history, and how it is counted; see protocol/long-history.ts. */
 import type { StoredSignal } from '../protocol/durable.ts'
-import type { Firing, LongFields, Memory, State } from './state.ts'
+import { LongState, type Firing, type LongFields, type Memory, type State } from './state.ts'
 
 export interface LongMemory extends Omit<Memory, keyof LongFields>, LongFields {
   /** The tag of the reply that the parent has yet to get. Empty if it expects none. */
@@ -16,27 +16,6 @@ export interface LongMemory extends Omit<Memory, keyof LongFields>, LongFields {
 
 export interface LongFiring extends Firing {
   readonly memory: LongMemory
-}
-
-/** Texts that a later command consumes, because they do not fit into it or into a branch. */
-export interface Staged {
-  /** 0 if the texts stay until they are consumed or unstaged. */
-  readonly expiresAt: number
-  readonly items: StoredSignal[]
-  sizeBytes: number
-}
-
-/** The part of the state that exists once a long history has been used. */
-export class LongState {
-  /** The size of all open long histories and staged texts. */
-  sizeBytes = 0
-  /** When a firing last ended whose entries the history of ended firings does not have. */
-  omittedAt = 0
-  readonly staged = new Map<string, Staged>()
-  /** The ended firings that have a large result, oldest first; see long-ended.ts. */
-  readonly largeResults = new Set<Firing>()
-  /** The children that the current command has ended. It is empty between commands. */
-  readonly endedChildren: LongFiring[] = []
 }
 
 /** What a firing, an entry, a signal and a signal id count in addition to their texts. */

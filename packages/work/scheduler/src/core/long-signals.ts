@@ -103,5 +103,5 @@ export function collectReplies(state: State, parent: LongFiring): void {
 export function replyToParents(state: State): void {
   const children = state.long?.endedChildren
   if (children === undefined || children.length === 0) return
-  for (const child of children.splice(0)) replyToParent(state, child)
+  for (const child of children.splice(0)) replyToParent(state, child as LongFiring)
 }

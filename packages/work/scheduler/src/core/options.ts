@@ -214,7 +214,7 @@ function checkDurable(name: string, timing: Timing, { shards, overlap, next }: P
     throw badOption('next can name only jobs; start a saga from the handler')
   if (name.includes('@') && (hasSchedule(timing) || shards !== 1 || overlap !== 'beside')) {
     throw badOption(
-      `"${name}" is a saga and cannot have a schedule, shards or overlap; start it from a job`,
+      `"${name}" is a saga or workflow and cannot have a schedule, shards or overlap; start it from a job`,
     )
   }
 }

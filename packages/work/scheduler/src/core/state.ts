@@ -10,7 +10,6 @@
 import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit/internal'
 import type { StoredSignal } from '../protocol/durable.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
-import type { LongState } from './long-memory.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { Timing } from './timing.ts'
 
@@ -180,6 +179,27 @@ export interface Observer {
   onRun(run: Run): void
   /** A firing with a long history has a new signal. */
   onSignal?(firing: Firing): void
+}
+
+/** Texts that a later command consumes, because they do not fit into it or into a branch. */
+interface Staged {
+  /** 0 if the texts stay until they are consumed or unstaged. */
+  readonly expiresAt: number
+  readonly items: StoredSignal[]
+  sizeBytes: number
+}
+
+/** The part of the state that exists once a long history has been used. */
+export class LongState {
+  /** The size of all open long histories and staged texts. */
+  sizeBytes = 0
+  /** When a firing last ended whose entries the history of ended firings does not have. */
+  omittedAt = 0
+  readonly staged = new Map<string, Staged>()
+  /** The ended firings that have a large result, oldest first; see long-ended.ts. */
+  readonly largeResults = new Set<Firing>()
+  /** The children that the current command has ended. It is empty between commands. */
+  readonly endedChildren: Firing[] = []
 }
 
 const recentCallCount = 500_000

@@ -4,7 +4,6 @@
  * a checkpoint can start or signal other firings in the same command. The scheduler parses no entry.
  */
 import type { Checkpoint, Receipt, SignalCall, StoredSignal } from './durable.ts'
-import type { Call, EnqueueVerdict } from './worker-api.ts'
 
 /** A firing has a long history if the name of its job has this prefix. */
 export const longHistoryPrefix = 'workflow:'
@@ -25,38 +24,6 @@ export function hasLongHistory(job: string): boolean {
 /** Returns what `launch` and `signal` accept in place of a text that was staged under this id. */
 export function stagedRef(stageId: string): string {
   return stagedPrefix + stageId
-}
-
-export interface LongHistoryApi {
-  /**
-   * Like `enqueue`, with a payload of up to {@link maxRecordBytes}. `signal` is stored in the same
-   * command, whether the firing is new or open. If the firing has ended, a call with a signal throws
-   * SETTEE_JOB_CONFLICT. Throws SETTEE_JOB_REFUSED if a node is of release 0.2.0 or older.
-   */
-  launch(call: Call, signal?: Pick<SignalCall, 'signalId' | 'text'>): Promise<EnqueueVerdict>
-  /**
-   * Like `save`. The effects apply with the entries, and not again if the request is repeated, so a
-   * checkpoint with effects must have an entry. The receipt has the first page of unseen signals.
-   * Throws SETTEE_JOB_TOO_LARGE if this history or all histories together are at their limit, in
-   * which case nothing was stored and the attempt continues.
-   */
-  append(token: number, checkpoint: LongCheckpoint): Promise<LongReceipt | undefined>
-  /** Returns the entries and signals from these indexes on. Undefined if the run was lost. */
-  read(token: number, entryIndex: number, signalIndex: number): Promise<HistoryPage | undefined>
-  /**
-   * Resolves as soon as the firing has more than `seen` signals, and otherwise after a few seconds.
-   * Undefined if the run was lost. It writes nothing.
-   */
-  listen(token: number, seen: number): Promise<LongReceipt | undefined>
-  /** Like `watch`, but returns only the result, and follows the firing across `continue`. */
-  outcome(job: string, id: string): Promise<FiringOutcome | undefined>
-  /**
-   * Stores a text for a later `launch` or `signal` of any version of `job`; see {@link stagedRef}.
-   * The text stays until such a call is accepted, or until `unstage`.
-   */
-  stage(job: string, stageId: string, text: string): Promise<void>
-  /** Removes a staged text. A later `stage` with this id throws SETTEE_JOB_CONFLICT. */
-  unstage(job: string, stageId: string): Promise<void>
 }
 
 /** A checkpoint, for `append` and for the outcome of an attempt. */
