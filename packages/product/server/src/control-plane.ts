@@ -6,6 +6,7 @@ import { config } from '@settee/config/internal/module'
 import { kv } from '@settee/kv/internal/module'
 import { scheduler } from '@settee/scheduler/internal/module'
 import { saga } from '@settee/saga/internal/module'
+import { workflow } from '@settee/workflow/internal/module'
 import { cluster } from '@settee/cluster/internal/module'
 import { xxl } from '@settee/scheduler/internal/xxl'
 import { consoleDir } from '@settee/console/internal'
@@ -64,6 +65,7 @@ export const services: readonly Module[] = [
   scheduler,
   xxl,
   saga,
+  workflow,
   sharding,
   state,
   kv,
@@ -87,6 +89,7 @@ const otherServices = new Set([
   scheduler,
   xxl,
   saga,
+  workflow,
   sharding,
   state,
   kv,

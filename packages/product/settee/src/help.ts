@@ -12,7 +12,7 @@ const groups = ['Run', 'Inspect', 'Maintain'] as const
 
 /** The nouns by topic, for the short help. A noun that is missing here is listed under `Other`. */
 const topics: Readonly<Record<string, readonly string[]>> = {
-  Transactions: ['tx', 'saga'],
+  Transactions: ['tx', 'saga', 'workflow'],
   'Messages and jobs': ['mq', 'job'],
   'Stored data': ['state', 'kv', 'sharding'],
   'Your services': ['application', 'registry', 'config', 'guard', 'access'],

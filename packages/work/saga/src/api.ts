@@ -16,8 +16,8 @@ export const endings = ['succeeded', 'compensated', 'failed', 'abandoned'] as co
 export const groups = ['stuck', 'open', ...endings] as const
 export type Group = (typeof groups)[number]
 
-export const DefinitionView = v.object({
-  saga: string,
+/** What the versions of sagas and of workflows share. */
+export const versionFields = {
   version: string,
   /** The application that orchestrates the saga; empty if none has declared it. */
   app: string,
@@ -25,7 +25,8 @@ export const DefinitionView = v.object({
   isPaused: boolean,
   /** Number of sagas per group. Only the last few thousand ended sagas are counted. */
   counts: v.record(string, number),
-})
+}
+export const DefinitionView = v.object({ saga: string, ...versionFields })
 export type DefinitionView = ShownBy<typeof DefinitionView>
 
 /** A state of a definition, identified by `flow + name`. Each flow lists its start state first. */
@@ -64,6 +65,12 @@ export type Drawing = ShownBy<typeof Drawing>
 // prettier-ignore
 const status = v.picklist(['dead', 'troubled', 'queued', 'running', 'resting', 'compensating', 'unreadable', ...endings])
 
+/** What the waits of sagas and of workflows share. */
+export const waitFields = { step: string, event: string, since: number, until: instant }
+export type WaitView = Omit<SagaView['waits'][number], 'kind'> & {
+  readonly kind: SagaView['waits'][number]['kind'] | 'child'
+}
+
 export const SagaView = v.object({
   saga: string,
   version: string,
@@ -86,11 +93,8 @@ export const SagaView = v.object({
    */
   waits: v.array(
     v.object({
-      step: string,
+      ...waitFields,
       kind: v.picklist(['call', 'retry', 'sleep', 'event', 'person']),
-      event: string,
-      since: number,
-      until: instant,
     }),
   ),
 })
@@ -161,6 +165,13 @@ const saga = text('Name of the saga, as NAME or NAME@VERSION.')
 const ofSaga = { saga, id: text('Id of the saga, usually a business key.') }
 const json = (summary: string) => v.optional(text(summary, 32_768), '')
 const step = text('Name of the step, as "settee saga show" prints it.', 2000)
+/** The field `before` of a list of sagas or workflows. */
+export const cursorField = v.optional(
+  v.pipe(
+    text('The "next" value of a page; continues after that page.'),
+    v.regex(/^((stuck|open)\.|ended\.\d+\.-?)\d+$/, 'must be the "next" value of a page'),
+  ),
+)
 const ofStep = v.strictObject({ ...ofSaga, step: v.optional(step) })
 /**
  * The result of an operator action. `followed` means that the action was applied, and `waiting`
@@ -184,15 +195,10 @@ export const sagaApi = defineContract('settee.Saga', {
       text: v.optional(text('Part of an id.')),
       ...timeRangeFields,
       limit: countUpTo(500, 50),
-      before: v.optional(
-        v.pipe(
-          text('The "next" value of a page; lists the sagas that follow that page.'),
-          v.regex(/^((stuck|open)\.|ended\.\d+\.-?)\d+$/, 'must be the "next" value of a page'),
-        ),
-      ),
+      before: cursorField,
     }),
     response: v.object({
-      /** The matches in memory on all pages, plus the archived sagas of this page. */
+      /** The matches that are not archived, plus the archived ones of this page. A lower bound. */
       count: number,
       items: v.array(SagaView),
       /** Pass this as `before` to get the next page; null on the last page. */

@@ -1,6 +1,4 @@
 /** Loads and checks the files given to `settee saga check`. */
-import { existsSync } from 'node:fs'
-import module from 'node:module'
 import { relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { dataFormatOf, messageOf } from '@settee/kit/internal'
@@ -8,6 +6,7 @@ import type { Saga } from './client/define.ts'
 import { checkSaga, type Finding } from './core/check.ts'
 import type { Graph } from './core/graph.ts'
 import { badOption } from './errors.ts'
+import { importSource } from './family/import-source.ts'
 import type { Definition } from './seata/definition.ts'
 import { readDefinition, sagaOf } from './seata/state-machine.ts'
 
@@ -56,43 +55,13 @@ export async function checkFiles(files: readonly string[]): Promise<Checked> {
  * different installation of this package.
  */
 async function importGraphs(file: string): Promise<Graph[]> {
-  const moduleExports = (await importSource(file)) as Record<string, Partial<Saga> | undefined>
+  const moduleExports = (await importSource(file, badOption)) as Record<
+    string,
+    Partial<Saga> | undefined
+  >
   const graphs = Object.values(moduleExports).flatMap((one) => (one?.usesOf && one.graph) ?? [])
   if (graphs.length === 0) throw badOption(`${file}: the file exports no saga`)
   return graphs
-}
-
-/** Imports a module. Its relative imports may name the files that a compiler would write. */
-async function importSource(file: string): Promise<unknown> {
-  const hooks = module.registerHooks({
-    resolve(specifier, context, nextResolve) {
-      try {
-        return nextResolve(specifier, context)
-      } catch (error) {
-        for (const source of sourcesOf(specifier)) {
-          if (existsSync(new URL(source, context.parentURL))) return nextResolve(source, context)
-        }
-        throw error
-      }
-    },
-  })
-  try {
-    return await import(pathToFileURL(file).href)
-  } catch (error) {
-    const advice = /\.[cm]?tsx?$/.test(file)
-      ? '; if the project needs a compiler, build it and check the compiled file'
-      : ''
-    throw badOption(`${file}: the file cannot be imported: ${messageOf(error)}${advice}`)
-  } finally {
-    hooks.deregister()
-  }
-}
-
-/** Returns the TypeScript files that a relative import may stand for. */
-function sourcesOf(specifier: string): string[] {
-  if (!specifier.startsWith('.')) return []
-  if (/\.[cm]?js$/.test(specifier)) return [specifier.replace(/js$/, 'ts')]
-  return [`${specifier}.ts`, `${specifier}/index.ts`]
 }
 
 /** Makes the path or URL at the start of a text relative to the working directory. */

@@ -20,6 +20,7 @@ import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 // API.
 export { makeEndedFiring } from './core/ended-firing.ts'
 export { historyCompleteSince, historyOf } from './core/history.ts'
+export { resolveText } from './core/staging.ts'
 export { shortageOf } from './core/limits.ts'
 export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
 export { isTerminated } from './core/long-signals.ts'

@@ -11,7 +11,7 @@ import {
 const summaries: Readonly<Record<(typeof sections)[number], string>> = {
   contracts: 'By interface or app id, without version and group.',
   topics: 'By topic.',
-  jobs: 'By job without its version; saga:NAME for a saga.',
+  jobs: 'By job without its version; saga:NAME for a saga, workflow:NAME for a workflow.',
   settings: 'By the application that owns the settings.',
   state: 'By PREFIX||KEY, or by KEY under every key prefix.',
   locks: 'By PREFIX||NAME, or by NAME under every key prefix.',

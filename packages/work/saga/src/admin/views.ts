@@ -1,5 +1,4 @@
 /** Builds the API view of one saga: its status and what it waits for. */
-import { readTrace } from '@settee/kit/internal'
 import { never } from '@settee/scheduler/internal/durable'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { AwaitedEvent, Offer, SagaDetail, SagaView } from '../api.ts'
@@ -11,6 +10,7 @@ import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
 import { splitName } from '../family/kind.ts'
 import { hasEnded } from '../family/list.ts'
 import type { Monitor } from '../family/monitor.ts'
+import { traceIdOf } from '../family/queries.ts'
 import { hasUnhandledEvents, problemOf, sanitize, unreadable } from '../family/problem.ts'
 import { outcomeOf } from './outcome.ts'
 
@@ -161,16 +161,4 @@ function buildWait(
   return entered === undefined
     ? wait('call')
     : wait(type === 'sleep' ? type : 'event', entered.until)
-}
-
-/**
- * Returns the trace id of the caller that started the saga. If the caller had no trace, returns the
- * trace id of the saga's last run.
- */
-function traceIdOf({ trace, runs }: Firing): string {
-  try {
-    return readTrace(JSON.parse(trace) as Record<string, string>).span!.traceId
-  } catch {
-    return runs[0]?.attempts.at(-1)?.traceId ?? ''
-  }
 }

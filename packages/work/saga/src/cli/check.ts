@@ -8,6 +8,7 @@ import {
 } from '@settee/boot/internal/cli'
 import { parseConfig, several } from '@settee/kit/internal'
 import type { Checked } from '../check-files.ts'
+import { exitAfterOutput } from '../family/cli.ts'
 
 const options = {
   strict: booleanOption('Exit with 1 for warnings too, not only for errors.'),
@@ -32,10 +33,7 @@ async function checkSagas(argv: readonly string[]): Promise<never> {
   const hasFailed = result.sagas.some(({ findings }) =>
     findings.some(({ severity }) => severity === 'error' || config.strict),
   )
-  // Flush and exit: a checked module may have opened a pool, which would keep the process alive.
-  for (const stream of [process.stdout, process.stderr])
-    await new Promise((resolve) => stream.write('', resolve))
-  return process.exit(result.refusals.length > 0 ? 2 : Number(hasFailed))
+  return exitAfterOutput(result.refusals.length > 0 ? 2 : Number(hasFailed))
 }
 
 function render({ sagas, refusals }: Checked): string {

@@ -35,6 +35,8 @@ export interface ClientAnswers {
 export interface CancelState {
   readonly decision?: CancelDecision | undefined
   readonly isPending: boolean
+  /** The next worker may refuse it, so a transaction must keep asking even if no worker runs. */
+  readonly mayBeRefused?: boolean
 }
 
 const [id, signalId, text] = [v.string(), v.string(), v.string()]
@@ -136,8 +138,8 @@ export async function cancel(
   if (current.phase === 'deferred' && current.memory!.wakeAt === 0)
     await writer.submit('due', { firing: current.id })
   const hasWorker = isRunning(current) || monitor.hasActiveWorker(current.job)
-  const { decision } = examineCancel(current, request.signalId)
-  return decision ?? { outcome: hasWorker ? 'pending' : 'queued' }
+  const { decision, mayBeRefused } = examineCancel(current, request.signalId)
+  return decision ?? { outcome: hasWorker || mayBeRefused ? 'pending' : 'queued' }
 }
 
 export function isRunning({ runs }: Firing): boolean {

@@ -14,7 +14,7 @@ import { Monitor } from './monitor.ts'
 
 export { createCodec } from './archive-codec.ts'
 export { durationBuckets } from './counters.ts'
-export { fullNameOf, pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
+export { pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
 export type { Monitor } from './monitor.ts'
 export { hasUnhandledEvents, problemOf, sanitize, unreadable } from './problem.ts'
 

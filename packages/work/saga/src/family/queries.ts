@@ -5,7 +5,7 @@ import {
   explainNotFound,
   parseTimeRange,
 } from '@settee/boot/internal/archive'
-import { messageOf } from '@settee/kit/internal'
+import { messageOf, readTrace } from '@settee/kit/internal'
 import { historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
 import type { Instances } from './index.ts'
 import { splitName } from './kind.ts'
@@ -99,4 +99,16 @@ export async function findTimeline(
   for (const firing of new Map([...page.items, ...live].map((one) => [one.id, one])).values())
     events.push(...(await eventsOf(firing)))
   return [...events, ...describeIncompleteSearch(page, monitor.kind.name, monitor.scheduler.now)]
+}
+
+/**
+ * Returns the trace id of the caller that started the firing. If the caller had no trace, returns the
+ * trace id of its last run.
+ */
+export function traceIdOf({ trace, runs }: Firing): string {
+  try {
+    return readTrace(JSON.parse(trace) as Record<string, string>).span!.traceId
+  } catch {
+    return runs[0]?.attempts.at(-1)?.traceId ?? ''
+  }
 }

@@ -5,7 +5,8 @@
  */
 import type { Incident } from '@settee/boot/internal'
 import { hash53, oneLine } from '@settee/kit/internal'
-import type { Scheduler } from '@settee/scheduler/internal/module'
+import { stagedRef } from '@settee/scheduler/internal/long-history'
+import { resolveText, type Scheduler } from '@settee/scheduler/internal/module'
 import type { Requests } from '../client-protocol.ts'
 import type { Kind } from './kind.ts'
 
@@ -20,7 +21,11 @@ export async function keepUndelivered(
   { id, signalId, text, cause }: Requests['keep'],
 ): Promise<void> {
   const hash = hash53(`${id} ${signalId}`).toString(36)
-  const parts = splitText(text)
+  const job = `${kind.name}:${name}@`
+  // A repeated request finds the text unstaged, and its parts stored.
+  const fullText = resolveText(scheduler.state, job, text)
+  if (fullText === undefined) return
+  const parts = splitText(fullText)
   const keepPart = (payload: string, index: number): Promise<number> => {
     const part = parts.length > 1 ? `, ${index + 1}/${parts.length}` : ''
     const key = `${id.slice(0, maxIdLength).toWellFormed()} (${cause}, ${hash}${part})`
@@ -28,6 +33,8 @@ export async function keepUndelivered(
     return scheduler.enqueue({ ...call, at: 0, delayMs: 0, priority: 0 })
   }
   await Promise.all(parts.map(keepPart))
+  if (fullText !== text)
+    await scheduler.longHistories.staging.unstage(job, text.slice(stagedRef('').length))
   scheduler.log.error(`a committed signal or cancellation did not reach its ${kind.name}`, {
     [kind.name]: name,
     id,

@@ -33,29 +33,35 @@ export interface OperationView extends Pick<Begin, 'until' | 'events' | 'target'
 
 /** Returns the operations in the order in which they began, without those that a retry discarded. */
 export function readOperations(history: History, signals: readonly Signal[]): OperationView[] {
-  return [...history.operations.values()].map((operation) => {
-    const { key, begin, end } = operation
-    const { kind, at, until, events, target } = begin
-    const signal = end?.signal === undefined ? undefined : signals[end.signal]
-    const isOpen = history.open.has(operation)
-    return {
-      key,
-      kind,
-      name: kind === 'step' ? key.replace(/#\d+$/, '') : key.replaceAll(/^\w+\(|\)#\d+$/g, ''),
-      startedAt: at,
-      endedAt: isOpen ? undefined : (end ?? history.close)?.at,
-      status: isOpen ? 'open' : (end?.status ?? 'cancelled'),
-      isPivot: begin.isPivot === true,
-      hasCompensation: begin.hasCompensation === true,
-      attempts: operation.attempts.map(viewOfAttempt),
-      compensation: operation.undoAttempts.map(viewOfAttempt),
-      event: kind === 'wait' ? signal : undefined,
-      ...resultOf(operation, signal?.reply),
-      ...(until !== undefined && { until }),
-      ...(events && { events }),
-      ...(target && { target }),
-    }
-  })
+  return Array.from(history.operations.values(), (one) => viewOfOperation(history, one, signals))
+}
+
+export function viewOfOperation(
+  history: History,
+  operation: Operation,
+  signals: readonly Signal[],
+): OperationView {
+  const { key, begin, end } = operation
+  const { kind, at, until, events, target } = begin
+  const signal = end?.signal === undefined ? undefined : signals[end.signal]
+  const isOpen = history.open.has(operation)
+  return {
+    key,
+    kind,
+    name: kind === 'step' ? key.replace(/#\d+$/, '') : key.replaceAll(/^\w+\(|\)#\d+$/g, ''),
+    startedAt: at,
+    endedAt: isOpen ? undefined : (end ?? history.close)?.at,
+    status: isOpen ? 'open' : (end?.status ?? 'cancelled'),
+    isPivot: begin.isPivot === true,
+    hasCompensation: begin.hasCompensation === true,
+    attempts: operation.attempts.map(viewOfAttempt),
+    compensation: operation.undoAttempts.map(viewOfAttempt),
+    event: kind === 'wait' ? signal : undefined,
+    ...resultOf(operation, signal?.reply),
+    ...(until !== undefined && { until }),
+    ...(events && { events }),
+    ...(target && { target }),
+  }
 }
 
 function resultOf(

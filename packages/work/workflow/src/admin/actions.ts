@@ -1,0 +1,206 @@
+/**
+ * The actions of an operator on one workflow, except `terminate`. Most are stored as a signal, which
+ * a worker then applies or refuses.
+ */
+import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
+import { hasUnhandledEvents, sanitize, type Monitor } from '@settee/saga/internal/family'
+import { cancel, hasEnded, isOpen, requireLive } from '@settee/saga/internal/family-admin'
+import { hasSignal, isOver, type Firing } from '@settee/scheduler/internal/module'
+import type { ActionResult } from '../api.ts'
+import { undoSuffix, type Signal } from '../core/entries.ts'
+import type { History } from '../core/history.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { encodeValue } from '../values.ts'
+import { examineCancel } from './cancel.ts'
+import { findRetryingSteps } from './detail.ts'
+import { actionCatalog } from './message-catalog.ts'
+import { outcomeOf, readSummary } from './outcome.ts'
+import { findProcessing } from './processing.ts'
+import type { Recordings } from './recording.ts'
+import { findRetryRefusals } from './retry-rules.ts'
+
+export type Outcome = ActionResult['outcome']
+
+/** One action on the latest run of one workflow. */
+export interface Action {
+  readonly monitor: Monitor
+  readonly recordings: Recordings
+  readonly workflow: string
+  readonly id: string
+  readonly by: string
+  /** An action that is repeated with the same id takes effect once. */
+  readonly signalId: string
+  /** How long to wait until a worker applies or refuses the action. */
+  readonly waitMs: number
+}
+
+type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value'>
+
+const pollIntervalMs = 20
+const maxReasonLength = 200
+
+export async function sendEvent(
+  action: Action,
+  event: string,
+  value: unknown,
+): Promise<{ readonly outcome: Outcome; readonly isNew: boolean }> {
+  if (event === '') throw badOption('name the event to send')
+  const firing = await findLive(action)
+  if (hasSignal(firing, action.signalId)) return { outcome: 'waiting', isNew: false }
+  const isAwaited = readSummary(firing.memory!.summary)?.awaitedEvents.includes(event) === true
+  const outcome = await send(isAwaited ? action : { ...action, waitMs: 0 }, firing, {
+    event,
+    value,
+  })
+  return { outcome, isNew: true }
+}
+
+/** @param pivot a pivot step with an unknown outcome, which the operator knows to have had no effect. */
+export async function cancelWorkflow(action: Action, reason: string, pivot = ''): Promise<Outcome> {
+  const { monitor, id, by, signalId } = action
+  const firing = await findLive(action)
+  if (!isOpen(firing) && !hasSignal(firing, signalId)) throw endedError(firing)
+  const value = reason.slice(0, maxReasonLength) || `${by} has cancelled it`
+  if (pivot !== '') {
+    const key = resolveKey((await action.recordings.read(firing)).history, pivot)
+    return send(action, firing, { order: 'cancel', key, value })
+  }
+  const text = encodeValue({ order: 'cancel', value, by }, 'the reason')!
+  const first = await cancel(monitor, examineCancel, firing, { id, signalId, text })
+  const isDecided = 'refusal' in first || first.outcome === 'accepted'
+  const decision = isDecided
+    ? first
+    : await poll(action, firing, (current) => examineCancel(current, signalId).decision)
+  if (decision !== undefined && 'refusal' in decision) throw refusalError(decision.refusal.message)
+  return decision === undefined ? 'waiting' : 'followed'
+}
+
+/** Without a step, resumes a dead workflow, or repeats the attempt that a workflow is waiting for. */
+export async function retry(action: Action, step = ''): Promise<Outcome> {
+  const { monitor, recordings, signalId } = action
+  const { writer, durables } = monitor.scheduler
+  const found = await recordings.find(action)
+  if (hasSignal(found, signalId)) return 'waiting'
+  if (found.phase === 'dead' && step === '') {
+    await writer.submit('retry', { job: found.job.name, firing: found.id })
+    return monitor.hasActiveWorker(found.job) ? 'followed' : 'waiting'
+  }
+  const { history } = await recordings.read(found)
+  const retrying = isOpen(found) ? findRetryingSteps(found) : []
+  if (step === '' && retrying.length === 0)
+    throw refusalError(actionCatalog.format('workflow.needsStep'))
+  const key = step === '' ? retrying[0]! : resolveKey(history, step)
+  if (!retrying.includes(key)) {
+    const refusal = findRetryRefusals(found, history).get(key)
+    if (refusal !== '')
+      throw refusalError(refusal ?? actionCatalog.format('workflow.notRetryable', { key }))
+  }
+  const signal = { order: 'retry', key } as const
+  if (isOpen(found)) return send(action, await findLive(action), signal)
+  const text = encodeSignal(action, signal)
+  const reopened = await durables.reopen(found, { signalId, text }).catch(throwAsRefusal)
+  return awaitProcessing(action, reopened, text, history.entryCount)
+}
+
+export async function skip(action: Action, step: string, value: unknown): Promise<Outcome> {
+  const firing = await findLive(action)
+  if (!isOpen(firing)) throw endedError(firing)
+  const { history } = await action.recordings.read(firing)
+  const key = resolveKey(history, step)
+  if (value !== undefined && history.operations.get(key)?.begin.kind !== 'step')
+    throw badOption(`"${key}" is not a step that has a result`)
+  return send(action, firing, { order: 'skip', key, value })
+}
+
+/** For an ended workflow this needs no worker, because its version may no longer be deployed. */
+export async function dismiss(action: Action): Promise<Outcome> {
+  const firing = await findLive(action)
+  if (hasEnded(firing) || !hasUnhandledEvents(firing))
+    throw refusalError(actionCatalog.format('workflow.noUnusedEvents'))
+  if (!isOver(firing)) return send(action, firing, { order: 'dismiss' })
+  const content = { job: firing.job.name, firing: firing.id, isDeadOnly: false }
+  await action.monitor.scheduler.writer.submit('cancel', content)
+  return 'followed'
+}
+
+export function findLive({ monitor, workflow, id }: Action): Promise<Firing> {
+  return requireLive(monitor, workflow, id)
+}
+
+/** Accepts `charge` for `charge#1`, unless that step has run several times. */
+function resolveKey(history: History, step: string): string {
+  if (history.find(step) !== undefined) return step
+  const suffix = step.endsWith(undoSuffix) ? undoSuffix : ''
+  const key = step.slice(0, step.length - suffix.length)
+  if (history.find(`${key}#1`) === undefined)
+    throw refusalError(actionCatalog.format('workflow.noSuchStep', { key }))
+  if (history.find(`${key}#2`) !== undefined)
+    throw refusalError(actionCatalog.format('workflow.ambiguousStep', { key }))
+  return `${key}#1${suffix}`
+}
+
+/** The text has the signal id, so that it differs from those of all other signals. */
+function encodeSignal({ by, signalId }: Action, signal: Request): string {
+  const { value, ...fields } = signal
+  return encodeValue(
+    { ...fields, by, signalId, ...(value !== undefined && { value }) },
+    'the value',
+  )!
+}
+
+async function send(action: Action, firing: Firing, signal: Request): Promise<Outcome> {
+  const { monitor, id, signalId } = action
+  if (!isOpen(firing)) throw endedError(firing)
+  const [text, from] = [encodeSignal(action, signal), firing.memory!.entries.length]
+  const call = { job: firing.job.name, id, signalId, text }
+  await monitor.scheduler.durables.signal(call, signal.order !== undefined).catch(throwAsRefusal)
+  return awaitProcessing(action, firing, text, from)
+}
+
+/** @param from the number of entries before the signal was stored. */
+async function awaitProcessing(
+  action: Action,
+  firing: Firing,
+  text: string,
+  from: number,
+): Promise<Outcome> {
+  const processing = await poll(action, firing, (current) => {
+    const index = current.memory!.signals.findLastIndex((one) => one.text === text)
+    const start = current.id === firing.id ? from : 0
+    return index < 0 ? undefined : findProcessing(current, index, start)
+  })
+  if (processing?.refusal !== undefined) throw refusalError(sanitize(processing.refusal))
+  return processing === undefined ? 'waiting' : 'followed'
+}
+
+/** Returns undefined if `find` has found nothing by the time limit, or if no worker can run. */
+async function poll<Found>(
+  action: Action,
+  firing: Firing,
+  find: (current: Firing) => Found | undefined,
+): Promise<Found | undefined> {
+  const { monitor, waitMs } = action
+  // A worker decides without a manual clock having to move.
+  const untilMs = systemClock.monotonic() + waitMs
+  for (let current = firing; ;) {
+    const found = find(current)
+    if (found !== undefined) return found
+    if (current.memory!.isContinued === true) current = await findLive(action)
+    else if (!isOpen(current) || !monitor.hasActiveWorker(current.job)) return undefined
+    else if (systemClock.monotonic() >= untilMs) return undefined
+    else await sleep(pollIntervalMs)
+  }
+}
+
+export function endedError(firing: Firing): Error {
+  return refusalError(actionCatalog.format('workflow.ended', { status: outcomeOf(firing).status }))
+}
+
+export function refusalError(error: string): Error {
+  const message = actionCatalog.format('workflow.actionRefused', { error })
+  return workflowError('SETTEE_WORKFLOW_CONFLICT', message)
+}
+
+function throwAsRefusal(error: unknown): never {
+  throw isSetteeError(error, 'SETTEE_JOB_CONFLICT') ? refusalError(error.message) : error
+}

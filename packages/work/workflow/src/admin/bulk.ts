@@ -1,0 +1,106 @@
+/** Applies one action to many workflows. A refusal of one does not stop the others. */
+import { randomUUID } from 'node:crypto'
+import type { ApiCall } from '@settee/boot/internal'
+import { messageOf, several } from '@settee/kit/internal'
+import { splitName, type Instances } from '@settee/saga/internal/family'
+import { parseJsonOption } from '@settee/saga/internal/family-admin'
+import type { BulkResult } from '../api.ts'
+import { badOption } from '../errors.ts'
+import { cancelWorkflow, dismiss, refusalError, retry, sendEvent } from './actions.ts'
+import type { Action, Outcome } from './actions.ts'
+import { workflowKind } from './kind.ts'
+import { actionCatalog } from './message-catalog.ts'
+import { listWorkflows, type Handlers } from './queries.ts'
+import type { Recordings } from './recording.ts'
+import { requireConfirmation, terminate } from './terminate.ts'
+
+type BulkRequest = Parameters<Handlers['bulk']>[0]
+type Item = BulkResult['items'][number]
+
+interface Target extends Pick<Item, 'workflow' | 'id'> {
+  /** The ended run that a filter has selected. */
+  readonly endedRun?: number | undefined
+}
+
+const batchSize = 25
+const maxDescribedIds = 50
+
+export async function applyToMany(
+  instances: Instances,
+  recordings: Recordings,
+  request: BulkRequest,
+  { by, why, describe }: ApiCall,
+): Promise<BulkResult> {
+  const apply = prepareAction(request, why)
+  const { signalId = randomUUID(), dryRun } = request
+  const { targets, next } = await selectTargets(instances, request)
+  async function applyTo({ workflow, id, endedRun }: Target): Promise<Item> {
+    const action = { monitor: instances.monitor, recordings, workflow, id, by, signalId, waitMs: 0 }
+    try {
+      // A workflow that has failed and was then retried must not run again.
+      if (endedRun !== undefined && (await recordings.find(action)).id !== endedRun)
+        throw refusalError(actionCatalog.format('workflow.superseded'))
+      return { workflow, id, outcome: dryRun ? 'selected' : await apply(action), why: '' }
+    } catch (error) {
+      return { workflow, id, outcome: 'refused', why: messageOf(error) }
+    }
+  }
+  const items: Item[] = []
+  for (let i = 0; i < targets.length; i += batchSize)
+    items.push(...(await Promise.all(targets.slice(i, i + batchSize).map(applyTo))))
+  const ids = items.filter(({ outcome }) => outcome !== 'refused').map(({ id }) => id)
+  const omitted = ids.length > maxDescribedIds ? ` (+${ids.length - maxDescribedIds})` : ''
+  describe({
+    message: `requested ${request.action} for ${several(ids.length, 'workflow')}; ${items.length - ids.length} refused`,
+    after: ids.slice(0, maxDescribedIds).join(', ') + omitted,
+  })
+  return { items, next }
+}
+
+/** Validates the options of the action before any workflow is changed. */
+function prepareAction(request: BulkRequest, why: string): (action: Action) => Promise<Outcome> {
+  const { action: name, step, event = '', dryRun } = request
+  if (step && name !== 'retry') throw badOption('--step applies only to retry')
+  if ((event || request.value) && name !== 'signal')
+    throw badOption('--event and --value apply only to signal; to filter by an event, use --awaits')
+  if (name === 'cancel') return (action) => cancelWorkflow(action, why)
+  if (name === 'retry') return (action) => retry(action, step)
+  if (name === 'dismiss') return dismiss
+  if (name === 'terminate') {
+    requireConfirmation(request.withoutCleanUp || dryRun)
+    return async (action) => (await terminate(action)).outcome
+  }
+  if (event === '') throw badOption('name the event to send with --event')
+  const value = parseJsonOption(workflowKind, 'value', request.value)
+  return async (action) => (await sendEvent(action, event, value)).outcome
+}
+
+async function selectTargets(
+  instances: Instances,
+  request: BulkRequest,
+): Promise<{ readonly targets: readonly Target[]; readonly next: string | null }> {
+  const { workflow, ids, only, awaits, app, text, since, until, before, limit } = request
+  const filter = { only, awaits, app, text, since, until, before }
+  if (ids !== undefined) {
+    if (Object.values(filter).some(Boolean)) throw badOption('give either ids or a filter')
+    const paths = new Set(workflow === '' ? ids : ids.map((id) => `${workflow}/${id}`))
+    return { targets: Array.from(paths, readPath), next: null }
+  }
+  if (workflow === '') throw badOption('a filter needs the name of a workflow')
+  // A list of ids that a script has left empty must not select every workflow.
+  if (only === undefined)
+    throw badOption('select the workflows with --ids, or with --only and further filters')
+  const { items, next } = await listWorkflows(instances, { ...filter, workflow, limit })
+  const targets = items.map(({ job, key, id, firing }) => ({
+    workflow: splitName(job).name,
+    id: key,
+    endedRun: firing?.phase === 'succeeded' || firing?.phase === 'cancelled' ? id : undefined,
+  }))
+  return { targets, next }
+}
+
+function readPath(path: string): Target {
+  const slash = path.indexOf('/')
+  if (slash < 1) throw badOption('without a workflow, each id must have the form NAME/ID')
+  return { workflow: path.slice(0, slash), id: path.slice(slash + 1) }
+}

@@ -1,0 +1,59 @@
+/** Reads workflows for the queries of the client. It needs only their summaries and results. */
+import { isSetteeError } from '@settee/kit/internal'
+import { problemOf, unreadable, type Instances } from '@settee/saga/internal/family'
+import { answerQuery, findInstance, isOpen, requireLive } from '@settee/saga/internal/family-admin'
+import { rowOf, type ClientAnswers, type Row } from '@settee/saga/internal/family-admin'
+import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
+import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import { endings } from '../api.ts'
+import { examineCancel } from './cancel.ts'
+import { outcomeOf, readSummary } from './outcome.ts'
+import { awaitsEvent } from './views.ts'
+
+const groupsByStatus = { running: 'open', ...Object.fromEntries(endings.map((one) => [one, one])) }
+
+export function answerWorkflowQuery(
+  instances: Instances,
+  job: string,
+  json: string,
+): Promise<string> {
+  const answers: ClientAnswers = {
+    groupsByStatus,
+    maxSignalsLength: maxHistoryLength,
+    examineCancel,
+    awaitsEvent,
+    statusOf: ({ firing }) => (firing && !isOpen(firing) ? outcomeOf(firing).status : 'running'),
+    async status(name, id) {
+      const firing = await findLatest(instances, name, id)
+      if (isOpen(firing)) return progressOf(rowOf(firing))
+      if (isTerminated(firing)) return { result: '', isTerminated: true }
+      return { result: firing.memory!.result }
+    },
+    detailsOf(row) {
+      if (row.firing === undefined || isOpen(row.firing)) return progressOf(row)
+      const reason = outcomeOf(row.firing).why || undefined
+      return { customStatus: readSummary(row.summary)?.customStatus, reason }
+    },
+  }
+  return answerQuery(instances, answers, job, json)
+}
+
+/** Throws the scheduler's error for an unknown id, because the client expects that one. */
+async function findLatest(instances: Instances, name: string, id: string): Promise<Firing> {
+  try {
+    const firing = await findInstance(instances, name, id)
+    // Otherwise the archive has lost the last generation.
+    if (firing.memory!.isContinued !== true) return firing
+  } catch (error) {
+    if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
+  }
+  return requireLive(instances.monitor, name, id)
+}
+
+function progressOf({ summary: text, firing }: Row): object {
+  const summary = readSummary(text)
+  const problem = firing && problemOf(firing)?.sentence
+  if (summary === undefined) return { problem: problem ?? unreadable }
+  const { open, awaitedEvents, customStatus } = summary
+  return { steps: open.map(({ key }) => key), awaitedEvents, customStatus, problem }
+}

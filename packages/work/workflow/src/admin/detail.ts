@@ -1,0 +1,92 @@
+/** Builds the response of the method `show`. */
+import { messageOf } from '@settee/kit/internal'
+import { hasUnhandledEvents, problemOf, sanitize, type Monitor } from '@settee/saga/internal/family'
+import { isOpen, rowOf, traceIdOf } from '@settee/saga/internal/family-admin'
+import { isOver, type Firing } from '@settee/scheduler/internal/module'
+import type { Offer, WorkflowDetail } from '../api.ts'
+import { undoSuffix } from '../core/entries.ts'
+import { History } from '../core/history.ts'
+import { examineCancel } from './cancel.ts'
+import { readSummary } from './outcome.ts'
+import type { Recording, Recordings, RunSelector } from './recording.ts'
+import { relativeOf, signalViewsOf, stepViewsOf } from './step-views.ts'
+import { valueViewOf } from './stored-values.ts'
+import { viewOf } from './views.ts'
+
+interface DetailRequest extends RunSelector {
+  readonly from?: number | undefined
+  readonly limit: number
+}
+
+export async function showWorkflow(
+  monitor: Monitor,
+  recordings: Recordings,
+  request: DetailRequest,
+): Promise<WorkflowDetail> {
+  const { workflow, id, run, limit } = request
+  const firing = await recordings.find(request)
+  const isSelected = (run ?? request.generation) !== undefined
+  const isLatest = !isSelected || (await recordings.find({ workflow, id })).id === firing.id
+  let problem: string | undefined
+  // The status and the actions must be available even if the history is unreadable.
+  const recording = await recordings.read(firing).catch((error: unknown): Recording => {
+    problem = sanitize(messageOf(error))
+    return { payload: '', history: new History(), signals: [] }
+  })
+  const { generation = 0, parent, summary, isTrimmed } = firing.memory!
+  const operationCount = recording.history.operations.size
+  const from = Math.max(request.from ?? operationCount - limit + 1, 1)
+  const valueOf = (source: string) => valueViewOf(firing, recording, source)
+  return {
+    ...viewOf(rowOf(firing)),
+    ...(problem !== undefined && { why: problem }),
+    generation,
+    isLatest,
+    isComplete: isTrimmed !== true && problem === undefined,
+    parent: parent && relativeOf(parent),
+    input: valueOf('input'),
+    result: valueOf('result'),
+    error: valueOf('error'),
+    customStatus: valueOf('status'),
+    traceId: traceIdOf(firing),
+    workerCount: monitor.workerCountOf(firing.job),
+    isPaused: firing.job.isPaused,
+    pivot: readSummary(summary)?.pivot ?? '',
+    offers: offersOf(firing, recording.history),
+    signals: signalViewsOf(firing, recording),
+    operationCount,
+    from,
+    steps: stepViewsOf(firing, recording, from - 1, limit),
+  }
+}
+
+function offersOf(firing: Firing, history: History): Offer[] {
+  if (firing.stop !== '' || !(isOpen(firing) || isOver(firing))) return []
+  const offers: Offer[] = []
+  const add = (action: Offer['action'], step = '') => offers.push({ action, step })
+  if (firing.phase !== 'cancelled' && hasUnhandledEvents(firing)) add('dismiss')
+  if (!isOpen(firing)) return offers
+  if (firing.phase === 'dead') add('retry')
+  for (const step of findRetryingSteps(firing)) {
+    add('retry', step)
+    // A workflow that has failed after its pivot is stuck at a step that has ended.
+    if (step.endsWith(undoSuffix) || history.find(step)?.end === undefined) add('skip', step)
+  }
+  const open = readSummary(firing.memory!.summary)?.open ?? []
+  for (const { key, kind } of open) if (kind === 'sleep') add('skip', key)
+  if (examineCancel(firing, '').decision === undefined) add('cancel')
+  for (const { key, outcome } of history.cancellation ? [] : history.pivots.values())
+    if (outcome?.status === 'unknown') add('cancel', key)
+  add('terminate')
+  return offers
+}
+
+/** Returns the steps and compensations that wait for their next attempt or for an operator. */
+export function findRetryingSteps(firing: Firing): string[] {
+  const { phase, memory } = firing
+  if (phase === 'dead' || /"kind":"(mismatch|bug)"/.test(memory!.trouble)) return []
+  const open = readSummary(memory!.summary)?.open ?? []
+  const retrying = open.filter(({ kind, until }) => kind === 'step' && until !== undefined)
+  const blockedKey = memory!.trouble.includes('"kind":"step"') ? problemOf(firing)!.key : ''
+  return [...new Set([blockedKey, ...retrying.map(({ key }) => key)])].filter(Boolean)
+}

@@ -1,0 +1,109 @@
+/** The admin API handlers of workflows, loaded on the first request. */
+import { randomUUID } from 'node:crypto'
+import type { ApiCall } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
+import { splitName, type Instances } from '@settee/saga/internal/family'
+import { findInstance, jobOf, parseJsonOption, rowOf } from '@settee/saga/internal/family-admin'
+import type { ActionResult } from '../api.ts'
+import { encodeInput } from '../values.ts'
+import { cancelWorkflow, dismiss, retry, sendEvent, skip } from './actions.ts'
+import type { Action, Outcome } from './actions.ts'
+import { applyToMany } from './bulk.ts'
+import { workflowKind } from './kind.ts'
+import { queryHandlers, type Handlers } from './queries.ts'
+import { Recordings } from './recording.ts'
+import { requireConfirmation, terminate } from './terminate.ts'
+import { viewOf } from './views.ts'
+
+type ActionRequest = Pick<Action, 'workflow' | 'id'> & { readonly signalId?: string | undefined }
+
+/** How long to wait until a worker applies or refuses an action. */
+const waitMs = 3000
+
+export function createHandlers(instances: Instances): Handlers {
+  const { monitor } = instances
+  const recordings = new Recordings(instances)
+
+  /** @param verb begins the message in the change log, and is followed by the workflow. */
+  async function act<Result extends { readonly outcome: Outcome }>(
+    { workflow, id, signalId = randomUUID() }: ActionRequest,
+    { by, describe }: ApiCall,
+    apply: (action: Action) => Promise<Result>,
+    verb: (result: Result) => string,
+  ): Promise<Result & ActionResult> {
+    const view = async () => viewOf(rowOf(await findInstance(instances, workflow, id)))
+    const before = await view()
+    const result = await apply({ monitor, recordings, workflow, id, by, signalId, waitMs })
+    const after = await view()
+    describe({
+      message: `${verb(result)} workflow "${after.workflow}" with id "${id}"`,
+      before: before.status,
+      after: result.outcome === 'waiting' ? 'stored for a worker' : after.status,
+    })
+    return { ...result, workflow: after }
+  }
+  const request = (
+    verb: string,
+    fields: ActionRequest,
+    call: ApiCall,
+    apply: (action: Action) => Promise<Outcome>,
+  ) =>
+    act(
+      fields,
+      call,
+      async (action) => ({ outcome: await apply(action) }),
+      () => verb,
+    )
+
+  return {
+    ...queryHandlers(instances, recordings),
+    start: (fields, call) => start(instances, fields, call),
+    signal({ event, value, ...fields }, call) {
+      const data = parseJsonOption(workflowKind, 'value', value)
+      return act(
+        fields,
+        call,
+        (action) => sendEvent(action, event, data),
+        ({ isNew }) => `${isNew ? 'sent' : 'did not repeat'} event "${event}" to`,
+      )
+    },
+    cancel: ({ step, ...fields }, call) =>
+      request('cancelled', fields, call, (action) => cancelWorkflow(action, call.why, step)),
+    terminate({ withoutCleanUp, ...fields }, call) {
+      requireConfirmation(withoutCleanUp)
+      return act(fields, call, terminate, describeTermination)
+    },
+    retry({ step, ...fields }, call) {
+      const verb = step ? `retried from step "${step}" the` : 'retried'
+      return request(verb, fields, call, (action) => retry(action, step))
+    },
+    skip({ step, result, ...fields }, call) {
+      const value = parseJsonOption(workflowKind, 'result', result)
+      return request(`skipped "${step}" of`, fields, call, (action) => skip(action, step, value))
+    },
+    dismiss: (fields, call) => request('dismissed the unused events of', fields, call, dismiss),
+    bulk: (fields, call) => applyToMany(instances, recordings, fields, call),
+  }
+}
+
+function describeTermination({ childCount }: { readonly childCount: number }): string {
+  const children = childCount > 0 ? ` ${several(childCount, 'descendant')} and` : ''
+  return `terminated without clean-up${children}`
+}
+
+async function start(
+  { monitor }: Instances,
+  { workflow, id, input }: Parameters<Handlers['start']>[0],
+  { describe }: ApiCall,
+) {
+  const job = jobOf(monitor, workflow)
+  const payload = encodeInput(parseJsonOption(workflowKind, 'input', input))
+  const call = { job: job.name, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }
+  const isNew = (await monitor.scheduler.longHistories.launch(call)) === 'stored'
+  describe({
+    message: isNew
+      ? `started workflow "${workflow}" with id "${id}"`
+      : `did not start workflow "${workflow}": id "${id}" already exists`,
+  })
+  return { isNew, version: splitName(job).version, workerCount: monitor.workerCountOf(job) }
+}

@@ -1,0 +1,35 @@
+/** Describes workflows to the code that they share with sagas. */
+import { hasUnhandledEvents, type Kind } from '@settee/saga/internal/family'
+import { endings } from '../api.ts'
+import { badOption } from '../errors.ts'
+import { workflowMetrics } from '../metrics.ts'
+import { workflowCodec } from './archive-codec.ts'
+import { outcomeOf, readSummary } from './outcome.ts'
+
+export const workflowKind: Kind = {
+  name: 'workflow',
+  undeliveredPrefix: 'undelivered-workflow:',
+  codec: workflowCodec,
+  outcomes: [...endings, 'continued', 'unreadable'],
+  metrics: workflowMetrics,
+  outcomeOf,
+  // The status is part of the result. A terminated workflow has none, but its firing is cancelled.
+  archiveHintOf: (status) => (status === 'terminated' ? 'cancelled' : `"status":"${status}"`),
+  // JSON escapes the quotes in a message, so these searches cannot match by accident.
+  incidentKindOf(firing) {
+    const { trouble, summary } = firing.memory!
+    if (firing.phase === 'dead') return 'dead'
+    if (hasUnhandledEvents(firing)) return 'unhandledEvent'
+    const [, kind] = /"kind":"(mismatch|bug)"/.exec(trouble) ?? []
+    if (kind !== undefined) return kind
+    if (trouble.includes('!undo","')) return 'compensation'
+    return readSummary(summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
+  },
+  describeIncident(kind, reason) {
+    if (kind === 'dead')
+      return `cannot be run by its workers (${reason}); fix the cause, then run "settee workflow retry"`
+    if (kind === 'unhandledEvent') return `has an unused event: ${reason}`
+    return `is stuck${kind === 'afterPivot' ? ' at or after its pivot' : ''}: ${reason}`
+  },
+  badOption,
+}

@@ -1,0 +1,81 @@
+/**
+ * Parses the history of a workflow for operators. The console repeats its requests every second, so
+ * a history that was parsed recently is only extended.
+ */
+import { setImmediate as turn } from 'node:timers/promises'
+import { messageOf, remember } from '@settee/kit/internal'
+import type { Instances } from '@settee/saga/internal/family'
+import { findEnded, findInstance } from '@settee/saga/internal/family-admin'
+import type { Firing } from '@settee/scheduler/internal/module'
+import { readEntry, type Signal } from '../core/entries.ts'
+import { History } from '../core/history.ts'
+import { workflowError } from '../errors.ts'
+import { readSignal } from '../values.ts'
+
+export interface Recording {
+  readonly payload: string
+  readonly history: History
+  readonly signals: Signal[]
+}
+
+export interface RunSelector {
+  readonly workflow: string
+  readonly id: string
+  readonly generation?: number | undefined
+  readonly run?: number | undefined
+}
+
+const maxCachedCount = 16
+const entriesPerTurn = 2000
+
+export class Recordings {
+  readonly #instances: Instances
+  /** By the id of the firing. The garbage collector may drop them, because they can be large. */
+  readonly #cache = new Map<number, WeakRef<Recording & { lastEntry?: string | undefined }>>()
+
+  constructor(instances: Instances) {
+    this.#instances = instances
+  }
+
+  /** Finds a run with its history, by default the latest. */
+  async find({ workflow, id, generation, run }: RunSelector): Promise<Firing> {
+    const isSelected = (one: Firing): boolean =>
+      (run ?? one.id) === one.id &&
+      (generation ?? one.memory!.generation) === one.memory!.generation
+    const firing = await findInstance(this.#instances, workflow, id, isSelected)
+    if (firing.memory!.isTrimmed !== true) return firing
+    const query = { name: '', id, limit: 1, acceptsEnded: (one: Firing) => one.id === firing.id }
+    return (await findEnded(this.#instances, query, [])).items[0] ?? firing
+  }
+
+  /** @throws SETTEE_WORKFLOW_CONFLICT if an entry is unreadable, because a part would mislead. */
+  async read(firing: Firing): Promise<Recording> {
+    const { durables } = this.#instances.monitor.scheduler
+    const { payload, entries, signals } = await durables.readHistory(firing)
+    const cached = this.#cache.get(firing.id)?.deref()
+    // An erasure replaces the history of an ended firing.
+    const isPrefix =
+      cached?.payload === payload && entries[cached.history.entryCount - 1] === cached.lastEntry
+    const recording = isPrefix
+      ? cached
+      : { payload, history: new History(), signals: [], lastEntry: undefined }
+    const { history } = recording
+    remember(this.#cache, maxCachedCount, firing.id, new WeakRef(recording))
+    try {
+      // A concurrent request may extend the same history while this one yields.
+      while (history.entryCount < entries.length) {
+        const text = entries[history.entryCount]!
+        history.add(readEntry(text))
+        recording.lastEntry = text
+        if (history.entryCount % entriesPerTurn === 0) await turn()
+      }
+    } catch (cause) {
+      this.#cache.delete(firing.id)
+      const message = `entry ${history.entryCount + 1} of the history cannot be read: ${messageOf(cause)}`
+      throw workflowError('SETTEE_WORKFLOW_CONFLICT', message, { cause })
+    }
+    for (const signal of signals.slice(recording.signals.length))
+      recording.signals.push(readSignal(signal))
+    return recording
+  }
+}

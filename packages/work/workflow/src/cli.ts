@@ -1,0 +1,50 @@
+/** `settee workflow`. */
+import { paragraphs, quoteName, readTimeRange, type ModuleCli } from '@settee/boot/internal/cli'
+import { printable, several } from '@settee/kit/internal'
+import { renderDefinitions, renderPage, renderStart } from '@settee/saga/internal/family-cli'
+import type { workflowApi } from './api.ts'
+import { runBulk, splitIds } from './cli/bulk.ts'
+import { checkCommand } from './cli/check.ts'
+import { renderActionResult, renderWorkflow, renderWorkflows } from './cli/render.ts'
+
+export const cli: ModuleCli<typeof workflowApi.methods> = {
+  summary: 'Workflows: their steps, events, cancellation and retries.',
+  methods: {
+    list: {
+      completeRequests: (requests) => requests.map(readTimeRange),
+      render: (page, { before }) =>
+        renderPage('workflow', renderWorkflows(page.items), page, before),
+    },
+    definitions: { render: (rows) => renderDefinitions('workflow', rows) },
+    show: { render: renderWorkflow },
+    value: { render: ({ text }) => printable(text) },
+    histories: false,
+    start: { render: (result, { workflow, id }) => renderStart('workflow', workflow, id, result) },
+    signal: {
+      render({ isNew, outcome, workflow }, { event }) {
+        if (!isNew) return 'Nothing was stored: that signal id has already been used.'
+        const message =
+          outcome === 'followed'
+            ? `The workflow has consumed the event ${quoteName(event)}.`
+            : `Stored the event ${quoteName(event)}. The workflow receives it when it waits for that event.`
+        return paragraphs(message, renderWorkflows([workflow]))
+      },
+    },
+    cancel: { render: renderActionResult },
+    terminate: {
+      render: ({ childCount, workflow }) =>
+        paragraphs(
+          `Terminated${childCount > 0 ? `, with ${several(childCount, 'descendant')}` : ''}. No clean-up and no compensation runs, and a running step may still take effect.`,
+          renderWorkflows([workflow]),
+        ),
+    },
+    retry: { render: renderActionResult },
+    skip: { render: renderActionResult },
+    dismiss: { render: renderActionResult },
+    bulk: {
+      completeRequests: (requests) => requests.map(readTimeRange).map(splitIds),
+      run: runBulk,
+    },
+  },
+  commands: [checkCommand],
+}

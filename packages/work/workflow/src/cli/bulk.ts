@@ -1,0 +1,32 @@
+/** `settee workflow bulk`, which sends one request for each page of its filter. */
+import { randomUUID } from 'node:crypto'
+import { cliError, print, printJson, usageError } from '@settee/boot/internal/cli'
+import type { CommandContext, Fields } from '@settee/boot/internal/cli'
+import { several } from '@settee/kit/internal'
+import { workflowApi, type BulkResult } from '../api.ts'
+import { renderBulkItems } from './render.ts'
+
+export function splitIds({ ids, ...request }: Fields): Fields {
+  return typeof ids === 'string' ? { ...request, ids: ids.split(',') } : request
+}
+
+export async function runBulk({ requests, client, isJson }: CommandContext): Promise<void> {
+  // Otherwise ids would be read as further actions, and the first action would reach every workflow.
+  if (requests.length > 1) throw usageError('give one action, and any ids with --ids ID,ID')
+  // With one id for all pages, a workflow that appears on two pages gets the action once.
+  const request: Record<string, unknown> = { signalId: randomUUID(), ...requests[0] }
+  const items: BulkResult['items'][number][] = []
+  do {
+    const page = await client.call(workflowApi.methods.bulk, request)
+    if (!isJson && page.items.length > 0) print(renderBulkItems(page.items))
+    items.push(...page.items)
+    request['before'] = page.next
+  } while (request['before'] !== null)
+  const refusedCount = items.filter(({ outcome }) => outcome === 'refused').length
+  const count = several(items.length - refusedCount, 'workflow')
+  if (isJson) printJson({ items, next: null })
+  else if (request['dryRun'] === true) print(`Selected ${count}. Nothing was changed.`)
+  else print(`Requested ${String(request['action'])} for ${count}.`)
+  if (refusedCount > 0)
+    throw cliError('SETTEE_CLI_REFUSED', `${refusedCount} of ${items.length} workflows refused it`)
+}

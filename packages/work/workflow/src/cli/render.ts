@@ -1,0 +1,132 @@
+/** The output of the `settee workflow` commands. */
+import { formatAge, formatInstant, formatLabel, paragraphs } from '@settee/boot/internal/cli'
+import { quoteArgument, renderFields, renderTable, section } from '@settee/boot/internal/cli'
+import { oneLine, several } from '@settee/kit/internal'
+import { describeEntry, describeOutcome, describeStep } from '@settee/saga/internal/family-cli'
+import { describeWait, describeWorkers, statusLabels } from '@settee/saga/internal/family-cli'
+import type { ActionResult, BulkResult, StepView, ValueView } from '../api.ts'
+import type { WorkflowDetail, WorkflowView } from '../api.ts'
+import { workflowLabels } from '../labels.ts'
+
+const labels = { ...statusLabels, ...workflowLabels }
+const maxCellLength = 200
+
+export function renderWorkflows(items: readonly WorkflowView[]): string {
+  return renderTable(items, {
+    columns: {
+      workflow: ({ workflow, version }) => `${workflow}@${version}`,
+      id: (one) => one.id,
+      state: (one) => formatLabel(labels, 'status', one.status),
+      started: (one) => formatInstant(one.startedAt),
+      step: ({ waits }) => waits.map(({ step }) => describeStep(step)).join(', '),
+    },
+    uncut: ['workflow', 'id', 'state'],
+    optional: ['started'],
+    empty: 'No workflows.',
+    footnote: ({ id, why }) => why && `${id}: ${why}`,
+  })
+}
+
+export function renderActionResult({ outcome, workflow }: ActionResult): string {
+  return paragraphs(describeOutcome('workflow', outcome), renderWorkflows([workflow]))
+}
+
+export function renderWorkflow(detail: WorkflowDetail): string {
+  const { parent, generation, pivot, traceId, endedAt } = detail
+  const signals = detail.signals.map(
+    (one) =>
+      `  ${formatInstant(one.at)}  ${oneLine(`${describeEntry(one)}${one.why && `: ${one.why}`}`)}`,
+  )
+  return paragraphs(
+    renderWorkflows([detail]),
+    detail.waits.map(describeWait).join('\n'),
+    detail.status === 'terminated' && 'No clean-up and no compensation has run.',
+    !detail.isLatest && 'This id has a later run.',
+    !detail.isComplete && 'The history, or its large values, are not available.',
+    ...describeWorkers('workflow', detail.workflow, detail),
+    renderFields({
+      ended: endedAt !== null && formatInstant(endedAt),
+      parent: parent && oneLine(`${parent.workflow} ${quoteArgument(parent.id)}`),
+      generation:
+        generation > 0 && `${generation}; for the one before, add --generation ${generation - 1}`,
+      input: describeValue(detail.input),
+      status: describeValue(detail.customStatus),
+      result: describeValue(detail.result),
+      pivot: pivot && `${oneLine(pivot)} may have taken effect, and cannot be undone`,
+      trace: oneLine(traceId),
+    }),
+    renderSteps(detail),
+    section('Events and actions', signals.join('\n')),
+    section('Available actions', listCommands(detail).join('\n')),
+  )
+}
+
+function renderSteps({ steps, from, operationCount }: WorkflowDetail): string {
+  const table = renderTable(steps, {
+    columns: {
+      step: ({ step, isPivot }) => step + (isPivot ? ' (pivot)' : ''),
+      state: (one) => formatLabel(labels, 'status', one.status),
+      result: ({ target, value }) =>
+        [target && `${target.workflow} ${target.id}`, describeValue(value)]
+          .filter(Boolean)
+          .join(': '),
+      started: (one) => formatInstant(one.startedAt),
+      took: ({ startedAt, endedAt }) => (endedAt === null ? '' : formatAge(endedAt - startedAt)),
+    },
+    uncut: ['step', 'state'],
+    optional: ['started', 'took'],
+    note: describeAttempts,
+  })
+  const range = `Steps ${from} to ${from + steps.length - 1} of ${operationCount}.`
+  return paragraphs(
+    table,
+    steps.length < operationCount &&
+      `${steps.length > 0 ? range : `It has ${operationCount} steps.`} For others, add --from NUMBER.`,
+  )
+}
+
+function describeAttempts({ attempts, compensation, why }: StepView): string {
+  return [
+    attempts.count > 1 && several(attempts.count, 'attempt'),
+    compensation.count > 1 && `${compensation.count} attempts to compensate`,
+    compensation.items.at(-1)?.status === 'skipped' && 'an operator skipped the compensation',
+    why,
+  ]
+    .filter(Boolean)
+    .join('; ')
+}
+
+function describeValue(value: ValueView | undefined): string {
+  if (value === undefined) return ''
+  const { text, length, source } = value
+  if (text !== undefined && text.length <= maxCellLength) return oneLine(text)
+  return `${length} characters; see settee workflow value --source ${quoteArgument(source)}`
+}
+
+function listCommands(detail: WorkflowDetail): string[] {
+  const target = `${detail.workflow} ${quoteArgument(detail.id)}`
+  const canRewind = detail.isLatest && detail.steps.some(({ retryRefusal }) => retryRefusal === '')
+  const commands = [
+    ...detail.awaitedEvents.map((event) => `signal ${target} ${event} [--value JSON]`),
+    ...(canRewind ? [`retry ${target} --step STEP`] : []),
+    ...detail.offers.map(({ action, step }) => {
+      const flag = action === 'terminate' ? ' --without-clean-up' : ''
+      return `${action} ${target}${step && ` --step ${quoteArgument(step)}`}${flag}`
+    }),
+  ]
+  return commands.map((command) => `  ${oneLine(`settee workflow ${command}`)}`)
+}
+
+const bulkLabels = {
+  selected: 'selected',
+  followed: 'done',
+  waiting: 'stored for a worker',
+  refused: 'refused',
+}
+
+export function renderBulkItems(items: BulkResult['items']): string {
+  return renderTable(items, {
+    columns: { id: (one) => one.id, outcome: ({ outcome }) => bulkLabels[outcome] },
+    footnote: ({ id, why }) => why && `${id}: ${why}`,
+  })
+}

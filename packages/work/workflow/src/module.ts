@@ -1,0 +1,25 @@
+/**
+ * The workflow module of the control plane. The scheduler stores the workflows; this module stores
+ * only the archive of the ended ones.
+ */
+import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
+import { archiveSettings } from '@settee/boot/internal/archive'
+import { attachKind } from '@settee/saga/internal/family'
+import { workflowKind } from './admin/kind.ts'
+import { workflowApi } from './api.ts'
+
+/** Serves the admin API of workflows. It must come after the scheduler in the list of modules. */
+export const workflow: Module = defineModule({
+  name: 'workflow',
+  summary: 'Shows workflows and accepts operator actions for them.',
+  settings: archiveSettings,
+  api: workflowApi,
+  cli: () => import('./cli.ts'),
+  create(ctx, settings) {
+    const { instances, hooks } = attachKind(ctx, settings, workflowKind, async (...query) =>
+      (await import('./admin/client-answers.ts')).answerWorkflowQuery(...query),
+    )
+    const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
+    return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
+  },
+})
