@@ -5,7 +5,7 @@ import {
   createModuleArchive,
   findArchiveIncidents,
 } from '@settee/boot/internal/archive'
-import { assert, hostSetting } from '@settee/kit/internal'
+import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import { txApi } from './api.ts'
 import { convertLegacyLog } from './core/legacy-log.ts'
 import { transactionCodec } from './admin/archive-codec.ts'
@@ -46,6 +46,12 @@ export const tx: Module = defineModule({
       type: 'integer',
       default: 100_000,
       summary: 'Maximum number of transactions that one application may begin per second.',
+    },
+    'max-remembered': {
+      type: 'integer',
+      default: defaultMaxDisplacedIds,
+      summary:
+        'Maximum number of remembered outcomes of the last ten minutes, beyond the last 22,000, at up to 24 bytes each. At the limit, new transactions are refused.',
     },
     history: {
       type: 'integer',
@@ -88,6 +94,7 @@ export const tx: Module = defineModule({
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],
       maxBeginsPerApplication: settings['max-begins-each'],
+      maxRemembered: settings['max-remembered'],
       limits: { maxFinishedTransactions: settings['history'] },
       undoLogSaveDays: settings['undo-log-days'],
       onFailed: fail,

@@ -120,6 +120,11 @@ export interface TxServerOptions {
   readonly maxBeginsPerSecond?: number
   /** The same limit for each application. Default 100,000. */
   readonly maxBeginsPerApplication?: number | undefined
+  /**
+   * The maximum number of outcomes that are remembered only because they are younger than ten
+   * minutes. At the limit, begins are refused. Default 26,000,000.
+   */
+  readonly maxRemembered?: number | undefined
   /** Bytes of journal growth after which a snapshot is written. Default 64 MiB. */
   readonly snapshotEveryBytes?: number
   /** The age in days at which rollback markers are deleted from undo_log. Default 7. */
@@ -209,6 +214,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   lockQueue: true,
   maxBeginsPerSecond: true,
   maxBeginsPerApplication: true,
+  maxRemembered: true,
   snapshotEveryBytes: true,
   clock: true,
   random: true,
@@ -282,6 +288,7 @@ class SeataTxServer implements TxServer {
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),
       ...(options.lockQueue !== undefined && { lockQueue: options.lockQueue }),
       maxBeginsPerApplication: options.maxBeginsPerApplication,
+      maxRemembered: options.maxRemembered,
       ...(options.maxBeginsPerSecond !== undefined && {
         maxBeginsPerSecond: options.maxBeginsPerSecond,
       }),

@@ -6,7 +6,7 @@ import type { AppContext, Module, ModuleInstance } from '@settee/boot/internal'
 import { bootCatalog } from '@settee/boot/internal/messages'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal/internal'
 import { nodeFiles, type JournalFiles } from '@settee/journal/internal'
-import { assert, hostSetting } from '@settee/kit/internal'
+import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import type { Config, ConfigSchema, Secret, Timer } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
@@ -75,6 +75,14 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
     summary: 'Maximum number of delayed messages; each uses memory.',
+  },
+  'max-remembered': {
+    type: 'integer',
+    default: defaultMaxDisplacedIds,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(40_000_000)),
+    summary:
+      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at up to 24 bytes each. At the limit, new messages are refused.',
   },
   'scrub-rate': {
     type: 'sizeBytes',
@@ -237,6 +245,7 @@ function limitsOf({ dataDir, cluster }: AppContext, config: Config<typeof settin
     maxTopics: config['max-topics'],
     maxSubscriptions: 2 * config['max-topics'],
     maxDelayed: config['max-delayed'],
+    maxDisplacedIds: config['max-remembered'],
   }
 }
 

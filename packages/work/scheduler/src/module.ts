@@ -7,7 +7,13 @@ import {
   type Module,
 } from '@settee/boot/internal'
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
-import { assert, type Config, type ConfigSchema, hostSetting } from '@settee/kit/internal'
+import {
+  assert,
+  type Config,
+  type ConfigSchema,
+  defaultMaxDisplacedIds,
+  hostSetting,
+} from '@settee/kit/internal'
 import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
@@ -65,6 +71,14 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(2 ** 28, 'must be at most 256MiB')),
     summary: 'Maximum total payload size of waiting or running firings. One job may use a quarter.',
+  },
+  'max-remembered': {
+    type: 'integer',
+    default: defaultMaxDisplacedIds,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(30_000_000)),
+    summary:
+      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at up to 24 bytes each. At the limit, new jobs, sagas and workflows are refused.',
   },
   'max-history-size': {
     type: 'sizeBytes',
@@ -142,6 +156,7 @@ function limitsOf(config: Config<typeof settings>): SchedulerLimits {
     maxJobs: config['max-jobs'],
     maxOpen: config['max-open'],
     maxOpenBytes: config['max-open-size'],
+    maxDisplacedIds: config['max-remembered'],
     maxHistoryBytes: config['max-history-size'],
   }
 }

@@ -34,3 +34,34 @@ it('a partial hash match does not count as a known name', () => {
   restored.restore([row])
   assert.equal(restored.get('a'), undefined)
 })
+
+it('keeps a displaced name for ten to eleven minutes, with its exact value', () => {
+  const values = [0, -1, 2 ** 31, 2 ** 47 - 1, -(2 ** 40) - 5]
+  const valueOf = (i: number) => values[i % values.length]!
+  let recent = new RecentIds(7)
+  // 1,000 names in each minute, and a restart after every 2,500.
+  for (let i = 0; i < 15_000; i++) {
+    recent.advance(60 * i)
+    recent.set(`id ${i}`, valueOf(i))
+    assert.equal(recent.find(`id ${i + 1}`), undefined)
+    const oldest = Math.max(i - 10_000, 0)
+    assert.equal(recent.find(`id ${oldest}`), valueOf(oldest))
+    assert.equal(recent.find(`id ${i - 11_007}`), undefined)
+    if (i % 2500 !== 17) continue
+    const saved = recent.save()
+    recent = new RecentIds(7)
+    recent.restore(saved)
+  }
+  assert.equal(recent.get('id 14992'), undefined)
+  assert.equal(recent.countDisplaced(60 * 14_999), 11_000)
+  assert.equal(recent.countDisplaced(60 * 25_000), 0)
+})
+
+it('finds the newest value of a displaced name, and saves the recent rows last', () => {
+  const [recent, withoutAge] = [new RecentIds(2), new RecentIds(2)]
+  recent.advance(0)
+  for (const [value, name] of ['a', 'a', 'b', 'c', 'd'].entries())
+    for (const table of [recent, withoutAge]) table.set(name, value)
+  assert.deepEqual([recent.find('a'), withoutAge.find('a')], [1, undefined])
+  assert.deepEqual(Buffer.concat(recent.save()).subarray(-40), Buffer.concat(withoutAge.save()))
+})

@@ -7,13 +7,16 @@
  *
  * With 96 bits and half a million rows, one in 10^23 new names is mistaken for a known one.
  */
-import { hash32 } from './hash.ts'
+import { DisplacedIds, hashName } from './displaced-ids.ts'
 
 const rowBytes = 20
 
 /** Remembers a number for each of the most recent names, to recognise repeated requests. */
 export class RecentIds {
   readonly #capacity: number
+  /** Undefined until the first call of `advance`. */
+  #displaced: DisplacedIds | undefined
+  readonly #displacedHash = new Int32Array(3)
   readonly #rows: DataView
   /**
    * These arrays hold row sequence numbers, which start at 1: the newest row of each bucket, and
@@ -33,6 +36,23 @@ export class RecentIds {
     this.#previousRows = new Float64Array(capacity)
   }
 
+  /** Sets the time. From the first call on, a displaced name is kept for ten more minutes. */
+  advance(nowMs: number): void {
+    this.#displaced ??= new DisplacedIds()
+    this.#displaced.advance(nowMs)
+  }
+
+  /** Returns how many displaced names must still be kept at this time. */
+  countDisplaced(nowMs: number): number {
+    return this.#displaced?.countAt(nowMs) ?? 0
+  }
+
+  /** Like {@link get}, but also finds the displaced names. */
+  find(name: string): number | undefined {
+    return this.get(name) ?? this.#displaced?.get(this.#hashOf(name))
+  }
+
+  /** Finds only the most recent names, as in every release, so a replay gives the same result. */
   get(name: string): number | undefined {
     const hash = this.#hashOf(name)
     const overwrittenCount = Math.max(this.#count - this.#capacity, 0)
@@ -53,12 +73,16 @@ export class RecentIds {
   set(name: string, value: number): void {
     const hash = this.#hashOf(name)
     const at = (this.#count % this.#capacity) * rowBytes
+    if (this.#count >= this.#capacity) this.#displace(at)
     for (let i = 0; i < hash.length; i++) this.#rows.setInt32(at + 4 * i, hash[i]!)
     this.#rows.setFloat64(at + 12, value)
     this.#linkNextRow()
   }
 
-  /** Returns the rows, oldest first, in two buffers. */
+  /**
+   * Returns the blocks of displaced names, and then the rows, oldest first, in two buffers. Release
+   * 0.2.0 reads only as many of the last bytes as it has rows.
+   */
   save(): readonly Uint8Array[] {
     const usedRows = new Uint8Array(
       this.#rows.buffer,
@@ -66,14 +90,22 @@ export class RecentIds {
       Math.min(this.#count, this.#capacity) * rowBytes,
     )
     const oldestAt = (this.#count % this.#capacity) * rowBytes
-    return [usedRows.subarray(oldestAt), usedRows.subarray(0, oldestAt)]
+    const blocks = this.#displaced?.save() ?? []
+    return [...blocks, usedRows.subarray(oldestAt), usedRows.subarray(0, oldestAt)]
   }
 
   /** Loads saved rows into an empty table, whose capacity may differ. */
   restore(buffers: readonly Uint8Array[]): void {
-    const rows = Buffer.concat(buffers).subarray(-this.#rows.byteLength)
+    if (buffers.length > 2) (this.#displaced = new DisplacedIds()).restore(buffers.slice(0, -2))
+    const rows = Buffer.concat(buffers.slice(-2)).subarray(-this.#rows.byteLength)
     new Uint8Array(this.#rows.buffer).set(rows)
     while (this.#count * rowBytes < rows.length) this.#linkNextRow()
+  }
+
+  #displace(at: number): void {
+    const hash = this.#displacedHash
+    for (let i = 0; i < hash.length; i++) hash[i] = this.#rows.getInt32(at + 4 * i)
+    this.#displaced?.add(hash, this.#rows.getFloat64(at + 12))
   }
 
   #linkNextRow(): void {
@@ -90,7 +122,6 @@ export class RecentIds {
   #hashOf(name: string): Int32Array {
     if (name === this.#lastName) return this.#hash
     this.#lastName = name
-    for (let i = 0; i < this.#hash.length; i++) this.#hash[i] = hash32(name, 5 + i)
-    return this.#hash
+    return hashName(name, this.#hash)
   }
 }

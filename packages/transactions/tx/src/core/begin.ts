@@ -1,4 +1,5 @@
 /** Begins a transaction. Based on Seata's DefaultCore.begin; the limits are Settee's. */
+import { describeIdShortage } from '@settee/kit/internal'
 import { GlobalStatus } from '../protocol/status.ts'
 import type { BeginCommand } from './commands.ts'
 import { beginRefusal, type Refusal } from './refusal.ts'
@@ -58,8 +59,25 @@ export function findBeginRefusal(state: CoordinatorState, command: BeginCommand)
   if (timeoutMs <= 0 || timeoutMs > maxTimeoutMs) {
     return beginRefusal(xid, `a timeout of ${timeoutMs} ms is not within 1 to ${maxTimeoutMs} ms`)
   }
-  if (state.transactions.has(xid) || state.endOf(xid) !== undefined) {
+  if (state.transactions.has(xid) || state.recentEndOf(xid) !== undefined) {
     return beginRefusal(xid, 'the xid is already in use')
   }
   return null
+}
+
+/**
+ * Refuses a begin while too many outcomes are too young to be forgotten. Only the leader asks,
+ * because a node of 0.2.0 has none of them.
+ */
+export function findMemoryRefusal(
+  state: CoordinatorState,
+  { xid, now }: BeginCommand,
+  maxRemembered: number,
+): Refusal | null {
+  const why = describeIdShortage(
+    state.countDisplacedEnds(now),
+    maxRemembered,
+    '--tx.max-remembered',
+  )
+  return why === '' ? null : beginRefusal(xid, why)
 }

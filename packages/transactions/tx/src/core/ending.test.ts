@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { encodeSnapshot, restoreSnapshot } from './snapshot.ts'
 import { BranchStatus, BranchType, ExceptionCode, GlobalStatus } from '../protocol/status.ts'
 import { applyCommand, pendingWork, statusOf } from './coordinator.ts'
 import {
@@ -337,13 +338,20 @@ describe('a request that comes again, or too late', () => {
     )
   })
 
-  it('gets Finished when the history and its ends have forgotten it', () => {
+  it('gets its outcome for ten minutes however many transactions follow, and then Finished', () => {
     const scenario = new Scenario({ maxFinishedTransactions: 1, maxRememberedEnds: 1 })
-    const xids = [1, 2, 3].map(() => scenario.begin())
-    for (const xid of xids) scenario.commit(xid)
-    assert.deepEqual(
-      xids.map((xid) => statusName(scenario.commit(xid).status)),
-      ['Finished', 'Committed', 'Committed'],
-    )
+    const [committed, rolledBack] = [scenario.begin(), scenario.begin()]
+    const continueAfter = (ms: number) => {
+      scenario.now += ms
+      for (let i = 0; i < 3; i++) scenario.commit(scenario.begin())
+      restoreSnapshot(scenario.state, encodeSnapshot(scenario.state))
+      const responses = [scenario.commit(committed), scenario.rollback(rolledBack)]
+      return responses.map(({ status }) => statusName(status))
+    }
+    scenario.commit(committed)
+    scenario.rollback(rolledBack)
+    assert.deepEqual(continueAfter(0), ['Committed', 'Rollbacked'])
+    assert.deepEqual(continueAfter(600_000), ['Committed', 'Rollbacked'])
+    assert.deepEqual(continueAfter(60_000), ['Finished', 'Finished'])
   })
 })

@@ -36,7 +36,7 @@ export interface CoordinatorOptions {
   readonly maxFinishedTransactions?: number
   /**
    * The number of older finished transactions for which only the outcome is remembered, at about
-   * 250 B each. Default 20,000.
+   * 250 B each. Default 20,000. After that, the status alone is remembered for ten more minutes.
    */
   readonly maxRememberedEnds?: number
   /** Size of a branch's report of dirty rows, in UTF-16 units. Default 1 Mi. */

@@ -192,7 +192,7 @@ export function deadlockRefusal(
 /** Explains to a late request who ended the transaction, when and why. */
 function explainEnd(transaction: EndRecord, now: number): string {
   const { ending, beganAt } = transaction
-  if (ending === null) return ''
+  if (ending === null || ending.at === 0) return ''
   const reason = ending.reason === '' ? '' : `: ${ending.reason}`
   return (
     `${describeDecision(transaction, ending)} ${now - ending.at} ms before this request and ` +

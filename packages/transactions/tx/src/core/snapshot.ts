@@ -8,6 +8,7 @@
  *     {…a transaction…,"branches":2}      the active ones in order of begin, then the history in
  *     {…a branch…,"locks":[["table","key",since],…]}                           order of end
  *     {…a branch…,"locks":[]}
+ *     bytes                               the blocks of older outcomes, which 0.2.0 ignores
  *
  * Locks are stored with their branches, and the lock table is rebuilt from them. Version 3, of
  * release 0157875, has no `finishedCount`, and its branches have neither `marks` nor `xa`.
@@ -31,6 +32,8 @@ interface HeadLine {
   /** How many of the transactions have not finished. */
   readonly activeCount: number
   readonly finishedCount: number
+  /** The size of each block of displaced outcomes, in bytes. Absent if there is none. */
+  readonly blockSizes?: readonly number[]
 }
 
 type TransactionLine = Omit<Transaction, 'branches'> & { readonly branches: number }
@@ -52,6 +55,7 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
   const { lastId, committedTotal, rolledBackTotal } = state
   const ends = [...state.ends()]
   const history = [...state.history()]
+  const blocks = state.saveDisplacedEnds()
   const head: HeadLine = {
     version,
     lastId,
@@ -60,12 +64,13 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
     endCount: ends.length,
     activeCount: state.transactions.size,
     finishedCount: history.length,
+    ...(blocks.length > 0 && { blockSizes: blocks.map(({ length }) => length) }),
   }
   lines.write(head)
   for (const end of ends) lines.write(end)
   for (const transaction of state.transactions.values()) writeTransaction(transaction, lines)
   for (const transaction of history) writeTransaction(transaction, lines)
-  return lines.take()
+  return lines.take(blocks)
 }
 
 function writeTransaction(transaction: Transaction, lines: LineWriter): void {
@@ -90,6 +95,7 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
   state.lastId = head.lastId
   state.committedTotal = head.committedTotal
   state.rolledBackTotal = head.rolledBackTotal
+  state.restoreDisplacedEnds(readBlocks(bytes, head.blockSizes))
   for (const end of ends) state.rememberEnd(end)
   for (const [index, transaction] of transactions.entries()) {
     if (index >= head.activeCount) {
@@ -101,6 +107,12 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
       for (const lock of branch.locks) state.locks.insert(lock)
     }
   }
+}
+
+function readBlocks(bytes: Uint8Array, sizes: readonly number[] = []): Uint8Array[] {
+  let end = bytes.length - sizes.reduce((sum, size) => sum + size, 0)
+  if (bytes[end - 1] !== newline && sizes.length > 0) throw truncatedError()
+  return sizes.map((size) => bytes.subarray(end, (end += size)))
 }
 
 function decodeSnapshot(bytes: Uint8Array): Snapshot {
@@ -181,8 +193,9 @@ class LineWriter {
     if (this.#text.length >= chunkLength) this.#flush()
   }
 
-  take(): Uint8Array {
+  take(appendix: readonly Uint8Array[]): Uint8Array {
     this.#flush()
+    this.#chunks.push(...appendix)
     const bytes = new Uint8Array(this.#chunks.reduce((total, { length }) => total + length, 0))
     let offset = 0
     for (const chunk of this.#chunks) {

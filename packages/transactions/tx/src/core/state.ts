@@ -4,12 +4,14 @@
  * this folder change the state; the shell and the read model only read it.
  */
 import type { TimelineKind } from '../api.ts'
-import { Queue } from '@settee/kit/internal'
+import { DisplacedIds, hashName, Queue } from '@settee/kit/internal'
 import type { GlobalStatus } from '../protocol/status.ts'
 import { resolveLimits, type CoordinatorLimits, type CoordinatorOptions } from './limits.ts'
 import { LockTable } from './lock-table.ts'
 import { appendEntry } from './timeline.ts'
 import type { EndRecord, Transaction } from './transaction.ts'
+
+const vetoFlag = 256
 
 export class CoordinatorState {
   readonly limits: CoordinatorLimits
@@ -34,6 +36,9 @@ export class CoordinatorState {
    * evict them.
    */
   readonly #resolvedEnds = new Map<string, EndRecord>()
+  /** The status of each outcome that has left `#ends`, plus {@link vetoFlag}. */
+  readonly #displacedEnds = new DisplacedIds()
+  readonly #hash = new Int32Array(3)
   /** Indexed by status. */
   readonly #countByStatus: number[] = []
 
@@ -57,7 +62,25 @@ export class CoordinatorState {
 
   /** How a finished transaction ended; remembered for longer than the transaction itself. */
   endOf(xid: string): EndRecord | undefined {
+    return this.recentEndOf(xid) ?? this.#findDisplacedEnd(xid)
+  }
+
+  /** Like {@link endOf}, but only among the fixed number of outcomes that have all their fields. */
+  recentEndOf(xid: string): EndRecord | undefined {
     return this.#history.get(xid) ?? this.#ends.get(xid) ?? this.#resolvedEnds.get(xid)
+  }
+
+  /** Returns how many outcomes are remembered only because they are not old enough. */
+  countDisplacedEnds(now: number): number {
+    return this.#displacedEnds.countAt(now)
+  }
+
+  saveDisplacedEnds(): Uint8Array[] {
+    return this.#displacedEnds.save()
+  }
+
+  restoreDisplacedEnds(blocks: readonly Uint8Array[]): void {
+    this.#displacedEnds.restore(blocks)
   }
 
   /** The outcomes of transactions that have left the history, oldest first. */
@@ -96,13 +119,13 @@ export class CoordinatorState {
     this.#historyOrder.push(transaction.xid)
     while (this.#historyOrder.length > this.limits.maxFinishedTransactions) {
       const oldestXid = this.#historyOrder.shift() as string
-      this.rememberEnd(this.#history.get(oldestXid) as Transaction)
+      this.rememberEnd(this.#history.get(oldestXid) as Transaction, transaction.endedAt ?? 0)
       this.#history.delete(oldestXid)
     }
   }
 
-  /** Remembers an outcome, and evicts the oldest one at the limit. */
-  rememberEnd(end: EndRecord): void {
+  /** Remembers an outcome. At the limit, the oldest one is reduced to its status. */
+  rememberEnd(end: EndRecord, now = end.endedAt ?? 0): void {
     const { xid, applicationId, timeoutMs, beganAt, status, ending, endedAt } = end
     const record = { xid, applicationId, timeoutMs, beganAt, status, ending, endedAt }
     if (end.isResolved === true) {
@@ -114,7 +137,11 @@ export class CoordinatorState {
     this.#ends.set(xid, record)
     this.#endOrder.push(xid)
     while (this.#endOrder.length > this.limits.maxRememberedEnds) {
-      this.#ends.delete(this.#endOrder.shift() as string)
+      const oldest = this.#ends.get(this.#endOrder.shift() as string)!
+      this.#ends.delete(oldest.xid)
+      this.#displacedEnds.advance(now)
+      const flag = oldest.ending?.by === 'veto' ? vetoFlag : 0
+      this.#displacedEnds.add(hashName(oldest.xid, this.#hash), oldest.status + flag)
     }
   }
 
@@ -149,7 +176,18 @@ export class CoordinatorState {
     this.#ends.clear()
     this.#endOrder.clear()
     this.#resolvedEnds.clear()
+    this.#displacedEnds.restore([])
     this.#countByStatus.length = 0
+  }
+
+  /** The times of the result are 0. */
+  #findDisplacedEnd(xid: string): EndRecord | undefined {
+    const value = this.#displacedEnds.get(hashName(xid, this.#hash))
+    if (value === undefined) return undefined
+    const status = (value % vetoFlag) as GlobalStatus
+    const reason = 'a branch did not report success'
+    const ending = value < vetoFlag ? null : ({ by: 'veto', at: 0, reason } as const)
+    return { xid, applicationId: '', timeoutMs: 0, beganAt: 0, status, ending, endedAt: 0 }
   }
 
   #adjustCount(status: GlobalStatus, delta: number): void {

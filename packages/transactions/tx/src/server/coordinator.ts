@@ -10,6 +10,7 @@
  */
 import {
   countRange,
+  defaultMaxDisplacedIds,
   durationOrZeroRange,
   messageOf,
   numberOptions,
@@ -35,6 +36,7 @@ import type {
   Command,
   RegisterBranchCommand,
 } from '../core/commands.ts'
+import { findMemoryRefusal } from '../core/begin.ts'
 import { BeginRate } from '../core/begin-rate.ts'
 import { findLockConflict, pendingWork, findRefusal, statusOf } from '../core/coordinator.ts'
 import { IdSequence, instantOf } from '../core/id-sequence.ts'
@@ -90,6 +92,7 @@ export interface CoordinatorShellOptions {
   readonly maxBeginsPerSecond?: number
   /** The same limit for each application. Default 100,000. */
   readonly maxBeginsPerApplication?: number | undefined
+  readonly maxRemembered?: number | undefined
   /** Longest wait of a transaction manager for the end of phase two, in ms. Default 10,000. */
   readonly settleWaitMs?: number
   /** Bytes of journal growth after which a snapshot is written. Default 64 MiB. */
@@ -99,6 +102,7 @@ export interface CoordinatorShellOptions {
 const limitTable = {
   maxBeginsPerSecond: [100_000, countRange],
   maxBeginsPerApplication: [100_000, countRange],
+  maxRemembered: [defaultMaxDisplacedIds, { ...countRange, max: 50_000_000 }],
   settleWaitMs: [10_000, durationOrZeroRange],
   snapshotEveryBytes: [64 * 2 ** 20, sizeRange],
 } as const
@@ -120,6 +124,7 @@ export class CoordinatorShell implements Service {
   readonly #phaseTwo: PhaseTwo
   readonly #registrar: Registrar
   readonly #beginRate: BeginRate
+  readonly #maxRemembered: number
   readonly #settleWaiters: SettleWaiters
   /** Undefined without a meter, which saves the clock reads. */
   readonly #metrics: StepMetrics | undefined
@@ -176,6 +181,7 @@ export class CoordinatorShell implements Service {
       propose: (command, done) => this.#propose(command, done),
       pump: ports.onWait,
     })
+    this.#maxRemembered = limits.maxRemembered
     this.#beginRate = new BeginRate(limits.maxBeginsPerSecond, limits.maxBeginsPerApplication)
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
@@ -255,7 +261,9 @@ export class CoordinatorShell implements Service {
     }
     // Refuse without a journal record, so that an overloading client cannot fill the journal.
     const refusal =
-      findRefusal(this.state, command) ?? this.#beginRate.findRefusal(xid, applicationId, now)
+      findRefusal(this.state, command) ??
+      findMemoryRefusal(this.state, command, this.#maxRemembered) ??
+      this.#beginRate.findRefusal(xid, applicationId, now)
     const done: Reply = (error, result) => {
       this.#metrics?.begun(startMs, result?.refusal ?? null, error)
       reply(result, error, xid)

@@ -155,3 +155,10 @@ test('the outcome of a resolved transaction outlives the history, also in a snap
   restoreSnapshot(restored, encodeSnapshot(server.state))
   assert.equal(statusOf(restored, branch.xid), GlobalStatus.Committed)
 })
+
+test('begins are refused while too many outcomes are too young to be forgotten', async () => {
+  const limits = { maxFinishedTransactions: 1, maxRememberedEnds: 1 }
+  const { client } = await start({ limits, maxRemembered: 3 })
+  for (let i = 0; i < 5; i++) await client.commit(await client.begin())
+  await assert.rejects(client.begin(), /3 ids of the last ten minutes.*--tx\.max-remembered/)
+})

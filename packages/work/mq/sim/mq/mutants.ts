@@ -8,7 +8,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'added-tag-is-filtered': ['server/tag-rollouts', 'unionOf([policy.tags, tags])', 'policy.tags'],
   'removed-tag-is-dropped': ['server/tag-rollouts', 'rollout.narrowAt = subscription.topic.end', 'rollout.narrowAt = 0'],
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
-  'recalled-id-stays-taken': ['server/duplicates', 'recent.get(endOf(name)) !== 0', 'true'],
+  'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
 }
 
 /** @param name the bug to plant; undefined loads the unchanged code. */

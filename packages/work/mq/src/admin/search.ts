@@ -80,11 +80,11 @@ export class Search {
     }
     if (/^@\d+$/.test(id)) return (await readOffset(Number(id.slice(1)))) ?? throwNotFound()
     const name = nameOf(topic, id)
-    if (recent.get(endOf(name)) === 0)
+    if (recent.find(endOf(name)) === 0)
       throwNotFound(mqMessages.format('mq.messageCancelled', values))
     const half = halves.get(name)
     if (half !== undefined) return readUnpublished(store, topic, 'half', half.entry, bodyBytes)
-    const recentOffset = recent.get(name) ?? -1
+    const recentOffset = recent.find(name) ?? -1
     const recentMessage = recentOffset < 0 ? undefined : await readOffset(recentOffset)
     if (recentMessage?.id === id) return recentMessage
     for await (const row of delayedRowsWith(store, termsOf([id]))) {

@@ -49,7 +49,8 @@ export interface SendOptions {
   /** At most 16 KiB together with the keys and the trace headers. */
   readonly properties?: Readonly<Record<string, string>>
   /**
-   * The embedded queue stores a message only once if its id is among the last 500,000 ids; see
+   * The embedded queue stores a message only once if its id is among the last 500,000 ids or is
+   * younger than ten minutes; see
    * {@link Sent.isDuplicate}. A recall frees the id. Up to 128 ASCII characters. Default: a
    * generated id.
    */

@@ -29,6 +29,7 @@ const notEnded = 2
 
 export function applyRecord(state: QueueState, record: LogRecord, place: RecordPlace): void {
   state.steadyMs = record.steadyMs
+  state.recent.advance(record.steadyMs)
   const { segmentTimes, firstSegment } = state
   // Also add times for skipped segments. A segment may contain no record, because the journal uses
   // some space each time it stops.
@@ -62,7 +63,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const entry = entryOf(message, place, Math.max(at, deliverAt))
     // The id of a recalled message is being reused, and the earlier recall does not apply to this
     // message.
-    if (state.recent.get(name) !== undefined) state.recent.set(endOf(name), notEnded)
+    if (state.recent.find(name) !== undefined) state.recent.set(endOf(name), notEnded)
     if (checkAfterMs > 0) {
       state.halves.set(name, { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs })
       topic.heldBytes += weightOf(entry)

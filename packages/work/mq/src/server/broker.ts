@@ -104,7 +104,7 @@ export class Broker extends DeprecatedBrokerMembers {
     const topic = this.openTopic(message.topic)
     const name = nameOf(topic, message.id, message.originTopic)
     const isNew = this.appendMessage(topic, name, message, checkAfterMs)
-    const location = this.state.recent.get(name) ?? 0
+    const location = this.state.recent.find(name) ?? 0
     await this.store.durable()
     const stored =
       location < 0
@@ -130,7 +130,7 @@ export class Broker extends DeprecatedBrokerMembers {
     const topic = topics.get(topicName)
     if (topic === undefined) return false
     if (delayed.holds(row, topic.id, id)) this.store.append('recalled', { row, id })
-    const isRecalled = recent.get(endOf(nameOf(topic, id))) === 0
+    const isRecalled = recent.find(endOf(nameOf(topic, id))) === 0
     await this.store.durable()
     return isRecalled
   }
@@ -144,7 +144,7 @@ export class Broker extends DeprecatedBrokerMembers {
     const name = nameOf(topic, id)
     if (this.state.halves.has(name)) this.store.append('halfEnded', { name, isCommit })
     this.#loop.wakeTopic(topic)
-    const outcomeFlag = this.state.recent.get(endOf(name))
+    const outcomeFlag = this.state.recent.find(endOf(name))
     await this.store.durable()
     if (outcomeFlag === Number(isCommit)) return
     throw outcomeFlag === undefined

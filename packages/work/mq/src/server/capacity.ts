@@ -1,4 +1,5 @@
 /** Checks whether the queue has capacity for another message, topic or subscription. */
+import { defaultMaxDisplacedIds, describeIdShortage } from '@settee/kit/internal'
 import type { Content } from '../core/records.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -35,6 +36,12 @@ export function checkCapacity(
   }
   const shortage = retention.shortage ?? retention.shortageOf(topic)
   if (shortage !== undefined) throw mqError('SETTEE_MQ_FULL', shortage)
+  const idShortage = describeIdShortage(
+    store.state.recent.countDisplaced(store.steadyMs),
+    limits.maxDisplacedIds ?? defaultMaxDisplacedIds,
+    '--mq.max-remembered',
+  )
+  if (idShortage !== '') throw mqError('SETTEE_MQ_FULL', idShortage)
   if (!isBusy(store)) return
   throw mqError(
     'SETTEE_MQ_BUSY',

@@ -13,9 +13,9 @@ const maxSearchedPages = 1024
  * Whether a send under this name would be a duplicate. The id of a recalled message is free again.
  */
 export function isIdTaken({ recent, halves }: QueueState, name: string): boolean {
-  const location = recent.get(name)
+  const location = recent.find(name)
   if (location === undefined) return halves.has(name)
-  return location >= 0 || recent.get(endOf(name)) !== 0 || halves.has(name)
+  return location >= 0 || recent.find(endOf(name)) !== 0 || halves.has(name)
 }
 
 /**

@@ -128,7 +128,7 @@ async function findRepeats(
     const { message } = item
     if (message === undefined) continue
     for (const id of listIds(message.id, sites)) {
-      const offset = state.recent.get(nameOf(topic, id))
+      const offset = state.recent.find(nameOf(topic, id))
       if (offset === undefined || offset < 0) continue
       await store.durable()
       const [stored] = await store.messagesAt(topic, [offset])

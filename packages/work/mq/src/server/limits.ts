@@ -29,8 +29,10 @@ export interface QueueLimits {
   readonly maxTotalTasks: number
   /** The maximum number of receives that wait concurrently. */
   readonly maxReceives: number
-  /** How many ids are remembered to detect duplicate sends. */
+  /** How many ids are remembered to detect duplicate sends, whatever their age. */
   readonly recentIdCount: number
+  /** The maximum number of further ids, which are remembered for ten more minutes. */
+  readonly maxDisplacedIds?: number
   /** The maximum total size of the messages that are waiting to be flushed. */
   readonly maxUnflushedBytes: number
   /**

@@ -97,7 +97,7 @@ export class SalvageReplay {
       if (content instanceof Error) continue
       const { topic, id, originTopic } = content!.message
       const name = nameOf(this.#topicOf(topic, place), id, originTopic)
-      const outcomeFlag = state.recent.get(endOf(name))
+      const outcomeFlag = state.recent.find(endOf(name))
       if (outcomeFlag !== 0) messagesToRestore.set(name, { place, isCommitted: outcomeFlag === 1 })
     }
     await new Losses(store, holes, false).remove()
@@ -184,7 +184,7 @@ export class SalvageReplay {
   #recall({ row, id }: Content<'recalled'>, place: RecordPlace): void {
     const { topics, recent, delayed } = this.#state
     const rows = [...topics.values()].flatMap((topic) => {
-      const candidateRows = [row, -1 - (recent.get(nameOf(topic, id)) ?? 0)]
+      const candidateRows = [row, -1 - (recent.find(nameOf(topic, id)) ?? 0)]
       return candidateRows.find((one) => delayed.holds(one, topic.id, id)) ?? []
     })
     if (rows.length === 1) this.#apply('recalled', { row: rows[0]!, id }, place)

@@ -101,6 +101,8 @@ export class Store {
 
   get isSnapshotDue(): boolean {
     const { index, appendedBytes } = this.#snapshot
+    // A snapshot has all displaced ids, so many of them make snapshots less frequent.
+    if (this.#lastIndex - index < this.state.recent.countDisplaced(this.steadyMs) / 16) return false
     return (
       this.#lastIndex - index >= this.limits.snapshotEveryRecords ||
       this.#appendedBytes - appendedBytes >= this.limits.snapshotEveryBytes

@@ -29,7 +29,7 @@ import { linkOf } from './link.ts'
 export interface EnqueueOptions {
   /**
    * A deduplication id of up to 200 characters. The job fires only once per id, as long as the id
-   * is among the last 500,000 ids. Default: a generated id.
+   * is among the last 500,000 ids or is younger than ten minutes. Default: a generated id.
    */
   readonly id?: string
   /** Delay before the job fires. In a transaction it counts from the commit. */

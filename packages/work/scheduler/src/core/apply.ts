@@ -39,6 +39,7 @@ const signalOverhead = 100
 export function applyRecord(state: State, { at, steadyMs, commands }: JournalRecord): number[] {
   state.at = at
   state.steadyMs = steadyMs
+  state.recentCalls.advance(steadyMs)
   return commands.map(({ kind, content }) => {
     const result = commandHandlers[kind](state, content as never)
     replyToParents(state)

@@ -1,4 +1,5 @@
 /** Limits on open work. At a limit, enqueues are refused and due times wait; nothing is dropped. */
+import { defaultMaxDisplacedIds, describeIdShortage } from '@settee/kit/internal'
 import type { Job, State } from './state.ts'
 
 export interface Limits {
@@ -13,6 +14,8 @@ export interface Limits {
    * this limit.
    */
   readonly maxOpenBytes: number
+  /** The maximum number of ids that are remembered only because they are not old enough. */
+  readonly maxDisplacedIds?: number
   /** The maximum total size of open long histories, which do not count towards `maxOpenBytes`. */
   readonly maxHistoryBytes?: number
   /** The maximum number of signals in one long history that no attempt has seen. */
@@ -56,6 +59,13 @@ export function totalShortageOf({ firings, leases, sizeBytes }: State, limits: L
   if (Math.max(firings.size, leases.size) < limits.maxOpen && sizeBytes < limits.maxOpenBytes)
     return ''
   return `there are ${firings.size} open firings with ${sizeBytes} bytes, which is the limit`
+}
+
+/** Returns why no new id can be remembered, or an empty string if it can. */
+export function findIdShortage({ recentCalls }: State, limits: Limits, steadyMs: number): string {
+  const { maxDisplacedIds = defaultMaxDisplacedIds } = limits
+  const count = recentCalls.countDisplaced(steadyMs)
+  return describeIdShortage(count, maxDisplacedIds, '--job.max-remembered')
 }
 
 /** Returns these job names and those of all their direct and indirect follow-up jobs. */

@@ -22,7 +22,7 @@ export function isTerminated(firing: Firing): boolean {
 /** Returns what {@link postSignal} would do. `name` is the `callName` of the firing. */
 export function judgeSignal(state: State, name: string, signal: SignalContent): LongResult {
   const firing = state.durables.get(name)
-  if (!isLong(firing)) return state.recentCalls.get(name) === undefined ? 'missing' : 'closed'
+  if (!isLong(firing)) return state.recentCalls.find(name) === undefined ? 'missing' : 'closed'
   if (hasSignal(firing, signal.signalId)) return 'duplicate'
   // A firing that is being cancelled would never see the signal.
   if (!isInProgress(state, firing) || firing.stop !== '') return 'closed'

@@ -43,7 +43,7 @@ export function callName(job: string, key: string): string {
 /** Returns the id of the firing that has this enqueue id, while the enqueue id is remembered. */
 export function idOfCall(state: State, job: string, key: string): number | undefined {
   const name = callName(job, key)
-  return state.recentCalls.get(name) ?? state.durables.get(name)?.id
+  return state.recentCalls.find(name) ?? state.durables.get(name)?.id
 }
 
 export function indexDurable({ durables }: State, firing: Firing): void {

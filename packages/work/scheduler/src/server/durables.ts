@@ -48,7 +48,7 @@ export class Durables {
     const firing = durables.get(name)
     if (firing !== undefined) return firing
     const detail =
-      recentCalls.get(name) === undefined
+      recentCalls.find(name) === undefined
         ? 'was not started, or ended long ago'
         : 'has ended and is no longer stored'
     throw jobError('SETTEE_JOB_NOT_FOUND', `"${job.split('@')[0]}" with id "${id}" ${detail}`)

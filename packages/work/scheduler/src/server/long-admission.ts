@@ -4,14 +4,17 @@
  *
  *     75 %   starts        100 %   entries and signals        125 %   also those of a clean-up
  */
-import { defaultLongLimits, shortageOf, totalShortageOf } from '../core/limits.ts'
+import { defaultLongLimits, findIdShortage, shortageOf, totalShortageOf } from '../core/limits.ts'
 import type { SignalLimits } from '../core/long-commands.ts'
 import { overheadBytes } from '../core/long-memory.ts'
 import { jobError } from '../errors.ts'
 import { maxHistoryLength, maxRecordBytes } from '../protocol/long-history.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
-export interface AdmissionDependencies extends Pick<SchedulerCore, 'state' | 'limits' | 'writer'> {
+export interface AdmissionDependencies extends Pick<
+  SchedulerCore,
+  'state' | 'limits' | 'writer' | 'steadyMs'
+> {
   /** Describes a node of the cluster that cannot read the commands of long histories. */
   readonly findEarlierNode: () => string | undefined
 }
@@ -83,6 +86,8 @@ export class LongAdmission {
     if (addedCount > 0 && 4 * count >= limits.maxOpen)
       shortage ||= `job "${name}" has ${count} open firings, which is the limit for one job`
     if (shortage !== '') return `${shortage}; add workers, or raise --job.max-open`
+    const idShortage = findIdShortage(state, limits, this.#scheduler.steadyMs)
+    if (idShortage !== '') return idShortage
     const firingBytes = (earlier.startCount + 1) * overheadBytes.firing
     return this.findMemoryShortage(earlier.sizeBytes + firingBytes, 'start')
   }

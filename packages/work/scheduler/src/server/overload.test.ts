@@ -132,3 +132,16 @@ it('a truncated line or reason does not keep the original string in memory', asy
   assert.ok(heapBytes() - before < 40e6)
   assert.equal(cluster.scheduler.state.leases.dead.size, 20)
 })
+
+it('an id is recognised for ten minutes however many follow, and new ones are refused at the limit', async () => {
+  const cluster = await TestCluster.start({ rememberedCalls: 2, maxDisplacedIds: 4 })
+  const first = await cluster.call('pay', { id: 'first' })
+  for (let i = 0; i < 5; i++) await cluster.call('pay')
+  await cluster.restart()
+  await assert.rejects(cluster.call('pay'), { code: 'SETTEE_JOB_FULL', message: /max-remembered/ })
+  cluster.clock.advance(599_000)
+  assert.equal(await cluster.call('pay', { id: 'first' }), first)
+  cluster.clock.advance(62_000)
+  await cluster.call('pay')
+  assert.notEqual(await cluster.call('pay', { id: 'first' }), first)
+})

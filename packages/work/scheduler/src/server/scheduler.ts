@@ -21,7 +21,7 @@ import {
 import { Dispatcher } from '../core/dispatcher.ts'
 import { isLong } from '../core/long-memory.ts'
 import { idOfCall } from '../core/memory.ts'
-import { totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
+import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
 import { allRights, Roster } from '../core/roster.ts'
@@ -238,6 +238,9 @@ export class Scheduler {
       return idOfCall(state, name, key)!
     }
     checkCall(call)
+    // The command recognises only the most recent ids, because nodes of 0.2.0 apply it too.
+    const existingId = idOfCall(state, name, key)
+    if (existingId !== undefined) return existingId
     try {
       const job = state.jobs.get(name)
       if (job === undefined) this.catalog.checkJobLimit(name)
@@ -249,6 +252,8 @@ export class Scheduler {
           `${shortage}; add workers, cancel firings, or raise --job.max-open and --job.max-open-size`,
         )
       }
+      const idShortage = findIdShortage(state, limits, this.steadyMs)
+      if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
       return await this.writer.submit('call', {
         job: name,

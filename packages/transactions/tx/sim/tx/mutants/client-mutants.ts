@@ -34,7 +34,7 @@ export const clientMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${core}/state.ts`,
-        from: `      this.rememberEnd(this.#history.get(oldestXid) as Transaction)
+        from: `      this.rememberEnd(this.#history.get(oldestXid) as Transaction, transaction.endedAt ?? 0)
 `,
         to: ``,
       },

@@ -1,0 +1,166 @@
+/**
+ * Keeps the names that a table of fixed size has displaced, each with a number, for at least ten
+ * more minutes. Rows are grouped into blocks by the minute of their displacement, and a block is
+ * dropped as a whole. So the same calls give the same content on every replica.
+ *
+ *     block   | minute (8 bytes) | rows |
+ *     row     | hash (80 bits) | value (48 bits, signed) |
+ *
+ * With 25 million rows, one in 10^16 new names is mistaken for a known one.
+ */
+import { hash32 } from './hash.ts'
+
+/** Longer than any pause between two retries of Settee's clients or of its coordinator. */
+const minIdAgeMs = 600_000
+/** Enough for about 40,000 new names per second. A row takes up to 24 bytes with its index. */
+export const defaultMaxDisplacedIds = 26_000_000
+
+const minuteMs = 60_000
+const rowWords = 4
+const headWords = 2
+const maxBlockRows = 2 ** 21
+const minBlockRows = 256
+
+/** Returns why no new name may be accepted, or an empty string. */
+export function describeIdShortage(count: number, limit: number, setting: string): string {
+  if (count < limit) return ''
+  return `${count} ids of the last ten minutes are remembered to detect duplicates, which is the limit; try again later, or raise ${setting}`
+}
+
+/** Writes the hash of a name into three words. */
+export function hashName(name: string, hash: Int32Array): Int32Array {
+  for (let i = 0; i < 3; i++) hash[i] = hash32(name, 5 + i)
+  return hash
+}
+
+export class DisplacedIds {
+  /** Oldest first. */
+  #blocks: Block[] = []
+  #minute = 0
+
+  /** Returns the number of rows that `advance(nowMs)` would leave. */
+  countAt(nowMs: number): number {
+    const minute = Math.floor(nowMs / minuteMs)
+    return this.#blocks.reduce((sum, one) => sum + (one.hasExpired(minute) ? 0 : one.count), 0)
+  }
+
+  /** Sets the time of the following rows, and drops those that are old enough. */
+  advance(nowMs: number): void {
+    const minute = Math.floor(nowMs / minuteMs)
+    if (minute === this.#minute) return
+    this.#minute = minute
+    this.#blocks = this.#blocks.filter((block) => !block.hasExpired(minute))
+  }
+
+  add(hash: Int32Array, value: number): void {
+    let block = this.#blocks.at(-1)
+    if (block?.minute !== this.#minute || block.count === maxBlockRows)
+      this.#blocks.push((block = Block.create(this.#minute)))
+    block.add(hash, value)
+  }
+
+  /** Returns the value that was added last. */
+  get(hash: Int32Array): number | undefined {
+    for (let i = this.#blocks.length - 1; i >= 0; i--) {
+      const value = this.#blocks[i]!.get(hash)
+      if (value !== undefined) return value
+    }
+    return undefined
+  }
+
+  /** Returns one buffer for each block. Later calls do not change their content. */
+  save(): Uint8Array[] {
+    return this.#blocks.map((block) => block.save())
+  }
+
+  /** Replaces the content. */
+  restore(buffers: readonly Uint8Array[]): void {
+    this.#blocks = buffers.map((bytes) => Block.restore(bytes))
+    this.#minute = this.#blocks.at(-1)?.minute ?? 0
+  }
+}
+
+/** The words have the byte order of the machine, which is little-endian wherever Settee runs. */
+class Block {
+  readonly minute: number
+  count: number
+  #words: Int32Array
+  /**
+   * Row numbers, starting at 1: the newest row of each bucket, and for each row the previous one of
+   * its bucket. They are built by lookups, so a copy that only writes snapshots has none.
+   */
+  #bucketHeads = new Int32Array(0)
+  #previousRows = new Int32Array(0)
+  #indexedCount = 0
+
+  static create(minute: number): Block {
+    const words = new Int32Array(headWords + minBlockRows * rowWords)
+    new Float64Array(words.buffer, 0, 1)[0] = minute
+    return new Block(words, 0)
+  }
+
+  static restore(bytes: Uint8Array): Block {
+    const words = new Int32Array(new Uint8Array(bytes).buffer)
+    return new Block(words, (words.length - headWords) / rowWords)
+  }
+
+  private constructor(words: Int32Array, count: number) {
+    this.minute = new Float64Array(words.buffer, 0, 1)[0]!
+    this.count = count
+    this.#words = words
+  }
+
+  hasExpired(minute: number): boolean {
+    return (minute - this.minute - 1) * minuteMs >= minIdAgeMs
+  }
+
+  add(hash: Int32Array, value: number): void {
+    const at = headWords + this.count * rowWords
+    if (at === this.#words.length) {
+      const words = new Int32Array(headWords + Math.min(2 * this.count, maxBlockRows) * rowWords)
+      words.set(this.#words)
+      this.#words = words
+    }
+    const words = this.#words
+    words[at] = hash[0]!
+    words[at + 1] = hash[1]!
+    words[at + 2] = (Math.floor(value / 2 ** 32) << 16) | (hash[2]! & 0xffff)
+    words[at + 3] = value
+    this.count++
+  }
+
+  get(hash: Int32Array): number | undefined {
+    if (this.#indexedCount < this.count) this.#index()
+    const words = this.#words
+    let row = this.#bucketHeads[hash[0]! & (this.#bucketHeads.length - 1)]!
+    for (; row > 0; row = this.#previousRows[row - 1]!) {
+      const at = headWords + (row - 1) * rowWords
+      const isSame =
+        words[at] === hash[0] &&
+        words[at + 1] === hash[1] &&
+        ((words[at + 2]! ^ hash[2]!) & 0xffff) === 0
+      if (isSame) return (words[at + 2]! >> 16) * 2 ** 32 + (words[at + 3]! >>> 0)
+    }
+    return undefined
+  }
+
+  save(): Uint8Array {
+    return new Uint8Array(this.#words.buffer, 0, 4 * (headWords + this.count * rowWords))
+  }
+
+  #index(): void {
+    if (this.count > this.#previousRows.length) {
+      const length = 2 ** Math.ceil(Math.log2(Math.max(this.count, minBlockRows)))
+      this.#bucketHeads = new Int32Array(length)
+      this.#previousRows = new Int32Array(length)
+      this.#indexedCount = 0
+    }
+    const heads = this.#bucketHeads
+    for (let row = this.#indexedCount; row < this.count; row++) {
+      const bucket = this.#words[headWords + row * rowWords]! & (heads.length - 1)
+      this.#previousRows[row] = heads[bucket]!
+      heads[bucket] = row + 1
+    }
+    this.#indexedCount = this.count
+  }
+}
