@@ -69,7 +69,15 @@ async function idsIn({ broker }: BrokerFixture, name = 'orders'): Promise<string
 /** The importer remembers almost no ids, so only the position can prevent duplicates. */
 async function startBoth(): Promise<[BrokerFixture, BrokerFixture, Sender]> {
   const from = await startBroker({ maxReceiveBytes: 300 })
-  return [from, await startBroker({ recentIdCount: 2 }), new Sender()]
+  const to = await startBroker({ recentIdCount: 2 })
+  const restart = to.restart.bind(to)
+  to.restart = async () => {
+    await restart()
+    const { recent } = to.broker.state
+    recent.find = (name) => recent.get(name)
+  }
+  await to.restart()
+  return [from, to, new Sender()]
 }
 
 async function simulate(seed: number): Promise<void> {
