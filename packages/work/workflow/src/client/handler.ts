@@ -3,14 +3,13 @@ import type { AppContext } from '@settee/boot/internal'
 import type { Handler } from '@settee/scheduler/internal'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
-import { createRunner, type RunnerOptions } from '../runner/index.ts'
+import { createRunner } from '../runner/index.ts'
 import type { Workflow } from './workflow-types.ts'
 
 export function createHandler(
   ctx: AppContext,
   workflow: Workflow,
   uses: unknown,
-  overrides?: Pick<RunnerOptions, 'limits' | 'replaysEveryStep'>,
 ): Handler<unknown> {
   const { clock, random, tracer } = ctx
   const worker = workerOf(ctx)
@@ -27,7 +26,6 @@ export function createHandler(
     release: ctx.identity.version,
     // Only a test has a manual clock.
     replaysEveryStep: 'advance' in clock,
-    ...overrides,
   })
   return (run) => runAttempt(HandledRun.attemptOf(run))
 }

@@ -86,9 +86,11 @@ export class Decider {
     }
     const match = this.#host.isBlocked ? undefined : this.mailbox.findMatch()
     if (match !== undefined) return match
+    if (this.#beginCompensation()) return true
+    this.#dropStaleTimers()
     const signalAt = this.#host.signals[this.#nextSignal]?.at
     if (this.wakeAt <= confirmedAt && this.wakeAt < (signalAt ?? Infinity)) this.#fireTimer()
-    else if (signalAt === undefined) return this.#close()
+    else if (signalAt === undefined) return this.#finish()
     else this.#admitSignal(this.#nextSignal++)
     return true
   }
@@ -157,17 +159,30 @@ export class Decider {
     else this.#unconfirmed.push(operation)
   }
 
-  /** Returns true if the compensation has begun, or the workflow has finished. */
-  #close(): boolean {
-    const { history } = this.#host
-    if (history.close === undefined || history.open.size > 0 || history.finish !== undefined)
-      return false
-    if (this.#compensations === undefined) {
-      this.#compensations = history.isCompensating ? this.#listCompensations() : []
-      this.#compensateNext()
-    } else if (this.#compensations.length > 0) return false
-    else this.#host.add({ is: 'finish', status: this.#finalStatus() })
+  /** It precedes the signals, because an operator's action may refer to a compensation. */
+  #beginCompensation(): boolean {
+    const { close, open, finish, isCompensating } = this.#host.history
+    const isDue = close !== undefined && open.size === 0 && finish === undefined
+    if (!isDue || this.#compensations !== undefined) return false
+    this.#compensations = isCompensating ? this.#listCompensations() : []
+    this.#compensateNext()
     return true
+  }
+
+  #finish(): boolean {
+    if (this.#compensations?.length !== 0 || this.#host.history.finish !== undefined) return false
+    this.#host.add({ is: 'finish', status: this.#finalStatus() })
+    return true
+  }
+
+  /** The timer of an operation that has ended must not wake the workflow. */
+  #dropStaleTimers(): void {
+    const { timers } = this.#agenda
+    while (timers.length > 0) {
+      const [at, operation] = [timers.minKey, timers.pop()!]
+      if (this.#host.history.open.has(operation) || operation === this.compensating)
+        return timers.push(at, operation)
+    }
   }
 
   #listCompensations(): Operation[] {

@@ -31,8 +31,11 @@ type ScopedContext = RequestContext & {
   readonly [scopeKey]?: { readonly execution: Execution; readonly isCleanUp: boolean }
 }
 
-/** Code that keeps catching refusals is stopped after this many, or after this many turns with one. */
-const maxRefusals = 200_000
+/**
+ * Code that keeps catching refusals is stopped after this many rounds of them, or after this many
+ * turns with one. The refusals of one fan-out are one round.
+ */
+const maxRefusalRounds = 1000
 const maxRefusingTurns = 16
 const foreignAwaitMessage =
   'the function awaits something that does not come from `flow`, such as a timer or a request; move it into a step'
@@ -68,7 +71,8 @@ export class Execution {
   #stopHandling: (() => void) | undefined
   #limitError: Error | undefined
   #mayUseReserve = false
-  #refusalCount = 0
+  #refusalRounds = 0
+  #isRefusing = false
   #refusingTurns = 0
 
   constructor(limits: Limits) {
@@ -82,7 +86,7 @@ export class Execution {
 
   /** Calls `begin`, and waits until the code has nothing left to do. */
   async runTurn(begin: () => void): Promise<void> {
-    const refusalCount = this.#refusalCount
+    const refusalRounds = this.#refusalRounds
     this.requests = []
     this.newPatches = []
     this.#isInTurn = true
@@ -94,7 +98,7 @@ export class Execution {
       this.#stopHandling?.()
       this.#stopHandling = undefined
     }
-    if (this.#refusalCount > refusalCount) this.#refusingTurns++
+    if (this.#refusalRounds > refusalRounds) this.#refusingTurns++
     if (this.ending === undefined && !this.#isWaiting()) this.#endAsBug(foreignAwaitMessage)
   }
 
@@ -152,7 +156,12 @@ export class Execution {
   /** Rejects without an entry. The reason must be the same in every replay. */
   refuse(error: Error): Promise<never> {
     const promise = new FlowPromise<never>(() => {})
-    if (++this.#refusalCount <= maxRefusals && this.#refusingTurns < maxRefusingTurns)
+    if (!this.#isRefusing) {
+      this.#isRefusing = true
+      this.#refusalRounds++
+      queueMicrotask(() => (this.#isRefusing = false))
+    }
+    if (this.#refusalRounds <= maxRefusalRounds && this.#refusingTurns < maxRefusingTurns)
       this.reject(promise, error)
     else this.ending ??= { how: 'failed', error }
     return promise

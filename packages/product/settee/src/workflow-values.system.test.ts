@@ -1,0 +1,64 @@
+// covers: workflow scheduler
+/** The largest values of a workflow, and a control plane that has no room for them. */
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { describe, it } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
+import { createControlPlane } from '@settee/server'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import { id, orchestrateWith, WorkflowFixture } from '../test/support/workflow-fixture.ts'
+import { createApp, defineWorkflow, orchestrate, workflowEvent, workflows } from './index.ts'
+
+const sizeBytes = 4 * 2 ** 20
+const data = workflowEvent<unknown>('data')
+
+describe('a value of 4 MiB', () => {
+  const fixture = WorkflowFixture.share()
+  const values: Record<string, () => unknown> = {
+    escapes: () => '"\\\n中'.repeat(Math.floor(sizeBytes / 6)),
+    bytes: () => randomBytes(sizeBytes),
+  }
+  for (const [name, create] of Object.entries(values)) {
+    it(`is an input, a step's result, an event, a child's result and a result: ${name}`, async (t) => {
+      const value = create()
+      const child = defineWorkflow(`child-${name}`, async (_, input: unknown) => input)
+      const workflow = defineWorkflow(name, async (flow, input: unknown) => {
+        const result = await flow.step('echo', () => input)
+        assert.ok(isDeepStrictEqual(await flow.waitFor(data), result))
+        return flow.child(child, result)
+      })
+      await fixture.deploy(t, [orchestrateWith(workflow, () => ({})), child])
+      await fixture.client.start(workflow, value, { id })
+      await fixture.client.signal(workflow, id, data, value)
+      assert.ok(isDeepStrictEqual(await fixture.client.result(workflow, id), value))
+    })
+  }
+
+  it("is the limit for a child's input and for the result", async (t) => {
+    const tooLarge = 'x'.repeat(sizeBytes + 2 ** 17)
+    const child = defineWorkflow('never', async (_, input: string) => input)
+    const workflow = defineWorkflow('too-large', async (flow) => {
+      await assert.rejects(flow.child(child, tooLarge), { code: 'SETTEE_WORKFLOW_TOO_LARGE' })
+      await flow.step('hold', () => {}, { compensate: () => {} })
+      return tooLarge
+    })
+    await fixture.start(t, workflow)
+    assert.match(await fixture.ending(workflow), /^compensated: the result .* limit of 4 MiB/)
+  })
+})
+
+it('fails a step for whose result the control plane has no room, and still compensates', async (t) => {
+  let undoneCount = 0
+  const workflow = defineWorkflow('filling', async (flow) => {
+    for (;;) await flow.step('fill', () => 'x'.repeat(300_000), { compensate: () => undoneCount++ })
+  })
+  const argv = ['--job.max-history-size=1MiB']
+  const { url } = await startControlPlane(t, createControlPlane(), { argv })
+  const app = createApp({ name: 'worker' }).use(orchestrate(workflow))
+  const running = await app.start({ argv: ['--url', url, '--log.level=error'] })
+  t.after(() => running.stop())
+  const { start, result } = workflows(running.context)
+  await start(workflow, undefined, { id })
+  await assert.rejects(result(workflow, id), /compensated: .*--job\.max-history-size/)
+  assert.equal(undoneCount, 4)
+})
