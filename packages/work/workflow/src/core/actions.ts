@@ -85,6 +85,9 @@ export class Actions {
     const { host, problems } = this.#agenda
     if (problems.has(key)) return true
     const isUndo = key.endsWith(undoSuffix)
+    // A wake applies the actions before the compensation continues and reports this problem.
+    if (isUndo && host.history.isCompensating && !host.hasCompensation(operation))
+      return this.#steps.needsCompensation(operation)
     const outcome = (isUndo ? operation.undoAttempts : operation.attempts).at(-1)?.outcome
     if (outcome === undefined || hasSucceeded(outcome)) return false
     if (isUndo) return true

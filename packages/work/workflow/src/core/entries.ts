@@ -25,6 +25,8 @@ export interface Begin {
   readonly hasCompensation?: true
   /** It began inside `flow.cleanUp`, so a cancellation does not end it. */
   readonly isCleanUp?: true
+  /** The code began a further operation after the same outcome. A save or a retry may cut it off. */
+  readonly hasNext?: true
   /** When a sleep ends, or a wait times out. */
   readonly until?: number
   readonly events?: readonly string[]

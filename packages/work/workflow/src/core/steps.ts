@@ -34,7 +34,7 @@ export class Steps {
   }
 
   start(operation: Operation, key: string): void {
-    this.#ready.delete(key)
+    this.#unqueue(operation)
     this.#agenda.host.call(operation, key)
   }
 
@@ -47,7 +47,7 @@ export class Steps {
   advance(operation: Operation): void {
     const { host, problems } = this.#agenda
     const { key } = operation
-    this.#ready.delete(key)
+    this.#unqueue(operation)
     if (host.running.has(key)) return
     const outcome = this.#lastOutcome(key, operation.attempts)
     if (outcome?.undecided !== undefined) return this.#report(key, outcome, false)
@@ -81,6 +81,12 @@ export class Steps {
   needsCompensation(operation: Operation): boolean {
     if (!operation.mayHaveEffect || operation.isUndone) return false
     return operation.begin.hasCompensation ?? this.#agenda.host.hasCompensation(operation)
+  }
+
+  /** An operator can retry or skip a step whose compensation is waiting for its turn. */
+  #unqueue({ key }: Operation): void {
+    this.#ready.delete(key)
+    this.#ready.delete(key + undoSuffix)
   }
 
   #afterLastAttempt(operation: Operation, outcome: EntryOf<'outcome'>): void {

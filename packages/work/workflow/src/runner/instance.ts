@@ -278,7 +278,10 @@ export class Instance implements Host {
       return
     }
     for (const name of execution.newPatches.splice(0)) this.add({ is: 'patch', name })
-    for (const request of requests) this.add(beginOf(request, history, identity, this.driver.now))
+    for (const request of requests) {
+      const begin = beginOf(request, history, identity, this.driver.now)
+      this.add(request === requests.at(-1) ? begin : { ...begin, hasNext: true })
+    }
     if (verdict !== undefined) this.add(verdict)
     this.#replay.skipToEnd()
   }

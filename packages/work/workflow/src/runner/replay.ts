@@ -119,6 +119,7 @@ export class Replay {
     })
     this.#unrecorded = [...requests.values()]
     if (missing.length > 0) this.#setMismatch(missing[0]!.key)
+    else if (requests.size > 0 && begins.at(-1)!.hasNext !== true) this.#setMismatch(undefined)
   }
 
   #setMismatch(recordedKey: string | undefined): void {
