@@ -246,6 +246,7 @@ export interface BenchProcess {
 
 /** A child process that {@link startProcess} has started. */
 export interface NodeProcess extends BenchProcess {
+  readonly pid: number
   /**
    * Calls one of the `answers` that the child passed to {@link reportReady}. Make one call at a
    * time.
@@ -253,14 +254,19 @@ export interface NodeProcess extends BenchProcess {
   ask<Answer>(name: string, ...args: unknown[]): Promise<Answer>
 }
 
-/** Starts `module` as a child process and waits until it calls {@link reportReady}. */
+/**
+ * Starts `module` as a child process and waits until it calls {@link reportReady}.
+ * @param node the command that runs Node.js, such as one that enters a network namespace.
+ */
 export async function startProcess(
   module: URL,
   args: readonly string[] = [],
   nodeFlags: readonly string[] = [],
+  node: readonly string[] = [process.execPath],
 ): Promise<NodeProcess> {
   const child = fork(module, args, {
-    execArgv: [...process.execArgv, ...nodeFlags],
+    execPath: node[0],
+    execArgv: [...node.slice(1), ...process.execArgv, ...nodeFlags],
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   })
   const ready = await answerOf(child)
@@ -270,6 +276,7 @@ export async function startProcess(
   }
   return {
     ready,
+    pid: child.pid!,
     ask,
     cpuUs: () => ask('cpuUs'),
     async stop() {
@@ -284,7 +291,7 @@ function answerOf(child: ChildProcess): Promise<unknown> {
   return new Promise((resolve, reject) => {
     function onExit(code: number | null): void {
       child.off('message', onMessage)
-      const module = child.spawnargs.slice(1).find((one) => !one.startsWith('-')) ?? child.spawnfile
+      const module = child.spawnargs.find((one) => /\.m?[jt]s$/.test(one)) ?? child.spawnfile
       reject(new Error(`the bench process ${module} ended with code ${String(code)}`))
     }
     function onMessage(answer: unknown): void {

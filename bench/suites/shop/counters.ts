@@ -1,4 +1,4 @@
-/** Reads from Linux how often processes have been woken, and how much they have sent. */
+/** Reads how often processes have been woken, and how much they have sent and flushed. */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 
@@ -42,6 +42,13 @@ export function readSegments(pids: readonly number[]): Counts {
     if (pids.includes(Number(pid))) counts.set(addresses!.replace(/ +/, ' '), Number(count))
   }
   return counts
+}
+
+export async function countJournalFlushes(httpUrl: string): Promise<number> {
+  const text = await (await fetch(`${httpUrl}/metrics`)).text()
+  const counts = [...text.matchAll(/^settee_journal_flush_seconds_count\S* (\S+)/gm)]
+  if (counts.length === 0) throw new Error('the control plane reports no flushes')
+  return counts.reduce((sum, [, count]) => sum + Number(count), 0)
 }
 
 function readStatus(folder: string, field: string): number | undefined {

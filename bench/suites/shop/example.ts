@@ -3,6 +3,7 @@ import { startPostgres } from '@settee/databases/postgres'
 import { waitForDeliveries } from '@settee/example-shop/external-audit'
 import { waitForPendingWork } from '@settee/example-shop/pending-work'
 import { startShop, type Shop } from '@settee/example-shop/shop'
+import { countJournalFlushes } from './counters.ts'
 import { ownParticipant, participantOf, participantOfPostgres, rowCount } from './system.ts'
 import type { System } from './system.ts'
 
@@ -25,7 +26,7 @@ export async function startExample(stack: AsyncDisposableStack): Promise<System>
   const controlPlane = participantOf('control plane', shop.controlPlane.nodes[0]!.pid)
   return {
     participants: [
-      { ...controlPlane, countFlushes: () => countJournalFlushes(shop) },
+      { ...controlPlane, countFlushes: () => countJournalFlushes(shop.httpUrl) },
       ...shop.services.map(({ name, pid }) => participantOf(name, pid)),
       participantOfPostgres(postgres.pid, (text) => shop.databases.query('order', text)),
       ownParticipant,
@@ -48,11 +49,4 @@ async function settle({ httpUrl }: Shop): Promise<void> {
   const openSagas = await waitForDeliveries(httpUrl, new AbortController().signal)
   if (openSagas > 0 || Object.values(pending).some((count) => count > 0))
     throw new Error(`work is left over: ${JSON.stringify({ ...pending, openSagas })}`)
-}
-
-async function countJournalFlushes({ httpUrl }: Shop): Promise<number> {
-  const text = await (await fetch(`${httpUrl}/metrics`)).text()
-  const counts = [...text.matchAll(/^settee_journal_flush_seconds_count\S* (\S+)/gm)]
-  if (counts.length === 0) throw new Error('the control plane reports no flushes')
-  return counts.reduce((sum, [, count]) => sum + Number(count), 0)
 }

@@ -1,0 +1,32 @@
+/**
+ * Measures a workflow of three empty steps on Settee, Restate, DBOS and Temporal, and what a step
+ * costs in Settee's long workflows. The words select cases and systems. See bench/README.md.
+ */
+import { casesOf, createReport, type BenchOptions, type Row } from '@settee/bench'
+import { measureLongWorkflows } from './workflow/long-workflows.ts'
+import { startSystem, systemNames } from './workflow/systems.ts'
+import { compareThreeSteps } from './workflow/three-steps.ts'
+
+const loads = ['32', '1']
+const longCases = ['steps', 'sleeps']
+const usualCases = [...loads, ...longCases]
+
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const words = casesOf(options, [...usualCases, ...systemNames], [])
+  const named = (all: readonly string[]): string[] => all.filter((one) => words.includes(one))
+  const cases = words.every((one) => systemNames.includes(one)) ? usualCases : named(usualCases)
+  const report = createReport('workflow', options)
+
+  const inFlights = loads.filter((one) => cases.includes(one)).map(Number)
+  if (inFlights.length > 0) {
+    await using stack = new AsyncDisposableStack()
+    const chosen = named(systemNames).length > 0 ? named(systemNames) : systemNames
+    const systems = []
+    // Every ratio refers to Settee, so it always runs.
+    for (const name of new Set(['settee', ...chosen])) systems.push(await startSystem(stack, name))
+    await compareThreeSteps(report, systems, inFlights, options)
+  }
+  for (const name of longCases.filter((one) => cases.includes(one)))
+    await measureLongWorkflows(report, name === 'sleeps', options)
+  return report.rows()
+}

@@ -1,0 +1,48 @@
+/** The cases `1` and `32`: the systems take turns with workflows of three empty steps. */
+import type { BenchOptions, Figures, Report } from '@settee/bench'
+import { addRounds, inTurns } from '@settee/bench/rounds'
+import type { Load } from './application.ts'
+import type { System } from './systems.ts'
+
+/** The highest share of the best peer's CPU time, by the number in flight. */
+const targets: Readonly<Record<number, number>> = { 1: 0.7, 32: 0.1 }
+const warmUpMs = 8000
+const turn = { warmUpMs: 500, durationMs: 3000 }
+const quickTurn = { warmUpMs: 200, durationMs: 500 }
+
+export async function compareThreeSteps(
+  report: Report,
+  systems: readonly System[],
+  inFlights: readonly number[],
+  options: BenchOptions,
+): Promise<void> {
+  const contestants = systems.flatMap(({ systems: names, version, ours, application }) =>
+    names.map((system, index) => ({
+      label: { system, version, ours },
+      measure: (load: Load) => application.ask<Figures>('measure', index, load),
+    })),
+  )
+  for (const { measure } of options.quick ? [] : contestants)
+    await measure({ inFlight: 32, warmUpMs, durationMs: 0 })
+  for (const inFlight of inFlights) {
+    const load = { inFlight, ...(options.quick ? quickTurn : turn) }
+    const title = `${inFlight} in flight`
+    for (const [{ label }, rounds] of await inTurns(contestants, options, (one) =>
+      one.measure(load),
+    ))
+      addRounds(report, { ...label, case: title }, rounds)
+    printShare(report, title, targets[inFlight]!)
+  }
+}
+
+function printShare(report: Report, title: string, target: number): void {
+  const [_ours, ...peers] = report
+    .rows()
+    .filter((row) => row.case === title && row.metric === 'cpuUsPerOp')
+  const best = peers.toSorted((one, other) => one.value - other.value)[0]
+  if (best === undefined) return
+  const share = (1 / best.ratio).toPrecision(2)
+  console.log(
+    `target ${report.name}, ${title}: ${share} of the CPU time of ${best.system}; at most ${target}`,
+  )
+}
