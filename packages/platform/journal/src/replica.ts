@@ -59,6 +59,8 @@ export interface StateMachine<Command, Result> {
   restore(bytes: Uint8Array): void
   /** How a worker thread creates such a machine, so that snapshots do not block the event loop. */
   readonly source?: MachineSource
+  /** A large state can ask for more records between two snapshots than `snapshotEveryBytes`. */
+  minSnapshotIntervalBytes?(): number
   /**
    * Converts a journal of release 0157875, for a machine whose rules have changed since that
    * release. By default the migration keeps the snapshot and the records unchanged.
@@ -264,7 +266,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     }
     this.#phase = 'running'
     const { bytesSinceSnapshot } = this.#journal.stats()
-    this.#isSnapshotOverdue = bytesSinceSnapshot >= overdueFactor * this.#snapshotEveryBytes
+    this.#isSnapshotOverdue = bytesSinceSnapshot >= overdueFactor * this.#snapshotIntervalBytes
   }
 
   propose(command: Command, done: Done<Result>, options?: AppendOptions): void {
@@ -438,8 +440,13 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     }
   }
 
+  get #snapshotIntervalBytes(): number {
+    return Math.max(this.#snapshotEveryBytes, this.#machine.minSnapshotIntervalBytes?.() ?? 0)
+  }
+
   #snapshotIfDue(): void {
-    if (this.#journal.stats().bytesSinceSnapshot >= this.#snapshotEveryBytes) this.requestSnapshot()
+    const { bytesSinceSnapshot } = this.#journal.stats()
+    if (bytesSinceSnapshot >= this.#snapshotIntervalBytes) this.requestSnapshot()
   }
 
   requestSnapshot(): void {

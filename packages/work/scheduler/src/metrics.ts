@@ -14,6 +14,21 @@ export const metrics = defineMetrics({
     summary: 'Number of workers that have not been declared dead.',
   },
   settee_job_open_firings: { type: 'gauge', summary: 'Number of firings that have not ended.' },
+  settee_job_evicted_firings: {
+    type: 'gauge',
+    summary: 'Number of open firings that wait in the table, with only a stub in memory.',
+  },
+  settee_job_unreadable_firings: {
+    type: 'gauge',
+    summary: 'Number of open firings that are known to have a missing or damaged row.',
+  },
+  settee_job_evictions_total: { type: 'counter', summary: 'Firings that were moved to the table.' },
+  settee_job_loads_total: { type: 'counter', summary: 'Firings that were loaded from the table.' },
+  settee_job_table_failures_total: {
+    type: 'counter',
+    summary: 'Rows that were found missing or damaged, and operations on the table that failed.',
+    labels: ['cause'],
+  },
   settee_job_running: { type: 'gauge', summary: 'Number of runs that are assigned to a worker.' },
   settee_job_dead: {
     type: 'gauge',
@@ -48,13 +63,14 @@ const sizeOf = (collection: { readonly size: number }) => (): number => collecti
 
 export function measureScheduler(
   meter: Meter,
-  { jobs, firings, leases }: State,
+  { jobs, firings, stubs, leases }: State,
   roster: Roster,
 ): Measures {
   metrics.register(meter, {
     settee_job_jobs: sizeOf(jobs),
     settee_job_workers: sizeOf(roster.members),
-    settee_job_open_firings: sizeOf(firings),
+    settee_job_open_firings: () => firings.size + stubs.size,
+    settee_job_evicted_firings: sizeOf(stubs),
     settee_job_running: sizeOf(leases.leased),
     settee_job_dead: sizeOf(leases.dead),
   })
@@ -72,6 +88,25 @@ export function measureScheduler(
         return
       delay.record(Math.max(attempts[0]!.startedAt - dueAtOf(firing), 0) / 1000)
     },
+  }
+}
+
+export interface EvictionMeasures {
+  readonly countEvictions: (count: number) => void
+  readonly countWake: () => void
+  readonly countFailure: (cause: 'missing' | 'damaged' | 'table') => void
+}
+
+export function measureEviction(meter: Meter, countUnreadable: () => number): EvictionMeasures {
+  metrics.register(meter, { settee_job_unreadable_firings: countUnreadable })
+  const evictions = metrics.bind(meter, 'settee_job_evictions_total')
+  const loads = metrics.bind(meter, 'settee_job_loads_total')
+  const bind = (cause: string) => metrics.bind(meter, 'settee_job_table_failures_total', { cause })
+  const failures = { missing: bind('missing'), damaged: bind('damaged'), table: bind('table') }
+  return {
+    countEvictions: (count) => evictions.add(count),
+    countWake: () => loads.add(),
+    countFailure: (cause) => failures[cause].add(),
   }
 }
 

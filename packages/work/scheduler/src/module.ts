@@ -7,6 +7,7 @@ import {
   type Module,
 } from '@settee/boot/internal'
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
+import { openRowStore } from '@settee/boot/internal/tables'
 import {
   assert,
   type Config,
@@ -17,10 +18,10 @@ import {
 import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
-import { defaultLimits, defaultLongLimits } from './core/limits.ts'
+import { defaultEvictionLimits, defaultLimits, defaultLongLimits } from './core/limits.ts'
 import { JobMonitor } from './admin/monitor.ts'
 import { createListener } from './server/listener.ts'
-import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
+import { Scheduler, type SchedulerContext, type SchedulerLimits } from './server/scheduler.ts'
 
 // Internal exports for `@settee/saga`, which reads the scheduler's state. They are not a stable
 // API.
@@ -31,6 +32,7 @@ export { shortageOf } from './core/limits.ts'
 export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
 export { isTerminated } from './core/long-signals.ts'
 export type { Firing, Job } from './core/state.ts'
+export { isRowError } from './server/eviction/failures.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
 export { incidentDelayMs, type Scheduler }
 
@@ -62,15 +64,15 @@ const settings = {
     default: defaultLimits.maxOpen,
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(2_000_000)),
-    summary:
-      'Maximum number of waiting or running firings, which are kept in memory. One job may use a quarter.',
+    summary: 'Maximum number of waiting or running firings in memory. One job may use a quarter.',
   },
   'max-open-size': {
     type: 'sizeBytes',
     default: defaultLimits.maxOpenBytes,
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(2 ** 28, 'must be at most 256MiB')),
-    summary: 'Maximum total payload size of waiting or running firings. One job may use a quarter.',
+    summary:
+      'Maximum total payload size of waiting or running firings in memory. One job may use a quarter.',
   },
   'max-remembered': {
     type: 'integer',
@@ -88,6 +90,21 @@ const settings = {
     summary:
       'Maximum total size of the histories of open workflows in memory. Starts are refused at three quarters; clean-up may use a quarter more.',
   },
+  'evict-after': {
+    type: 'durationMs',
+    default: defaultEvictionLimits.evictAfterMs,
+    isDynamic: true,
+    summary:
+      'Idle time after which a waiting saga, workflow or delayed job moves from memory to a table; sooner when memory fills. 0 loads them all back. Not with the Raft journal.',
+  },
+  'max-evicted': {
+    type: 'integer',
+    default: defaultEvictionLimits.maxEvicted,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(10_000_000)),
+    summary:
+      'Maximum number of firings that wait in the table. Each takes about 60 bytes of memory, and three times that during a snapshot.',
+  },
 } as const satisfies ConfigSchema
 
 /** The scheduler module, which stores jobs and assigns their runs to workers. */
@@ -101,7 +118,10 @@ export const scheduler: Module = defineModule({
     const limits = limitsOf(config)
     config.onChange(() => Object.assign(limits, limitsOf(config)))
     const findEarlierNode = () => describeEarlierNode(ctx.cluster?.peers)
-    const engine = new Scheduler({ ...ctx, meter: leaderMeter(ctx), findEarlierNode }, limits)
+    const openRows: NonNullable<SchedulerContext['openRows']> = (replica) =>
+      openRowStore(ctx, replica)
+    const meter = leaderMeter(ctx)
+    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows }, limits)
     const listener = createListener(engine, ctx, config.host, config.port)
     ctx.access.onChange(() => engine.reviewRights())
     const monitor = new JobMonitor(engine)
@@ -113,7 +133,7 @@ export const scheduler: Module = defineModule({
       accessResources: {
         listNames: { jobs: () => engine.state.jobs.keys().map((job) => job.split('@', 1)[0]!) },
       },
-      incidents: () => monitor.incidents(),
+      incidents: () => [...monitor.incidents(), ...engine.eviction.incidents()],
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
@@ -158,5 +178,7 @@ function limitsOf(config: Config<typeof settings>): SchedulerLimits {
     maxOpenBytes: config['max-open-size'],
     maxDisplacedIds: config['max-remembered'],
     maxHistoryBytes: config['max-history-size'],
+    maxEvicted: config['max-evicted'],
+    evictAfterMs: config['evict-after'],
   }
 }

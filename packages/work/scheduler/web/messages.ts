@@ -62,6 +62,11 @@ export const jobMessages = defineMessages(
       '任务 {jobs} 的调度时间已更改，且不久前已触发过，为避免重复执行，{time} 没有触发；如需执行请重试触发 {firing}，否则取消它',
     'incident.disputed':
       '应用正在运行的版本为任务 {jobs} 声明了不同的调度时间，只有最后启动的进程的声明生效；请完成发布或回滚',
+    'incident.table': '存放等待中任务的表无法使用，其中的任务会被推迟：“{problem}”',
+    'incident.missingRow':
+      '任务 {jobs} 的触发 {firing} 在表 settee_row 中的行已丢失；从备份恢复该行后它会继续，或用 settee job cancel 放弃它',
+    'incident.damagedRow':
+      '任务 {jobs} 的触发 {firing} 在表 settee_row 中的行已损坏；从备份恢复该行后它会继续，或用 settee job cancel 放弃它',
     'incident.journal': '持久化日志无法写入，所有任务都无法触发：“{problem}”',
     'incident.full': '任务数已达上限 {count}；请删除部分任务，或调高 --job.max-jobs',
     'incident.refused': '任务声明被拒绝：“{problem}”',

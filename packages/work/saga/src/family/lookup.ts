@@ -1,6 +1,6 @@
 /** Finds the versions of a saga or workflow, and its firings by id. */
 import { bootError } from '@settee/boot/internal'
-import { callName, type Firing, type Job } from '@settee/scheduler/internal/module'
+import { isRowError, type Firing, type Job } from '@settee/scheduler/internal/module'
 import { splitName } from './kind.ts'
 import type { Monitor } from './monitor.ts'
 import type { Row } from './open-rows.ts'
@@ -11,29 +11,38 @@ const byName = new Intl.Collator('en', { numeric: true })
  * Returns the open or recently ended firing with this id, in any version, for an action.
  * @throws SETTEE_JOB_NOT_FOUND.
  */
-export async function requireLive(
+export function requireLive(
   { kind, scheduler }: Monitor,
   name: string,
   id: string,
 ): Promise<Firing> {
-  return scheduler.durables.firingOf(`${kind.name}:${name}@`, id)
+  return scheduler.durables.find(`${kind.name}:${name}@`, id)
 }
 
 /** Like {@link requireLive}, for reading. Returns undefined if the scheduler has no such firing. */
-export async function peekLive(
+export function peekLive(
   { kind, scheduler }: Monitor,
   name: string,
   id: string,
 ): Promise<Firing | undefined> {
-  return scheduler.state.durables.get(callName(`${kind.name}:${name}@`, id))
+  return scheduler.eviction.peek(`${kind.name}:${name}@`, id)
 }
 
-/** Returns the firing of a row with its history; undefined if the scheduler has dropped it since. */
+/**
+ * Returns the firing of a row with its history. Returns undefined if the scheduler has dropped it
+ * since, or if its history is lost, which is an incident and must not hide the rest of a list.
+ */
 export async function withHistory(
   monitor: Monitor,
   { job, key, firing }: Pick<Row, 'job' | 'key' | 'firing'>,
 ): Promise<Firing | undefined> {
-  return firing ?? peekLive(monitor, splitName(job).name, key)
+  try {
+    if (firing === undefined) return await peekLive(monitor, splitName(job).name, key)
+    return (await monitor.scheduler.eviction.completeEnded(firing)) ?? firing
+  } catch (error) {
+    if (isRowError(error)) return undefined
+    throw error
+  }
 }
 
 /** Returns the open and recently ended firings of these jobs that have this id. */

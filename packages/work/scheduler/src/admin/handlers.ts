@@ -18,6 +18,7 @@ import type { JobMonitor } from './monitor.ts'
 
 /** The response to a replay counts at most this many scheduled times. */
 const maxCountedTimes = 1000
+const maxAwaitedStubs = 1000
 
 export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handlers {
   return {
@@ -28,7 +29,7 @@ export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handl
     ...calendarEditHandlers(scheduler),
     ...jobActions(scheduler),
     ...firingActions(scheduler, monitor),
-    timeline: (key) => timelineOf(scheduler.state, new Views(scheduler, monitor), key),
+    timeline: (key) => timelineOf(scheduler, new Views(scheduler, monitor), key),
   }
 }
 
@@ -158,6 +159,11 @@ function firingActions(
       }
     },
     async cancel({ job, firing, dead, all }, { describe }) {
+      const isForOne = firing !== undefined && !dead && !all
+      if (isForOne && (await scheduler.eviction.giveUp(catalog.jobOf(job), firing))) {
+        describe({ message: `gave up firing ${firing} of job "${job}", whose row is lost` })
+        return { count: 1 }
+      }
       if (isSaga(job))
         throw refusalError(
           `job "${job}" is a saga, and cancelling it would not undo its steps; use "settee saga compensate" or "settee saga abandon"`,
@@ -199,20 +205,29 @@ async function applyToFirings(
   id = 0,
   isDeadOnly = false,
 ): Promise<{ count: number; what: string }> {
-  const { state, catalog, writer, missedTimes } = scheduler
+  const { state, catalog, writer, missedTimes, eviction } = scheduler
   const job = catalog.jobOf(name)
   const missedTime = missedTimes.list().find((one) => one.id === id && one.job === job)
   if (missedTime !== undefined && kind !== 'due') {
     await (kind === 'retry' ? missedTimes.run(missedTime) : missedTimes.dismiss(missedTime))
     return { count: 1, what: `the missed time ${keyOf(missedTime)} of job "${name}"` }
   }
+  if (id !== 0) await eviction.recallById(job, id)
   const firing = id === 0 ? undefined : firingOf(state, job, id)
   const retry = { job: name, firing: id }
   const contents = { retry, cancel: { ...retry, isDeadOnly }, due: { firing: id } }
   const count = await writer.submit(kind, contents[kind])
+  if (kind === 'cancel' && id === 0) await endCancelledStubs(scheduler, job)
   if (firing && count === 0)
     throw refusalError(`nothing was done, because firing ${id} of job "${name}" is ${firing.phase}`)
   return { count, what: `${firing ? `firing ${id}` : several(count, 'firing')} of job "${name}"` }
+}
+
+/** Ends the first ones before the response, so that a small job can be removed right afterwards. */
+async function endCancelledStubs({ state, eviction }: Scheduler, job: Job): Promise<void> {
+  const table = state.stubs.tables.get(job)
+  const stubs = table?.list(0, maxAwaitedStubs).filter(({ id }) => id <= table.cancelledUpTo) ?? []
+  await Promise.allSettled(stubs.map(async ({ id }) => eviction.recallById(job, id)))
 }
 
 function refusalError(message: string): Error {

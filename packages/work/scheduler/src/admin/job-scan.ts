@@ -31,6 +31,11 @@ class StatusBuckets<Item> {
     return ++bucket.count <= maxItemsPerStatus ? bucket.items : undefined
   }
 
+  /** Counts items that are not kept. */
+  addCount(status: Status, count: number): void {
+    this.#buckets.get(status)!.count += count
+  }
+
   /** Returns the count and the kept items, worst status first. */
   of(statusFilter?: Status): { readonly count: number; readonly items: Item[] } {
     const buckets =
@@ -73,6 +78,7 @@ export class JobScan {
       let worstFiring: Firing | undefined
       if (job.backlog !== undefined) {
         const { lastFiringId } = state
+        this.firings.addCount('deferred', job.backlog.evictedCount)
         for (const firing of job.backlog.firings) {
           // Ignore firings that were created after the scan of this job began. They may be enqueued
           // faster than they are scanned, so the loop might never end.
@@ -85,6 +91,7 @@ export class JobScan {
           startSlice()
         }
       }
+      if (status === 'idle' && state.stubs.tables.has(job)) status = 'deferred'
       if (visit(job, worstFiring, now)) this.#countJob(job, worstFiring, status, now)
       if (--remainingInSlice > 0) continue
       yield

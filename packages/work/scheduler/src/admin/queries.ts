@@ -121,7 +121,11 @@ export function jobQueries(
       const matchesFilter = (one: Firing) =>
         statusFilter === undefined || views.status(one) === statusFilter
       const endedFirings = history.filter(matchesFilter).reverse()
-      const items = [...new Set([...openFirings.items.filter(matchesFilter), ...endedFirings])]
+      const resident = openFirings.items.filter(matchesFilter)
+      const hasDeferred = (statusFilter ?? 'deferred') === 'deferred'
+      const evicted = await listEvicted(scheduler, job, hasDeferred ? limit - resident.length : 0)
+      const all = [...resident, ...evicted, ...endedFirings]
+      const items = [...new Map(all.map((one) => [one.id, one])).values()]
         .slice(0, limit)
         .map((one) => views.firing(one))
       return {
@@ -131,6 +135,17 @@ export function jobQueries(
       }
     },
   }
+}
+
+/** Returns copies of the oldest evicted firings of the job, without their payloads. */
+export async function listEvicted(
+  { state, eviction }: Scheduler,
+  job: Job,
+  limit: number,
+): Promise<Firing[]> {
+  const stubs = state.stubs.tables.get(job)?.list(0, limit) ?? []
+  const firings = await Promise.all(stubs.map((stub) => eviction.peekHead(stub)))
+  return firings.filter((one) => one !== undefined)
 }
 
 /**
@@ -189,8 +204,8 @@ export function firingQueries(
 ): Pick<Handlers, 'firing' | 'log'> {
   const { state, catalog } = scheduler
   return {
-    firing(request) {
-      const firing = firingOf(state, catalog.jobOf(request.job), request.firing)
+    async firing(request) {
+      const firing = await peekFiring(scheduler, catalog.jobOf(request.job), request.firing)
       const views = new Views(scheduler, monitor)
       const runsByStatus = Map.groupBy(firing.runs, (run) => statusOfRun(state, run, views.now))
       const shards = statuses
@@ -205,12 +220,16 @@ export function firingQueries(
         shards,
       }
     },
-    log({ shard, from, ...request }) {
+    async log({ shard, from, ...request }) {
       const job = catalog.jobOf(request.job)
       const { id, runs, phase } =
         request.firing === undefined
-          ? findNewestFiring(state, job)
-          : firingOf(state, job, request.firing)
+          ? findNewestFiring(
+              state,
+              job,
+              await listEvicted(scheduler, job, job.backlog?.firings.size ? 0 : 1),
+            )
+          : await peekFiring(scheduler, job, request.firing)
       const run = runs[shard]
       if (shard >= (runs[0]?.shardCount || Infinity))
         throw notFound(`firing ${id} has no shard ${shard}`)
@@ -226,7 +245,10 @@ export function firingQueries(
         firing: id,
         attempt,
         nextAttempt: tokens.find((token) => token > attempt) ?? null,
-        isLive: state.firings.has(id) && phase !== 'dead' && run?.phase !== 'done',
+        isLive:
+          (state.firings.has(id) || phase === 'deferred') &&
+          phase !== 'dead' &&
+          run?.phase !== 'done',
         isKept: page !== undefined,
         goneCount: Math.max(firstLineIndex - from, 0),
         next: lineCount,
@@ -252,6 +274,11 @@ function logOf(
   return (memoryLog?.lines.length ?? -1) >= (storedLog?.lines.length ?? 0) ? memoryLog : storedLog
 }
 
+async function peekFiring({ state, eviction }: Scheduler, job: Job, id: number): Promise<Firing> {
+  const firing = await eviction.peekById(job, id)
+  return firing?.job === job ? firing : firingOf(state, job, id)
+}
+
 export function firingOf(state: State, job: Job, id: number): Firing {
   const firing = state.firings.get(id) ?? findFiring(state, job, id)
   if (firing?.job === job) return firing
@@ -261,9 +288,9 @@ export function firingOf(state: State, job: Job, id: number): Firing {
 /**
  * Returns the newest firing that has started. If no firing has started, returns the newest firing.
  */
-function findNewestFiring(state: State, job: Job): Firing {
+function findNewestFiring(state: State, job: Job, evicted: readonly Firing[]): Firing {
   const hasStarted = ({ runs }: Firing) => runs.some(({ attempts }) => attempts.length > 0)
-  const firings = [...historyOf(state, job), ...(job.backlog?.firings ?? [])]
+  const firings = [...historyOf(state, job), ...(job.backlog?.firings ?? []), ...evicted]
   const startedFirings = firings.filter(hasStarted)
   if (firings.length === 0) throw notFound(`job "${job.name}" has no stored firings`)
   return (startedFirings.length > 0 ? startedFirings : firings).reduce((one, other) =>

@@ -3,9 +3,11 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { TimelineEvent } from '@settee/boot/internal'
 import { businessKeyName, several } from '@settee/kit/internal'
 import { historyOf } from '../core/history.ts'
-import { managerOf } from '../core/memory.ts'
+import { idOfCall, managerOf } from '../core/memory.ts'
 import type { Firing, State } from '../core/state.ts'
+import type { Scheduler } from '../server/scheduler.ts'
 import { sliceLength } from './job-scan.ts'
+import { listEvicted } from './queries.ts'
 import { pageOf } from './status.ts'
 import type { Views } from './views.ts'
 
@@ -25,17 +27,23 @@ const messages: Readonly<Record<Firing['phase'], string>> = {
 }
 
 export async function timelineOf(
-  state: State,
+  scheduler: Scheduler,
   views: Views,
   key: string,
 ): Promise<TimelineEvent[]> {
+  const { state, openWork } = scheduler
   const job = state.jobs.get(key)
   const firings = job
     ? [
         ...historyOf(state, job).slice(-maxTimelineFirings),
         ...(job.backlog?.firings.values().take(maxTimelineFirings) ?? []),
+        ...(await listEvicted(
+          scheduler,
+          job,
+          maxTimelineFirings - (job.backlog?.firings.size ?? 0),
+        )),
       ]
-    : await findFiringsByKey(state, key)
+    : [...(await findFiringsByKey(state, key)), ...(await findEvictedByKey(scheduler, key))]
   const events = firings.map((firing): TimelineEvent => {
     const { id, job: name, scheduledAt, endedAt, why } = views.firing(firing)
     const kind = firing.phase
@@ -50,7 +58,7 @@ export async function timelineOf(
     }
   })
   if (job === undefined) return events
-  const count = job.backlog?.firings.size ?? 0
+  const count = openWork.count(job)
   const message = `a job with ${several(count, 'open firing')}`
   return [
     ...events,
@@ -64,6 +72,21 @@ export async function timelineOf(
       page: pageOf(key),
     },
   ]
+}
+
+/** Finds an evicted firing only by its enqueue id, and only while that is remembered. */
+async function findEvictedByKey({ state, eviction }: Scheduler, key: string): Promise<Firing[]> {
+  const stubs = state.stubs.tables
+    .values()
+    .filter(({ job }) => !managerOf(job.name))
+    .flatMap((table) => {
+      const stub = table.get(idOfCall(state, table.job.name, key) ?? 0)
+      return stub === undefined ? [] : [stub]
+    })
+  const firings = await Promise.all(
+    stubs.take(maxTimelineFirings).map((stub) => eviction.peekHead(stub)),
+  )
+  return firings.filter((one) => one !== undefined)
 }
 
 async function findFiringsByKey(

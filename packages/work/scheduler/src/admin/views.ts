@@ -64,7 +64,7 @@ export class Views {
       isEdited: job.edits !== '',
       nextAt: dueAt === Infinity ? null : dueAt,
       workerCount: this.#scheduler.roster.workersOf(job).length,
-      openCount: backlog?.firings.size ?? 0,
+      openCount: this.#scheduler.openWork.count(job),
       deadCount: backlog?.deadCount ?? 0,
       last: history.length === 0 ? null : this.#buildMark(history.at(-1)!),
       ...this.#timelineOf(row, history, spanMs),
@@ -85,7 +85,7 @@ export class Views {
   firing(firing: Firing): FiringView {
     const { id, job, cause, count, phase, scheduledAt } = firing
     const mark = this.#buildMark(firing)
-    const isOpen = this.#state.firings.has(id)
+    const isOpen = this.#state.firings.has(id) || this.#state.stubs.get(job, id) !== undefined
     const waitedUntil = mark.startedAt ?? (isOpen ? this.now : scheduledAt)
     return {
       ...mark,
@@ -153,6 +153,9 @@ export class Views {
         view.status === 'deferred' ? null : (view.endedAt ?? view.startedAt ?? view.scheduledAt)
       return { ...statusFields(view.status), why: view.why, since, firing: view.id }
     }
+    const [stub] = this.#state.stubs.tables.get(job)?.list(0, 1) ?? []
+    if (stub !== undefined && !isWorse(status, 'deferred'))
+      return { ...statusFields('deferred'), why: null, since: null, firing: stub.id }
     return {
       ...statusFields(status),
       why: this.#explainSchedule(job, status),

@@ -6,6 +6,7 @@
 import type { TaskOutcome } from '@settee/kit/internal'
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, JournalRecord } from './commands.ts'
+import { cancelStubs, evict, refill, wake } from './eviction/transitions.ts'
 import { stripLog } from './failure-log.ts'
 import {
   activateQueued,
@@ -25,7 +26,7 @@ import { longResults } from './long-commands.ts'
 import { isLong } from './long-memory.ts'
 import { post, replyToParents } from './long-signals.ts'
 import { launch, reopen } from './long-starts.ts'
-import { addSignalId, callName, extend, hasSignal } from './memory.ts'
+import { addSignalId, callName, extend, findDurableStub, hasSignal } from './memory.ts'
 import { isUnstarted } from './past-shards.ts'
 import { stage, unstage } from './staging.ts'
 import type { Ending, Firing, Job, Run, State } from './state.ts'
@@ -118,7 +119,10 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   call(state, content) {
     const { job, key, cause, at } = content
     const name = callName(job, key)
-    const existingId = state.recentCalls.get(name) ?? state.durables.get(name)?.id
+    const existingId =
+      state.recentCalls.get(name) ??
+      state.durables.get(name)?.id ??
+      findDurableStub(state, job, name)?.id
     if (existingId !== undefined) return existingId
     const firing = makeFiring(
       ++state.lastFiringId,
@@ -147,7 +151,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       ({ phase }) => phase === 'dead' || !content.isDeadOnly,
     )
     cancelAll(state, firings, 'cancelled')
-    return firings.length
+    const isForAll = content.firing === 0 && !content.isDeadOnly
+    return firings.length + (isForAll ? cancelStubs(state, state.jobs.get(content.job)) : 0)
   },
 
   retry(state, content) {
@@ -256,6 +261,9 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   stage,
   unstage,
   reopen,
+  evict,
+  wake,
+  refill,
 }
 
 const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {

@@ -16,6 +16,7 @@ import {
   type ValueOf,
 } from '@settee/kit/internal/fields'
 import { checkpoint } from '../protocol/durable.ts'
+import { evictionCommandFields } from './eviction/commands.ts'
 import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { causes, endings } from './state.ts'
@@ -99,6 +100,7 @@ const fields = {
   /** Written only when a time fires again after the shard count of its job has changed. */
   reshard: struct({ firing: uint, shardCount: uint }),
   ...longCommandFields,
+  ...evictionCommandFields,
 }
 
 export type Kind = keyof typeof fields

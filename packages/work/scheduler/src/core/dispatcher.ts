@@ -74,6 +74,8 @@ const attemptWeight = 2 ** 40
 export class Dispatcher {
   readonly #ports: Ports
   readonly #tickets = new Map<Run, Ticket>()
+  /** The ready runs whose histories are not loaded. */
+  readonly #unloaded = new Set<Run>()
   readonly #limiters = new Map<Job, JobLimiter>()
   readonly #lanes = new Map<string, Lane>()
   /** The lanes for which a worker may be available. */
@@ -99,6 +101,7 @@ export class Dispatcher {
   get size(): number {
     const collections = [
       this.#tickets,
+      this.#unloaded,
       this.#limiters,
       this.#lanes,
       this.#servableLanes,
@@ -116,7 +119,8 @@ export class Dispatcher {
     // restored.
     this.#lastToken = Math.max(this.#lastToken, 1000 * Math.min(now, latestTokenAt))
     for (let run = state.leases.takeReady(); run !== undefined; run = state.leases.takeReady()) {
-      if (!this.#tickets.has(run) && !this.#reshardIfNeeded(run)) this.#admit(run)
+      if (this.#ports.isLoaded?.(run.firing) === false) this.#unloaded.add(run)
+      else if (!this.#tickets.has(run) && !this.#reshardIfNeeded(run)) this.#admit(run)
     }
     if (this.#rosterVersion !== roster.version) this.#servableLanes = new Set(this.#lanes.values())
     this.#rosterVersion = roster.version
@@ -152,6 +156,12 @@ export class Dispatcher {
     const ticket = this.#tickets.get(run)
     if (ticket !== undefined) this.#free(ticket)
     this.#tickets.delete(run)
+    this.#unloaded.delete(run)
+  }
+
+  /** Call this when the history of the run's firing has been loaded. */
+  resume(run: Run): void {
+    if (this.#unloaded.delete(run)) this.#admit(run)
   }
 
   /** Queues the waiting runs of a job again, after the job has changed. */

@@ -1,6 +1,7 @@
 /** The state transitions of a firing and its runs. The diagram is in state.ts. */
 import { hash53, MinHeap } from '@settee/kit/internal'
 import { maxShards } from '../protocol/worker-api.ts'
+import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToHistory } from './history.ts'
 import { retireLong } from './long-ended.ts'
 import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-memory.ts'
@@ -211,13 +212,18 @@ function fireFollowUp(state: State, previous: Firing, job: Job): void {
   fire(state, addOpenFiring(state, followUp), true)
 }
 
-function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
+/** Removes a firing that has ended or is evicted. */
+export function removeOpenFiring(state: State, firing: Firing): void {
   const { job } = firing
-  setPhase(firing, phase)
   adjustSize(state, firing, -1)
   state.firings.delete(firing.id)
   job.backlog!.firings.delete(firing)
-  if (job.backlog!.firings.size === 0) job.backlog = undefined
+  if (job.backlog!.firings.size + job.backlog!.evictedCount === 0) job.backlog = undefined
+}
+
+function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
+  setPhase(firing, phase)
+  removeOpenFiring(state, firing)
   if (isLong(firing)) retireLong(state, firing)
   else addToHistory(state, firing)
   if (firing.memory !== undefined) state.onDurableEnded?.(firing)
@@ -245,14 +251,14 @@ function adjustBacklogCounts(firing: Firing, sign: 1 | -1): void {
 
 /** Adds or subtracts the size of a firing. A character counts as one byte. */
 function adjustSize(state: State, firing: Firing, sign: 1 | -1): void {
-  const { job, payload, trace, results, memory } = firing
+  const { job, trace, results, memory } = firing
   if (memory !== undefined && memory.trouble !== '')
     state.blocked[sign === 1 ? 'add' : 'delete'](firing)
   if (isLong(firing)) {
     longStateOf(state).sizeBytes += sign * sizeOfLong(firing)
     return
   }
-  let sizeBytes = payload.length + trace.length + lengthOf(firing)
+  let sizeBytes = payloadLengthOf(firing) + trace.length + lengthOf(firing)
   for (const result of results) sizeBytes += result.length
   state.sizeBytes += sign * sizeBytes
   job.backlog!.sizeBytes += sign * sizeBytes

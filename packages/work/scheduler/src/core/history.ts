@@ -5,6 +5,7 @@
  */
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
+import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { isLong, overheadBytes } from './long-memory.ts'
 import { lengthOf, unindexDurable } from './memory.ts'
 import type { Firing, Job, State } from './state.ts'
@@ -63,7 +64,7 @@ export function toHistoryPayload(payload: string): string {
 const listSizes = new WeakMap<Firing[], number>()
 
 function sizeOf(firing: Firing): number {
-  const size = durableOverhead + firing.payload.length + lengthOf(firing)
+  const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing)
   if (!isLong(firing)) return size
   const { summary, result, signalIds } = firing.memory
   const resultLength = Math.min(result.length, maxSmallResultLength)

@@ -1,4 +1,7 @@
-/** Limits on open work. At a limit, enqueues are refused and due times wait; nothing is dropped. */
+/**
+ * Limits on open work. At a limit, enqueues are refused and due times wait; nothing is dropped.
+ * Evicted firings count only towards `maxEvicted`.
+ */
 import { defaultMaxDisplacedIds, describeIdShortage } from '@settee/kit/internal'
 import type { Job, State } from './state.ts'
 
@@ -20,6 +23,10 @@ export interface Limits {
   readonly maxHistoryBytes?: number
   /** The maximum number of signals in one long history that no attempt has seen. */
   readonly maxUnseenSignals?: number
+  /** The maximum number of evicted firings. Further ones stay in memory. */
+  readonly maxEvicted?: number
+  /** A deferred firing is evicted after this idle time. With 0, all evicted work is loaded back. */
+  readonly evictAfterMs?: number
 }
 
 export const defaultLimits: Limits = {
@@ -29,6 +36,8 @@ export const defaultLimits: Limits = {
 }
 
 export const defaultLongLimits = { maxHistoryBytes: 256 * 2 ** 20, maxUnseenSignals: 2 ** 16 }
+
+export const defaultEvictionLimits = { maxEvicted: 5_000_000, evictAfterMs: 60_000 }
 
 /** Returns why the job cannot accept another firing, or an empty string if it can. */
 export function shortageOf(state: State, limits: Limits, job: Job): string {
@@ -42,11 +51,11 @@ export function shortageOf(state: State, limits: Limits, job: Job): string {
       : [...withFollowUpJobs([job.name], findJob)].flatMap((name) => findJob(name) ?? [])
   for (const { name, backlog, policy } of affectedJobs) {
     // A job without open firings may always fire, even if other jobs have reached the total limit.
-    if (backlog === undefined) continue
+    if (backlog === undefined || backlog.firings.size === 0) continue
     const count = backlog.firings.size
     const runCount = policy.shards === 'all' ? count : count * policy.shards
     if (4 * runCount >= maxOpen || 4 * backlog.sizeBytes >= maxOpenBytes) {
-      return `job "${name}" has ${count} open firings with ${backlog.sizeBytes} bytes, which is the limit for one job`
+      return `job "${name}" has ${count} open firings with ${backlog.sizeBytes} bytes, which is the limit for one job${describeEvictedLimit(state, limits)}`
     }
     const shortage = totalShortageOf(state, limits)
     if (shortage !== '') return shortage
@@ -55,10 +64,30 @@ export function shortageOf(state: State, limits: Limits, job: Job): string {
 }
 
 /** Like {@link shortageOf}, for all jobs together. */
-export function totalShortageOf({ firings, leases, sizeBytes }: State, limits: Limits): string {
+export function totalShortageOf(state: State, limits: Limits): string {
+  const { firings, leases, sizeBytes } = state
   if (Math.max(firings.size, leases.size) < limits.maxOpen && sizeBytes < limits.maxOpenBytes)
     return ''
-  return `there are ${firings.size} open firings with ${sizeBytes} bytes, which is the limit`
+  return `there are ${firings.size} open firings with ${sizeBytes} bytes, which is the limit${describeEvictedLimit(state, limits)}`
+}
+
+/** Returns the end of a sentence about a limit, if that is reached because eviction has stopped. */
+export function describeEvictedLimit({ stubs }: State, { maxEvicted = Infinity }: Limits): string {
+  if (stubs.size === 0 || stubs.size < maxEvicted) return ''
+  return ` (and ${stubs.size} more are in the table, which is the limit of --job.max-evicted)`
+}
+
+/** Whether idle firings should be evicted early, well before a job reaches a limit. */
+export function hasMemoryPressure({ firings, sizeBytes, long }: State, limits: Limits): boolean {
+  const { maxOpen, maxOpenBytes, maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = limits
+  if (16 * firings.size > maxOpen || 8 * sizeBytes > maxOpenBytes) return true
+  return 8 * (long?.sizeBytes ?? 0) > maxHistoryBytes
+}
+
+/** Whether evicted firings of the job that are not due fit into memory. */
+export function hasRoomToWake(state: State, limits: Limits, job: Job): boolean {
+  const { maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = limits
+  return shortageOf(state, limits, job) === '' && 2 * (state.long?.sizeBytes ?? 0) < maxHistoryBytes
 }
 
 /** Returns why no new id can be remembered, or an empty string if it can. */

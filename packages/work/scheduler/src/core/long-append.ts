@@ -1,13 +1,12 @@
 /** Applies a checkpoint of a long history, with its effects. */
 import { endedPrefix, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
-import type { Reply } from '../protocol/long-history.ts'
 import type { Content } from './commands.ts'
 import { endFiringIfDone, updateMemory } from './firings.ts'
 import type { DecidedEffect, SignalLimits } from './long-commands.ts'
 import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-memory.ts'
 import { signalCountOf, signalsFrom, sizeOfEntries } from './long-memory.ts'
 import type { LongFiring, LongMemory } from './long-memory.ts'
-import { addReply, postSignal, replyToParent } from './long-signals.ts'
+import { addReply, replyToParent, sendSignal } from './long-signals.ts'
 import { openLong } from './long-starts.ts'
 import { callName, extend, idOfCall, isOver } from './memory.ts'
 import { takeStaged } from './staging.ts'
@@ -77,10 +76,10 @@ function applyEffect(
   if (effect.kind === 'refuse') addReply(state, firing, effect.reply)
   else if (effect.kind === 'start') startChild(state, firing, effect)
   else if (effect.kind === 'signal') {
-    const posted = postSignal(state, callName(effect.job, effect.id), { ...effect, limits })
-    const kind = posted === 'stored' || posted === 'duplicate' ? 'done' : (posted as Reply['kind'])
-    const result = kind === 'full' ? `the signals of "${effect.id}" have reached their limit` : ''
-    addReply(state, firing, { tag: effect.tag, kind, result })
+    const { job, id, tag, signalId, text, isAction } = effect
+    const sender = callName(firing.job.name, firing.key)
+    const signal = { signalId, text, isAction, limits }
+    sendSignal(state, callName(job, id), { kind: 'signal', at: state.at, signal, sender, tag })
   }
 }
 

@@ -37,17 +37,22 @@ export const parentField = optional(struct({ job: text, id: text }))
 const signalLimits = struct({ maxUnseen: uint, maxLength: uint })
 export type SignalLimits = ValueOf<typeof signalLimits>
 
-const signal = struct({ signalId: text, text: longText, isAction: flag, limits: signalLimits })
-export type SignalContent = ValueOf<typeof signal>
+export const signalContent = struct({
+  signalId: text,
+  text: longText,
+  isAction: flag,
+  limits: signalLimits,
+})
+export type SignalContent = ValueOf<typeof signalContent>
 
 // prettier-ignore
 export const longCommandFields = {
   launch: struct({
     job: text, cause: oneOf(causes), key: text, payload: longText, trace: text, at: uint, priority: uint,
-    signal: optional(signal),
+    signal: optional(signalContent),
   }),
   /** A signal. It names the firing by its key, so it reaches the current generation. */
-  post: struct({ job: text, key: text, signal }),
+  post: struct({ job: text, key: text, signal: signalContent }),
   append: struct({ run: uint, token: uint, ...checkpointFields, effects: list(effect), limits: signalLimits }),
   /** Adds texts after the first `from` ones. A `from` of 0 starts again. */
   stage: struct({ stageKey: text, from: uint, items: longSignals, expiresAt: uint }),
@@ -61,10 +66,10 @@ export const longCommandFields = {
 
 /**
  * `launch` and `post` return a position in this list. `unstaged` means that a text to which the
- * command refers is not staged.
+ * command refers is not staged. After `evicted`, the firing must be woken and the command repeated.
  */
 // prettier-ignore
 export const longResults = [
-  'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged',
+  'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged', 'evicted',
 ] as const
 export type LongResult = (typeof longResults)[number]

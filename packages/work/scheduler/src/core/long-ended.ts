@@ -5,6 +5,7 @@
  *     a large history      a trimmed copy, with the summary and the result
  *     a large result       stays until newer large results, of any job, exceed their budget
  */
+import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToHistory, dropFromHistory, maxSmallResultLength } from './history.ts'
 import { keptSignalIds, longStateOf, type LongFiring } from './long-memory.ts'
 import { callName, lengthOf } from './memory.ts'
@@ -16,8 +17,8 @@ const largeResultBudget = 2 ** 26
 
 export function retireLong(state: State, firing: LongFiring): void {
   const long = longStateOf(state)
-  const { job, key, payload, memory } = firing
-  const isLarge = payload.length + lengthOf(firing) > maxUntrimmedLength
+  const { job, key, memory } = firing
+  const isLarge = payloadLengthOf(firing) + lengthOf(firing) > maxUntrimmedLength
   if (memory.isContinued || isLarge) long.omittedAt = state.at
   if (memory.isContinued) return
   const name = callName(job.name, key)
@@ -35,6 +36,7 @@ function copyTrimmed(firing: LongFiring): LongFiring {
     ...firing.memory, entries: [], signals: [], entriesLength: 0, signalsLength: 0, seen: 0, sizeBytes: 0,
     signalIds: firing.memory.signalIds.slice(-keptSignalIds), isTrimmed: true,
   }
+  delete memory.rows
   const copy = { ...firing, payload: '', memory }
   copy.runs = firing.runs.map((run) => ({ ...run, firing: copy }))
   return copy

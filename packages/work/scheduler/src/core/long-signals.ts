@@ -1,6 +1,8 @@
 /** Stores signals and replies in long histories. */
 import { encodeReply, type Reply } from '../protocol/long-history.ts'
 import type { Content } from './commands.ts'
+import { addToInbox } from './eviction/inbox.ts'
+import type { Delivery } from './eviction/stubs.ts'
 import { fire, updateMemory } from './firings.ts'
 import type { LongResult, SignalContent } from './long-commands.ts'
 import { isLong, overheadBytes, signalCountOf, sizeOfSignal } from './long-memory.ts'
@@ -22,6 +24,7 @@ export function isTerminated(firing: Firing): boolean {
 /** Returns what {@link postSignal} would do. `name` is the `callName` of the firing. */
 export function judgeSignal(state: State, name: string, signal: SignalContent): LongResult {
   const firing = state.durables.get(name)
+  if (firing === undefined && state.stubs.find(name) !== undefined) return 'evicted'
   if (!isLong(firing)) return state.recentCalls.find(name) === undefined ? 'missing' : 'closed'
   if (hasSignal(firing, signal.signalId)) return 'duplicate'
   // A firing that is being cancelled would never see the signal.
@@ -34,13 +37,44 @@ export function judgeSignal(state: State, name: string, signal: SignalContent): 
   return isFull ? 'full' : 'stored'
 }
 
-export function postSignal(state: State, name: string, signal: SignalContent): LongResult {
+export function postSignal(
+  state: State,
+  name: string,
+  signal: SignalContent,
+  at = state.at,
+): LongResult {
   const result = judgeSignal(state, name, signal)
   if (result !== 'stored') return result
   const firing = state.durables.get(name) as LongFiring
   addSignalId(firing.memory, signal.signalId)
-  addSignal(state, firing, signal.text)
+  addSignal(state, firing, signal.text, at)
   return result
+}
+
+/** Applies the effect `signal`. If the target is evicted, it and the reply wait for the wake. */
+export function sendSignal(
+  state: State,
+  name: string,
+  delivery: Extract<Delivery, { kind: 'signal' }>,
+): void {
+  const posted = postSignal(state, name, delivery.signal, delivery.at)
+  if (posted === 'evicted') return addToInbox(state, state.stubs.find(name)!, delivery)
+  const kind = posted === 'stored' || posted === 'duplicate' ? 'done' : (posted as Reply['kind'])
+  const id = name.slice(name.indexOf('@/') + 2)
+  const result = kind === 'full' ? `the signals of "${id}" have reached their limit` : ''
+  sendReply(state, delivery.sender, { tag: delivery.tag, kind, result })
+}
+
+/** Returns false if the work of the firing with this `callName` has ended. */
+function sendReply(state: State, name: string, reply: Reply): boolean {
+  if (reply.tag === '') return true
+  const firing = state.durables.get(name)
+  const stub = firing === undefined ? state.stubs.find(name) : undefined
+  if (stub !== undefined)
+    addToInbox(state, stub, { kind: 'reply', at: state.at, text: encodeReply(reply) })
+  else if (isLong(firing) && isInProgress(state, firing)) addReply(state, firing, reply)
+  else return false
+  return true
 }
 
 /** Applies the signal of a client, whose text may be staged. */
@@ -57,10 +91,10 @@ export function post(state: State, { job, key, signal }: Content<'post'>): LongR
 }
 
 /** Stores a signal regardless of any limit, and wakes the firing. */
-export function addSignal(state: State, firing: LongFiring, text: string): void {
+export function addSignal(state: State, firing: LongFiring, text: string, at = state.at): void {
   const { signals, signalsLength, sizeBytes, wakeAt } = firing.memory
   updateMemory(state, firing, {
-    signals: extend(signals, [{ at: state.at, text }]),
+    signals: extend(signals, [{ at, text }]),
     signalsLength: signalsLength + text.length + overheadBytes.signal,
     sizeBytes: sizeBytes + sizeOfSignal(text),
   })
@@ -80,13 +114,10 @@ export function addReply(state: State, firing: LongFiring, reply: Reply): void {
 export function replyToParent(state: State, child: LongFiring): void {
   const { replyTag: tag, parent: link, result } = child.memory
   if (tag === '') return
-  const parent = state.durables.get(callName(link!.job, link!.id))
-  if (!isLong(parent) || !isInProgress(state, parent)) return
-  child.memory.replyTag = ''
   const reply: Reply = isTerminated(child)
     ? { tag, kind: 'terminated', result: '' }
     : { tag, kind: 'ended', result }
-  addReply(state, parent, reply)
+  if (sendReply(state, callName(link!.job, link!.id), reply)) child.memory.replyTag = ''
 }
 
 /** Gives a reopened firing the replies of the children that ended while it was closed. */

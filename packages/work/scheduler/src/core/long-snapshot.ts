@@ -9,7 +9,7 @@ import { stage } from './staging.ts'
 import type { Firing, State } from './state.ts'
 
 // prettier-ignore
-const memory = struct<LongMemory>({
+const memory = struct<Omit<LongMemory, 'rows'>>({
   entries: list(longText), signals: longSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, trouble: longText, summary: longText, result: longText, generation: uint,
   parent: parentField, isContinued: flag, isTrimmed: flag, replyTag: text, inputHash: uint, sizeBytes: uint,

@@ -60,6 +60,7 @@ export function judgeStart(
 export function launch(state: State, { signal, ...origin }: Content<'launch'>): LongResult {
   const { job, key } = origin
   const name = callName(job, key)
+  if (state.stubs.find(name) !== undefined) return 'evicted'
   const payload = resolveText(state, job, origin.payload)
   const verdict = judgeStart(state, job, key, payload)
   const isNew = verdict === 'stored'
@@ -81,6 +82,7 @@ export function launch(state: State, { signal, ...origin }: Content<'launch'>): 
 export function reopen(state: State, content: Content<'reopen'>): number {
   const { job, key, previousId, generation, parent, summary, entryCount, signalCount } = content
   const items = takeStaged(state, content.stageKey)
+  if (state.stubs.find(callName(job, key)) !== undefined) return 0
   const current = state.durables.get(callName(job, key))
   if (current !== undefined && current.id !== previousId)
     return hasSignal(current, content.signalId) ? current.id : 0

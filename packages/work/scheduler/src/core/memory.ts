@@ -2,7 +2,7 @@
 import { hash53 } from '@settee/kit/internal'
 import { endedPrefix } from '../protocol/durable.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
-import type { Firing, Memory, State } from './state.ts'
+import type { Firing, Memory, State, Stub } from './state.ts'
 
 /** A shorter list is copied when it grows, which saves the spare capacity, and has no index. */
 const minGrowingLength = 32
@@ -43,7 +43,13 @@ export function callName(job: string, key: string): string {
 /** Returns the id of the firing that has this enqueue id, while the enqueue id is remembered. */
 export function idOfCall(state: State, job: string, key: string): number | undefined {
   const name = callName(job, key)
-  return state.recentCalls.find(name) ?? state.durables.get(name)?.id
+  const id = state.recentCalls.find(name) ?? state.durables.get(name)?.id
+  return id ?? findDurableStub(state, job, name)?.id
+}
+
+/** Spares an ordinary job the hash, because its stubs are not indexed. */
+export function findDurableStub({ stubs }: State, job: string, name: string): Stub | undefined {
+  return job.includes('@') ? stubs.find(name) : undefined
 }
 
 export function indexDurable({ durables }: State, firing: Firing): void {

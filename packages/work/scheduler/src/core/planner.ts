@@ -31,6 +31,8 @@ export interface Ports {
   readonly timetableOf: (job: Job) => Timetable | undefined
   /** Whether the owner of the job's schedule still has the right to it. Default: true. */
   readonly mayFire?: (job: Job) => boolean
+  /** Whether this node has the whole history of the firing. Default: true. */
+  readonly isLoaded?: (firing: Firing) => boolean
 }
 
 /**

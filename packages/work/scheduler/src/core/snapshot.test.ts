@@ -5,9 +5,11 @@ import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { State } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { liveDurably, liveFully } from '../../test/support/core/core.ts'
+import { liveEvicted } from '../../test/support/core/evicted.ts'
 import { liveLong } from '../../test/support/core/long.ts'
 import {
   goldenDurableSnapshot,
+  goldenEvictedSnapshot,
   goldenLongSnapshot,
   goldenSnapshot,
 } from '../../test/support/core/golden.ts'
@@ -23,6 +25,7 @@ it('a snapshot is encoded as in stored files, and restores the whole state', () 
     [liveFully(), goldenSnapshot],
     [liveDurably(), goldenDurableSnapshot],
     [liveLong(), goldenLongSnapshot],
+    [liveEvicted(), goldenEvictedSnapshot],
   ] as const) {
     const writer = new ByteWriter()
     writeSnapshot(writer, state)
@@ -32,5 +35,5 @@ it('a snapshot is encoded as in stored files, and restores the whole state', () 
 })
 
 it('a snapshot from a newer release is refused', () => {
-  assert.throws(() => restore(`02${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
+  assert.throws(() => restore(`03${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })

@@ -1,6 +1,7 @@
 /**
  * The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls.
- * Version 2 adds long histories, and is written only once they have been used.
+ * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
+ * firings, and is written only while the state refers to rows.
  */
 import { taskPhases } from '@settee/kit/internal'
 import {
@@ -9,6 +10,7 @@ import {
   formatVersion,
   list,
   oneOf,
+  optional,
   struct,
   text,
   uint,
@@ -17,6 +19,8 @@ import {
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedSignals } from '../protocol/durable.ts'
 import { specFields } from './commands.ts'
+import { readStubs, refersToRows, writeStubs } from './eviction/snapshot.ts'
+import { addRows, storedRows, withoutRows } from './eviction/stored-rows.ts'
 import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
 import { isLong } from './long-memory.ts'
 import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
@@ -33,7 +37,8 @@ import {
   type State,
 } from './state.ts'
 
-const format = formatVersion('the snapshot of the scheduler', 2)
+const format = formatVersion('the snapshot of the scheduler', 3)
+const rows = optional(storedRows)
 const counters = struct({
   lastJobId: uint,
   lastFiringId: uint,
@@ -63,16 +68,18 @@ const firingFields = struct({
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore
-const memory = struct<Omit<Memory, keyof LongFields>>({
+const memory = struct<Omit<Memory, keyof LongFields | 'rows'>>({
   entries: list(text), signals: storedSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, trouble: text,
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {
   const hasLong = state.long !== undefined
-  format.write(writer, hasLong ? 2 : 1)
+  const hasRows = refersToRows(state)
+  format.write(writer, hasRows ? 3 : hasLong ? 2 : 1)
+  if (hasRows) flag.write(writer, hasLong)
   counters.write(writer, state)
-  createBodyCodec(state, hasLong).write(writer, {
+  createBodyCodec(state, hasLong, hasRows).write(writer, {
     lastToken: state.leases.lastToken,
     calendars: Array.from(state.calendars, ([name, except]) => ({ name, except })),
     jobs: [...state.jobs.values()],
@@ -81,13 +88,16 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
     recentCalls: state.recentCalls.save(),
   })
   if (hasLong) writeLongState(writer, state)
+  if (hasRows) writeStubs(writer, state)
 }
 
 /** Reads a snapshot into an empty state. */
 export function readSnapshot(reader: ByteReader, state: State): void {
-  const hasLong = format.read(reader) >= 2
+  const version = format.read(reader)
+  const hasRows = version === 3
+  const hasLong = hasRows ? flag.read(reader) : version === 2
   Object.assign(state, counters.read(reader))
-  const body = createBodyCodec(state, hasLong).read(reader)
+  const body = createBodyCodec(state, hasLong, hasRows).read(reader)
   state.leases.lastToken = body.lastToken
   for (const { name, except } of body.calendars) state.calendars.set(name, except)
   for (const { name, entries } of body.history) state.history.set(name, [...entries])
@@ -98,10 +108,11 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   }
   state.recentCalls.restore(body.recentCalls)
   if (hasLong) readLongState(reader, state)
+  if (hasRows) readStubs(reader, state)
 }
 
 /** Jobs are added to the state as they are read, because firings refer to them. */
-function createBodyCodec(state: State, hasLong: boolean) {
+function createBodyCodec(state: State, hasLong: boolean, hasRows: boolean) {
   const jobs = list<Job>({
     write: (writer, job) => jobFields.write(writer, job),
     read(reader) {
@@ -110,12 +121,14 @@ function createBodyCodec(state: State, hasLong: boolean) {
     },
   })
   const firing: Field<Firing> = {
-    write(writer, one) {
+    write(writer, whole) {
+      const one = withoutRows(whole)
       text.write(writer, one.job.name)
       firingFields.write(writer, isLong(one) ? { ...one, payload: '' } : one)
       if (hasLong) flag.write(writer, isLong(one))
       if (isLong(one)) writeLongFiring(writer, one)
       else if (one.memory !== undefined) memory.write(writer, one.memory)
+      if (hasRows) rows.write(writer, one.memory?.rows)
     },
     read(reader) {
       const job = state.jobs.get(text.read(reader))!
@@ -130,6 +143,8 @@ function createBodyCodec(state: State, hasLong: boolean) {
       Object.assign(one, fields, { runs })
       if (hasLong && flag.read(reader)) readLongFiring(reader, one)
       else if (one.memory !== undefined) Object.assign(one.memory, memory.read(reader))
+      const stored = hasRows ? rows.read(reader) : undefined
+      if (stored !== undefined) addRows(one, stored)
       return one
     },
   }

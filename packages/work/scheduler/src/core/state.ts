@@ -10,6 +10,8 @@
 import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit/internal'
 import type { StoredSignal } from '../protocol/durable.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
+import type { RowRef, StubOf } from './eviction/stub-page.ts'
+import { Stubs } from './eviction/stubs.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { Timing } from './timing.ts'
 
@@ -61,8 +63,13 @@ export interface Job {
   checkedPool: readonly unknown[] | undefined
 }
 
+export type Stub = StubOf<Job>
+
 export class Backlog {
+  /** The open firings that are in memory. */
   readonly firings = new Set<Firing>()
+  /** The number of other open firings, which are all deferred. */
+  evictedCount = 0
   /** Ordered by id, and may contain firings that are no longer queued. Created on first use. */
   queued: MinHeap<Firing> | undefined
   /**
@@ -75,6 +82,13 @@ export class Backlog {
   /** The number of scheduled firings that are queued or active. */
   timedCount = 0
   sizeBytes = 0
+}
+
+/** The head row, and how much of the history only the rows have. They always have the payload. */
+export interface StoredRows extends RowRef {
+  entryCount: number
+  signalCount: number
+  readonly payloadLength: number
 }
 
 /** What only a firing with a long history has; see protocol/long-history.ts. */
@@ -110,6 +124,8 @@ export interface Memory extends Partial<LongFields> {
   wakeAt: number
   /** @format */
   trouble: string
+  /** Set if the firing has been evicted before; see eviction/stored-rows.ts. */
+  rows?: StoredRows
 }
 
 export interface Firing {
@@ -179,6 +195,8 @@ export interface Observer {
   onRun(run: Run): void
   /** A firing with a long history has a new signal. */
   onSignal?(firing: Firing): void
+  /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
+  onStub?(job: Job, id?: number): void
 }
 
 /** Texts that a later command consumes, because they do not fit into it or into a branch. */
@@ -207,13 +225,14 @@ const recentCallCount = 500_000
 export class State {
   readonly jobs = new Map<string, Job>()
   readonly calendars = new Map<string, readonly string[]>()
-  /** The open firings, by id. */
+  /** The open firings that are in memory, by id. */
   readonly firings = new Map<number, Firing>()
+  readonly stubs = new Stubs<Job>()
   readonly leases = new Leases<Run>()
   readonly recentCalls: RecentIds
   /** The ended firings, by job name; see history.ts. */
   readonly history = new Map<string, Firing[]>()
-  /** The open and ended durable firings, by `callName`. */
+  /** The open and ended durable firings that are in memory, by `callName`. */
   readonly durables = new Map<string, Firing>()
   /** The open durable firings whose last checkpoint reported a problem. */
   readonly blocked = new Set<Firing>()

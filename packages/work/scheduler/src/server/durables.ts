@@ -13,6 +13,7 @@ import {
 } from '../protocol/durable.ts'
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
 import { hasLongHistory, type LongCheckpoint } from '../protocol/long-history.ts'
+import type { Eviction } from './eviction/eviction.ts'
 import type { History, LongHistories, Signal } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
@@ -21,6 +22,7 @@ interface Dependencies extends Pick<
   SchedulerCore,
   'state' | 'roster' | 'writer' | 'now' | 'steadyMs'
 > {
+  readonly eviction: Pick<Eviction, 'recall' | 'load' | 'loadSignals'>
   readonly longHistories: Pick<LongHistories, 'signal' | 'reopen'>
 }
 
@@ -41,7 +43,7 @@ export class Durables {
     this.#scheduler = scheduler
   }
 
-  /** Finds an open or ended firing in any version of `job`. Throws SETTEE_JOB_NOT_FOUND. */
+  /** Like {@link find}, among the firings that are in memory. */
   firingOf(job: string, id: string): Firing {
     const { durables, recentCalls } = this.#scheduler.state
     const name = callName(job, id)
@@ -54,13 +56,19 @@ export class Durables {
     throw jobError('SETTEE_JOB_NOT_FOUND', `"${job.split('@')[0]}" with id "${id}" ${detail}`)
   }
 
-  /** Like {@link firingOf}. Admin code uses this, because a firing need not be in memory. */
+  /**
+   * Finds an open or ended firing in any version of `job`. An evicted one is woken, and stays in
+   * memory for some seconds. Throws SETTEE_JOB_NOT_FOUND, and _BUSY if its rows cannot be read.
+   */
   async find(job: string, id: string): Promise<Firing> {
+    await this.#scheduler.eviction.recall(job, id)
     return this.firingOf(job, id)
   }
 
   /** Returns a copy of the history as it is now. It is empty if `memory.isTrimmed`. */
-  async readHistory({ payload, memory }: Firing): Promise<History> {
+  async readHistory(firing: Firing): Promise<History> {
+    await this.#scheduler.eviction.load(firing)
+    const { payload, memory } = firing
     return { payload, entries: memory!.entries.slice(), signals: memory!.signals.slice() }
   }
 
@@ -83,6 +91,8 @@ export class Durables {
       (await writer.submit('save', { run: run.offset, token, checkpoint })) === 0
     )
       return undefined
+    const loading = this.#scheduler.eviction.loadSignals(run.firing, checkpoint.seen)
+    if (loading !== undefined) await loading
     return { at: now, signals: run.firing.memory!.signals.slice(checkpoint.seen) }
   }
 
@@ -96,6 +106,8 @@ export class Durables {
     if (hasLongHistory(job)) return longHistories.signal(call, isAction)
     checkId(signalId)
     checkPayload(job, text)
+    const recalling = this.#scheduler.eviction.recall(job, id, 0)
+    if (recalling !== undefined) await recalling
     const firing = this.firingOf(job, id)
     const maxLength = (isAction ? 2 : 1) * maxSignalsLength
     if (this.#endingFirings.has(firing) && !isOver(firing)) await writer.durable()
@@ -136,6 +148,8 @@ export class Durables {
   }
 
   async watch(job: string, id: string): Promise<WatchResult> {
+    const recalling = this.#scheduler.eviction.recall(job, id)
+    if (recalling !== undefined) await recalling
     const { steadyMs } = this.#scheduler
     const firing = this.firingOf(job, id)
     if (isLong(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)

@@ -6,6 +6,7 @@
 import type { Replica } from '@settee/journal/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { Command, Content, Decide, Kind, JournalRecord } from '../core/commands.ts'
+import { evictionCommandFields } from '../core/eviction/commands.ts'
 import { longCommandFields } from '../core/long-commands.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
@@ -126,7 +127,8 @@ export class JournalWriter {
   }
 
   #add(command: Command, commandWaiter: Waiter | undefined): void {
-    const longBytes = command.kind in longCommandFields ? measureBytes(command.content) : 0
+    const isLong = command.kind in longCommandFields || command.kind in evictionCommandFields
+    const longBytes = isLong ? measureBytes(command.content) : 0
     const weight = longBytes || estimateSize(command)
     // A large value leaves no room for other commands in its record.
     const batch = longBytes > maxBatchSize ? this.#addBatch() : this.#lastBatch()

@@ -23,7 +23,7 @@ export interface ListenerHandlers {
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly longHistories: Pick<LongHistories, 'launch' | 'outcome' | 'attempts' | 'staging'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
-  readonly receipts: Pick<Receipts, 'enqueue' | 'check'>
+  readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
   /**
    * Called when the worker's connection was lost or replaced. It is never called after a newer
    * connection of that worker has begun to be served. It may be called for a worker that has never
@@ -74,13 +74,13 @@ function createAnswerer(
     watch: (request) => durables.watch(allow(request).job, request.id),
     query: (request) => durables.query(allow(request).job, request.text),
     enqueue: (call) => receipts.enqueue(allow(call)),
-    check: async (call) => receipts.check(allow(call)),
+    check: async (call) => receipts.probe(allow(call)),
     put: (request) => managedJobs.put(request, rights),
     get: async (name) => managedJobs.get(allow(name)),
     delete: (name) => managedJobs.delete(allow(name)),
     list: async ({ app, after }) => managedJobs.list(app, after, rights),
     launch: ({ call, signal }) => long.launch(allow(call), signal),
-    probe: async (call) => receipts.check(allow(call)),
+    probe: async (call) => receipts.probe(allow(call)),
     post: (signal) => durables.signal(allow(signal)),
     append: ({ token, checkpoint }) => long.attempts.append(worker, token, checkpoint, rights),
     read: ({ token, entryIndex, signalIndex }) =>

@@ -4,7 +4,8 @@
  *
  *     75 %   starts        100 %   entries and signals        125 %   also those of a clean-up
  */
-import { defaultLongLimits, findIdShortage, shortageOf, totalShortageOf } from '../core/limits.ts'
+import { defaultLongLimits, describeEvictedLimit, findIdShortage } from '../core/limits.ts'
+import { shortageOf, totalShortageOf } from '../core/limits.ts'
 import type { SignalLimits } from '../core/long-commands.ts'
 import { overheadBytes } from '../core/long-memory.ts'
 import { jobError } from '../errors.ts'
@@ -61,7 +62,7 @@ export class LongAdmission {
     const maxBytes = Math.floor(shares[use] * maxHistoryBytes)
     if (usedBytes + sizeBytes <= maxBytes) return ''
     const subject = use === 'start' ? 'the limit for starts' : 'their limit'
-    return `the histories of open workflows have ${usedBytes} bytes, and ${sizeBytes} more would exceed ${subject} of ${maxBytes}; let workflows end, or raise --job.max-history-size`
+    return `the histories of open workflows have ${usedBytes} bytes, and ${sizeBytes} more would exceed ${subject} of ${maxBytes}${describeEvictedLimit(state, limits)}; let workflows end, or raise --job.max-history-size`
   }
 
   /** Refusals keep the histories just below the limit for starts, so this has a margin of 1 %. */

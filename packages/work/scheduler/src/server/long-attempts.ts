@@ -11,6 +11,7 @@ import { measureBytes } from '../protocol/long-fields.ts'
 import { maxHistoryLength } from '../protocol/long-history.ts'
 import type { HistoryPage, LongCheckpoint, LongReceipt } from '../protocol/long-history.ts'
 import type { Outcome } from '../protocol/worker-api.ts'
+import type { Eviction } from './eviction/eviction.ts'
 import { buildPage, buildReceipt } from './history-pages.ts'
 import type { Cost, LongAdmission } from './long-admission.ts'
 import { checkCheckpoint, decideEffect, findContinue } from './long-effects.ts'
@@ -22,6 +23,7 @@ export interface AttemptDependencies extends Pick<
   SchedulerCore,
   'state' | 'roster' | 'writer' | 'log' | 'now' | 'steadyMs'
 > {
+  readonly eviction: Pick<Eviction, 'load' | 'loadSignals' | 'recall'>
   readonly durables: {
     readHistory(firing: Firing): Promise<{ readonly signals: readonly StoredSignal[] }>
   }
@@ -70,6 +72,7 @@ export class LongAttempts {
     const { content, cost } = this.#decide(run, checkpoint, rights, carried)
     const write = writer.submit('append', { ...content, token })
     if ((await this.#admission.during(cost, write)) === 0) return undefined
+    await this.#scheduler.eviction.loadSignals(firing, checkpoint.seen)
     return buildReceipt(firing, now, checkpoint.seen, false)
   }
 
@@ -80,6 +83,7 @@ export class LongAttempts {
     signalIndex: number,
   ): Promise<HistoryPage | undefined> {
     const run = this.#findRun(worker, token)
+    if (run !== undefined) await this.#scheduler.eviction.load(run.firing)
     return run && buildPage(run.firing, this.#settledAt, entryIndex, signalIndex)
   }
 
@@ -93,13 +97,15 @@ export class LongAttempts {
     const firing = this.#findRun(worker, token)?.firing
     if (firing !== undefined && signalCountOf(firing.memory) <= seen)
       await this.#listeners.wait(firing, this.#scheduler.steadyMs)
+    if (firing !== undefined) await this.#scheduler.eviction.loadSignals(firing, seen)
     const run = this.#findRun(worker, token)
     return run && buildReceipt(run.firing, this.#settledAt, seen, takesAnySize)
   }
 
   /** Call this before {@link conclude} if the checkpoint continues the firing. */
   async loadCarried(firing: Firing, checkpoint: LongCheckpoint): Promise<Carried> {
-    const from = Math.max(checkpoint.seen, firing.memory!.seen)
+    const { seen, rows } = firing.memory!
+    const from = Math.max(checkpoint.seen, seen, rows?.signalCount ?? 0)
     const unread = new Set(findContinue(checkpoint)!.unread)
     if (unread.size === 0 && from === checkpoint.seen) return { signals: [], from }
     const { signals } = await this.#scheduler.durables.readHistory(firing)

@@ -77,6 +77,8 @@ export class LongHistories {
     if (measureBytes([call, signal]) > maxEncodedBytes)
       throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
     this.#admission.requireNewNodes()
+    const recalling = this.#scheduler.eviction.recall(job, key)
+    if (recalling !== undefined) await recalling
     const findShortage = (): string =>
       idOfCall(state, job, key) === undefined
         ? this.#findStartShortage(call, sizeBytes)
@@ -90,7 +92,9 @@ export class LongHistories {
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
     const result = await this.#admission.during(cost, writer.submit('launch', command))
-    return this.#requireAccepted(longResults[result]!, job, key)
+    const verdict = longResults[result]!
+    if (verdict === 'evicted') return this.#launch(call, signal, cause)
+    return this.#requireAccepted(verdict, job, key)
   }
 
   /** Returns what {@link launch} would return now, without storing anything. */
@@ -113,6 +117,8 @@ export class LongHistories {
     const { state, writer, durables } = this.#scheduler
     const content = this.#toContent(signal, isAction)
     const name = callName(job, key)
+    const recalling = this.#scheduler.eviction.recall(job, key, 0)
+    if (recalling !== undefined) await recalling
     if (!state.durables.has(name)) await durables.find(job, key)
     this.#admission.requireNewNodes()
     if (this.#isKnown(job, key, content)) return false
@@ -122,6 +128,7 @@ export class LongHistories {
     const cost = { sizeBytes: Buffer.byteLength(signal.text), startCount: 0 }
     const write = writer.submit('post', { job, key, signal: content })
     const result = longResults[await this.#admission.during(cost, write)]!
+    if (result === 'evicted') return this.#signal({ job, id: key, ...signal }, isAction)
     return this.#requireAccepted(result, job, key) === 'stored'
   }
 
@@ -129,6 +136,7 @@ export class LongHistories {
   async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
     const { state, durables, steadyMs } = this.#scheduler
     const name = callName(job, id)
+    if (state.stubs.find(name) !== undefined) return this.#outcomes.wait(name, steadyMs)
     const firing = state.durables.get(name) ?? (await durables.find(job, id))
     return isInProgress(state, firing) ? this.#outcomes.wait(name, steadyMs) : outcomeOf(firing)
   }
@@ -216,7 +224,11 @@ export class LongHistories {
     return this.#admission.findMemoryShortage(Buffer.byteLength(signal.text), 'growth')
   }
 
-  #requireAccepted(result: LongResult, job: string, id: string): EnqueueVerdict {
+  #requireAccepted(
+    result: Exclude<LongResult, 'evicted'>,
+    job: string,
+    id: string,
+  ): EnqueueVerdict {
     const subject = `"${job.split('@')[0]}" with id "${id}"`
     if (result === 'missing') throw jobError('SETTEE_JOB_NOT_FOUND', `${subject} is not stored`)
     if (result === 'closed')

@@ -4,6 +4,7 @@ import { sizeRange } from '@settee/kit/internal'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { applyRecord } from '../core/apply.ts'
 import { journalRecord, type JournalRecord } from '../core/commands.ts'
+import { stubBytes } from '../core/eviction/stub-page.ts'
 import { readSnapshot, writeSnapshot } from '../core/snapshot.ts'
 import { State } from '../core/state.ts'
 
@@ -13,14 +14,17 @@ export interface Machine extends StateMachine<JournalRecord, readonly number[]> 
 
 export function createMachine(rememberedCalls?: number): Machine {
   const state = new State(rememberedCalls)
+  // A writer that grows would hold the stubs twice. Memory that it does not use stays untouched.
+  const estimateBytes = (): number => Math.min(4096 + 3 * state.stubs.size * stubBytes, 2 ** 30)
   return {
     state,
+    minSnapshotIntervalBytes: () => 2 * state.stubs.size * stubBytes,
     source: { module: import.meta.url, create: 'createMachine', options: rememberedCalls },
     encode: (one, writer) => journalRecord.write(writer, one),
     decode: (reader) => journalRecord.read(reader),
     apply: (one) => applyRecord(state, one),
     snapshot() {
-      const writer = new ByteWriter(undefined, sizeRange.max)
+      const writer = new ByteWriter(estimateBytes(), sizeRange.max)
       writeSnapshot(writer, state)
       return writer.bytes()
     },

@@ -1,6 +1,7 @@
 /** Counts and lists the open firings of a job, both resident and evicted ones. */
 import { dueAtOf } from '../core/memory.ts'
-import type { Firing, FiringPhase, Job } from '../core/state.ts'
+import type { Firing, FiringPhase, Job, State, Stub } from '../core/state.ts'
+import type { Eviction } from './eviction/eviction.ts'
 
 export interface OpenItem {
   readonly id: number
@@ -23,17 +24,51 @@ export interface PageQuery {
   readonly limit: number
 }
 
+interface Dependencies {
+  readonly state: State
+  readonly eviction: Pick<Eviction, 'peekHead'>
+}
+
 export class OpenWork {
-  /** Takes constant time. */
-  count(job: Job): number {
-    return job.backlog?.firings.size ?? 0
+  readonly #scheduler: Dependencies
+
+  constructor(scheduler: Dependencies) {
+    this.#scheduler = scheduler
   }
 
-  /** Returns open firings by rising id, without reading their histories. */
-  page(job: Job, { after = 0, limit }: PageQuery): Promise<OpenItem[]> {
-    const firings = [...(job.backlog?.firings ?? [])].filter(({ id }) => id > after)
-    firings.sort((one, other) => one.id - other.id)
-    return Promise.resolve(firings.slice(0, limit).map(toOpenItem))
+  /** Takes constant time. */
+  count({ backlog }: Job): number {
+    return backlog === undefined ? 0 : backlog.firings.size + backlog.evictedCount
+  }
+
+  /**
+   * Returns open firings by rising id. It reads the head rows of the evicted ones, and throws
+   * SETTEE_JOB_BUSY if the table cannot be read.
+   */
+  async page(job: Job, { after = 0, limit }: PageQuery): Promise<OpenItem[]> {
+    const stubs = this.#scheduler.state.stubs.tables.get(job)?.list(after, limit) ?? []
+    const lastId = stubs.length === limit ? (stubs.at(-1)?.id ?? 0) : Infinity
+    const firings = job.backlog?.firings.values().filter(({ id }) => id > after && id < lastId)
+    const found = [...stubs, ...(firings ?? [])].sort((one, other) => one.id - other.id)
+    const first = found.slice(0, limit)
+    const read = await Promise.all(first.map((one) => this.#read(one)))
+    const items = read.filter((item) => item !== undefined)
+    const haveAllEnded = items.length === 0 && first.length > 0
+    return haveAllEnded ? this.page(job, { after: first.at(-1)!.id, limit }) : items
+  }
+
+  /** Returns undefined if the firing has ended in the meantime. */
+  async #read(one: Firing | Stub): Promise<OpenItem | undefined> {
+    if ('phase' in one) return toOpenItem(one)
+    const { state, eviction } = this.#scheduler
+    const { id, job, dueAt: wakeAt } = one
+    const copy = await eviction.peekHead(one)
+    if (copy !== undefined) {
+      const { firing: _, ...item } = toOpenItem(copy)
+      return item
+    }
+    if (state.stubs.get(job, id) === undefined) return undefined
+    return { id, key: '', scheduledAt: 0, wakeAt, phase: 'deferred', summary: '', trouble: '' }
   }
 }
 

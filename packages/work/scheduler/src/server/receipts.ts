@@ -2,15 +2,18 @@
  * Reports whether an enqueue has stored a firing, and if not, how it compares with the first
  * enqueue that used its id.
  */
+import { isSetteeError } from '@settee/kit/internal'
 import { findFiring, toHistoryPayload } from '../core/history.ts'
 import { idOfCall } from '../core/memory.ts'
 import type { State } from '../core/state.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { Eviction } from './eviction/eviction.ts'
 import type { LongHistories } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
+  readonly eviction: Pick<Eviction, 'recall'>
   readonly longHistories: Pick<LongHistories, 'launch' | 'check'>
 }
 
@@ -32,17 +35,35 @@ export class Receipts {
     if (hasLongHistory(call.job)) return longHistories.launch(call)
     const { lastFiringId } = state
     const id = await this.#scheduler.enqueue(call)
-    if (id <= lastFiringId || id <= this.#lastStoredId) return compareWithOriginal(state, call, id)
+    if (id <= lastFiringId || id <= this.#lastStoredId) {
+      await this.#recall(call)
+      return compareWithOriginal(state, call, id)
+    }
     this.#lastStoredId = id
     return 'stored'
   }
 
-  /** Returns what {@link enqueue} would return now, without storing anything. */
+  /** Returns what {@link enqueue} would return now, without enqueuing anything. */
+  async probe(call: Call): Promise<EnqueueVerdict> {
+    await this.#recall(call)
+    return this.check(call)
+  }
+
+  /** Like {@link probe}, if the original is not evicted. */
   check(call: Call): EnqueueVerdict {
     const { state, longHistories } = this.#scheduler
     if (hasLongHistory(call.job)) return longHistories.check(call)
     const id = idOfCall(state, call.job, call.id)
     return id === undefined ? 'stored' : compareWithOriginal(state, call, id)
+  }
+
+  async #recall({ job, id }: Call): Promise<void> {
+    try {
+      await this.#scheduler.eviction.recall(job, id)
+    } catch (error) {
+      // The original has ended, and its rows are gone.
+      if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
+    }
   }
 }
 

@@ -8,6 +8,7 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import type { Replica } from '@settee/journal/internal'
+import type { RowStore } from '@settee/journal/internal/tables'
 import {
   openAccess,
   type Access,
@@ -34,6 +35,8 @@ import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
+import { Eviction } from './eviction/eviction.ts'
+import type { EvictionTuning } from './eviction/ports.ts'
 import { findScheduleDenial } from './job-access.ts'
 import { LongHistories } from './long-histories.ts'
 import { createMachine } from './machine.ts'
@@ -51,6 +54,8 @@ export type SchedulerContext = Pick<
   Partial<Pick<AppContext, 'access'>> & {
     /** Describes a node of the cluster that is of release 0.2.0 or older. */
     readonly findEarlierNode?: () => string | undefined
+    /** Returns the table for waiting firings. Without one, they all stay in memory. */
+    readonly openRows?: (replica: Replica<never, unknown>) => RowStore | undefined
   }
 
 export interface SchedulerLimits extends Limits {
@@ -58,6 +63,7 @@ export interface SchedulerLimits extends Limits {
   readonly silenceMs: number
   /** How many enqueue ids are remembered. It must be the same every time a journal is opened. */
   readonly rememberedCalls?: number
+  readonly evictionTuning?: Partial<EvictionTuning>
 }
 
 /** The sweep interval, which is also the longest that a clock jump goes unnoticed. */
@@ -91,7 +97,10 @@ export class Scheduler {
   readonly longHistories: LongHistories = new LongHistories(this)
   readonly findEarlierNode: () => string | undefined
   readonly receipts = new Receipts(this)
-  readonly openWork = new OpenWork()
+  readonly openWork: OpenWork = new OpenWork(this)
+  readonly eviction: Eviction
+  /** Each returns ended firings whose rows must stay, because an archive has yet to read them. */
+  readonly rowHolders = new Set<() => Iterable<Firing>>()
   readonly missedTimes = new MissedTimes(this)
   readonly managedJobs = new ManagedJobs(this)
   dispatcher!: Dispatcher
@@ -119,6 +128,7 @@ export class Scheduler {
       replicate,
       access = openAccess,
       findEarlierNode,
+      openRows,
     }: SchedulerContext,
     limits: SchedulerLimits,
   ) {
@@ -135,6 +145,14 @@ export class Scheduler {
     const replica = replicate(machine)
     this.replica = replica
     this.writer = new JournalWriter({ replica, stamp, wake: this.wake })
+    this.eviction = new Eviction(this, {
+      store: openRows?.(replica),
+      tuning: limits.evictionTuning,
+      meter,
+      findEarlierNode: this.findEarlierNode,
+      rowHolders: this.rowHolders,
+      onLoaded: this.#onLoaded,
+    })
   }
 
   get now(): number {
@@ -155,7 +173,7 @@ export class Scheduler {
     const { state, roster, limits, writer, catalog } = this
     const ports = { state, roster, limits, decide: writer.decide, timetableOf: catalog.timetableOf }
     this.#planner = new Planner({ ...ports, mayFire: this.#mayFire })
-    this.dispatcher = new Dispatcher(ports)
+    this.dispatcher = new Dispatcher({ ...ports, isLoaded: (one) => this.eviction.isLoaded(one) })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
     this.#warmUpEndMs = state.jobs.size === 0 ? 0 : state.steadyMs + warmUpMs
     this.missedTimes.start()
@@ -163,6 +181,7 @@ export class Scheduler {
     for (const job of state.jobs.values()) this.managedJobs.review(job)
     state.observer = this.#observer
     this.#isRunning = true
+    this.eviction.start()
     this.#sweepTimer = this.clock.after(sweepIntervalMs, this.#sweep)
   }
 
@@ -175,6 +194,7 @@ export class Scheduler {
     this.#isRunning = false
     this.#sweepTimer?.cancel()
     this.#alarm?.timer.cancel()
+    this.eviction.stop()
     this.writer.flush(true)
     this.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#workers.close()
@@ -363,6 +383,7 @@ export class Scheduler {
     this.#planner.sweep()
     this.durables.sweep(this.steadyMs)
     this.longHistories.sweep(this.steadyMs)
+    this.eviction.sweep()
     this.managedJobs.removeEnded()
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + steadyTimeWriteIntervalMs)
@@ -380,6 +401,7 @@ export class Scheduler {
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)
+      this.eviction.note(firing)
       this.missedTimes.add(firing)
       this.managedJobs.review(firing.job)
       if (firing.memory !== undefined) this.durables.notify(firing)
@@ -394,6 +416,16 @@ export class Scheduler {
       this.#measures.countRun(run)
     },
     onSignal: (firing) => this.longHistories.attempts.notify(firing),
+    onStub: (job, id) => this.eviction.noteStub(job, id),
+  }
+
+  readonly #onLoaded = ({ runs }: Firing): void => {
+    if (!this.#isRunning || runs.length === 0) return
+    for (const run of runs) {
+      if (run.phase === 'leased') this.#workers.notify(run.consumer)
+      else this.dispatcher.resume(run)
+    }
+    this.wake()
   }
 
   #logFiring(firing: Firing): void {

@@ -28,6 +28,7 @@ import type {
 } from '../protocol/worker-api.ts'
 import type { Catalog } from './catalog.ts'
 import { fitsInRecord, type Durables } from './durables.ts'
+import type { Eviction } from './eviction/eviction.ts'
 import { buildFirstPage, maxShortHistoryLength } from './history-pages.ts'
 import type { LongAttempts } from './long-attempts.ts'
 import { findContinue } from './long-effects.ts'
@@ -37,6 +38,7 @@ import type { SchedulerCore } from './scheduler-core.ts'
 interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming' | 'enqueue'> {
   readonly catalog: Pick<Catalog, 'reconcile' | 'refusals'>
   readonly durables: Pick<Durables, 'settle'>
+  readonly eviction: Pick<Eviction, 'isLoaded'>
   readonly longHistories: { readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'> }
 }
 
@@ -207,7 +209,7 @@ export class WorkerRegistry {
       const member = this.#scheduler.roster.members.get(id)
       const poll = member && this.#polls.get(member)
       if (poll === undefined) continue
-      const assignments = computeAssignments(member!, poll, this.#scheduler.state.at)
+      const assignments = computeAssignments(member!, poll, this.#scheduler)
       if (assignments.starts.length + assignments.stops.length > 0)
         this.#resolvePoll(member!, assignments)
     }
@@ -336,7 +338,11 @@ export class WorkerRegistry {
  * most one final attempt (a run's last allowed attempt), and lists it first. The worker starts that
  * attempt before it polls again, so if the worker dies, the other final attempts have not started.
  */
-function computeAssignments(member: Member, { held }: Poll, at: number): Assignments {
+function computeAssignments(
+  member: Member,
+  { held }: Poll,
+  { state: { at }, eviction }: Dependencies,
+): Assignments {
   const starts: Start[] = []
   const stops: Stop[] = []
   let length = 0
@@ -345,7 +351,7 @@ function computeAssignments(member: Member, { held }: Poll, at: number): Assignm
     if (run.token !== token) continue
     if (run.stop !== '') {
       if (held.get(token) !== false) stops.push({ token, why: run.stop })
-    } else if (!held.has(token) && length < batchLength) {
+    } else if (!held.has(token) && length < batchLength && eviction.isLoaded(run.firing)) {
       // A large payload needs a response of its own.
       if (length > 0 && run.firing.payload.length > batchLength) {
         length = batchLength

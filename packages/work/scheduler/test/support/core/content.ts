@@ -1,4 +1,5 @@
 /** Compares states without the snapshot codec, which would hide any field that it omits. */
+import { withoutRows } from '../../../src/core/eviction/stored-rows.ts'
 import type { Firing, Job, Run, State } from '../../../src/core/state.ts'
 
 /** Returns everything that a journal replay must restore, as text. */
@@ -10,6 +11,7 @@ export function contentOf(state: State): string {
     history,
     leases,
     recentCalls,
+    stubs,
     observer: _,
     long,
     ...counters
@@ -27,6 +29,12 @@ export function contentOf(state: State): string {
     Array.from(state.durables, ([name, { id }]) => `${name} ${id}`).sort(),
     Array.from(state.blocked, ({ id }) => String(id)).sort(),
     leases.lastToken,
+    Array.from(stubs.tables.values(), ({ job, size, cancelledUpTo, pages }) => [
+      [job.id, size, cancelledUpTo],
+      Buffer.concat(pages.map(({ bytes }) => bytes)).toString('hex'),
+    ]),
+    [stubs.size, ...stubs.signalIds],
+    Array.from(stubs.inboxes, ([id, { job, deliveries }]) => [id, job.id, deliveries]),
     Buffer.concat(recentCalls.save()).toString('hex'),
   ])
 }
@@ -38,7 +46,7 @@ function jobOf({ backlog, dueAt: _dueAt, plan: _plan, checkedPool: _pool, ...job
 }
 
 function firingOf(firing: Firing): unknown {
-  return { ...firing, job: firing.job.id, runs: firing.runs.map(runOf) }
+  return { ...withoutRows(firing), job: firing.job.id, runs: firing.runs.map(runOf) }
 }
 
 /** No journal record marks the end of a retry pause. */

@@ -2,6 +2,7 @@
  * A real scheduler and real workers without sockets, on an in-memory journal and a manual clock.
  */
 import { createMemoryJournal, createReplica } from '@settee/journal/internal'
+import { MemoryRowStore } from '@settee/journal/internal/tables'
 import {
   createManualClock,
   createSeededRandom,
@@ -36,6 +37,11 @@ export class TestCluster {
   scheduler!: Scheduler
   /** A node of the cluster that is of an earlier release. */
   earlierNode: string | undefined
+  /** Used if `evictAfterMs` is set. */
+  readonly table = new MemoryRowStore({
+    intercept: (operation, when) => this.onTable?.(operation, when),
+  })
+  onTable: ((operation: string, when: 'before' | 'after') => Promise<void> | void) | undefined
   readonly #limits: SchedulerLimits
   readonly #ctx
   #offsetMs = startAt
@@ -151,6 +157,7 @@ export class TestCluster {
       {
         ...this.#ctx,
         findEarlierNode: () => this.earlierNode,
+        openRows: () => (this.#limits.evictAfterMs === undefined ? undefined : this.table),
         replicate: (machine) => {
           const replica = createReplica({
             journal: this.journal,

@@ -1,0 +1,20 @@
+/** The journal commands of eviction. Release 0.2.0 cannot read them. */
+import { list, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import { longSignals, longText } from '../../protocol/long-fields.ts'
+import { head } from './head.ts'
+
+/** `write` identifies the head row. A command has no effect if the firing has another one. */
+const target = { job: text, firing: uint, write: uint }
+
+// prettier-ignore
+export const evictionCommandFields = {
+  /** Applies only if the firing still has this due time and these counts. */
+  evict: struct({ firing: uint, dueAt: uint, entryCount: uint, signalCount: uint, write: uint, checksum: uint }),
+  /** `payload` is empty for a durable firing. Without a `head`, the firing is given up. */
+  wake: struct({ ...target, head: optional(head), payload: longText }),
+  /** Copies the last entries and signals of the rows back into the state, and finally the payload. */
+  refill: struct({
+    ...target, entryEnd: uint, entries: list(longText), signalEnd: uint, signals: longSignals,
+    payload: optional(longText),
+  }),
+}

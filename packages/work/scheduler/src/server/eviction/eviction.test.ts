@@ -1,0 +1,235 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { jobError } from '../../errors.ts'
+import { JobMonitor } from '../../admin/monitor.ts'
+import { createHandlers } from '../../admin/handlers.ts'
+import { never } from '../../protocol/durable.ts'
+import type { SchedulerLimits } from '../scheduler.ts'
+import { hourMs } from '../../../test/support/server/cluster.ts'
+import { callOf, job, LongCluster, signalOf, startOf } from '../../../test/support/server/long.ts'
+
+const busy = { code: 'SETTEE_JOB_BUSY' }
+const call = { describe() {} } as never
+const large = 'é'.repeat(20_000)
+
+async function start(limits: Partial<SchedulerLimits> = {}) {
+  const long = await LongCluster.start({
+    evictAfterMs: 500,
+    maxEvicted: 1000,
+    rememberedCalls: 100,
+    ...limits,
+  })
+  const { cluster } = long
+  return {
+    long,
+    cluster,
+    rows: cluster.table.rows,
+    idle: () => cluster.pass(1000),
+    evictedCount: () => long.scheduler.state.stubs.size,
+    incidents: () => Array.from(long.scheduler.eviction.incidents(), ({ kind }) => kind),
+    admin: () => createHandlers(long.scheduler, new JobMonitor(long.scheduler)),
+    async suspend(id: string, entries = ['e'], wakeAt = never) {
+      await long.launch(id, `["${id}"]`)
+      await long.end(id, { entries, wakeAt, summary: `of ${id}` })
+    },
+  }
+}
+
+describe('an idle workflow', () => {
+  it('leaves memory, and comes back with every value', async () => {
+    const { long, suspend, idle } = await start()
+    await suspend('a', ['e', large])
+    await long.signal('a', 'first')
+    await long.cluster.pass(0)
+    await long.end('a', { entries: ['f'], wakeAt: never })
+    const before = long.firingOf('a')
+    await idle()
+    const { state, eviction, openWork, durables } = long.scheduler
+    assert.deepEqual([state.firings.size, state.long!.sizeBytes], [0, 0])
+    assert.equal(openWork.count(before.job), 1)
+    const [item] = await openWork.page(before.job, { limit: 5 })
+    assert.deepEqual([item!.key, item!.summary, item!.wakeAt], ['a', 'of a', never])
+    assert.deepEqual(await eviction.peek(job, 'a'), before)
+    assert.equal(state.stubs.size, 1, 'reading does not wake it')
+    const { rows: _, ...memory } = (await durables.find(job, 'a')).memory!
+    assert.deepEqual({ ...long.firingOf('a'), memory }, before)
+    await long.checkRecovery()
+  })
+
+  it('wakes without copying its history to the journal, and deduplicates starts and signals', async () => {
+    const { long, cluster, suspend, idle, evictedCount, rows } = await start({ rememberedCalls: 1 })
+    await suspend('a', [large])
+    await suspend('b')
+    await idle()
+    const [part] = rows.keys()
+    const { sizeBytes } = cluster.journal.stats()
+    assert.equal(await long.signal('a', 'pay'), true)
+    await cluster.pass(0)
+    assert.deepEqual(long.attempts.get('a')!.start.history!.entries, [large])
+    assert.ok(cluster.journal.stats().sizeBytes - sizeBytes < 500)
+    await long.end('a', { entries: ['f'], wakeAt: never })
+    await idle()
+    await idle()
+    assert.deepEqual([evictedCount(), rows.size, rows.has(part!)], [2, 3, true])
+    assert.equal(await long.signal('a', 'pay'), false)
+    assert.equal(await long.launch('b', '["other"]'), 'different')
+  })
+
+  it('keeps a long list of signal ids out of the journal', async () => {
+    const { long, cluster, idle, evictedCount } = await start()
+    await long.launch('a')
+    await Promise.all(Array.from({ length: 600 }, (_, i) => long.signal('a', `s${i}`)))
+    await long.end('a', { entries: ['e'], wakeAt: never })
+    await idle()
+    await long.checkRecovery()
+    assert.equal(evictedCount(), 1)
+    const { sizeBytes } = cluster.journal.stats()
+    assert.equal(await long.signal('a', 's7'), false)
+    assert.ok(cluster.journal.stats().sizeBytes - sizeBytes < 500)
+    assert.equal(long.scheduler.state.sizeBytes, 0)
+  })
+
+  it('gets replies and signals that arrive while the table is away', async () => {
+    const { long, cluster, idle, incidents } = await start()
+    await long.launch('parent')
+    await long.end('parent', { effects: [startOf('child')], wakeAt: never })
+    await idle()
+    cluster.onTable = () => Promise.reject(jobError('SETTEE_JOB_UNREACHABLE', 'it is away'))
+    await long.append('child', { effects: [signalOf('x', 'parent'), signalOf('x', 'parent')] })
+    await long.end('child', { result: 'done' })
+    await assert.rejects(long.signal('parent', 'late'), busy)
+    assert.deepEqual(incidents(), ['table'])
+    assert.equal(await long.launch('other'), 'stored')
+    await long.checkRecovery()
+    cluster.onTable = undefined
+    await cluster.pass(1500)
+    assert.deepEqual(long.signalsOf('parent'), ['x', 'child ended done'])
+    assert.deepEqual(incidents(), [])
+  })
+
+  for (const [problem, index] of [
+    ['missing', 1],
+    ['damaged', 0],
+  ] as const) {
+    it(`is an incident while its ${index ? 'head' : 'part'} is ${problem}, and heals`, async () => {
+      const { long, cluster, suspend, idle, rows, incidents } = await start()
+      await suspend('a', [large], long.scheduler.now + hourMs)
+      await suspend('b', ['e'], long.scheduler.now + hourMs)
+      await idle()
+      const [name, row] = [...rows][index]!
+      if (problem === 'missing') rows.delete(name)
+      else rows.set(name, { ...row, content: 'damaged' })
+      long.attempts.clear()
+      await cluster.jump(hourMs)
+      assert.deepEqual([...long.attempts.keys(), ...incidents()], ['b', `${problem}Row`])
+      await assert.rejects(long.signal('a', 'pay'), busy)
+      rows.set(name, row)
+      await cluster.pass(3000)
+      assert.deepEqual(long.attempts.get('a')!.start.history!.entries, [large])
+      assert.deepEqual(incidents(), [])
+    })
+  }
+
+  it('can be given up if its row is lost, and only then', async () => {
+    const { long, suspend, idle, rows, incidents, admin } = await start()
+    await suspend('a')
+    await suspend('b')
+    await idle()
+    rows.delete([...rows.keys()][0]!)
+    const cancel = async (firing: number) =>
+      admin().cancel({ job, firing, dead: false, all: false }, call)
+    await assert.rejects(cancel(2), { code: 'SETTEE_JOB_REFUSED' })
+    assert.deepEqual(await cancel(1), { count: 1 })
+    assert.deepEqual([long.scheduler.state.stubs.size, incidents()], [0, []])
+    await long.checkRecovery()
+  })
+
+  it('is loaded back into the journal when eviction is turned off', async () => {
+    const { long, cluster, suspend, idle, rows } = await start()
+    const entries = Array.from({ length: 30 }, (_, i) => i + large)
+    await suspend('a', entries)
+    await idle()
+    Object.assign(long.scheduler.limits, { evictAfterMs: 0 })
+    await cluster.pass(2500)
+    assert.equal(rows.size, 0)
+    await long.checkRecovery()
+    const history = await long.scheduler.durables.readHistory(long.firingOf('a'))
+    assert.deepEqual(history, { payload: '["a"]', entries, signals: [] })
+  })
+})
+
+describe('eviction', () => {
+  it('leaves short work alone, and waits for the nodes of earlier releases', async () => {
+    const { long, cluster, suspend, idle, rows, evictedCount } = await start()
+    await suspend('short', ['e'], long.scheduler.now + 3000)
+    await suspend('a')
+    cluster.earlierNode = 'the node b is of release 0.2.0'
+    await idle()
+    assert.equal(rows.size, 0)
+    cluster.earlierNode = undefined
+    await idle()
+    assert.deepEqual([evictedCount(), rows.size], [1, 1])
+  })
+
+  it('starts early when memory fills, and names its limit', async () => {
+    const limits = { evictAfterMs: hourMs, maxOpen: 16, maxEvicted: 2 }
+    const { long, suspend, idle, evictedCount } = await start(limits)
+    for (const id of 'abcd') await suspend(id)
+    await idle()
+    assert.equal(evictedCount(), 2)
+    for (const id of 'ef') await suspend(id)
+    await assert.rejects(long.launch('g'), /--job\.max-evicted/)
+  })
+
+  it('wakes only some of the due firings while they wait for a worker', async () => {
+    const { cluster, long, idle, evictedCount } = await start({
+      evictionTuning: { maxWokenCount: 20 },
+    })
+    const ids = Array.from({ length: 300 }, (_, i) => `m${i}`)
+    await Promise.all(ids.map((id) => cluster.call('mail', { id, delayMs: hourMs })))
+    await idle()
+    await cluster.jump(hourMs)
+    assert.deepEqual([long.scheduler.state.firings.size, evictedCount()], [20, 280])
+    const sent: string[] = []
+    await cluster.addWorker('bob', { mail: [{}, ({ key }) => void sent.push(key)] })
+    await cluster.pass(5000)
+    assert.deepEqual(sent.toSorted(), ids.toSorted())
+  })
+
+  it('keeps the pages, receipts and actions of a delayed job true', async () => {
+    const { cluster, long, idle, admin, rows, evictedCount } = await start()
+    const at = long.scheduler.now + hourMs
+    for (const id of 'abcd') await cluster.call('mail', { id, payload: `"${id}"`, at })
+    await idle()
+    assert.equal(evictedCount(), 4)
+    const { count, items } = await admin().firings({ job: 'mail', limit: 3 }, call)
+    assert.deepEqual([count, items.map(({ key }) => key)], [4, ['a', 'b', 'c']])
+    assert.equal((await admin().show({ job: 'mail', spanMs: 0 }, call)).openCount, 4)
+    const detail = await admin().firing({ job: 'mail', firing: 2 }, call)
+    assert.deepEqual([detail.payload, detail.isOpen], ['"b"', true])
+    const { receipts, catalog } = long.scheduler
+    assert.equal(await receipts.enqueue({ ...callOf('a', '"x"', 'mail'), at }), 'different')
+    assert.deepEqual(await admin().promote({ job: 'mail', firing: 2 }, call), { count: 1 })
+    await assert.rejects(catalog.remove('mail'), { code: 'SETTEE_JOB_CONFLICT' })
+    const all = { job: 'mail', dead: false, all: true }
+    assert.deepEqual(await admin().cancel(all, call), { count: 4 })
+    await catalog.remove('mail')
+    await cluster.pass(1500)
+    assert.equal(rows.size, 0)
+  })
+
+  it('removes the rows of a crash before their command, and no others', async () => {
+    const { cluster, suspend, idle, rows, evictedCount } = await start()
+    await suspend('a', [large])
+    await idle()
+    await suspend('b')
+    cluster.onTable = (operation, when) =>
+      operation === 'put' && when === 'after' ? new Promise(() => {}) : undefined
+    await idle()
+    const [orphan] = [...rows.keys()].slice(2)
+    cluster.onTable = undefined
+    await cluster.restart()
+    await cluster.pass(2500)
+    assert.deepEqual([evictedCount(), rows.size, rows.has(orphan!)], [2, 3, false])
+  })
+})
