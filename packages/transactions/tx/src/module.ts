@@ -51,7 +51,7 @@ export const tx: Module = defineModule({
       type: 'integer',
       default: defaultMaxDisplacedIds,
       summary:
-        'Maximum number of remembered outcomes of the last ten minutes, beyond the last 22,000, at up to 24 bytes each. At the limit, new transactions are refused.',
+        'Maximum number of remembered outcomes of the last ten minutes, beyond the last 22,000, at about 25 bytes each. At the limit, new transactions are refused.',
     },
     history: {
       type: 'integer',

@@ -82,7 +82,7 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(40_000_000)),
     summary:
-      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at up to 24 bytes each. At the limit, new messages are refused.',
+      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at about 25 bytes each. At the limit, new messages are refused.',
   },
   'scrub-rate': {
     type: 'sizeBytes',

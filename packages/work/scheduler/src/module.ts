@@ -80,7 +80,7 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(30_000_000)),
     summary:
-      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at up to 24 bytes each. At the limit, new jobs, sagas and workflows are refused.',
+      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at about 25 bytes each. At the limit, new jobs, sagas and workflows are refused.',
   },
   'max-history-size': {
     type: 'sizeBytes',

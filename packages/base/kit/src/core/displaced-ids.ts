@@ -12,7 +12,7 @@ import { hash32 } from './hash.ts'
 
 /** Longer than any pause between two retries of Settee's clients or of its coordinator. */
 const minIdAgeMs = 600_000
-/** Enough for about 40,000 new names per second. A row takes up to 24 bytes with its index. */
+/** Enough for about 40,000 new names per second. A row takes about 25 bytes with its index. */
 export const defaultMaxDisplacedIds = 26_000_000
 
 const minuteMs = 60_000
@@ -20,6 +20,8 @@ const rowWords = 4
 const headWords = 2
 const maxBlockRows = 2 ** 21
 const minBlockRows = 256
+const rowMask = 2 * maxBlockRows - 1
+const maxLoad = 0.75
 
 /** Returns why no new name may be accepted, or an empty string. */
 export function describeIdShortage(count: number, limit: number, setting: string): string {
@@ -86,11 +88,11 @@ class Block {
   count: number
   #words: Int32Array
   /**
-   * Row numbers, starting at 1: the newest row of each bucket, and for each row the previous one of
-   * its bucket. They are built by lookups, so a copy that only writes snapshots has none.
+   * A hash table with linear probing. A slot has a row number, starting at 1, below ten bits of the
+   * hash, so that looking for a new name rarely reads a row. Lookups build it, so a copy that only
+   * writes snapshots has none.
    */
-  #bucketHeads = new Int32Array(0)
-  #previousRows = new Int32Array(0)
+  #slots = new Int32Array(0)
   #indexedCount = 0
 
   static create(minute: number): Block {
@@ -131,17 +133,10 @@ class Block {
 
   get(hash: Int32Array): number | undefined {
     if (this.#indexedCount < this.count) this.#index()
-    const words = this.#words
-    let row = this.#bucketHeads[hash[0]! & (this.#bucketHeads.length - 1)]!
-    for (; row > 0; row = this.#previousRows[row - 1]!) {
-      const at = headWords + (row - 1) * rowWords
-      const isSame =
-        words[at] === hash[0] &&
-        words[at + 1] === hash[1] &&
-        ((words[at + 2]! ^ hash[2]!) & 0xffff) === 0
-      if (isSame) return (words[at + 2]! >> 16) * 2 ** 32 + (words[at + 3]! >>> 0)
-    }
-    return undefined
+    const row = this.#slots[this.#findSlot(hash[0]!, hash[1]!, hash[2]!)]! & rowMask
+    if (row === 0) return undefined
+    const at = headWords + (row - 1) * rowWords
+    return (this.#words[at + 2]! >> 16) * 2 ** 32 + (this.#words[at + 3]! >>> 0)
   }
 
   save(): Uint8Array {
@@ -149,18 +144,30 @@ class Block {
   }
 
   #index(): void {
-    if (this.count > this.#previousRows.length) {
-      const length = 2 ** Math.ceil(Math.log2(Math.max(this.count, minBlockRows)))
-      this.#bucketHeads = new Int32Array(length)
-      this.#previousRows = new Int32Array(length)
+    if (this.count > maxLoad * this.#slots.length) {
+      const length = Math.max(this.count / maxLoad, minBlockRows)
+      this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(length)))
       this.#indexedCount = 0
     }
-    const heads = this.#bucketHeads
-    for (let row = this.#indexedCount; row < this.count; row++) {
-      const bucket = this.#words[headWords + row * rowWords]! & (heads.length - 1)
-      this.#previousRows[row] = heads[bucket]!
-      heads[bucket] = row + 1
+    const words = this.#words
+    while (this.#indexedCount < this.count) {
+      const at = headWords + this.#indexedCount++ * rowWords
+      const slot = this.#findSlot(words[at]!, words[at + 1]!, words[at + 2]!)
+      this.#slots[slot] = (words[at + 1]! & ~rowMask) | this.#indexedCount
     }
-    this.#indexedCount = this.count
+  }
+
+  /** Returns the slot that has this hash, or else the empty slot where it belongs. */
+  #findSlot(first: number, second: number, third: number): number {
+    const slots = this.#slots
+    const words = this.#words
+    for (let slot = first & (slots.length - 1); ; slot = (slot + 1) & (slots.length - 1)) {
+      const content = slots[slot]!
+      if (content === 0) return slot
+      if (((content ^ second) & ~rowMask) !== 0) continue
+      const at = headWords + ((content & rowMask) - 1) * rowWords
+      const hasSameEnd = ((words[at + 2]! ^ third) & 0xffff) === 0
+      if (words[at] === first && words[at + 1] === second && hasSameEnd) return slot
+    }
   }
 }
