@@ -2,37 +2,55 @@
 import { join } from 'node:path'
 import { journalError } from '@settee/journal/internal'
 import { Archive, type ArchiveOptions, type ArchivePage } from '@settee/journal/internal/archive'
+import type { TableLayout } from '@settee/journal/internal/archive'
 import { isDuration, parseDuration, type Config, type SetteeError } from '@settee/kit/internal'
 import type { Incident, TimelineEvent } from './api.ts'
 import { formatArchiveStatus } from './cli/archive-status.ts'
+import { describeEarlierNode } from './earlier-nodes.ts'
 import { bootError } from './errors.ts'
 import type { AppContext } from './module.ts'
+import { tablesOf } from './tables.ts'
 
 export type { Archive, ArchiveCursor, ArchivePage } from '@settee/journal/internal/archive'
 export type { RecordCodec, RecordReader, RecordWriter } from '@settee/journal/internal/archive'
+export { toViewJson, type ErasureCodec, type TableLayout } from '@settee/journal/internal/archive'
 
 export const archiveSettings = {
   'archive-age': {
     type: 'durationMs',
     default: 30 * 86_400_000,
-    summary: 'Age at which ended records are removed from the archive.',
+    allowsForever: true,
+    summary: 'Age at which ended records are removed from the archive, or forever.',
   },
   'archive-size': {
     type: 'sizeBytes',
     default: 256 * 2 ** 20,
     summary:
-      'Size of the archive at which its oldest records are removed; at most 32MiB without --data. 0 keeps no archive, and deletes an existing one.',
+      'Size of the archive at which its oldest records are removed; at most 32MiB without --data, and no limit in PostgreSQL or MySQL. 0 keeps no archive, and deletes an existing one.',
   },
 } as const
 
-/** Creates the archive of the module `name`, in `DIR/archive/NAME`. */
+type ArchiveSource<Item> = Pick<
+  ArchiveOptions<Item>,
+  'codec' | 'listRestored' | 'listErasures' | 'complete'
+> & {
+  readonly name: string
+  /** Without it, the archive is in files even if the journal is in a database. */
+  readonly layout?: TableLayout<Item> | undefined
+}
+
+/** Creates the archive of the module `name`, in the journal's database or in `DIR/archive/NAME`. */
 export function createModuleArchive<Item>(
-  { dataDir, clock }: Pick<AppContext, 'dataDir' | 'clock'>,
+  ctx: Pick<AppContext, 'dataDir' | 'clock'> | AppContext,
   settings: Config<typeof archiveSettings>,
-  { name, ...source }: Pick<ArchiveOptions<Item>, 'codec' | 'listRestored'> & { name: string },
+  { name, layout, ...source }: ArchiveSource<Item>,
 ): Archive<Item> {
+  const { dataDir, clock } = ctx
+  const cluster = 'cluster' in ctx ? ctx.cluster : undefined
+  const tables = layout && cluster && tablesOf(ctx as AppContext)
   return new Archive({
     ...source,
+    table: tables && { tables, name, layout, isLeading: () => cluster.isCurrent },
     dir: dataDir === null ? null : join(dataDir, 'archive', name),
     maxAgeMs: Math.ceil(settings['archive-age']),
     maxBytes: Math.ceil(settings['archive-size']),
@@ -42,7 +60,7 @@ export function createModuleArchive<Item>(
 
 /** @param page the console's page that lists the archived records. */
 export function findArchiveIncidents<Item>(
-  { writeProblem, readProblems }: Archive<Item>,
+  { writeProblem, readProblems, tableProblems }: Archive<Item>,
   name: string,
   page: string,
 ): Omit<Incident, 'module'>[] {
@@ -54,6 +72,18 @@ export function findArchiveIncidents<Item>(
       values: { name, problem: writeProblem.message },
       since: writeProblem.since,
     },
+    tableProblems.write && {
+      kind: 'archiveTableUnwritable',
+      message: `the archive of "${name}" cannot be written to the database (${tableProblems.write.message}); repair the database, or the archive will have a gap`,
+      values: { name, problem: tableProblems.write.message },
+      since: tableProblems.write.since,
+    },
+    tableProblems.views && {
+      kind: 'archiveViewsMissing',
+      message: `the SQL views of the archive of "${name}" cannot be created (${tableProblems.views.message}); records are still archived`,
+      values: { name, problem: tableProblems.views.message },
+      since: tableProblems.views.since,
+    },
     readProblem && {
       kind: 'archiveUnreadable',
       message: `${readProblem.message} (unreadable files of this archive: ${readProblems.length}); restore the file from a copy, or delete it to accept the gap`,
@@ -62,6 +92,25 @@ export function findArchiveIncidents<Item>(
     },
   ]
   return incidents.flatMap((one) => (one ? { ...one, id: `${name}:${one.kind}`, page } : []))
+}
+
+/**
+ * Returns why no erasure can be recorded yet; undefined if it can. A node of release 0.2.0 would
+ * stop at the command.
+ */
+export function findErasureObstacle({ cluster }: Pick<AppContext, 'cluster'>): string | undefined {
+  const earlierNode = describeEarlierNode(cluster?.peers)
+  return earlierNode && `nothing can be erased while ${earlierNode}`
+}
+
+/** Waits until this node's archive reflects a recorded erasure. @throws SETTEE_JOURNAL_ERASURE_PENDING. */
+export async function finishErasure<Item>(archive: Archive<Item>): Promise<void> {
+  const problem = await archive.finishErasures()
+  if (problem === undefined) return
+  throw journalError(
+    'SETTEE_JOURNAL_ERASURE_PENDING',
+    `the erasure is recorded, but the archive may still have the data: ${problem}. It is erased as soon as that is repaired; repeat the command to check`,
+  )
 }
 
 /** Returns why a search that found nothing does not prove that there is nothing. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { managedServiceArguments } from '@settee/databases/mysql'
 import { mysqlFlavour, startMysqlFamily } from '@settee/databases/mysql-flavour'
+import { testArchiveTables } from './support/archive-rules.ts'
 import { batchOf, JournalFixture, origin } from './support/fixture.ts'
 import { checkRules } from './support/rules.ts'
 
@@ -21,6 +22,8 @@ checkRules({
   ],
   unflushed: 'innodb_flush_log_at_trx_commit = 2',
 })
+
+testArchiveTables(mysqlFlavour(), () => server.url)
 
 test('a server that is demoted while connected is neither written to nor trusted', async () => {
   await using fixture = new JournalFixture(server.url)

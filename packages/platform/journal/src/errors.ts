@@ -54,6 +54,10 @@ export const journalErrors = {
     retryable: false,
     summary: 'A state machine threw while it applied a command, so its state is unknown.',
   },
+  SETTEE_JOURNAL_ERASURE_PENDING: {
+    retryable: true,
+    summary: 'An erasure is recorded, but the archive could not be rewritten yet.',
+  },
   SETTEE_JOURNAL_ARCHIVE_UNREADABLE: {
     retryable: false,
     summary: 'A record may be in a part of the archive that could not be read.',

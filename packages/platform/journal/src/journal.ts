@@ -79,6 +79,11 @@ export interface JournalOwner {
    * survive.
    */
   onFailed(error: SetteeError): void
+  /**
+   * Called by a journal that takes snapshots itself, before one of them replaces the records that
+   * have been applied. It resolves within a few seconds, and never rejects.
+   */
+  beforeSnapshot?(): Promise<unknown>
   /** Called repeatedly while there is no space for a new segment. */
   onFull?(): void
   /**

@@ -374,6 +374,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   }
 
   /** Called by the journal. */
+  beforeSnapshot(): Promise<unknown> {
+    return this.#callObservers('flush')
+  }
+
+  /** Called by the journal. */
   onFailed(error: SetteeError): void {
     if (this.#failure !== undefined) return
     this.#failure = error

@@ -16,7 +16,7 @@ const settings = { ...quiet, 'tx.history': '1', 'cluster.checkpoint-size': '1KiB
 const list = (node: RunningApp, path: string) => call<TransactionPage>(node, `GET ${path}`)
 const show = (node: RunningApp, path: string) => ask(listenerAddressOf(node), `/api/v1${path}`)
 
-test('a follower has the whole archives, and a node that joins later reports its gaps', async () => {
+test('a node that joins after many checkpoints has the whole archives', async () => {
   await using stack = new AsyncDisposableStack()
   const database = stack.adopt(await sharePostgres(), (one) => one.stop())
   const nodes = stack.use(new TestCluster(database.url, createControlPlane()))
@@ -39,8 +39,8 @@ test('a follower has the whole archives, and a node that joins later reports its
     ['/tx/transactions', 3],
     ['/saga/sagas', 800],
   ] as const) {
-    const { archive } = await list(second, path)
-    assert.deepEqual([archive!.count, archive!.gaps], [count, []])
+    await until(async () => (await list(second, path)).archive!.count === count)
+    assert.deepEqual((await list(second, path)).archive!.gaps, [])
   }
   for (const path of paths) assert.match((await show(second, path)).text, /"isArchived":true/)
 
@@ -51,11 +51,8 @@ test('a follower has the whole archives, and a node that joins later reports its
   const { items } = await list(third, '/tx/transactions')
   assert.deepEqual(
     items.map(({ key }) => key),
-    ['order-3'],
+    ['order-3', 'order-2', 'order-1'],
   )
-  for (const path of paths) {
-    const { status, text } = await show(third, path)
-    assert.equal(status, 404)
-    assert.match(text, /Records that ended before .* may be missing from this node's archive/)
-  }
+  for (const path of paths) assert.match((await show(third, path)).text, /"isArchived":true/)
+  assert.deepEqual((await list(third, '/saga/sagas')).archive!.gaps, [])
 })

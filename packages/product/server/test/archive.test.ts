@@ -1,17 +1,20 @@
-// covers: tx saga journal
+// covers: tx saga workflow journal
 /** The archives of transactions and sagas, through the API of a real control plane. */
 import assert from 'node:assert/strict'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { glob, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { zstdDecompressSync } from 'node:zlib'
 import type { RunningApp } from '@settee/boot'
 import type { Incident, TimelineEntry } from '@settee/boot/internal/api'
 import { ask } from '@settee/boot/internal/testing'
 import { sagas } from '@settee/saga'
 import type { SagaDetail, SagaView } from '@settee/saga/internal/api'
 import { until } from '@settee/test-support/until'
+import { createTx } from '@settee/tx'
 import type { TransactionDetail, TransactionPage } from '@settee/tx/internal/api'
-import { createFolder, purchase, refund, review } from './support/archive.ts'
+import { workflows } from '@settee/workflow'
+import { countdown, createFolder, purchase, refund, review } from './support/archive.ts'
 import { startArchivingPlane, startWorker } from './support/archive.ts'
 import { call, listenerAddressOf } from './support/nodes.ts'
 
@@ -142,3 +145,82 @@ test('a damaged archive is an incident and "unreadable", and transactions go on'
   assert.equal((await show()).status, 404)
   assert.deepEqual(await incidents(), [])
 })
+
+test('erased data is gone from memory and from the files, also after a replay', async () => {
+  await using stack = new AsyncDisposableStack()
+  const dir = await createFolder(stack, true)
+  const first = await startArchivingPlane(stack, dir)
+  const worker = await startWorker(stack, first)
+  const client = sagas(worker.context)
+  const input = { cents: 7n, note: 'Ada Lovelace' }
+  await client.start(refund, input, { id: 'order-2' })
+  await client.result(refund, 'order-2')
+  await client.start(review, 'Grace', { id: 'open' })
+  const flows = workflows(worker.context)
+  await flows.start(countdown, 1, { id: 'c' })
+  await flows.result(countdown, 'c')
+  const [, xid] = await purchase(first, keys.slice(0, 2))
+  const post = (path: string) =>
+    ask(listenerAddressOf(first), `/api/v1${path}/erase`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: '{"by":"ada"}',
+    })
+  assert.match((await post('/saga/sagas/review/open')).text, /SETTEE_SAGA_CONFLICT.*still open/)
+  assert.equal((await post('/saga/sagas/refund/unknown')).status, 404)
+  assert.equal((await post('/tx/transactions/a:1:2')).status, 404)
+  const tx = stack.adopt(
+    createTx({ applicationId: 'shop', address: listenerAddressOf(first, 'tx') }),
+    (one) => one.close(),
+  )
+  await tx.run({ name: 'open' }, async () =>
+    assert.match(
+      (await post(`/tx/transactions/${tx.currentXid()}`)).text,
+      /SETTEE_TX_ERASE_REFUSED/,
+    ),
+  )
+  const before = await call<SagaDetail>(first, 'GET /saga/sagas/refund/order-2')
+  assert.match(await readArchiveTexts(dir, 'saga'), /no such amount/)
+  for (const path of [
+    '/saga/sagas/refund/order-2',
+    '/workflow/workflows/countdown/c',
+    `/tx/transactions/${xid}`,
+  ])
+    assert.equal((await post(path)).status, 200)
+  await assert.rejects(client.result(refund, 'order-2'), {
+    code: 'SETTEE_SAGA_NOT_FOUND',
+    message: /erased/,
+  })
+  await assert.rejects(flows.result(countdown, 'c'), { message: /erased/ })
+  await flows.start(countdown, 1, { id: 'c' })
+  await client.start(refund, input, { id: 'order-2' })
+  const check = async (plane: RunningApp): Promise<void> => {
+    const after = await call<SagaDetail>(plane, 'GET /saga/sagas/refund/order-2')
+    const entries = before.entries.map((entry) => ({ ...entry, result: '' }))
+    assert.deepEqual(
+      { ...after, workerCount: 1 },
+      { ...before, input: '(erased)', isErased: true, entries },
+    )
+    assert.doesNotMatch((await get(plane, `/tx/transactions/${xid}`)).text, /sold out/)
+    assert.match((await get(plane, '/workflow/workflows/countdown/c')).text, /"isErased":true/)
+    const texts = (await readArchiveTexts(dir, 'saga')) + (await readArchiveTexts(dir, 'workflow'))
+    assert.match(texts, /order-2.*countdown/s)
+    assert.doesNotMatch(texts, /Lovelace|no such amount/)
+    const { text: changes } = await get(plane, '/system/changes')
+    assert.match(changes, /erased the data of saga/)
+    assert.doesNotMatch(changes, /Lovelace/)
+  }
+  await check(first)
+  await worker.stop()
+  await first.stop()
+  await check(await startArchivingPlane(stack, dir))
+})
+
+/** Returns the texts of all blocks, which are the first compressed section of each file. */
+async function readArchiveTexts(dir: string, name: string): Promise<string> {
+  const paths = await Array.fromAsync(glob(join(dir, 'archive', name, 'block-*.bin')))
+  const files = await Promise.all(paths.map((path) => readFile(path)))
+  return files
+    .map((file) => zstdDecompressSync(file.subarray(96, 96 + file.readUInt32LE(84))))
+    .join()
+}

@@ -1,6 +1,6 @@
 /** The coordinator's admin API, which the console and the command line call. */
 import { countUpTo, type ShownBy } from '@settee/boot/internal/api'
-import { ArchiveStatus, timeRangeFields } from '@settee/boot/internal/archive-api'
+import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -361,6 +361,13 @@ export const txApi = defineContract('settee.Tx', {
     summary: 'Retry the failing branch of a transaction immediately.',
     request: v.object({ xid }),
     response: TransactionDetail,
+  }),
+  erase: method({
+    http: 'POST /transactions/:xid/erase',
+    summary:
+      'Erase the reasons, errors and statements of a finished transaction. This cannot be undone.',
+    request: v.object({ xid }),
+    response: v.object({ xid: v.string(), ...erasureFields }),
   }),
   resolve: method({
     http: 'POST /transactions/:xid/branches/:branchId/resolve',

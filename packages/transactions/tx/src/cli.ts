@@ -1,5 +1,6 @@
 /** `settee tx`. The command `tx check` comes from `@settee/xa`. */
 import {
+  formatErasure,
   paragraphs,
   quoteName,
   readTimeRange,
@@ -56,6 +57,11 @@ export const cli: ModuleCli<typeof txApi.methods> = {
           renderFields({ 'manual step': manualStep, data }),
           'settee changes shows these details for each resolved branch.',
         ),
+    },
+    erase: {
+      run: runWithXids,
+      render: ({ xid, isFound }) =>
+        formatErasure(`the reasons, errors and statements of ${xid}`, isFound),
     },
     orphans: { render: renderOrphans },
     settleOrphan: {

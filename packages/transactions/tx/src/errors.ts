@@ -55,6 +55,10 @@ export const txErrors = {
     retryable: false,
     summary: 'The branch cannot be repaired, retried or resolved in its current state.',
   },
+  SETTEE_TX_ERASE_REFUSED: {
+    retryable: false,
+    summary: 'The transaction has not finished, or a node of an earlier release still runs.',
+  },
   SETTEE_TX_STORE_FAILED: {
     retryable: true,
     summary: 'The coordinator cannot write its journal and refuses new work.',

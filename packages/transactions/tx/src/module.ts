@@ -9,7 +9,9 @@ import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/interna
 import { txApi } from './api.ts'
 import { convertLegacyLog } from './core/legacy-log.ts'
 import { transactionCodec } from './admin/archive-codec.ts'
+import { transactionLayout } from './admin/archive-layout.ts'
 import { listFinished, type TransactionArchive } from './admin/archive.ts'
+import { createEraseHandler } from './admin/erase.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer, type TxServer } from './server.ts'
@@ -80,7 +82,9 @@ export const tx: Module = defineModule({
     const archive: TransactionArchive = createModuleArchive(ctx, settings, {
       name: 'tx',
       codec: transactionCodec,
+      layout: transactionLayout,
       listRestored: () => listFinished(server.state),
+      listErasures: () => server.state.erasures,
     })
     const server = createTxServer({
       host,
@@ -132,7 +136,10 @@ export const tx: Module = defineModule({
         ...findArchiveIncidents(archive, 'tx', '/transactions'),
       ],
       timeline: (key) => findTimelineEvents(server, archive, key),
-      handlers: createHandlers(server, archive, throughput, stuckBefore),
+      handlers: {
+        ...createHandlers(server, archive, throughput, stuckBefore),
+        erase: createEraseHandler(ctx, server, archive),
+      },
     }
   },
 })

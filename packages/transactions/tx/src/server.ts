@@ -163,6 +163,8 @@ export interface TxServer extends Service {
    * @throws SETTEE_TX_REPAIR_REFUSED if no branch has failed, and the journal's errors.
    */
   retryTransaction(request: RetryRequest): Promise<void>
+  /** Erases the reasons, errors and statements of a finished transaction; false if it is open. */
+  eraseTransaction(xid: string, endedAt: number): Promise<boolean>
   /**
    * Ends a failing branch without a call; an operator does its work manually. Its locks are
    * released, and the transaction continues to the outcome that was decided.
@@ -345,6 +347,10 @@ class SeataTxServer implements TxServer {
 
   retryTransaction(request: RetryRequest): Promise<void> {
     return this.#shell.operatorActions.retry(request)
+  }
+
+  eraseTransaction(xid: string, endedAt: number): Promise<boolean> {
+    return this.#shell.operatorActions.erase(xid, endedAt)
   }
 
   resolveBranch(request: ResolveRequest): Promise<void> {

@@ -1,6 +1,6 @@
 /** The admin API of sagas, used by the console and the command line. */
 import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/internal/api'
-import { ArchiveStatus, timeRangeFields } from '@settee/boot/internal/archive-api'
+import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -143,6 +143,8 @@ export type AwaitedEvent = ShownBy<typeof AwaitedEvent>
 export const SagaDetail = v.object({
   ...SagaView.entries,
   input: string,
+  /** Present if an operator has erased the input, the results and the messages. */
+  isErased: v.optional(boolean),
   traceId: string,
   workerCount: number,
   isPaused: boolean,
@@ -294,6 +296,13 @@ export const sagaApi = defineContract('settee.Saga', {
     summary: 'Dismiss the unused events of all ended sagas with this name.',
     request: v.strictObject({ saga }),
     response: v.object({ count: number }),
+  }),
+  erase: method({
+    http: 'POST /sagas/:saga/:id/erase',
+    summary:
+      'Erase the input, results, events and error messages of an ended saga. This cannot be undone.',
+    request: v.strictObject(ofSaga),
+    response: v.object(erasureFields),
   }),
   abandon: method({
     http: 'POST /sagas/:saga/:id/abandon',

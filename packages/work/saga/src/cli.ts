@@ -1,5 +1,10 @@
 /** `settee saga`. */
-import { quoteArgument, readTimeRange, type ModuleCli } from '@settee/boot/internal/cli'
+import {
+  formatErasure,
+  quoteArgument,
+  readTimeRange,
+  type ModuleCli,
+} from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
 import type { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
@@ -24,6 +29,10 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
     skip: { render: renderActionResult },
     dismiss: { render: renderActionResult },
     dismissEnded: { render: ({ count }) => `Dismissed the events of ${several(count, 'saga')}.` },
+    erase: {
+      render: ({ isFound }, { saga, id }) =>
+        formatErasure(`the input and results of ${saga} ${quoteArgument(id)}`, isFound),
+    },
     abandon: {
       render: ({ saga, id }) =>
         `Abandoned. Nothing is compensated, and a running step may still take effect. To see the completed steps: settee saga show ${saga} ${quoteArgument(id)}`,

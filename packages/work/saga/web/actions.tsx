@@ -1,7 +1,7 @@
 /**
  * Buttons for the operator actions that are available now. Each dialog explains the consequences.
  */
-import { ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { EraseButton, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { Input } from 'antd'
 import { useEffect, useState, type ReactNode } from 'react'
 import type { Offer, SagaDetail } from '../src/api.ts'
@@ -41,6 +41,14 @@ export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode 
           onOpen={freeze}
         />
       ))}
+      {detail.endedAt === null ? null : (
+        <EraseButton
+          api={sagas}
+          request={{ saga: detail.saga, id: detail.id }}
+          id={detail.id}
+          isErased={detail.isErased}
+        />
+      )}
     </div>
   )
 }

@@ -48,6 +48,7 @@ export const sagaMessages = defineMessages(
     'change.skip': '请求跳过 {saga} {id} 的 {step}',
     'change.dismiss': '忽略了 {saga} {id} 未使用的事件',
     'change.dismissEnded': '忽略了已结束的 {saga} 未使用的事件',
+    'change.erase': '擦除了 {saga} {id} 的数据',
     'change.abandon': '放弃了 {saga} {id}',
   },
   translateCatalog(messageCatalog, {

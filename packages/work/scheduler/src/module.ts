@@ -26,6 +26,7 @@ import { Scheduler, type SchedulerContext, type SchedulerLimits } from './server
 // Internal exports for `@settee/saga`, which reads the scheduler's state. They are not a stable
 // API.
 export { makeEndedFiring } from './core/ended-firing.ts'
+export { copyErased, isErased, type Remains } from './core/erase.ts'
 export { historyCompleteSince, historyOf } from './core/history.ts'
 export { resolveText } from './core/staging.ts'
 export { shortageOf } from './core/limits.ts'

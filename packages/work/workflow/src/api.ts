@@ -1,6 +1,6 @@
 /** The admin API of workflows, used by the console and the command line. */
 import { countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
-import { ArchiveStatus, timeRangeFields } from '@settee/boot/internal/archive-api'
+import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import { cursorField, versionFields, waitFields } from '@settee/saga/internal/api'
 import * as v from 'valibot'
@@ -129,6 +129,8 @@ const WorkflowDetail = v.object({
   isLatest: boolean,
   /** False if the history, or its large values, are no longer stored. */
   isComplete: boolean,
+  /** Present if an operator has erased the input, the result and the history. */
+  isErased: v.optional(boolean),
   parent: v.optional(Relative),
   input: v.optional(ValueView),
   result: v.optional(ValueView),
@@ -312,6 +314,13 @@ export const workflowApi = defineContract('settee.Workflow', {
     summary: 'End a workflow and its children at once. No clean-up and no compensation runs.',
     request: v.strictObject({ ...ofWorkflow, withoutCleanUp }),
     response: v.object({ ...ActionResult.entries, childCount: number }),
+  }),
+  erase: method({
+    http: 'POST /workflows/:workflow/:id/erase',
+    summary:
+      'Erase the input, result and history of an ended workflow, in all generations. This cannot be undone.',
+    request: v.strictObject(ofWorkflow),
+    response: v.object(erasureFields),
   }),
   retry: method({
     http: 'POST /workflows/:workflow/:id/retry',

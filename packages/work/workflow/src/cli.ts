@@ -1,5 +1,11 @@
 /** `settee workflow`. */
-import { paragraphs, quoteName, readTimeRange, type ModuleCli } from '@settee/boot/internal/cli'
+import {
+  formatErasure,
+  paragraphs,
+  quoteName,
+  readTimeRange,
+  type ModuleCli,
+} from '@settee/boot/internal/cli'
 import { printable, several } from '@settee/kit/internal'
 import { renderDefinitions, renderPage, renderStart } from '@settee/saga/internal/family-cli'
 import type { workflowApi } from './api.ts'
@@ -37,6 +43,10 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
           `Terminated${childCount > 0 ? `, with ${several(childCount, 'descendant')}` : ''}. No clean-up and no compensation runs, and a running step may still take effect.`,
           renderWorkflows([workflow]),
         ),
+    },
+    erase: {
+      render: ({ isFound }, { workflow, id }) =>
+        formatErasure(`the input and results of ${workflow} ${quoteName(id)}`, isFound),
     },
     retry: { render: renderActionResult },
     skip: { render: renderActionResult },

@@ -42,7 +42,11 @@ function describeValue(setting: Setting): object {
     case 'port':
       return { type: 'integer', minimum: 0, maximum: 65_535, ...annotations }
     case 'durationMs':
-      return { type: ['integer', 'string'], pattern: durationPattern, ...annotations }
+      return {
+        type: ['integer', 'string'],
+        pattern: setting.allowsForever ? `^forever$|${durationPattern}` : durationPattern,
+        ...annotations,
+      }
     case 'sizeBytes':
       return { type: ['integer', 'string'], pattern: sizePattern, ...annotations }
   }

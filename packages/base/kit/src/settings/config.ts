@@ -57,6 +57,8 @@ export type Setting =
       /** `port` is 0 to 65535; `durationMs` takes 500ms, 10s, 5m; `sizeBytes` takes 4KiB, 64MiB. */
       readonly type: 'integer' | 'port' | 'durationMs' | 'sizeBytes'
       readonly default: number
+      /** A duration may also be `forever`, which is read as 10,000 years. */
+      readonly allowsForever?: boolean
     })
 
 /**
@@ -428,6 +430,7 @@ function parseType(origin: string, setting: Setting, text: string): unknown {
     case 'integer':
       return parseWhole(origin, text, wholeNumberOf, 'a whole number')
     case 'durationMs':
+      if (text === 'forever' && setting.allowsForever === true) return 3_650_000 * 86_400_000
       return parseDuration(origin, text)
     case 'sizeBytes':
       return parseWhole(origin, text, sizeBytesOf, 'a size such as 4096, 64KiB or 8MiB')

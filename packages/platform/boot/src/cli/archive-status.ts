@@ -1,4 +1,5 @@
 /** What the list commands of modules with an archive share. */
+import { printableLine } from '@settee/kit/internal'
 import type { ArchiveStatus } from '../archive-api.ts'
 import type { Fields } from './contract.ts'
 import { formatBytes, formatInstant, readInstant } from './format.ts'
@@ -12,6 +13,15 @@ export function readTimeRange(request: Fields): Fields {
   return Object.fromEntries(entries) as Fields
 }
 
+/** Returns the output of an `erase` command. */
+export function formatErasure(subject: string, isFound: boolean): string {
+  return printableLine(
+    isFound
+      ? `Erased ${subject}. Copies remain in backups, and in the journal until its next snapshots.`
+      : `No such record was found, but the archive has gaps. Wherever they exist, ${subject} are erased.`,
+  )
+}
+
 /** Returns one sentence on how far back the archive reaches, and one for each gap. */
 export function formatArchiveStatus(
   status: ArchiveStatus | undefined,
@@ -19,8 +29,9 @@ export function formatArchiveStatus(
 ): string[] {
   // A control plane of an earlier release sends no status.
   if (status === undefined) return []
-  const { oldestAt, sizeBytes, maxBytes, isDurable, gaps } = status
-  const size = `${formatBytes(sizeBytes)} of ${formatBytes(maxBytes)}${isDurable ? '' : ', in memory'}`
+  const { oldestAt, sizeBytes, maxBytes, isDurable, isShared = false, gaps } = status
+  const limit = isShared ? 'in the database' : `of ${formatBytes(maxBytes)}`
+  const size = `${formatBytes(sizeBytes)} ${limit}${isDurable ? '' : ', in memory'}`
   return [
     ...(oldestAt === null
       ? []
@@ -28,7 +39,7 @@ export function formatArchiveStatus(
     ...gaps.map(({ from, to, kind }) => {
       const period = from === 0 ? 'before' : `between ${formatTime(from)} and`
       const state = kind === 'missing' ? 'may be missing from' : 'are unreadable in'
-      return `Records that ended ${period} ${formatTime(to)} ${state} this node's archive.`
+      return `Records that ended ${period} ${formatTime(to)} ${state} ${isShared ? 'the' : "this node's"} archive.`
     }),
   ]
 }

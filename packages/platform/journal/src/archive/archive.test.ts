@@ -28,6 +28,11 @@ const codec: RecordCodec<Item> = {
   idOf: () => 0,
   startedAtOf: ({ at }) => at,
   endedAtOf: ({ at }) => at,
+  erasure: {
+    subjectOf: ({ id }) => String(id),
+    locate: (subject) => ({ order: Number(subject) }),
+    erase: (item) => ({ ...item, text: '' }),
+  },
 }
 
 const [startMs, hourMs] = [1_800_000_000_000, 3_600_000]
@@ -323,4 +328,62 @@ test('a replica writes its archive before a snapshot, and answers while that dis
 
 test('a misspelt option is refused', async () => {
   await assert.rejects(openFixture({ maxSize: 1 } as never), { code: 'SETTEE_JOURNAL_BAD_OPTION' })
+})
+
+test('an erasure rewrites sealed files and the tail, and is retried while the disk fails', async () => {
+  const fixture = await openFixture()
+  const erasedIds = () => fixture.ids({ matches: ({ text }) => text === '' })
+  fixture.add(1, 25)
+  await fixture.archive.flush()
+  const create = fixture.files.create.bind(fixture.files)
+  fixture.files.create = () => Promise.reject(failure('ENOSPC'))
+  for (const subject of ['3', '24']) fixture.archive.erase({ subject, at: startMs + 25 })
+  fixture.archive.erase({ subject: '12', at: startMs + 11 })
+  assert.equal(await fixture.archive.finishErasures(), 'ENOSPC')
+  fixture.files.create = create
+  fixture.add(26, 26)
+  assert.equal(await fixture.archive.finishErasures(), undefined)
+  await fixture.archive.flush()
+  await fixture.restart()
+  assert.deepEqual([await erasedIds(), await fixture.ids()], [[24, 3], range(26, 1)])
+})
+
+test('a node that starts from a snapshot applies the erasures that it has missed', async () => {
+  const erasures = new Map<string, number>()
+  const fixture = await openFixture({ listErasures: () => erasures })
+  fixture.add(1, 25)
+  await fixture.archive.flush()
+  for (const subject of ['3', '14']) {
+    erasures.set(subject, startMs + 30)
+    await fixture.restart()
+    fixture.restore(25, 25)
+    assert.equal(await fixture.archive.finishErasures(), undefined)
+  }
+  erasures.clear()
+  await fixture.restart()
+  assert.deepEqual(await fixture.ids({ matches: ({ text }) => text === '' }), [14, 3])
+})
+
+test('a record whose parts must be loaded is stored whole and in its place', async () => {
+  let isAway = true
+  const complete = (item: Item) =>
+    item.id !== 2
+      ? undefined
+      : isAway
+        ? Promise.reject(failure('away'))
+        : Promise.resolve({ ...item, text: 'whole' })
+  const fixture = await openFixture({ complete })
+  fixture.add(1, 3)
+  await fixture.archive.flush()
+  assert.deepEqual(
+    [fixture.archive.writeProblem?.message, fixture.archive.unwritten().length],
+    ['away', 2],
+  )
+  isAway = false
+  await fixture.archive.flush()
+  await fixture.restart()
+  assert.deepEqual(
+    (await fixture.search()).items.map(({ text }) => text),
+    ['order-3;', 'whole', 'order-1;'],
+  )
 })

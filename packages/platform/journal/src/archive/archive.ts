@@ -7,9 +7,12 @@
  * journal index that it has reached. After a crash, the replay adds the records again, and the
  * archive skips those that it has. If the replay begins after that index, the archive takes the
  * records that the snapshot still has, and notes a gap for the others.
+ *
+ * With the option `table`, new records go to the database instead; see table/table-archive.ts.
  */
 import {
   checkOptionNames,
+  messageOf,
   numberOptions,
   systemClock,
   type Clock,
@@ -19,9 +22,11 @@ import { badOption } from '../errors.ts'
 import { nodeFiles, type JournalFiles } from '../files.ts'
 import type { ReplicaObserver } from '../replica.ts'
 import type { BlockHead } from './block-file.ts'
-import { BlockStore, type Block, type Problem } from './block-store.ts'
+import { BlockStore, findGaps, type ArchiveGap, type Block, type Problem } from './block-store.ts'
+import { applyErasures, FileEraser, type Erasure, type Erasures } from './erasure.ts'
 import type { RecordCodec } from './record-codec.ts'
 import { ArchiveSearch, type ArchivePage, type ArchiveQuery } from './search.ts'
+import type { TableArchive, TableArchiveOptions } from './table/table-archive.ts'
 
 export interface ArchiveOptions<Item> {
   /** The archive's own folder. With null, the archive is in memory and has at most 32 MiB. */
@@ -32,26 +37,33 @@ export interface ArchiveOptions<Item> {
    * records that ended after `completeSince`, which is 0 if it has never dropped one.
    */
   readonly listRestored: () => { readonly items: readonly Item[]; readonly completeSince: number }
+  /** Returns the erasures that the state remembers, oldest first. */
+  readonly listErasures?: () => Erasures
+  /**
+   * Loads the parts of a record that are not in memory; returns undefined if there are none. After
+   * a rejection it is called again.
+   */
+  readonly complete?: ((item: Item) => Promise<Item> | undefined) | undefined
+  /** Stores the records in these tables. `maxBytes` then applies only if it is 0. */
+  readonly table?:
+    | Pick<TableArchiveOptions<Item>, 'tables' | 'name' | 'layout' | 'isLeading'>
+    | undefined
   /** Records are removed within an hour after they reach this age. Default 30 days. */
   readonly maxAgeMs?: number
   /** The size at which the oldest records are removed; 0 keeps nothing. Default 256 MiB. */
   readonly maxBytes?: number
   /** How much is kept in memory while the folder cannot be written. Default 64 MiB. */
   readonly maxUnwrittenBytes?: number
+  /** How much waits in memory for the table. Default 256 MiB. */
+  readonly maxBacklogBytes?: number
+  /** How many index entries one statement of a search in the table reads. Default 20,000. */
+  readonly maxScannedRows?: number
   /** The maximum number of records in one file. Default 8,192. */
   readonly maxBlockRecords?: number
   /** After this time, a search returns what it has found and a cursor. Default 5,000. */
   readonly maxSearchMs?: number
   readonly clock?: Clock
   readonly files?: JournalFiles
-}
-
-/** A period of which the archive may lack the records that ended in it. */
-export interface ArchiveGap {
-  /** In ms since the Unix epoch; 0 if the gap has no known start. */
-  readonly from: number
-  readonly to: number
-  readonly kind: 'missing' | 'unreadable'
 }
 
 export interface ArchiveStatus {
@@ -63,6 +75,8 @@ export interface ArchiveStatus {
   readonly maxBytes: number
   /** False if the archive is in memory only. */
   readonly isDurable: boolean
+  /** True if all nodes share the archive, in the journal's database. */
+  readonly isShared?: boolean
   /** The newest 20 gaps, oldest first. */
   readonly gaps: readonly ArchiveGap[]
 }
@@ -72,10 +86,16 @@ const limitTable = {
   maxAgeMs: [30 * 86_400_000, { ...anyAmount, unit: 'ms' }],
   maxBytes: [256 * 2 ** 20, { ...anyAmount, unit: 'bytes' }],
   maxUnwrittenBytes: [64 * 2 ** 20, { ...anyAmount, unit: 'bytes' }],
+  maxBacklogBytes: [256 * 2 ** 20, { ...anyAmount, unit: 'bytes' }],
+  maxScannedRows: [20_000, { min: 1, max: 2 ** 30, unit: 'rows' }],
   maxBlockRecords: [8192, { min: 1, max: 2 ** 20, unit: 'records' }],
   maxSearchMs: [5000, { ...anyAmount, unit: 'ms' }],
 } as const
-const otherOptions = { dir: true, codec: true, listRestored: true, clock: true, files: true }
+// prettier-ignore
+const otherOptions = {
+  dir: true, codec: true, listRestored: true, listErasures: true, complete: true, table: true,
+  clock: true, files: true,
+}
 
 const maxMemoryBytes = 32 * 2 ** 20
 /** The size of a block before compression, and the time that its records may span. */
@@ -85,7 +105,12 @@ const batchSize = 256
 const syncIntervalMs = 5000
 /** How long a snapshot or a stop waits for a stalled disk. */
 const maxFlushMs = 5000
+/** The journal still has the records that a stop does not write to the table. */
+const maxTableCloseMs = 1000
+/** How many records may wait behind one whose parts cannot be loaded. */
+const maxBlockedRecords = 50_000
 const maxGaps = 20
+const noErasures: Erasures = new Map()
 
 /** Pass the archive to `Replica.observe`, and call {@link add} whenever a command ends a record. */
 export class Archive<Item> implements ReplicaObserver {
@@ -94,6 +119,12 @@ export class Archive<Item> implements ReplicaObserver {
   readonly #clock: Clock
   readonly #store: BlockStore
   readonly #search: ArchiveSearch<Item>
+  readonly #eraser: FileEraser<Item>
+  #table: TableArchive<Item> | undefined
+  /** Set while the first record of the batch is being loaded. It never rejects. */
+  #completing: Promise<void> | undefined
+  #completed: Item | undefined
+  #completionProblem: Problem | undefined
   /** The records that are not encoded yet, and the journal index of each. */
   #batch: Item[] = []
   #batchIndexes: number[] = []
@@ -115,11 +146,22 @@ export class Archive<Item> implements ReplicaObserver {
     const now = (): number => clock.now()
     this.#store = new BlockStore({ ...limits, dir, files, now, recordVersion: codec.version })
     this.#search = new ArchiveSearch({ ...limits, store: this.#store, codec, clock })
+    this.#eraser = new FileEraser({ store: this.#store, codec, dir, files })
   }
 
   /** Why records cannot be written at present. They wait in memory, up to `maxUnwrittenBytes`. */
   get writeProblem(): Problem | undefined {
-    return this.#store.writeProblem
+    return this.#store.writeProblem ?? this.#completionProblem
+  }
+
+  /** Why the table cannot be written at present, and why its views cannot be created. */
+  get tableProblems(): Readonly<Record<'write' | 'views', Problem | undefined>> {
+    return { write: this.#table?.writeProblem, views: this.#table?.viewProblem }
+  }
+
+  /** Returns the records that are not stored yet, so that what they refer to must still be kept. */
+  unwritten(): readonly Item[] {
+    return this.#table?.unwritten() ?? this.#batch
   }
 
   /** One problem for each file that was found to be unreadable. */
@@ -130,12 +172,21 @@ export class Archive<Item> implements ReplicaObserver {
   async open(appliedIndex: () => number): Promise<void> {
     this.#appliedIndex = appliedIndex
     this.#stored = (await this.#store.open()) ?? this.#stored
+    await this.#eraser.open()
+    const { table, codec, complete } = this.#options
+    if (table !== undefined) {
+      const { TableArchive } = await import('./table/table-archive.ts')
+      const ports = { codec, complete, appliedIndex, files: this.#store, clock: this.#clock }
+      const isOff = this.#limits.maxBytes === 0
+      this.#table = new TableArchive({ ...this.#limits, ...table, ...ports, isOff })
+    }
     this.#timer = this.#clock.after(syncIntervalMs, this.#onTimer)
   }
 
   /** Call this while the command is applied. The record must not change afterwards. */
   add(item: Item): void {
     const index = this.#appliedIndex() + 1
+    if (this.#table !== undefined) return this.#table.add(item, index)
     // The time is compared too, because an operator may have put an older journal in place, whose
     // indexes are then used again.
     const { index: storedIndex, maxEndedAt } = this.#stored
@@ -143,49 +194,74 @@ export class Archive<Item> implements ReplicaObserver {
     this.#enqueue(item, index)
   }
 
+  /** Call this while the command is applied. The state must list the erasure from then on. */
+  erase(erasure: Erasure): void {
+    this.#eraser.add([erasure], false)
+    this.#table?.erase([erasure])
+  }
+
+  /**
+   * Carries out the erasures now, instead of within a few seconds.
+   * @returns why data may remain for the present; undefined if it is gone.
+   */
+  async finishErasures(): Promise<string | undefined> {
+    this.#encodeBatch()
+    const [tableProblem] = await Promise.all([this.#table?.flush(), this.#eraser.run()])
+    return tableProblem ?? this.#eraser.problem
+  }
+
   onRestored(): void {
     this.#encodeBatch()
+    const erasures = Array.from(this.#erasures(), ([subject, at]) => ({ subject, at })).filter(
+      ({ subject }) => this.#options.codec.erasure?.locate(subject) !== undefined,
+    )
+    this.#eraser.add(erasures, true)
+    this.#table?.erase(erasures)
     const index = this.#appliedIndex()
-    const reached = this.#store.tail?.head ?? this.#stored
+    const reached = this.#table
+      ? { index: 0, maxEndedAt: 0 }
+      : (this.#store.tail?.head ?? this.#stored)
     if (index <= reached.index || this.#limits.maxBytes === 0) return
     const { codec, listRestored } = this.#options
     const { items, completeSince } = listRestored()
     const { maxEndedAt } = reached
-    if (completeSince > maxEndedAt) {
-      const block = this.#startBlock(completeSince)
-      Object.assign(block.head!, { gapFrom: maxEndedAt, gapTo: completeSince })
-    }
     // Records of the same millisecond may be stored twice; a search returns them once.
     const newItems = items.filter((item) => codec.endedAtOf(item) >= maxEndedAt)
     newItems.sort((one, other) => codec.endedAtOf(one) - codec.endedAtOf(other))
+    if (this.#table !== undefined) return this.#table.addRestored(newItems, completeSince, index)
+    if (completeSince > maxEndedAt) this.#noteGap(maxEndedAt, completeSince)
     for (const item of newItems) this.#enqueue(item, index)
   }
 
   /** Writes all records. Resolves after 5 s at the latest, and also if the write fails. */
   flush(): Promise<void> {
-    this.#encodeBatch()
-    return new Promise((resolve) => {
-      const timer = this.#clock.after(maxFlushMs, resolve)
-      void this.#store.sync().then(() => {
-        timer.cancel()
-        resolve()
-      })
-    })
+    return this.#waitAtMost(maxFlushMs, this.#table?.flush() ?? this.#writeFiles())
   }
 
   async close(): Promise<void> {
     this.#timer?.cancel()
-    await Promise.all([this.#store.close(), this.flush()])
+    const table = this.#table
+    await Promise.all([
+      this.#store.close(),
+      this.#waitAtMost(maxFlushMs, this.#writeFiles()),
+      table && this.#options.table!.isLeading() && this.#waitAtMost(maxTableCloseMs, table.flush()),
+    ])
+    table?.close()
   }
 
   /** Returns one page of the matching records. It does not reject; see `unreadable`. */
   async search(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
-    await this.#store.loading
-    this.#encodeBatch()
-    return this.#search.run(query)
+    const page = await (this.#table?.search(query) ?? this.#searchFiles(query))
+    // The stored copies are rewritten a little later than the command is applied.
+    const [{ codec }, erasures] = [this.#options, this.#erasures()]
+    return { ...page, items: page.items.map((item) => applyErasures(codec, erasures, item)) }
   }
 
   async status(): Promise<ArchiveStatus> {
+    if (this.#table !== undefined) {
+      const status = await this.#table.status()
+      return { ...status, gaps: status.gaps.slice(-maxGaps) }
+    }
     await this.#store.loading
     this.#encodeBatch()
     const { blocks, sizeBytes, isListed } = this.#store
@@ -205,6 +281,37 @@ export class Archive<Item> implements ReplicaObserver {
     }
   }
 
+  async #searchFiles(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
+    await this.#store.loading
+    this.#encodeBatch()
+    if (this.#completing !== undefined) await this.#waitAtMost(maxFlushMs, this.#completing)
+    return this.#search.run(query)
+  }
+
+  async #writeFiles(): Promise<void> {
+    this.#encodeBatch()
+    while (this.#completing !== undefined) await this.#completing
+    await this.#store.sync()
+  }
+
+  #waitAtMost(durationMs: number, work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.after(durationMs, resolve)
+      void work.then(() => {
+        timer.cancel()
+        resolve()
+      })
+    })
+  }
+
+  #erasures(): Erasures {
+    return this.#options.listErasures?.() ?? noErasures
+  }
+
+  #noteGap(from: number, to: number): void {
+    Object.assign(this.#startBlock(to).head!, { gapFrom: from, gapTo: to })
+  }
+
   #enqueue(item: Item, index: number): void {
     if (this.#limits.maxBytes === 0) return
     this.#batchIndexes.push(index)
@@ -212,12 +319,14 @@ export class Archive<Item> implements ReplicaObserver {
   }
 
   readonly #encodeBatch = (): void => {
+    if (this.#completing !== undefined) return
     const [items, indexes] = [this.#batch, this.#batchIndexes]
-    const { codec } = this.#options
-    this.#batch = []
-    this.#batchIndexes = []
-    for (let i = 0; i < items.length; i++) {
-      const item = items[i]!
+    const [{ codec }, erasures] = [this.#options, this.#erasures()]
+    let i = 0
+    for (; i < items.length; i++) {
+      const whole = this.#takeWhole(items[i]!)
+      if (whole === undefined) break
+      const item = applyErasures(codec, erasures, whole)
       const endedAt = codec.endedAtOf(item)
       const order = codec.orderOf(item)
       const block = this.#blockFor(endedAt)
@@ -233,6 +342,39 @@ export class Archive<Item> implements ReplicaObserver {
       head.minOrder = Math.min(head.minOrder, order)
       head.maxOrder = Math.max(head.maxOrder, order)
     }
+    this.#batch = items.slice(i)
+    this.#batchIndexes = indexes.slice(i)
+  }
+
+  /** Returns undefined if the record must be loaded first. The later records then wait for it. */
+  #takeWhole(item: Item): Item | undefined {
+    const completed = this.#completed
+    this.#completed = undefined
+    const loading = completed === undefined ? this.#options.complete?.(item) : undefined
+    if (loading === undefined) return completed ?? item
+    this.#completing = loading.then(
+      (whole) => {
+        this.#completing = this.#completionProblem = undefined
+        this.#completed = whole
+        this.#encodeBatch()
+      },
+      (error: unknown) => {
+        this.#completing = undefined
+        const since = this.#completionProblem?.since ?? this.#clock.now()
+        this.#completionProblem = { message: messageOf(error), since }
+        this.#dropBlocked()
+      },
+    )
+    return undefined
+  }
+
+  #dropBlocked(): void {
+    const count = this.#batch.length - maxBlockedRecords
+    if (count <= 0) return
+    const { codec } = this.#options
+    this.#batchIndexes.splice(0, count)
+    const dropped = this.#batch.splice(0, count)
+    this.#noteGap(codec.endedAtOf(dropped[0]!), codec.endedAtOf(dropped.at(-1)!))
   }
 
   #blockFor(endedAt: number): Block {
@@ -264,26 +406,6 @@ export class Archive<Item> implements ReplicaObserver {
     if (tail !== undefined && this.#clock.now() - tail.head!.minEndedAt > maxBlockSpanMs)
       this.#store.tail = undefined
     void this.#store.sync()
+    void this.#eraser.run()
   }
-}
-
-/** Finds the recorded gaps, the numbers without a block, and the unreadable blocks. */
-function findGaps(blocks: readonly Block[], now: number): ArchiveGap[] {
-  const gaps: ArchiveGap[] = []
-  const add = (kind: ArchiveGap['kind'], from: number, to: number): void => {
-    const last = gaps.at(-1)
-    if (last?.kind === kind && last.to >= from) gaps[gaps.length - 1] = { ...last, to }
-    else gaps.push({ from, to, kind })
-  }
-  let previousEnd = 0
-  for (const [i, { number, head, problem }] of blocks.entries()) {
-    const nextStart = blocks[i + 1]?.head?.minEndedAt ?? now
-    if (i > 0 && blocks[i - 1]!.number !== number - 1)
-      add('missing', previousEnd, head?.minEndedAt ?? nextStart)
-    if (head !== undefined && head.gapTo > 0) add('missing', head.gapFrom, head.gapTo)
-    if (problem !== undefined)
-      add('unreadable', head?.minEndedAt ?? previousEnd, head?.maxEndedAt ?? nextStart)
-    previousEnd = head?.maxEndedAt ?? previousEnd
-  }
-  return gaps
 }

@@ -7,13 +7,21 @@ import { join } from 'node:path'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
 import { readFully, writeFully, type JournalFiles } from '../files.ts'
 import { blockName, decodeHead, encodeBlock, headBytes } from './block-file.ts'
-import { parseBlockName, verifyBlock, type BlockHead } from './block-file.ts'
-import { RecordWriter } from './record-codec.ts'
+import { decompressSection, parseBlockName, verifyBlock, type BlockHead } from './block-file.ts'
+import { RecordReader, RecordWriter, type RecordCodec } from './record-codec.ts'
 
 export interface Problem {
   readonly message: string
   /** When it was first noticed, in ms since the Unix epoch. */
   readonly since: number
+}
+
+/** A period of which the archive may lack the records that ended in it. */
+export interface ArchiveGap {
+  /** In ms since the Unix epoch; 0 if the gap has no known start. */
+  readonly from: number
+  readonly to: number
+  readonly kind: 'missing' | 'unreadable'
 }
 
 export interface Block {
@@ -47,6 +55,7 @@ export interface BlockStoreOptions {
 /** A file occupies a multiple of this on most disks. */
 const pageBytes = 4096
 const maxRechecksPerSync = 10
+const minLargeBlockBytes = 32 * 2 ** 20
 
 export class BlockStore {
   blocks: Block[] = []
@@ -123,6 +132,36 @@ export class BlockStore {
       else this.markUnreadable(block, error)
       return undefined
     }))
+  }
+
+  /** Returns the records of a block that is not compressed yet; otherwise undefined. */
+  readUnsealed<Item>({ head, writer }: Block, codec: RecordCodec<Item>): Item[] | undefined {
+    if (writer === undefined) return undefined
+    const reader = new RecordReader(writer.numbers, writer.texts)
+    return Array.from({ length: head!.count }, () => codec.read(reader))
+  }
+
+  /**
+   * Returns the records of a compressed block; undefined if it is unreadable or has been removed.
+   * @param parts no record is returned unless some text of the block contains one of them.
+   */
+  async readRecords<Item>(
+    block: Block,
+    codec: RecordCodec<Item>,
+    parts?: readonly string[],
+  ): Promise<Item[] | undefined> {
+    const file = await this.read(block)
+    if (file === undefined) return undefined
+    try {
+      const json = await decompressSection(file, 'texts')
+      if (parts?.every((part) => !json.includes(JSON.stringify(part).slice(1, -1)))) return []
+      const texts = JSON.parse(json.toString()) as string[]
+      const reader = new RecordReader(await decompressSection(file, 'numbers'), texts)
+      return Array.from({ length: block.head!.count }, () => codec.read(reader))
+    } catch (error) {
+      this.markUnreadable(block, error)
+      return undefined
+    }
   }
 
   markUnreadable(block: Block, error: unknown): void {
@@ -238,15 +277,20 @@ export class BlockStore {
       await this.read(unreadable[this.#recheckCount++ % unreadable.length]!)
   }
 
-  /** Drops the oldest unwritten blocks. Their numbers stay unused, which shows the gap. */
+  /**
+   * Drops the oldest unwritten blocks. Their numbers stay unused, which shows the gap. One record
+   * may exceed the limit, so the newest large block is not counted.
+   */
   #limitUnwritten(): void {
     if (this.#options.dir === null) return
-    let sizeBytes = 0
+    const { maxUnwrittenBytes } = this.#options
+    let [sizeBytes, hasLargeBlock] = [0, false]
     for (let i = this.blocks.length - 1; i >= 0; i--) {
       const { writer, bytes } = this.blocks[i]!
       if (writer === undefined && bytes === undefined) return
-      sizeBytes += (writer?.sizeBytes ?? 0) + (bytes?.length ?? 0)
-      if (sizeBytes > this.#options.maxUnwrittenBytes) this.blocks.splice(i, 1)
+      const blockBytes = (writer?.sizeBytes ?? 0) + (bytes?.length ?? 0)
+      if (!hasLargeBlock && blockBytes > minLargeBlockBytes) hasLargeBlock = true
+      else if ((sizeBytes += blockBytes) > maxUnwrittenBytes) this.blocks.splice(i, 1)
     }
   }
 
@@ -265,4 +309,25 @@ export class BlockStore {
   #pathOf({ number }: Block): string {
     return join(this.#options.dir ?? '', blockName(number))
   }
+}
+
+/** Finds the recorded gaps, the numbers without a block, and the unreadable blocks. */
+export function findGaps(blocks: readonly Block[], now: number): ArchiveGap[] {
+  const gaps: ArchiveGap[] = []
+  const add = (kind: ArchiveGap['kind'], from: number, to: number): void => {
+    const last = gaps.at(-1)
+    if (last?.kind === kind && last.to >= from) gaps[gaps.length - 1] = { ...last, to }
+    else gaps.push({ from, to, kind })
+  }
+  let previousEnd = 0
+  for (const [i, { number, head, problem }] of blocks.entries()) {
+    const nextStart = blocks[i + 1]?.head?.minEndedAt ?? now
+    if (i > 0 && blocks[i - 1]!.number !== number - 1)
+      add('missing', previousEnd, head?.minEndedAt ?? nextStart)
+    if (head !== undefined && head.gapTo > 0) add('missing', head.gapFrom, head.gapTo)
+    if (problem !== undefined)
+      add('unreadable', head?.minEndedAt ?? previousEnd, head?.maxEndedAt ?? nextStart)
+    previousEnd = head?.maxEndedAt ?? previousEnd
+  }
+  return gaps
 }

@@ -1,3 +1,6 @@
-export { Archive, type ArchiveGap, type ArchiveOptions, type ArchiveStatus } from './archive.ts'
-export type { RecordCodec, RecordReader, RecordWriter } from './record-codec.ts'
+export { Archive, type ArchiveOptions, type ArchiveStatus } from './archive.ts'
+export type { ArchiveGap } from './block-store.ts'
+export type { ErasureCodec, RecordCodec, RecordReader, RecordWriter } from './record-codec.ts'
 export type { ArchiveCursor, ArchivePage, ArchiveQuery } from './search.ts'
+export type { TableLayout } from './table/layout.ts'
+export { toViewJson } from './table/sql-text.ts'

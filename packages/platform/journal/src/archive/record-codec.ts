@@ -9,6 +9,18 @@
  * the CPU time that the coordinator spends on it.
  */
 
+export interface ErasureCodec<Item> {
+  /** Records with the same subject are erased together. */
+  subjectOf(item: Item): string
+  /**
+   * Returns the order, or the columns, that all records of the subject have and no others. Returns
+   * undefined for a subject of another archive.
+   */
+  locate(subject: string): { order: number } | { name: string; key: string } | undefined
+  /** Returns a copy without users' data. Its order, id, times and columns are the same. */
+  erase(item: Item): Item
+}
+
 /** Describes one kind of archived record. `read` must read the fields in the order of `write`. */
 export interface RecordCodec<Item> {
   /** The format version of the records. `read` must accept all earlier versions. */
@@ -23,6 +35,8 @@ export interface RecordCodec<Item> {
   startedAtOf(item: Item): number
   /** In ms since the Unix epoch. */
   endedAtOf(item: Item): number
+  /** Without it, the records cannot be erased. */
+  readonly erasure?: ErasureCodec<Item>
 }
 
 const [nullTag, shortTag, intTag, floatTag] = [252, 253, 254, 255]
@@ -49,6 +63,14 @@ export class RecordWriter {
   /** The approximate size before compression. */
   get sizeBytes(): number {
     return this.#at + this.#textLength
+  }
+
+  /** Begins a new block. This overwrites what `numbers` and `texts` have returned. */
+  reset(): void {
+    this.texts.length = this.#successors.length = 1
+    this.#successors[0] = this.#lastShared = this.#at = this.#textLength = 0
+    this.#indexes.clear()
+    this.#previous.fill(0)
   }
 
   number(value: number): void {

@@ -7,6 +7,7 @@ import type { Clock } from '@settee/kit/internal'
 import { decompressSection, type BlockHead } from './block-file.ts'
 import type { Block, BlockStore } from './block-store.ts'
 import { RecordReader, type RecordCodec } from './record-codec.ts'
+import type { RecordColumns } from './table/layout.ts'
 
 /** A position in a list; see {@link RecordCodec.orderOf}. */
 export interface ArchiveCursor {
@@ -27,7 +28,14 @@ export interface ArchiveQuery<Item> {
   readonly live?: readonly Item[]
   /** Hint: each of these is part of a text of every match. */
   readonly texts?: readonly string[]
-  /** Hint: a record with this order may match even without `texts`. */
+  /**
+   * Hint for a table: every match has these columns, and has `part` in its name, key or
+   * application. An empty text says nothing.
+   */
+  readonly columns?: { readonly [Name in keyof RecordColumns | 'part']?: string | undefined }
+  /** The result may lack what lists do not show; see `TableLayout.abridge`. */
+  readonly isAbridged?: boolean | undefined
+  /** Hint: a record with this order may match even without `texts` and `columns`. */
   readonly orOrder?: number | undefined
   /** Hint: every match has this order. */
   readonly order?: number
@@ -74,7 +82,7 @@ export class ArchiveSearch<Item> {
       .filter(({ head }) => head !== undefined && mayMatch(head, query))
       .sort((one, other) => other.head!.maxOrder - one.head!.maxOrder)
     const visited = store.blocks.filter(({ head }) => head === undefined)
-    let items = this.#takeFirst(live, limit + 1)
+    let items = takeFirst(codec, live, limit + 1)
     let next: ArchiveCursor | undefined
     for (const block of candidates) {
       const { maxOrder } = block.head!
@@ -90,7 +98,7 @@ export class ArchiveSearch<Item> {
         store.markUnreadable(block, error)
         return []
       })
-      if (found.length > 0) items = this.#takeFirst([...items, ...found], limit + 1)
+      if (found.length > 0) items = takeFirst(codec, [...items, ...found], limit + 1)
     }
     const hasTimedOut = next !== undefined && items.length < limit
     const last = items[limit - 1]!
@@ -99,17 +107,6 @@ export class ArchiveSearch<Item> {
       ? visited.find((block) => block.problem !== undefined)?.problem
       : store.writeProblem
     return { items: items.slice(0, limit), next, hasTimedOut, unreadable: problem?.message }
-  }
-
-  /** Sorts the records and removes duplicates. The sort is stable, so the first copy stays. */
-  #takeFirst(items: readonly Item[], count: number): Item[] {
-    const { codec } = this.#options
-    const compare = (one: Item, other: Item): number =>
-      codec.orderOf(other) - codec.orderOf(one) || codec.idOf(other) - codec.idOf(one)
-    return items
-      .toSorted(compare)
-      .filter((item, i, sorted) => i === 0 || compare(sorted[i - 1]!, item) !== 0)
-      .slice(0, count)
   }
 
   async #scan(block: Block, query: ArchiveQuery<Item>): Promise<Item[]> {
@@ -158,6 +155,20 @@ export class ArchiveSearch<Item> {
     if (all.size > maxRememberedSearches) all.delete(all.keys().next().value!)
     return misses
   }
+}
+
+/** Sorts the records and removes duplicates. The sort is stable, so the first copy stays. */
+export function takeFirst<Item>(
+  codec: RecordCodec<Item>,
+  items: readonly Item[],
+  count: number,
+): Item[] {
+  const compare = (one: Item, other: Item): number =>
+    codec.orderOf(other) - codec.orderOf(one) || codec.idOf(other) - codec.idOf(one)
+  return items
+    .toSorted(compare)
+    .filter((item, i, sorted) => i === 0 || compare(sorted[i - 1]!, item) !== 0)
+    .slice(0, count)
 }
 
 function mayMatch<Item>(head: BlockHead, query: ArchiveQuery<Item>): boolean {

@@ -6,15 +6,16 @@ export type TableDialect = 'sqlite' | 'postgres' | 'mysql'
 
 /**
  * Each purpose has connections of its own, so a short `read` never waits for a `write`, or for a
- * `search`, which is any read that may take long.
+ * `search`, which is any read that may take long. The writes of an `archive` delay no others.
  */
-export type Purpose = 'read' | 'write' | 'search'
+export type Purpose = 'read' | 'write' | 'search' | 'archive'
 
 /** The time limit of one statement, and of the wait for a connection, in ms. */
 export const timeLimitsMs: Readonly<Record<Purpose, number>> = {
   read: 10_000,
   write: 30_000,
   search: 30_000,
+  archive: 10_000,
 }
 
 export interface TableAnswer {

@@ -89,9 +89,12 @@ export class Tables {
    */
   transaction<Result>(
     work: (query: Query) => Promise<Result>,
-    { isFenced = false }: { readonly isFenced?: boolean } = {},
+    {
+      isFenced = false,
+      purpose = 'write',
+    }: { readonly isFenced?: boolean; readonly purpose?: Purpose } = {},
   ): Promise<Result> {
-    return this.#database.use('write', async (query) => {
+    return this.#database.use(purpose, async (query) => {
       await query(this.isShared ? 'BEGIN' : 'BEGIN IMMEDIATE')
       const result = await work(query)
       if (isFenced) await this.#database.checkLeader(query)

@@ -30,11 +30,12 @@ export function ArchivePager(props: {
   const { t, format } = useMessages()
   const now = useServerNow()
   const { archive, first, next } = props
+  const shared = archive?.isShared ? 'Shared' : ''
   const reach =
     archive?.maxBytes === 0
       ? t('archive.off')
       : archive?.oldestAt != null &&
-        t(archive.isDurable ? 'archive.reach' : 'archive.reachInMemory', {
+        t(`archive.reach${archive.isDurable ? shared : 'InMemory'}`, {
           time: format.time(archive.oldestAt, now),
           size: format.bytes(archive.sizeBytes),
           limit: format.bytes(archive.maxBytes),
@@ -43,7 +44,7 @@ export function ArchivePager(props: {
     <>
       {archive?.gaps.map(({ from, to, kind }, index) => (
         <p key={index} className="toned-notice" data-tone={kind === 'missing' ? 'waiting' : 'bad'}>
-          {t(`archive.${kind}`, {
+          {t(`archive.${kind}${shared}`, {
             period: t(from === 0 ? 'archive.before' : 'archive.between', {
               from: format.time(from, now),
               to: format.time(to, now),

@@ -19,6 +19,9 @@ export const serverMessagesInChinese = {
     '日志文件 {file} 已损坏（{ranges}），下次启动可能被拒绝；请停止进程，执行 settee repair --data {dir} 后再启动',
   'incident.archiveUnwritable':
     '无法写入 {name} 的归档：“{problem}”。请释放磁盘空间或修复目录，否则归档会出现缺口',
+  'incident.archiveTableUnwritable':
+    '无法将 {name} 的归档写入数据库：“{problem}”。请修复数据库，否则归档会出现缺口',
+  'incident.archiveViewsMissing': '无法创建 {name} 归档的 SQL 视图：“{problem}”。记录仍会被归档',
   'incident.archiveUnreadable':
     '{name} 的归档中有 {count} 个文件无法读取：“{problem}”。请用副本恢复该文件，或删除它并接受缺口',
   'timeline.archiveIncomplete': '未能完整搜索归档',

@@ -7,6 +7,7 @@ import { defineSaga, orchestrate, refuse, sagaEvent } from '@settee/saga'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createTx } from '@settee/tx'
+import { defineWorkflow } from '@settee/workflow'
 import { createControlPlane } from '../../src/index.ts'
 import { listenerAddressOf } from './nodes.ts'
 
@@ -18,6 +19,14 @@ export const refund = defineSaga<{ cents: bigint; note?: string }>('refund')
     compensate: () => {},
   })
 export const review = defineSaga<string>('review').waitFor('approval', approved)
+
+export const countdown = defineWorkflow(
+  'countdown',
+  async (flow, left: number): Promise<string> => {
+    await flow.step('tick', () => `Lovelace ${'x'.repeat(70_000)}`)
+    return left > 0 ? flow.continueAsNew(left - 1) : 'done by Lovelace'
+  },
+)
 
 /** With `hasFixture`, the folder has the archives of fixtures/archive-1, and no journal. */
 export async function createFolder(stack: AsyncDisposableStack, hasFixture = false) {
@@ -38,6 +47,7 @@ export async function startWorker(stack: AsyncDisposableStack, plane: RunningApp
   const app = await createApp({ name: 'billing' })
     .use(orchestrate(refund))
     .use(orchestrate(review))
+    .use(orchestrate(countdown))
     .start({ argv: ['--url', listenerAddressOf(plane)] })
   stack.defer(() => app.stop())
   return app

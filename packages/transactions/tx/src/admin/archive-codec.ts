@@ -5,6 +5,7 @@
 import type { RecordCodec, RecordReader, RecordWriter } from '@settee/journal/internal/archive'
 import type { TimelineKind } from '../api.ts'
 import { noBranchOptions } from '../core/application-data.ts'
+import { eraseTransaction } from '../core/erase.ts'
 import { noLocks } from '../core/lock-table.ts'
 import type { TimelineEntry } from '../core/timeline.ts'
 import type { Branch, EndedBy, Repair, Transaction } from '../core/transaction.ts'
@@ -24,6 +25,11 @@ export const transactionCodec: RecordCodec<Transaction> = {
   idOf: () => 0,
   startedAtOf: ({ beganAt }) => beganAt,
   endedAtOf: ({ endedAt }) => endedAt!,
+  erasure: {
+    subjectOf: ({ transactionId }) => String(transactionId),
+    locate: (subject) => ({ order: Number(subject) }),
+    erase: eraseTransaction,
+  },
 }
 
 function writeTransaction(transaction: Transaction, writer: RecordWriter): void {

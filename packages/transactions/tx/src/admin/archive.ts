@@ -52,6 +52,14 @@ export async function searchTransactions(
       key,
       query.state === 'rolledBack' ? rolledBackTag : '',
     ],
+    columns: {
+      name,
+      application,
+      key: key || belongsTo,
+      status: query.state,
+      // The text may span the name and the key, which are separate columns.
+      part: text.split(/[ [\]]/).reduce((one, other) => (other.length > one.length ? other : one)),
+    },
     orOrder: parseId(belongsTo || text),
     since,
     until,

@@ -25,7 +25,7 @@ export function createHandlers(
   archive: TransactionArchive,
   throughput: Throughput,
   stuckBefore: () => number,
-): Handlers {
+): Omit<Handlers, 'erase'> {
   const findFailingBranch = (xid: string, branchId?: string) => {
     const transaction = server.state.transactions.get(xid)
     return transaction && describeFailingBranch(transaction, stuckBefore(), branchId)

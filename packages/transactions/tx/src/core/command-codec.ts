@@ -16,6 +16,7 @@
  *     10 forget         xid reason
  *     11 repairBranch   xid id(8) choice(1) by note
  *     12 skipTime       skippedMs(8)
+ *     13 erase          xid
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -39,6 +40,7 @@ const Code = {
   forget: 10,
   repairBranch: 11,
   skipTime: 12,
+  erase: 13,
 } as const
 
 const lastBranchType = 4
@@ -92,6 +94,7 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
       return
     case 'commit':
     case 'timeOut':
+    case 'erase':
       return
     default:
       unreachable(command)
@@ -163,6 +166,8 @@ function decodeFields(reader: ByteReader): Command {
       return { kind: 'rollback', xid, reason: readText(reader), now }
     case Code.timeOut:
       return { kind: 'timeOut', xid, now }
+    case Code.erase:
+      return { kind: 'erase', xid, now }
     case Code.globalReport: {
       const status = readCode(reader, lastGlobalStatus, 'global status') as GlobalStatus
       return { kind: 'globalReport', xid, status, now }

@@ -129,6 +129,12 @@ export interface SkipTimeCommand extends Timed {
   readonly skippedMs: number
 }
 
+/** Erases users' data from a finished transaction; see erase.ts. */
+export interface EraseCommand extends Timed {
+  readonly kind: 'erase'
+  readonly xid: string
+}
+
 export type Command =
   | BeginCommand
   | RegisterBranchCommand
@@ -142,3 +148,4 @@ export type Command =
   | ForgetCommand
   | RepairBranchCommand
   | SkipTimeCommand
+  | EraseCommand

@@ -13,6 +13,7 @@ import { GlobalStatus } from '../protocol/status.ts'
 import { begin, findBeginRefusal } from './begin.ts'
 import type { Command } from './commands.ts'
 import { commit, forget, findOperatorRefusal, resume, rollback, timeOut } from './ending.ts'
+import { erase } from './erase.ts'
 import { branchesEnded } from './outcomes.ts'
 import type { LockConflict, Refusal } from './refusal.ts'
 import { findRepairRefusal, repairBranch } from './repair.ts'
@@ -48,6 +49,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return forget(state, command)
     case 'repairBranch':
       return repairBranch(state, command)
+    case 'erase':
+      return erase(state, command)
     case 'skipTime':
       return skipTime(state, command)
     default:

@@ -30,7 +30,7 @@ export class IdSequence {
 
   /** A new id. @param now wall time in ms. */
   next(now: number): number {
-    const idFromClock = (now - firstInstantMs) * idsPerMs
+    const idFromClock = firstIdAt(now)
     this.#lastId = Math.max(this.#lastId + 1, idFromClock > maxIdByClock ? 0 : idFromClock)
     this.#firstId = Math.min(this.#firstId, this.#lastId)
     return this.#lastId
@@ -43,6 +43,11 @@ export class IdSequence {
   hasSkipped(instant: number): boolean {
     return instant > instantOf(this.#recoveredId) && instant < instantOf(this.#firstId)
   }
+}
+
+/** The lowest id that the clock gives at a wall time in ms. */
+export function firstIdAt(instant: number): number {
+  return (instant - firstInstantMs) * idsPerMs
 }
 
 /**

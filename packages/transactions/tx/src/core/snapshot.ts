@@ -34,6 +34,8 @@ interface HeadLine {
   readonly finishedCount: number
   /** The size of each block of displaced outcomes, in bytes. Absent if there is none. */
   readonly blockSizes?: readonly number[]
+  /** Absent if nothing was erased. Release 0.2.0 ignores it. */
+  readonly erasures?: readonly (readonly [transactionId: string, at: number])[]
 }
 
 type TransactionLine = Omit<Transaction, 'branches'> & { readonly branches: number }
@@ -65,6 +67,7 @@ export function encodeSnapshot(state: CoordinatorState): Uint8Array {
     activeCount: state.transactions.size,
     finishedCount: history.length,
     ...(blocks.length > 0 && { blockSizes: blocks.map(({ length }) => length) }),
+    ...(state.erasures.size > 0 && { erasures: [...state.erasures] }),
   }
   lines.write(head)
   for (const end of ends) lines.write(end)
@@ -96,6 +99,7 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
   state.committedTotal = head.committedTotal
   state.rolledBackTotal = head.rolledBackTotal
   state.restoreDisplacedEnds(readBlocks(bytes, head.blockSizes))
+  for (const [id, at] of head.erasures ?? []) state.erasures.set(id, at)
   for (const end of ends) state.rememberEnd(end)
   for (const [index, transaction] of transactions.entries()) {
     if (index >= head.activeCount) {

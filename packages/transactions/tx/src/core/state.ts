@@ -26,6 +26,10 @@ export class CoordinatorState {
   rolledBackTotal = 0
   /** Called in the middle of the command that finishes a transaction. It must change nothing. */
   onFinished: ((transaction: Transaction) => void) | undefined
+  /** When each transaction id was erased, oldest first, for the archives of nodes that were away. */
+  readonly erasures: Map<string, number> = new Map()
+  /** Like `onFinished`, for an erasure. */
+  onErased: ((erasure: { subject: string; at: number }) => void) | undefined
   readonly #history = new Map<string, Transaction>()
   readonly #historyOrder = new Queue<string>()
   readonly #ends = new Map<string, EndRecord>()
@@ -171,6 +175,7 @@ export class CoordinatorState {
     this.lastId = 0
     this.committedTotal = 0
     this.rolledBackTotal = 0
+    this.erasures.clear()
     this.#history.clear()
     this.#historyOrder.clear()
     this.#ends.clear()

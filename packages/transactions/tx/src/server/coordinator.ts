@@ -167,6 +167,7 @@ export class CoordinatorShell implements Service {
     const { archive } = options
     if (archive !== undefined) this.#replica.observe(archive)
     this.state.onFinished = archive?.add.bind(archive)
+    this.state.onErased = archive?.erase.bind(archive)
     this.#phaseTwo = new PhaseTwo(this.#machine.state, options.phaseTwo)
     const ports = {
       now: () => this.#now(),

@@ -1,4 +1,4 @@
-/** Retry and resolve: the operator actions for a phase two that keeps failing. */
+/** The operator actions: retry and resolve for a phase two that keeps failing, and erase. */
 import type { RepairChoice } from '../api.ts'
 import type { Command } from '../core/commands.ts'
 import { failingBranchesOf, buildResolution, displayIdOf } from '../core/failing-branch.ts'
@@ -99,6 +99,12 @@ export class OperatorActions {
       phaseTwo.unsuspend(xid)
       pump()
     }
+  }
+
+  /** @returns false if the transaction is open, so that nothing was erased. */
+  async erase(xid: string, endedAt: number): Promise<boolean> {
+    const now = Math.max(this.#ports.now(), endedAt)
+    return (await this.#propose({ kind: 'erase', xid, now })).status === GlobalStatus.Finished
   }
 
   #find(xid: string): Transaction {

@@ -27,6 +27,7 @@ export function answerSagaQuery(instances: Instances, job: string, json: string)
     statusOf,
     async status(name, id) {
       const firing = (await peekLive(monitor, name, id)) ?? (await requireLive(monitor, name, id))
+      monitor.scheduler.durables.refuseErased(firing)
       return isOpen(firing) ? progressOf(firing) : { entries: firing.memory!.entries }
     },
     async awaitsEvent(row, event) {

@@ -11,6 +11,7 @@ import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
 import { badOption, sagaError } from '../errors.ts'
+import { eraseInstance } from '../family/erase.ts'
 import type { Instances } from '../family/index.ts'
 import { splitName } from '../family/kind.ts'
 import { hasEnded } from '../family/list.ts'
@@ -63,6 +64,11 @@ export function createHandlers(instances: Instances): Handlers {
     compensate: (request, call) => requestAction(monitor, 'compensate', request, call),
     skip: (request, call) => requestAction(monitor, 'skip', request, call),
     ...dismissHandlers(monitor),
+    async erase({ saga, id }, { describe }) {
+      const isFound = await eraseInstance(instances, saga, id, refusalError)
+      describe({ message: `erased the data of saga "${saga}" with id "${id}"` })
+      return { isFound }
+    },
     async abandon({ saga, id, withoutCompensation }, { describe }) {
       const firing = await requireLive(monitor, saga, id)
       if (!withoutCompensation) {

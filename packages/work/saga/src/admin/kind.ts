@@ -2,12 +2,15 @@
 import { badOption } from '../errors.ts'
 import { createCodec, hasUnhandledEvents, type Kind } from '../family/index.ts'
 import { sagaMetrics } from '../metrics.ts'
+import { remainsOfSaga, sagaLayout } from './archive-layout.ts'
 import { outcomeOf } from './outcome.ts'
 
 export const sagaKind: Kind = {
   name: 'saga',
   undeliveredPrefix: 'undelivered:',
   codec: createCodec(),
+  layout: sagaLayout,
+  remainsOf: remainsOfSaga,
   outcomes: ['succeeded', 'compensated', 'failed', 'abandoned', 'unreadable'],
   metrics: sagaMetrics,
   outcomeOf,

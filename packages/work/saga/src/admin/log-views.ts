@@ -4,10 +4,11 @@
 import { inspect } from 'node:util'
 import { readValue } from '@settee/bolt/internal'
 import { never, type StoredSignal } from '@settee/scheduler/internal/durable'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { isErased, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import type { EntryView } from '../api.ts'
 import { operatorActions, type Entry } from '../core/saga-log.ts'
+import { erasedText } from '../family/archive-row.ts'
 import { definitionOf } from './definition.ts'
 import { sanitize, unreadable } from '../family/problem.ts'
 
@@ -55,8 +56,9 @@ export function readEntry(text: string): Entry | undefined {
   return v.is(entrySchema, value) ? (value as Entry) : undefined
 }
 
-export function inputOf({ payload }: Firing): string {
-  const value = read(payload)
+export function inputOf(firing: Firing): string {
+  if (isErased(firing)) return erasedText
+  const value = read(firing.payload)
   return Array.isArray(value) ? formatValue(value[0]) : unreadable
 }
 

@@ -1,6 +1,6 @@
 /** Builds the API view of one saga: its status and what it waits for. */
 import { never } from '@settee/scheduler/internal/durable'
-import { isOver, type Firing } from '@settee/scheduler/internal/module'
+import { isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { AwaitedEvent, Offer, SagaDetail, SagaView } from '../api.ts'
 import { isSucceededOrSkipped, SagaLog, undoSuffix, type Slot } from '../core/saga-log.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -55,6 +55,7 @@ export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
   return {
     ...viewOf(firing),
     input: inputOf(firing),
+    ...(isErased(firing) && { isErased: true }),
     traceId: traceIdOf(firing),
     workerCount: monitor.workerCountOf(firing.job),
     isPaused: firing.job.isPaused,

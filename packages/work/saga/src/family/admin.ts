@@ -1,6 +1,7 @@
 /** The part of a module that sagas and workflows share, and that loads at the first request. */
 export { answerQuery, cancel, isOpen, isRunning } from './client-queries.ts'
 export type { CancelDecision, CancelState, ClientAnswers } from './client-queries.ts'
+export { eraseInstance } from './erase.ts'
 export { findEnded, hasEnded } from './list.ts'
 export { jobOf, peekLive, requireLive, withHistory } from './lookup.ts'
 export { rowOf, scanOpen, type Row } from './open-rows.ts'

@@ -4,17 +4,27 @@ import {
   createModuleArchive,
   type Archive,
   type archiveSettings,
+  type ErasureCodec,
 } from '@settee/boot/internal/archive'
 import type { Config } from '@settee/kit/internal'
-import { historyCompleteSince, historyOf, type Firing } from '@settee/scheduler/internal/module'
-import { isOfKind } from './kind.ts'
+import {
+  callName,
+  copyErased,
+  historyCompleteSince,
+  historyOf,
+} from '@settee/scheduler/internal/module'
+import type { Firing } from '@settee/scheduler/internal/module'
+import { isOfKind, type Kind } from './kind.ts'
 import type { Monitor } from './monitor.ts'
+
+const noErasures: ReadonlyMap<string, number> = new Map()
 
 export function createArchive(
   ctx: AppContext,
   settings: Config<typeof archiveSettings>,
-  { kind, scheduler: { state, replica } }: Monitor,
+  { kind, scheduler }: Monitor,
 ): Archive<Firing> {
+  const { state, replica } = scheduler
   const listRestored = () => {
     const jobs = [...state.jobs.values()].filter(({ name }) => isOfKind(kind, name))
     return {
@@ -22,8 +32,33 @@ export function createArchive(
       completeSince: jobs.reduce((at, job) => Math.max(at, historyCompleteSince(state, job)), 0),
     }
   }
-  const { name, codec } = kind
-  const archive = createModuleArchive(ctx, settings, { name, codec, listRestored })
+  const archive = createModuleArchive(ctx, settings, {
+    name: kind.name,
+    codec: { ...kind.codec, erasure: createErasureCodec(kind) },
+    layout: kind.layout,
+    listRestored,
+    listErasures: () => state.long?.erasures ?? noErasures,
+    complete: (firing) => scheduler.eviction.completeEnded(firing),
+  })
+  scheduler.rowHolders.add(() => archive.unwritten())
   replica.observe(archive)
+  const { onDurableErased } = state
+  state.onDurableErased = (erasure) => {
+    if (isOfKind(kind, erasure.subject)) archive.erase(erasure)
+    else onDurableErased?.(erasure)
+  }
   return archive
+}
+
+/** A subject is a `callName`, `KIND:NAME@/ID`, so it covers all versions and generations. */
+function createErasureCodec(kind: Kind): ErasureCodec<Firing> {
+  return {
+    subjectOf: ({ job, key }) => callName(job.name, key),
+    locate(subject) {
+      const end = subject.indexOf('@')
+      if (!isOfKind(kind, subject)) return undefined
+      return { name: subject.slice(kind.name.length + 1, end), key: subject.slice(end + 2) }
+    },
+    erase: (firing) => copyErased(firing, kind.remainsOf(firing)),
+  }
 }

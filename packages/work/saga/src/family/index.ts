@@ -13,6 +13,13 @@ import { isOfKind, type Kind } from './kind.ts'
 import { Monitor } from './monitor.ts'
 
 export { createCodec } from './archive-codec.ts'
+export {
+  describeFiring,
+  erasedText,
+  firingColumns,
+  formatForView,
+  sizeOfFiring,
+} from './archive-row.ts'
 export { durationBuckets } from './counters.ts'
 export { pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
 export type { Monitor } from './monitor.ts'
@@ -22,6 +29,7 @@ export { hasUnhandledEvents, problemOf, sanitize, unreadable } from './problem.t
 export interface Instances {
   readonly monitor: Monitor
   readonly archive: Archive<Firing>
+  readonly cluster: AppContext['cluster']
 }
 
 type Hooks = Required<
@@ -42,7 +50,7 @@ export function attachKind(
   const monitor = new Monitor(kind, scheduler, leaderMeter(ctx))
   const archive = createArchive(ctx, settings, monitor)
   const counters = new Counters(monitor, ctx.meter)
-  const instances = { monitor, archive }
+  const instances = { monitor, archive, cluster: ctx.cluster }
   const { state, durables } = scheduler
   // The listeners of the other kind get the firings that are not of this kind.
   const { onDurableEnqueued, onDurableEnded } = state

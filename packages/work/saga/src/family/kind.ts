@@ -1,7 +1,7 @@
 /** What the control plane's shared code must know about sagas or about workflows. */
-import type { RecordCodec } from '@settee/boot/internal/archive'
+import type { RecordCodec, TableLayout } from '@settee/boot/internal/archive'
 import type { Counter, Histogram, Meter, SetteeError } from '@settee/kit/internal'
-import type { Firing, Job } from '@settee/scheduler/internal/module'
+import type { Firing, Job, Remains } from '@settee/scheduler/internal/module'
 
 export interface Kind {
   /** Names the module and its archive. Jobs start with `NAME:`, and console pages with `/NAMEs`. */
@@ -9,6 +9,9 @@ export interface Kind {
   /** The start of the names of the jobs that keep undelivered signals. @format */
   readonly undeliveredPrefix: string
   readonly codec: RecordCodec<Firing>
+  readonly layout: TableLayout<Firing>
+  /** Returns what is kept of an ended firing's texts when it is erased. */
+  remainsOf(firing: Firing): Remains
   /** All statuses that `outcomeOf` can return. */
   readonly outcomes: readonly string[]
   readonly metrics: KindMetrics

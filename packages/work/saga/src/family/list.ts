@@ -21,6 +21,8 @@ export interface ListQuery extends Partial<TimeRange> {
   readonly text?: string | undefined
   readonly startedAt?: number | undefined
   readonly limit: number
+  /** Without it, an archived workflow may lack its input, history and result. */
+  readonly needsHistory?: boolean
   /**
    * Selects among the open ones, and among the stuck ones whatever `only` is. `liveCount` does not
    * take it into account.
@@ -184,6 +186,8 @@ export function findEnded(
     matches: (one) => matchesEnded(monitor, one, query),
     live: history.filter(isAfterCursor).slice(0, limit + 1),
     texts: [id, text, name && `${kind.name}:${name}`, app, only ? kind.archiveHintOf(only) : ''],
+    columns: { name: name.split('@')[0], key: id, application: app, status: only, part: text },
+    isAbridged: query.needsHistory !== true,
     limit,
     before,
     since,

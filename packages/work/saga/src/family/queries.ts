@@ -75,7 +75,7 @@ export async function findInstance(
   const [name = ''] = fullName.split('@')
   const live = await peekLive(monitor, name, id)
   if (live !== undefined && selects(live)) return live
-  const query = { name, id, acceptsEnded: selects, limit: 1 }
+  const query = { name, id, acceptsEnded: selects, limit: 1, needsHistory: true }
   const page = await findEnded(instances, query, findInHistory(monitor, query))
   const [firing] = name === '' || id === '' ? [] : page.items
   if (firing !== undefined) return (await withHistory(monitor, rowOf(firing)))!

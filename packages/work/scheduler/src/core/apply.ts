@@ -7,6 +7,7 @@ import type { TaskOutcome } from '@settee/kit/internal'
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, JournalRecord } from './commands.ts'
 import { cancelStubs, evict, refill, wake } from './eviction/transitions.ts'
+import { erase } from './erase.ts'
 import { stripLog } from './failure-log.ts'
 import {
   activateQueued,
@@ -56,6 +57,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     if (cursor > 0) job.cursor = Math.max(cursor, job.firedAt)
     return markJobChanged(state, job)
   },
+
+  erase,
 
   remove(state, { job: name }) {
     const job = state.jobs.get(name)

@@ -8,6 +8,7 @@ import { causes, endings, firingPhases, State, stops } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import { liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
 import { liveEvicted } from '../../test/support/core/evicted.ts'
+import { liveErased } from '../../test/support/core/erased.ts'
 import { liveLong } from '../../test/support/core/long.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
 
@@ -15,7 +16,7 @@ const read = (hex: string) => journalRecord.read(new ByteReader(Buffer.from(hex,
 
 it('each kind of command is encoded and decoded as in stored journals', () => {
   const last = new Map<string, ReturnType<typeof read>>(
-    [liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
+    [liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
       .flatMap(({ records }) => records)
       .map((one) => [one.commands[0]!.kind, one]),
   )

@@ -17,6 +17,7 @@ import {
 } from '@settee/kit/internal/fields'
 import { checkpoint } from '../protocol/durable.ts'
 import { evictionCommandFields } from './eviction/commands.ts'
+import { eraseFields } from './erase.ts'
 import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { causes, endings } from './state.ts'
@@ -101,6 +102,7 @@ const fields = {
   reshard: struct({ firing: uint, shardCount: uint }),
   ...longCommandFields,
   ...evictionCommandFields,
+  erase: eraseFields,
 }
 
 export type Kind = keyof typeof fields

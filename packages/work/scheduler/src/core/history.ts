@@ -7,7 +7,7 @@ import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { isLong, overheadBytes } from './long-memory.ts'
-import { lengthOf, unindexDurable } from './memory.ts'
+import { indexDurable, lengthOf, unindexDurable } from './memory.ts'
 import type { Firing, Job, State } from './state.ts'
 
 const maxLists = 1000
@@ -110,6 +110,19 @@ export function findFiring(state: State, job: Job, id: number): Firing | undefin
 export function mayHaveEvictedHistory({ history }: State, job: Job): boolean {
   const entries = history.get(job.name) ?? history.get(sharedList) ?? []
   return entries.length >= minListLength
+}
+
+/** Puts a smaller copy of an ended durable firing in its place. */
+export function replaceInHistory(state: State, firing: Firing, copy: Firing): void {
+  for (const name of [firing.job.name, sharedList]) {
+    const entries = state.history.get(name) ?? []
+    const index = entries.lastIndexOf(firing)
+    if (index < 0) continue
+    entries[index] = copy
+    listSizes.delete(entries)
+  }
+  unindexDurable(state, firing)
+  indexDurable(state, copy)
 }
 
 /** Removes one ended firing. */

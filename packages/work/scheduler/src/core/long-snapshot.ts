@@ -21,6 +21,7 @@ const longState = struct({
   staged: list(struct({ stageKey: text, expiresAt: uint, items: longSignals })),
   /** The keys in `State.durables`. */
   largeResults: list(text),
+  erasures: list(struct({ name: text, at: uint })),
 })
 
 export function writeLongFiring(writer: FieldWriter, firing: LongFiring): void {
@@ -34,19 +35,21 @@ export function readLongFiring(reader: FieldReader, firing: Firing): void {
 }
 
 export function writeLongState(writer: FieldWriter, state: State): void {
-  const { omittedAt, staged, largeResults } = longStateOf(state)
+  const { omittedAt, staged, largeResults, erasures } = longStateOf(state)
   longState.write(writer, {
     omittedAt,
     staged: Array.from(staged, ([stageKey, one]) => ({ stageKey, ...one })),
     largeResults: Array.from(largeResults, ({ job, key }) => callName(job.name, key)),
+    erasures: Array.from(erasures, ([name, at]) => ({ name, at })),
   })
 }
 
 /** Call this after the firings were restored. */
 export function readLongState(reader: FieldReader, state: State): void {
-  const { omittedAt, staged, largeResults } = longState.read(reader)
+  const { omittedAt, staged, largeResults, erasures } = longState.read(reader)
   const long = longStateOf(state)
   long.omittedAt = omittedAt
   for (const one of staged) stage(state, { ...one, from: 0 })
+  for (const { name, at } of erasures) long.erasures.set(name, at)
   for (const name of largeResults) long.largeResults.add(state.durables.get(name)!)
 }

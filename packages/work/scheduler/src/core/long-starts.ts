@@ -3,6 +3,7 @@ import { hash53 } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
+import { isErased } from './erase.ts'
 import { addOpenFiring, cancelAll, fire, makeFiring } from './firings.ts'
 import { dropFromHistory } from './history.ts'
 import type { LongResult } from './long-commands.ts'
@@ -52,7 +53,8 @@ export function judgeStart(
   const firing = state.durables.get(callName(job, key))
   if (!isLong(firing)) return 'duplicate'
   if (isTerminated(firing)) return 'cancelled'
-  const isSame = payload === undefined || hash53(payload) === firing.memory.inputHash
+  const isSame =
+    payload === undefined || isErased(firing) || hash53(payload) === firing.memory.inputHash
   return isSame ? 'duplicate' : 'different'
 }
 

@@ -216,6 +216,8 @@ export class LongState {
   readonly staged = new Map<string, Staged>()
   /** The ended firings that have a large result, oldest first; see long-ended.ts. */
   readonly largeResults = new Set<Firing>()
+  /** When each `callName` was erased, oldest first, for the archives of nodes that were away. */
+  readonly erasures = new Map<string, number>()
   /** The children that the current command has ended. It is empty between commands. */
   readonly endedChildren: Firing[] = []
 }
@@ -253,6 +255,8 @@ export class State {
   onDurableEnded: ((firing: Firing) => void) | undefined
   /** Like `onDurableEnded`, when a durable firing was enqueued. */
   onDurableEnqueued?: (firing: Firing) => void
+  /** Like `onDurableEnded`, when the firings whose `callName` is `subject` were erased. */
+  onDurableErased?: (erasure: { subject: string; at: number }) => void
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new RecentIds(rememberedCalls)

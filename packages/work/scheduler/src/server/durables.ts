@@ -1,4 +1,5 @@
 /** The scheduler's side of protocol/durable.ts. */
+import { isErased } from '../core/erase.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress } from '../core/long-signals.ts'
 import { callName, hasSignal, isOver } from '../core/memory.ts'
@@ -155,7 +156,18 @@ export class Durables {
     if (isLong(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)
     if (this.#isInProgress(firing)) await this.#watches.wait(firing, steadyMs)
     const hasEnded = !this.#isInProgress(firing)
+    this.refuseErased(firing)
     return { hasEnded, entries: hasEnded ? firing.memory!.entries : [] }
+  }
+
+  /** Throws SETTEE_JOB_NOT_FOUND for an erased firing, whose result would otherwise look empty. */
+  refuseErased(firing: Firing): void {
+    if (!isErased(firing)) return
+    const subject = `"${firing.job.name.split('@')[0]}" with id "${firing.key}"`
+    throw jobError(
+      'SETTEE_JOB_NOT_FOUND',
+      `${subject} has ended, and an operator has erased its result`,
+    )
   }
 
   async query(job: string, text: string): Promise<string> {

@@ -1,6 +1,7 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
 import { isSetteeError } from '@settee/kit/internal'
 import { longResults, type LongResult, type SignalContent } from '../core/long-commands.ts'
+import { isErased } from '../core/erase.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { judgeStart } from '../core/long-starts.ts'
@@ -32,6 +33,7 @@ interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 
     /** Throws SETTEE_JOB_NOT_FOUND. */
     find(job: string, id: string): Promise<Firing>
     readHistory(firing: Firing): Promise<History>
+    refuseErased(firing: Firing): void
   }
 }
 
@@ -138,6 +140,7 @@ export class LongHistories {
     const name = callName(job, id)
     if (state.stubs.find(name) !== undefined) return this.#outcomes.wait(name, steadyMs)
     const firing = state.durables.get(name) ?? (await durables.find(job, id))
+    durables.refuseErased(firing)
     return isInProgress(state, firing) ? this.#outcomes.wait(name, steadyMs) : outcomeOf(firing)
   }
 
@@ -149,6 +152,7 @@ export class LongHistories {
       jobError('SETTEE_JOB_CONFLICT', `"${job.name}" with id "${key}" cannot be reopened: ${why}`)
     this.#toContent(signal, true)
     if (!isLong(ended) || ended.memory.isTrimmed) throw refuse('its history is not available')
+    if (isErased(ended)) throw refuse('its data was erased')
     if (ended.memory.isContinued) throw refuse('it has continued as new')
     if (isInProgress(state, ended)) throw refuse('it has not ended')
     this.#admission.requireNewNodes()

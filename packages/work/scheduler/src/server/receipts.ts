@@ -3,6 +3,7 @@
  * enqueue that used its id.
  */
 import { isSetteeError } from '@settee/kit/internal'
+import { isErased } from '../core/erase.ts'
 import { findFiring, toHistoryPayload } from '../core/history.ts'
 import { idOfCall } from '../core/memory.ts'
 import type { State } from '../core/state.ts'
@@ -76,6 +77,7 @@ function compareWithOriginal(
   const original = state.firings.get(id) ?? (job && findFiring(state, job, id))
   if (original === undefined) return 'duplicate'
   if (original.stop === 'cancelled' && original.phase !== 'succeeded') return 'cancelled'
+  if (isErased(original)) return 'duplicate'
   const isOpen = state.firings.has(id)
   const hasSamePayload =
     original.payload === payload || (!isOpen && original.payload === toHistoryPayload(payload))

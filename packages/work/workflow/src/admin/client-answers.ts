@@ -26,6 +26,7 @@ export function answerWorkflowQuery(
     async status(name, id) {
       const firing = await findLatest(instances, name, id)
       if (isOpen(firing)) return progressOf(rowOf(firing))
+      instances.monitor.scheduler.durables.refuseErased(firing)
       if (isTerminated(firing)) return { result: '', isTerminated: true }
       return { result: firing.memory!.result }
     },

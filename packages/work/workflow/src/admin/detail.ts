@@ -2,7 +2,7 @@
 import { messageOf } from '@settee/kit/internal'
 import { hasUnhandledEvents, problemOf, sanitize, type Monitor } from '@settee/saga/internal/family'
 import { isOpen, rowOf, traceIdOf } from '@settee/saga/internal/family-admin'
-import { isOver, type Firing } from '@settee/scheduler/internal/module'
+import { isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { Offer, WorkflowDetail } from '../api.ts'
 import { undoSuffix } from '../core/entries.ts'
 import { History } from '../core/history.ts'
@@ -43,6 +43,7 @@ export async function showWorkflow(
     generation,
     isLatest,
     isComplete: isTrimmed !== true && problem === undefined,
+    ...(isErased(firing) && { isErased: true }),
     parent: parent && relativeOf(parent),
     input: valueOf('input'),
     result: valueOf('result'),

@@ -3,8 +3,15 @@ import { randomUUID } from 'node:crypto'
 import type { ApiCall } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import { splitName, type Instances } from '@settee/saga/internal/family'
-import { findInstance, jobOf, parseJsonOption, rowOf } from '@settee/saga/internal/family-admin'
+import {
+  eraseInstance,
+  findInstance,
+  jobOf,
+  parseJsonOption,
+  rowOf,
+} from '@settee/saga/internal/family-admin'
 import type { ActionResult } from '../api.ts'
+import { workflowError } from '../errors.ts'
 import { encodeInput } from '../values.ts'
 import { cancelWorkflow, dismiss, retry, sendEvent, skip } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
@@ -72,6 +79,12 @@ export function createHandlers(instances: Instances): Handlers {
     terminate({ withoutCleanUp, ...fields }, call) {
       requireConfirmation(withoutCleanUp)
       return act(fields, call, terminate, describeTermination)
+    },
+    async erase({ workflow, id }, { describe }) {
+      const refuse = (message: string): Error => workflowError('SETTEE_WORKFLOW_CONFLICT', message)
+      const isFound = await eraseInstance(instances, workflow, id, refuse)
+      describe({ message: `erased the data of workflow "${workflow}" with id "${id}"` })
+      return { isFound }
     },
     retry({ step, ...fields }, call) {
       const verb = step ? `retried from step "${step}" the` : 'retried'

@@ -4,12 +4,15 @@ import { endings } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { workflowMetrics } from '../metrics.ts'
 import { workflowCodec } from './archive-codec.ts'
+import { remainsOfWorkflow, workflowLayout } from './archive-layout.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 
 export const workflowKind: Kind = {
   name: 'workflow',
   undeliveredPrefix: 'undelivered-workflow:',
   codec: workflowCodec,
+  layout: workflowLayout,
+  remainsOf: remainsOfWorkflow,
   outcomes: [...endings, 'continued', 'unreadable'],
   metrics: workflowMetrics,
   outcomeOf,

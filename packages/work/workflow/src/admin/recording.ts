@@ -44,7 +44,13 @@ export class Recordings {
       (generation ?? one.memory!.generation) === one.memory!.generation
     const firing = await findInstance(this.#instances, workflow, id, isSelected)
     if (firing.memory!.isTrimmed !== true) return firing
-    const query = { name: '', id, limit: 1, acceptsEnded: (one: Firing) => one.id === firing.id }
+    const query = {
+      name: '',
+      id,
+      limit: 1,
+      needsHistory: true,
+      acceptsEnded: (one: Firing) => one.id === firing.id,
+    }
     return (await findEnded(this.#instances, query, [])).items[0] ?? firing
   }
 

@@ -1,7 +1,7 @@
 /** Finds the values in a workflow's history, and formats them for operators. */
 import { writeValue } from '@settee/bolt/internal'
 import { hideSecretsOf } from '@settee/kit/internal'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { isErased, type Firing } from '@settee/scheduler/internal/module'
 import type { ValueView } from '../api.ts'
 import { hasSucceeded } from '../core/operation.ts'
 import { decodeResult } from '../core/summary.ts'
@@ -30,7 +30,7 @@ export function findValue(
   if (source.startsWith('step:')) return findStepValue(recording, name)
   if (source.startsWith('signal:')) return findSignalValue(recording, Number(name))
   if (source === 'status') return fromText(readSummary(summary)?.customStatus)
-  if (source === 'input' && payload !== '' && payload !== '[]')
+  if (source === 'input' && payload !== '' && payload !== '[]' && !isErased(firing))
     return { length: payload.length, decode: () => (decodeValue(payload) as unknown[])[0] }
   if (result === '' || outcomeOf(firing).status === 'unreadable') return undefined
   const { status, value } = decodeResult(result)

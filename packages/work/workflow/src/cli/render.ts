@@ -42,6 +42,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
     detail.waits.map(describeWait).join('\n'),
     detail.status === 'terminated' && 'No clean-up and no compensation has run.',
     !detail.isLatest && 'This id has a later run.',
+    detail.isErased === true && 'An operator has erased the input, the result and the history.',
     !detail.isComplete && 'The history, or its large values, are not available.',
     ...describeWorkers('workflow', detail.workflow, detail),
     renderFields({

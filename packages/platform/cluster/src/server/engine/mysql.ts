@@ -31,12 +31,14 @@ export const mysqlDialect: Dialect = {
     ER_INDEX_CORRUPT: 'damaged',
     ER_TABLE_CORRUPT: 'damaged',
   },
-  // Only MySQL executes the first comment, and only MariaDB the second.
+  // Only MySQL executes the first comment, and only MariaDB the second. `wait_timeout` ends the
+  // transaction of a frozen node, which has locked the head of an archive.
   setUpTables: (
-    _purpose,
+    purpose,
     timeoutMs,
   ) => `SET innodb_lock_wait_timeout = ${Math.ceil(timeoutMs / 1000)}
-    /*!50708 , max_execution_time = ${timeoutMs} */ /*M! , max_statement_time = ${timeoutMs / 1000} */`,
+    /*!50708 , max_execution_time = ${timeoutMs} */ /*M! , max_statement_time = ${timeoutMs / 1000} */
+    ${purpose === 'archive' ? `, wait_timeout = ${Math.ceil(timeoutMs / 1000)}` : ''}`,
   beginSnapshot: [
     'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ',
     'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY',

@@ -66,7 +66,7 @@ export const postgres: Dialect = {
     set_config('lock_timeout', '${timeoutMs}', false),
     set_config('statement_timeout', '${timeoutMs}', false),
     set_config('idle_in_transaction_session_timeout', '${timeoutMs}', false),
-    set_config('plan_cache_mode', '${purpose === 'write' ? 'auto' : 'force_custom_plan'}', false)`,
+    set_config('plan_cache_mode', '${purpose === 'write' || purpose === 'archive' ? 'auto' : 'force_custom_plan'}', false)`,
   beginSnapshot: ['BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'],
   selectEnd: (end, from) =>
     `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,

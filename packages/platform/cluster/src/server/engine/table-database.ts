@@ -9,7 +9,12 @@ import { parseEngineAddress, type EngineAddress } from './address.ts'
 import { EngineConnection, type Dialect } from './connection.ts'
 import { bufferOf, loadDialect } from './sql-engine.ts'
 
-const maxConnections: Readonly<Record<Purpose, number>> = { read: 4, write: 2, search: 2 }
+const maxConnections: Readonly<Record<Purpose, number>> = {
+  read: 4,
+  write: 2,
+  search: 2,
+  archive: 3,
+}
 const idleMs = 60_000
 
 interface Connection {

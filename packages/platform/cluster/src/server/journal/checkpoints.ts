@@ -144,6 +144,10 @@ export class Checkpoints {
       for (const { bytes, ...key } of inlineSnapshots) {
         snapshots.push(await writeSnapshot(engine, { ...key, number, epoch }, bytes))
       }
+      // After a restart, no node can archive the records before the checkpoint any more.
+      await Promise.all(
+        Array.from(streams.values(), async ({ owner }) => owner?.beforeSnapshot?.()),
+      )
       publish(encodeCheckpoint({ number, sum, snapshots, terms }))
       this.#failureCount = 0
       this.failure = undefined

@@ -1,0 +1,190 @@
+/**
+ * Defines the tables and views of one archive.
+ *
+ *     settee_archive        one row for each archive, which every writer locks; see head.ts
+ *     settee_archive_NAME   one row for each record
+ *     settee_archive_part   the pieces of large records; see record-pieces.ts
+ *     settee_archive_note   erasures, and the files that were imported
+ */
+import type { TableDialect as Dialect } from '../../tables/database.ts'
+import { ddlWords, type TableSchema } from '../../tables/tables.ts'
+import type { ArchiveDatabase } from './database.ts'
+import type { TableLayout, ValueType, ViewColumn } from './layout.ts'
+import { maxColumnLength } from './sql-text.ts'
+
+type View = Readonly<Record<string, ViewColumn>>
+
+/** What writers and searches must know of the server. */
+export interface ServerTraits {
+  /** The database has another encoding than UTF-8. */
+  readonly isAscii: boolean
+  /** The maximum size of one value in a statement. */
+  readonly maxValueBytes: number
+}
+
+const maxValueBytes = 8 * 2 ** 20
+const number = 'BIGINT NOT NULL'
+const archiveKey = 'cluster VARCHAR(40) NOT NULL, archive VARCHAR(40) NOT NULL'
+/**
+ * With utf8mb4_bin, a text would equal the same text with trailing spaces. Only MySQL executes the
+ * first comment, and only MariaDB the second.
+ */
+const mysqlOptions = `ENGINE = InnoDB CHARACTER SET utf8mb4
+  /*!80017 COLLATE utf8mb4_0900_bin */ /*M! COLLATE utf8mb4_nopad_bin */`
+
+/** The tables that all archives share. */
+export const sharedSchema: TableSchema = {
+  name: 'archive',
+  version: 1,
+  define(dialect) {
+    const { bytes, options } = ddlWords[dialect]
+    const definitions = Object.entries({
+      settee_archive: 'head TEXT NOT NULL, PRIMARY KEY (cluster, archive)',
+      settee_archive_note: `subject VARCHAR(64) NOT NULL, at_ms ${number}, done_ms ${number},
+        PRIMARY KEY (cluster, archive, subject)`,
+      settee_archive_part: `ord ${number}, item_id ${number}, ended_ms ${number}, part ${number},
+        bytes ${bytes} NOT NULL, PRIMARY KEY (cluster, archive, ord, item_id, ended_ms, part)`,
+    })
+    return Object.fromEntries(
+      definitions.map(([table, columns]) => [
+        table,
+        [`CREATE TABLE ${table} (${archiveKey}, ${columns})${options}`],
+      ]),
+    )
+  },
+}
+
+export function defineRecordSchema(name: string, usualStatus: string): TableSchema {
+  const table = `settee_archive_${name}`
+  return {
+    name: `archive of ${name}`,
+    version: 1,
+    define(dialect) {
+      const create = `CREATE TABLE ${table} (${defineRecordTable(dialect)})`
+      if (dialect === 'mysql') return { [table]: [`${create} ${mysqlOptions}`] }
+      return { [table]: [create, ...definePostgresIndexes(table, usualStatus)] }
+    },
+  }
+}
+
+/** The views have a schema of their own, because records are written even without them. */
+export function defineViewSchema(name: string, views: TableLayout<unknown>['views']): TableSchema {
+  return {
+    name: `views of ${name}`,
+    version: 1,
+    define(dialect) {
+      const select = dialect === 'mysql' ? defineMysqlView : definePostgresView
+      return Object.fromEntries(
+        Object.entries(views).map(([view, columns]) => [
+          view,
+          [`CREATE VIEW ${view} AS ${select(`settee_archive_${name}`, columns)}`],
+        ]),
+      )
+    },
+  }
+}
+
+export async function readServerTraits({ dialect, query }: ArchiveDatabase): Promise<ServerTraits> {
+  if (dialect === 'postgres') {
+    const [row] = await query("SELECT current_setting('server_encoding') AS encoding")
+    return { isAscii: row!['encoding'] !== 'UTF8', maxValueBytes }
+  }
+  const [row] = await query('SELECT @@max_allowed_packet AS packet')
+  return {
+    isAscii: false,
+    maxValueBytes: Math.min(maxValueBytes, Number(row!['packet']) - 2 ** 16),
+  }
+}
+
+function defineRecordTable(dialect: Dialect): string {
+  const isMysql = dialect === 'mysql'
+  const text = isMysql ? `VARCHAR(${maxColumnLength})` : 'TEXT COLLATE "C"'
+  const json = isMysql ? 'LONGTEXT' : 'TEXT'
+  const columns = `ord ${number}, item_id ${number}, started_ms ${number}, ended_ms ${number},
+    ended_at ${isMysql ? 'DATETIME(3)' : 'TIMESTAMPTZ'}
+      GENERATED ALWAYS AS (${toTime(dialect, 'ended_ms')}) STORED,
+    erased_ms BIGINT, size_bytes ${number}, part_count INTEGER NOT NULL,
+    cluster VARCHAR(40) ${isMysql ? '' : 'COLLATE "C"'} NOT NULL, name ${text} NOT NULL,
+    item_key ${text}, application ${text} NOT NULL, status ${text} NOT NULL,
+    detail ${json}, input ${json}, result ${json}, record ${isMysql ? 'LONGBLOB' : 'BYTEA'} NOT NULL,
+    PRIMARY KEY (cluster, ord, item_id, ended_ms)`
+  if (!isMysql) return columns
+  return `${columns}, INDEX by_end (cluster, ended_at), INDEX by_key (item_key),
+    INDEX by_name (cluster, name), INDEX by_status (cluster, status)`
+}
+
+function definePostgresIndexes(table: string, usualStatus: string): string[] {
+  return Object.entries({
+    by_end: '(cluster, ended_at)',
+    by_key: '(item_key, cluster, ord, item_id) WHERE item_key IS NOT NULL',
+    by_name: '(cluster, name, ord, item_id)',
+    by_status: `(cluster, status, ord, item_id) WHERE status <> '${usualStatus}'`,
+  }).map(([index, keys]) => `CREATE INDEX ${table}_${index} ON ${table} ${keys}`)
+}
+
+/** Converts ms since the Unix epoch. In MySQL the result is in UTC, whatever the session's zone. */
+export function toTime(dialect: Dialect, ms: string): string {
+  return dialect === 'mysql'
+    ? `TIMESTAMPADD(MICROSECOND, ${ms} * 1000, CAST('1970-01-01' AS DATETIME(3)))`
+    : `to_timestamp((${ms})::float8 / 1000)`
+}
+
+function selectColumn(dialect: Dialect, column: Extract<ViewColumn, string>): string {
+  const jsonCast = dialect === 'mysql' ? '' : '::jsonb'
+  const expressions: Partial<Record<typeof column, string>> = {
+    order: 'r.ord',
+    id: 'r.item_id',
+    key: 'r.item_key',
+    startedAt: toTime(dialect, 'r.started_ms'),
+    endedAt: 'r.ended_at',
+    erasedAt: toTime(dialect, 'r.erased_ms'),
+    input: `r.input${jsonCast}`,
+    result: `r.result${jsonCast}`,
+  }
+  return expressions[column] ?? `r.${column}`
+}
+
+/** PostgreSQL refuses to write through a view that has more than one source. */
+function definePostgresView(table: string, view: View): string {
+  const convert = (text: string, type: ValueType): string =>
+    type === 'time'
+      ? toTime('postgres', text)
+      : `(${text})::${{ text: 'text', integer: 'bigint' }[type]}`
+  let sources = `${table} r CROSS JOIN LATERAL (SELECT r.detail::jsonb AS detail) d`
+  const columns = Object.entries(view).map(([name, column]) => {
+    if (typeof column === 'string') return `${selectColumn('postgres', column)} AS ${name}`
+    const text = 'fact' in column ? `d.detail -> 0 ->> ${column.fact}` : `c ->> ${column.child}`
+    return `${convert(text, column.type)} AS ${name}`
+  })
+  if (Object.values(view).some((column) => typeof column === 'object' && 'child' in column))
+    sources += ' CROSS JOIN LATERAL jsonb_array_elements(d.detail -> 1) c'
+  return `SELECT r.cluster, ${columns.join(', ')} FROM ${sources}`
+}
+
+/**
+ * MySQL refuses to write through a view with a subquery on its own table. Unlike a view with
+ * ALGORITHM = TEMPTABLE, it still uses the table's indexes.
+ */
+function defineMysqlView(table: string, view: View): string {
+  const children: string[] = []
+  const columns = Object.entries(view).map(([name, column]) => {
+    if (typeof column === 'string') return `${selectColumn('mysql', column)} AS ${name}`
+    const isNumber = column.type === 'integer' || column.type === 'time'
+    let value = `c.${name}`
+    if ('fact' in column) {
+      const json = `JSON_EXTRACT(r.detail, '$[0][${column.fact}]')`
+      value = `IF(JSON_TYPE(${json}) = 'NULL', NULL, JSON_UNQUOTE(${json}))`
+      if (isNumber) value = `CAST(${value} AS SIGNED)`
+    } else {
+      const type = isNumber ? 'BIGINT' : 'LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin'
+      children.push(`${name} ${type} PATH '$[${column.child}]'`)
+    }
+    return `${column.type === 'time' ? toTime('mysql', value) : value} AS ${name}`
+  })
+  const childTable =
+    children.length === 0
+      ? ''
+      : `, JSON_TABLE(r.detail, '$[1][*]' COLUMNS (${children.join(', ')})) c`
+  return `SELECT r.cluster, ${columns.join(', ')} FROM ${table} r ${childTable}
+    WHERE EXISTS (SELECT 1 FROM ${table})`
+}

@@ -1,0 +1,270 @@
+/**
+ * The changes of an archive in SQL tables. Each is one transaction that locks the archive's head
+ * first, and each can be repeated. So any node may make them, also one that has lost the lead.
+ */
+import { hash } from 'node:crypto'
+import type { Erasure } from '../erasure.ts'
+import { createHead, decodeHead, type Head } from './head.ts'
+import type { Query, Row, SqlValue } from './database.ts'
+import { keyOf, placeholders, RecordRows, storedColumns } from './record-rows.ts'
+import type { NewRecord, TableOptions } from './record-rows.ts'
+import { readServerTraits, toTime } from './schema.ts'
+import { toColumnText } from './sql-text.ts'
+
+/** A note has the time of an erasure, and the time up to which that erasure is complete. */
+interface Note {
+  readonly at: number
+  readonly doneAt: number
+}
+
+const isArchive = 'cluster = ? AND archive = ?'
+/** Lists of values are padded to this length, so that one prepared statement serves all. */
+const listLength = 128
+const maxRemovedRows = 2000
+const maxRemovedBytes = 2 ** 26
+const maxErasedRows = 20
+
+/** Creates the archive's head if it has none. The tables must exist. */
+export async function openTableStore<Item>(options: TableOptions<Item>): Promise<TableStore<Item>> {
+  const { database, name } = options
+  const rows = new RecordRows(options, await readServerTraits(database))
+  const key = [database.cluster, name]
+  const [head] = await database.query(`SELECT 1 AS one FROM settee_archive WHERE ${isArchive}`, key)
+  if (head === undefined) {
+    const insert = `INSERT INTO settee_archive (cluster, archive, head) VALUES (?, ?, ?)
+      ${database.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE head = head' : 'ON CONFLICT DO NOTHING'}`
+    await database.transaction((query) => query(insert, [...key, JSON.stringify(createHead())]))
+  }
+  return new TableStore(options, rows)
+}
+
+export class TableStore<Item> {
+  readonly options: TableOptions<Item>
+  readonly rows: RecordRows<Item>
+  /** As it was last read or written. */
+  head: Head = createHead()
+  readonly #key: readonly string[]
+
+  constructor(options: TableOptions<Item>, rows: RecordRows<Item>) {
+    this.options = options
+    this.rows = rows
+    this.#key = [options.database.cluster, options.name]
+  }
+
+  async readHead(): Promise<Head> {
+    return (this.head = await this.#selectHead(this.options.database.query, ''))
+  }
+
+  /** Runs `work` while the head is locked, and stores the changes that it makes to the head. */
+  async change<Result>(work: (query: Query, head: Head) => Promise<Result>): Promise<Result> {
+    const { head, result } = await this.options.database.transaction(async (query) => {
+      const lockedHead = await this.#selectHead(query, 'FOR UPDATE')
+      const before = JSON.stringify(lockedHead)
+      const workResult = await work(query, lockedHead)
+      const after = JSON.stringify(lockedHead)
+      const update = `UPDATE settee_archive SET head = ? WHERE ${isArchive}`
+      if (after !== before) await query(update, [after, ...this.#key])
+      return { head: lockedHead, result: workResult }
+    })
+    this.head = head
+    return result
+  }
+
+  /** Stores those of the records that the table lacks, without the data that was erased. */
+  async add(query: Query, head: Head, items: readonly Item[]): Promise<void> {
+    const { codec, layout } = this.options
+    const records = await this.#applyErasures(
+      query,
+      head,
+      await this.#omitStored(query, head, items),
+    )
+    head.sizeBytes += await this.rows.insert(query, records)
+    head.count += records.length
+    for (const { item } of records) {
+      const [order, endedAt] = [codec.orderOf(item), codec.endedAtOf(item)]
+      const startedAt = codec.startedAtOf(item)
+      head.maxEndedAt = Math.max(head.maxEndedAt, endedAt)
+      head.oldestAt = Math.min(head.oldestAt ?? endedAt, endedAt)
+      head.lead = Math.max(head.lead, order - (layout.orderAt?.(startedAt) ?? startedAt))
+      head.lag = Math.max(head.lag, (layout.orderAt?.(endedAt) ?? endedAt) - order)
+    }
+  }
+
+  /** Removes some of the records that ended before `cutoff`. @returns whether more remain. */
+  removeBefore(cutoff: number): Promise<boolean> {
+    const { dialect, cluster } = this.options.database
+    const { table } = this.rows
+    const time = toTime(dialect, '?')
+    return this.change(async (query, head) => {
+      head.gaps = head.gaps.filter(({ to }) => to >= cutoff)
+      if (head.oldestAt === null || head.oldestAt >= cutoff) return false
+      const select = `SELECT ord, item_id, ended_ms, size_bytes, part_count FROM ${table}
+        WHERE cluster = ? AND ended_at >= ${time}`
+      const oldest = await query(`${select} ORDER BY ended_at LIMIT ${maxRemovedRows}`, [
+        cluster,
+        head.oldestAt,
+      ])
+      const lastAt = findLastToRemove(oldest, cutoff)
+      if (lastAt !== undefined) {
+        // Records of the same millisecond are removed together.
+        const range = [cluster, head.oldestAt, lastAt]
+        const rows = await query(`${select} AND ended_at <= ${time}`, range)
+        for (const row of rows) await this.rows.deleteParts(query, row)
+        const inRange = `cluster = ? AND ended_at >= ${time} AND ended_at <= ${time}`
+        await query(`DELETE FROM ${table} WHERE ${inRange}`, range)
+        head.count -= rows.length
+        for (const row of rows) head.sizeBytes -= Number(row['size_bytes'])
+      }
+      const from = lastAt ?? head.oldestAt
+      const [next] = await query(`${select} ORDER BY ended_at LIMIT 1`, [cluster, from])
+      head.oldestAt = next === undefined ? null : keyOf(next)[2]
+      if (next === undefined) head.count = head.sizeBytes = 0
+      return head.oldestAt !== null && head.oldestAt < cutoff
+    })
+  }
+
+  /** Returns those of the erasures that are not complete. */
+  async findIncomplete(erasures: readonly Erasure[]): Promise<Erasure[]> {
+    const subjects = erasures.map(({ subject }) => subject)
+    const notes = await this.#readNotes(this.options.database.query, subjects)
+    return erasures.filter(({ subject, at }) => (notes.get(subject)?.doneAt ?? -1) < at)
+  }
+
+  /** Erases some records. Its note erases those that are stored later. @returns whether more remain. */
+  erase({ subject, at }: Erasure): Promise<boolean> {
+    const { database, codec } = this.options
+    const place = codec.erasure!.locate(subject)!
+    const toText = (text: string): string => toColumnText(text, this.rows.traits.isAscii)
+    const [condition, values] =
+      'order' in place
+        ? ['ord = ?', [place.order]]
+        : ['item_key = ? AND name = ?', [toText(place.key), toText(place.name)]]
+    return this.change(async (query, head) => {
+      const rows = await query(
+        `SELECT ${storedColumns} FROM ${this.rows.table} WHERE cluster = ? AND ${condition}
+          AND ended_ms <= ? AND erased_ms IS NULL LIMIT ${maxErasedRows}`,
+        [database.cluster, ...values, at],
+      )
+      for (const row of rows) {
+        const stored = await this.rows.read(query, row)
+        await this.rows.delete(query, row)
+        head.sizeBytes -= Number(row['size_bytes'])
+        // What remains of an unreadable record may be users' data, so all of it is deleted.
+        if (typeof stored === 'string') head.count--
+        else {
+          const item = codec.erasure!.erase(stored.item)
+          head.sizeBytes += await this.rows.insert(query, [{ item, erasedAt: at }])
+        }
+      }
+      const isDone = rows.length < maxErasedRows
+      await this.writeNote(query, subject, { at, doneAt: isDone ? at : -1 })
+      head.erasedAt = Math.max(head.erasedAt, at)
+      return !isDone
+    })
+  }
+
+  /** Times only increase. The caller has locked the head. */
+  async writeNote(query: Query, subject: string, { at, doneAt }: Note): Promise<void> {
+    const earlier = (await this.#readNotes(query, [subject])).get(subject)
+    const text =
+      earlier === undefined
+        ? 'INSERT INTO settee_archive_note (at_ms, done_ms, cluster, archive, subject) VALUES (?, ?, ?, ?, ?)'
+        : `UPDATE settee_archive_note SET at_ms = ?, done_ms = ? WHERE ${isArchive} AND subject = ?`
+    const times = [Math.max(at, earlier?.at ?? at), Math.max(doneAt, earlier?.doneAt ?? doneAt)]
+    await query(text, [...times, ...this.#key, digestOf(subject)])
+  }
+
+  async hasNote(subject: string): Promise<boolean> {
+    return (await this.#readNotes(this.options.database.query, [subject])).size > 0
+  }
+
+  async #selectHead(query: Query, lock: string): Promise<Head> {
+    const [row] = await query(
+      `SELECT head FROM settee_archive WHERE ${isArchive} ${lock}`,
+      this.#key,
+    )
+    if (row === undefined) throw new Error('its row in settee_archive is missing')
+    return decodeHead(String(row['head']))
+  }
+
+  /** Only a record that ended no later than a stored one can be stored already. */
+  async #omitStored(query: Query, head: Head, items: readonly Item[]): Promise<readonly Item[]> {
+    const { database, codec } = this.options
+    const doubtful = items.filter((item) => codec.endedAtOf(item) <= head.maxEndedAt)
+    if (doubtful.length === 0) return items
+    const rows = await selectIn(
+      query,
+      `SELECT ord, item_id, ended_ms FROM ${this.rows.table} WHERE cluster = ? AND ord`,
+      [database.cluster],
+      doubtful.map((item) => codec.orderOf(item)),
+    )
+    const stored = new Set(rows.map((row) => keyOf(row).join()))
+    return items.filter((item) => {
+      const endedAt = codec.endedAtOf(item)
+      if (endedAt > head.maxEndedAt) return true
+      return !stored.has(`${codec.orderOf(item)},${codec.idOf(item)},${endedAt}`)
+    })
+  }
+
+  async #applyErasures(
+    query: Query,
+    head: Head,
+    items: readonly Item[],
+  ): Promise<NewRecord<Item>[]> {
+    const { codec } = this.options
+    const { erasure } = codec
+    const doubtful = erasure ? items.filter((item) => codec.endedAtOf(item) <= head.erasedAt) : []
+    const subjects = doubtful.map((item) => erasure!.subjectOf(item))
+    const notes = await this.#readNotes(query, subjects)
+    return items.map((item) => {
+      const note = notes.size === 0 ? undefined : notes.get(erasure!.subjectOf(item))
+      if (note === undefined || codec.endedAtOf(item) > note.at) return { item, erasedAt: null }
+      return { item: erasure!.erase(item), erasedAt: note.at }
+    })
+  }
+
+  async #readNotes(query: Query, subjects: readonly string[]): Promise<Map<string, Note>> {
+    const byDigest = new Map(subjects.map((subject) => [digestOf(subject), subject]))
+    const select = `SELECT subject, at_ms, done_ms FROM settee_archive_note WHERE ${isArchive} AND subject`
+    const rows = await selectIn(query, select, this.#key, [...byDigest.keys()])
+    return new Map(
+      rows.map((row) => [
+        byDigest.get(String(row['subject']))!,
+        { at: Number(row['at_ms']), doneAt: Number(row['done_ms']) },
+      ]),
+    )
+  }
+}
+
+/** JSON keeps lone surrogates apart, which UTF-8 would not. */
+function digestOf(subject: string): string {
+  return hash('sha256', JSON.stringify(subject))
+}
+
+/** Runs `select IN (…)` for all values of `list`. */
+async function selectIn(
+  query: Query,
+  select: string,
+  values: readonly SqlValue[],
+  list: readonly SqlValue[],
+): Promise<Row[]> {
+  const rows: Row[] = []
+  for (let start = 0; start < list.length; start += listLength) {
+    const padded = Array.from({ length: listLength }, (_, i) => list[start + i] ?? list[start]!)
+    const text = `${select} IN (${placeholders(listLength)})`
+    for (const row of await query(text, [...values, ...padded])) rows.push(row)
+  }
+  return rows
+}
+
+/** Returns the end of the last row that one batch removes; undefined if no row is old enough. */
+function findLastToRemove(oldest: readonly Row[], cutoff: number): number | undefined {
+  let lastAt: number | undefined
+  let sizeBytes = 0
+  for (const row of oldest) {
+    if (keyOf(row)[2] >= cutoff || sizeBytes > maxRemovedBytes) break
+    lastAt = keyOf(row)[2]
+    sizeBytes += Number(row['size_bytes'])
+  }
+  return lastAt
+}

@@ -1,0 +1,16 @@
+// covers: tx saga workflow journal cluster
+import { after } from 'node:test'
+import { sharePostgres } from '@settee/databases/shared'
+import pg from 'pg'
+import { testArchiveInDatabase } from './support/archive-database.ts'
+
+const server = await sharePostgres()
+const client = new pg.Client({ connectionString: server.url })
+await client.connect()
+after(() => client.end().then(() => server.stop()))
+
+testArchiveInDatabase({
+  url: server.url,
+  isPostgres: true,
+  sql: async (text) => (await client.query({ text, rowMode: 'array' })).rows,
+})

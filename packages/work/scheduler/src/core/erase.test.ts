@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ByteReader, ByteWriter } from '@settee/wire/internal'
+import { eraseRecord, liveErased } from '../../test/support/core/erased.ts'
+import { applyRecord } from './apply.ts'
+import { isErased } from './erase.ts'
+import { historyOf } from './history.ts'
+import { readSnapshot, writeSnapshot } from './snapshot.ts'
+import { State } from './state.ts'
+
+it('a snapshot has the erased firing, and the erasure for the archives', () => {
+  const writer = new ByteWriter()
+  writeSnapshot(writer, liveErased().state)
+  const state = new State(4)
+  readSnapshot(new ByteReader(Buffer.from(writer.bytes())), state)
+  const firing = state.durables.get('workflow:w@/b')!
+  const { entries, signals, result } = firing.memory!
+  assert.deepEqual([isErased(firing), entries, signals.length, result], [true, ['e'], 1, 'r'])
+  assert.deepEqual(historyOf(state, firing.job), [firing])
+  assert.deepEqual([...state.long!.erasures], [['workflow:w@/b', 1000]])
+})
+
+it('an open firing, or another than the expected one, is not erased', () => {
+  const { state } = liveErased()
+  const open = state.durables.get('workflow:w@/a')!
+  for (const id of [open.id, 0])
+    assert.deepEqual(applyRecord(state, eraseRecord('workflow:w@/a', id)), [0])
+  assert.deepEqual([isErased(open), state.long!.erasures.size], [false, 1])
+})

@@ -1,0 +1,83 @@
+/** An ended workflow as a row of the archive's table, the SQL view of those rows, and its erased form. */
+import type { TableLayout } from '@settee/boot/internal/archive'
+import { describeFiring, erasedText, firingColumns } from '@settee/saga/internal/family'
+import { formatForView, sizeOfFiring, splitName } from '@settee/saga/internal/family'
+import type { Firing, Remains } from '@settee/scheduler/internal/module'
+import { decodeResult, encodeResult, type Summary, type WorkflowResult } from '../core/summary.ts'
+import { decodeValue } from '../values.ts'
+import { wholeWorkflowCodec } from './archive-codec.ts'
+import { outcomeOf, readSummary } from './outcome.ts'
+
+/** The names and meanings of the view's columns are documented, and must not change. */
+export const workflowLayout: TableLayout<Firing> = {
+  usualStatus: 'succeeded',
+  views: {
+    settee_workflows: {
+      ...firingColumns,
+      generation: { fact: 3, type: 'integer' },
+      step_count: { fact: 4, type: 'integer' },
+      parent_name: { fact: 5, type: 'text' },
+      parent_id: { fact: 6, type: 'text' },
+    },
+  },
+  rowOf(firing) {
+    const { generation = 0, summary, parent } = firing.memory!
+    const outcome = outcomeOf(firing)
+    const row = describeFiring(firing, outcome)
+    const stepCount = readSummary(summary)?.stepCount
+    const parentName = parent ? splitName({ name: parent.job }).name : null
+    const value = outcome.status === 'succeeded' ? readResult(firing)?.value : undefined
+    return {
+      ...row,
+      facts: [
+        ...row.facts,
+        generation,
+        Number.isSafeInteger(stepCount) ? stepCount! : null,
+        parentName,
+        parent?.id ?? null,
+      ],
+      children: [],
+      input: formatForView(() => (decodeValue(firing.payload) as unknown[])[0]),
+      result: formatForView(() => decodeValue(value)),
+    }
+  },
+  sizeOf: sizeOfFiring,
+  write: (firing, writer) => wholeWorkflowCodec.write(firing, writer),
+  abridge(firing) {
+    const result = readResult(firing)
+    const withoutValue = result === undefined ? '' : encodeResult({ ...result, value: undefined })
+    const memory = {
+      ...firing.memory!,
+      entries: [],
+      signals: [],
+      result: withoutValue,
+      isTrimmed: true,
+    }
+    return { ...firing, payload: '', memory }
+  },
+}
+
+/** Keeps the status and the number of steps. The whole history is erased. */
+export function remainsOfWorkflow(firing: Firing): Remains {
+  const { status = 'running', stepCount = 0 } = readSummary(firing.memory!.summary) ?? {}
+  const summary: Summary = { status, stepCount, open: [], awaitedEvents: [], seen: 0 }
+  const result = readResult(firing)
+  return {
+    entries: [],
+    signals: [],
+    summary: JSON.stringify(summary),
+    result:
+      result === undefined
+        ? ''
+        : encodeResult({ status: result.status, reason: result.reason && erasedText }),
+  }
+}
+
+/** Returns undefined if the workflow has no result, or if it is unreadable. */
+function readResult({ memory }: Firing): WorkflowResult | undefined {
+  try {
+    return memory!.result ? decodeResult(memory!.result) : undefined
+  } catch {
+    return undefined
+  }
+}
