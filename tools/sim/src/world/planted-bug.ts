@@ -54,30 +54,62 @@ export async function importWith(
   return modules
 }
 
+type Mutants = Readonly<
+  Record<string, readonly [file: string, from: string, to: string, ...unknown[]]>
+>
+
 /**
  * Loads `simulateSeed` of `sim/OF/simulate.ts` in the package OF.
  * @param mutants by name; each file is relative to that package's `src`, without the extension.
  * @param name the mutant to apply; undefined for the unchanged code.
  */
-export async function importSimulation(
+export function importSimulation(
   of: string,
-  mutants: Readonly<
-    Record<string, readonly [file: string, from: string, to: string, ...unknown[]]>
-  >,
+  mutants: Mutants,
   name: string | undefined,
 ): Promise<SimulateSeed> {
-  const [home] = globSync(`packages/*/${of}`, { cwd: new URL(root) })
-  const folder = `${home!.replaceAll(sep, '/')}/`
+  const folder = folderOf(of)
+  const url = `${root}${folder}sim/${of}/simulate.ts`
+  return importMutant(url, [folder], mutants, name, (file) => `${folder}src/${file}.ts`)
+}
+
+/**
+ * Like {@link importSimulation}, for the module `url` and for bugs in any of `packages`.
+ * @param mutants each file starts with its package, as in `saga/src/core/events`.
+ */
+export function importAcrossPackages(
+  url: string,
+  packages: readonly string[],
+  mutants: Mutants,
+  name: string | undefined,
+): Promise<SimulateSeed> {
+  const pathOf = (file: string): string =>
+    `${file.replace(/^(\w+)\//, (_, of: string) => folderOf(of))}.ts`
+  return importMutant(url, packages.map(folderOf), mutants, name, pathOf)
+}
+
+async function importMutant(
+  url: string,
+  folders: readonly string[],
+  mutants: Mutants,
+  name: string | undefined,
+  pathOf: (file: string) => string,
+): Promise<SimulateSeed> {
   let bug: PlantedBug | undefined
   if (name !== undefined) {
     if (!Object.hasOwn(mutants, name)) {
       throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
     }
     const [file, from, to] = mutants[name]!
-    bug = { name, patches: [{ path: `${folder}src/${file}.ts`, from, to }], folders: [folder] }
+    bug = { name, patches: [{ path: pathOf(file), from, to }], folders }
   }
-  const [module] = await importWith(bug, [`${root}${folder}sim/${of}/simulate.ts`])
+  const [module] = await importWith(bug, [url])
   return (module as { simulateSeed: SimulateSeed }).simulateSeed
+}
+
+function folderOf(of: string): string {
+  const [home] = globSync(`packages/*/${of}`, { cwd: new URL(root) })
+  return `${home!.replaceAll(sep, '/')}/`
 }
 
 function hook(): void {

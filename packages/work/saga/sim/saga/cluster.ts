@@ -20,7 +20,6 @@ import { drawFailure, drawRefusal } from '../../test/support/step-errors.ts'
 
 /** Clocks are read in whole ms. */
 const roundingMs = 5
-const options = JSON.stringify({ maxAttempts: 20, backoff: { maxMs: 2000 } })
 
 export class TestCluster {
   readonly machine: Machine
@@ -63,20 +62,7 @@ export class TestCluster {
         this.#workOn(link.clock, hasBarrier),
         hasRenamedSteps,
       )
-      worker.add(
-        { name: saga.job, concurrency: 4, options, payload: '' },
-        { name: saga.job },
-        (run) => {
-          const attempt = this.machine.auditor.attempts.onBegun(run)
-          // Whatever its steps do, a run fails only when it is stopped.
-          attempt.truth = 'succeeded'
-          run.signal.addEventListener('abort', () => {
-            attempt.truth =
-              (run.signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'
-          })
-          return runner(run)
-        },
-      )
+      process.addDurable(saga.job, runner)
     }
     world.spawn(worker.start())
     return process

@@ -1,5 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importWith, type SimulateSeed } from '@settee/sim/planted-bug'
+import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
@@ -12,13 +12,11 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
 }
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
-export async function loadSimulation(name?: string): Promise<SimulateSeed> {
-  if (name !== undefined && !Object.hasOwn(mutants, name))
-    throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
-  const [file, from = '', to = ''] = mutants[name ?? ''] ?? []
-  const patches = [{ path: `packages/work/${file}.ts`, from, to }]
-  const folders = ['packages/work/saga/', 'packages/work/scheduler/']
-  const bug = name === undefined ? undefined : { name, patches, folders }
-  const [module] = await importWith(bug, [import.meta.resolve('./simulate.ts')])
-  return (module as { simulateSeed: SimulateSeed }).simulateSeed
+export function loadSimulation(name?: string): Promise<SimulateSeed> {
+  return importAcrossPackages(
+    import.meta.resolve('./simulate.ts'),
+    ['saga', 'scheduler'],
+    mutants,
+    name,
+  )
 }

@@ -43,6 +43,8 @@ export class Auditor {
   readonly calls = new Map<string, { readonly call: Call; isRefused: boolean; hasFired: boolean }>()
   /** An attempt has added to the memory of a durable firing. */
   onSaved: ((firing: Firing, token: number) => void) | undefined
+  /** Called after each command. */
+  onApplied: ((command: AnyCommand) => void) | undefined
   readonly #world: World
   readonly #long: LongModel
   readonly #entries = new Map<Firing, Entry>()
@@ -71,7 +73,10 @@ export class Auditor {
   read({ at, steadyMs, commands }: JournalRecord, atMs: number): void {
     this.#atMs = atMs
     applyRecord(this.state, { at, steadyMs, commands: [] })
-    for (const command of commands) this.#apply(command as AnyCommand)
+    for (const command of commands as readonly AnyCommand[]) {
+      this.#apply(command)
+      this.onApplied?.(command)
+    }
   }
 
   checkGiven(handled: Handled<unknown>): void {

@@ -33,6 +33,12 @@ export interface Incarnation {
   readonly end: PromiseWithResolvers<void>
 }
 
+export interface MachineOptions {
+  readonly limits?: Partial<SchedulerLimits>
+  /** After how many bytes of records a snapshot may be due. */
+  readonly snapshotSizes?: readonly number[]
+}
+
 const diskErrors = ['EIO', 'ENOSPC'].map((code) => Object.assign(new Error(code), { code }))
 
 export class Machine {
@@ -45,12 +51,14 @@ export class Machine {
   readonly #world: World
   readonly #files: SimulatedFiles
   readonly #limits: SchedulerLimits
+  readonly #snapshotSizes: readonly number[]
   /** When each record was written, by its index. */
   readonly #writtenMs: number[] = []
   #auditedIndex = 0
   #fullUntilMs = 0
 
-  constructor(world: World) {
+  /** @param options replace the small sizes that the seed would choose. */
+  constructor(world: World, options: MachineOptions = {}) {
     const { chance, queue, night } = world
     this.#world = world
     this.auditor = new Auditor(world)
@@ -60,7 +68,9 @@ export class Machine {
       maxOpen: chance.pick([12, 40, 1000]),
       maxOpenBytes: chance.pick([150, 100_000, 100_000]),
       rememberedCalls,
+      ...options.limits,
     }
+    this.#snapshotSizes = options.snapshotSizes ?? [2000, 6000]
     this.process = new SimulatedProcess('scheduler', queue)
     const { clock } = this.process
     this.process.jumpWall(night.at - chance.integer(2000, 15_000) - clock.now())
@@ -166,7 +176,7 @@ export class Machine {
       ...ports,
       journal,
       machine: { ...machine, apply },
-      snapshotEveryBytes: chance.pick([2000, 6000]),
+      snapshotEveryBytes: chance.pick(this.#snapshotSizes),
       maxPending: chance.pick([4, 1000, 1000]),
       verifyCodec: true,
       onFailed: (error) => this.#fail(error),

@@ -1,5 +1,6 @@
 /** A process with the real worker, and the faults that are injected into it. */
-import { openGuard, silentMeter, silentTracer } from '@settee/kit'
+import { openGuard, silentMeter, silentTracer, type SetteeError } from '@settee/kit'
+import type { Run } from '../../src/client/run.ts'
 import { Worker, type WorkerContext } from '../../src/client/worker.ts'
 import type { Machine } from './machine.ts'
 import { SimulatedLink } from './simulated-link.ts'
@@ -12,15 +13,19 @@ export const hosts = [
   { zone: 'east', labels: { disk: 'tape' } },
 ]
 
+const durableOptions = JSON.stringify({ maxAttempts: 20, backoff: { maxMs: 2000 } })
+
 export class WorkerProcess {
   readonly link: SimulatedLink
   readonly worker: Worker
   readonly #world: World
+  readonly #machine: Machine
 
   constructor(world: World, machine: Machine, host: number) {
     const { chance, log } = world
     world.count('workers')
     this.#world = world
+    this.#machine = machine
     this.link = new SimulatedLink(world, machine, `worker-${world.counts['workers']}`)
     const identity = { name: 'bank', ...hosts[host] } as unknown as WorkerContext['identity']
     const ports = {
@@ -31,6 +36,23 @@ export class WorkerProcess {
       meter: silentMeter,
     }
     this.worker = new Worker({ identity, log, ...ports }, this.link, chance.pick([1, 2, 5]))
+  }
+
+  /** Adds the job of a saga or workflow. Whatever its steps do, a run fails only when it is stopped. */
+  addDurable(name: string, runner: (run: Run<unknown>) => Promise<void>): void {
+    this.worker.add(
+      { name, concurrency: 4, options: durableOptions, payload: '' },
+      { name },
+      (run) => {
+        const attempt = this.#machine.auditor.attempts.onBegun(run)
+        attempt.truth = 'succeeded'
+        run.signal.addEventListener('abort', () => {
+          attempt.truth =
+            (run.signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'
+        })
+        return runner(run)
+      },
+    )
   }
 
   async stop(): Promise<void> {

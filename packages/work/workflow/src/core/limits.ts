@@ -8,6 +8,8 @@ export interface Limits {
   readonly maxLength: number
   /** Further steps wait for their turn. */
   readonly maxRunningSteps: number
+  /** A worker does not keep a shorter history while it waits, because a replay is cheaper. */
+  readonly minCachedEntries: number
 }
 
 export const defaultLimits: Limits = {
@@ -15,4 +17,5 @@ export const defaultLimits: Limits = {
   reservedOperations: 1000,
   maxLength: 80 * 2 ** 20,
   maxRunningSteps: 100,
+  minCachedEntries: 40,
 }

@@ -35,7 +35,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
   const code = hash53(release + String(workflow.run))
   const limits = { ...defaultLimits, ...runnerOptions.limits }
   const options = { ...runnerOptions, code, limits, replaysEveryStep }
-  const cache = new InstanceCache()
+  const cache = new InstanceCache(limits.minCachedEntries)
   const startedMs = clock.monotonic()
   let startedAt: number | undefined
   return async (attempt) => {

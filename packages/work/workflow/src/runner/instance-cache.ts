@@ -5,17 +5,21 @@ import type { Instance } from './instance.ts'
 const maxInstances = 500
 /** In characters of entries and signals. The newest instance is kept whatever its size. */
 const maxTotalLength = 2 ** 25
-/** A shorter history is cheaper to replay than to keep. */
-const minEntries = 40
 
 export class InstanceCache {
   /** By the id of the firing, the least recently used first. */
   readonly #instances = new Map<number, Instance>()
+  readonly #minEntries: number
   #totalLength = 0
+
+  constructor(minEntries: number) {
+    this.#minEntries = minEntries
+  }
 
   put(firingId: number, instance: Instance): void {
     const { entryCount, finish } = instance.history
-    if (entryCount < minEntries || finish !== undefined || instance.fault !== undefined) return
+    if (entryCount < this.#minEntries || finish !== undefined || instance.fault !== undefined)
+      return
     this.#take(firingId)
     for (const oldest of this.#instances.keys()) {
       const hasRoom = this.#totalLength + lengthOf(instance) <= maxTotalLength

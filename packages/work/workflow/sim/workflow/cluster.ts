@@ -1,0 +1,195 @@
+/**
+ * A simulated cluster that runs workflows. The scheduler's own invariants are checked here too.
+ *
+ *     starts, events, operator ─► Machine ◄─► workers ─► runner ─► Interpreter ─► Services
+ *                                    └ Recorder ─► Model ◄─ lines and calls ─┘
+ */
+import { silentTracer, type Clock } from '@settee/kit'
+import { HandledRun } from '@settee/scheduler/internal/durable'
+import {
+  hosts,
+  Machine,
+  WorkerProcess,
+  type World,
+} from '../../../scheduler/test/support/simulation.ts'
+import { defineWorkflow } from '../../src/client/define.ts'
+import type { Workflow } from '../../src/client/workflow-types.ts'
+import { jobNameOf } from '../../src/job.ts'
+import { checkHistory, createRunner } from '../../src/runner/index.ts'
+import { labelOf, type Input, type Line, type Run } from './facts.ts'
+import { Interpreter, type Environment, type Release } from './interpreter.ts'
+import { Model } from './model.ts'
+import type { Program } from './program.ts'
+import { Recorder } from './recorder.ts'
+import { Services } from './services.ts'
+
+export const firstRelease: Release = {
+  hasPatch: false,
+  version: 1,
+  hasBug: false,
+  breakages: new Map(),
+}
+/** Clocks are read in whole ms. */
+const roundingMs = 5
+
+export class TestCluster {
+  readonly machine: Machine
+  readonly recorder: Recorder
+  readonly services: Services
+  /** By host. */
+  readonly processes: WorkerProcess[]
+  /** The release that newly started processes run. */
+  release: Release
+  /** Called after each command that has become durable. */
+  onWrite: ((kind: string) => void) | undefined
+  hasDeployed = false
+  /** The runs that a release which is still deployed does not fit. */
+  readonly brokenRuns = new Set<Run>()
+  readonly #world: World
+  readonly #programs: readonly Program[]
+  /** The release that got each attempt, by fencing token. */
+  readonly #releases = new Map<number, Release>()
+
+  constructor(world: World, programs: readonly Program[], release: Release) {
+    this.#world = world
+    this.#programs = programs
+    this.release = release
+    this.machine = new Machine(world, {
+      limits: { maxOpen: world.chance.pick([16, 1000, 1000, 1000]), maxOpenBytes: 100_000 },
+      snapshotSizes: [10_000, 30_000],
+    })
+    const { auditor, process } = this.machine
+    this.recorder = new Recorder(world, auditor.state)
+    this.services = new Services(world, this.recorder, process.clock)
+    auditor.onApplied = ({ kind }) => {
+      this.recorder.update()
+      this.onWrite?.(kind)
+    }
+    this.recorder.onEntries = (run, token) => {
+      const isMisfit = this.#releases.get(token)!.breakages.has(run)
+      world.check(
+        !isMisfit,
+        'code that does not fit the history stores nothing',
+        run.instance.label,
+      )
+    }
+    this.processes = hosts.map((_, host) => this.launch(host))
+  }
+
+  readonly launch = (host: number): WorkerProcess => {
+    const world = this.#world
+    const { release } = this
+    const process = new WorkerProcess(world, this.machine, host)
+    const { link, worker } = process
+    const ports = {
+      clock: link.clock,
+      random: world.chance.random,
+      tracer: silentTracer,
+      log: world.log,
+    }
+    const limits = {
+      maxRunningSteps: world.chance.pick([1, 8, 8]),
+      minCachedEntries: world.chance.pick([1, 40]),
+    }
+    for (const workflow of this.#define(release, link.clock)) {
+      if (Number(workflow.version) > release.version) continue
+      const isDraining = (): boolean => worker.isDraining
+      const runAttempt = createRunner({
+        ...ports,
+        workflow,
+        uses: undefined,
+        link,
+        isDraining,
+        limits,
+      })
+      process.addDurable(jobNameOf(workflow), (run) => {
+        this.#releases.set(run.fencingToken, release)
+        return runAttempt(HandledRun.attemptOf(run))
+      })
+    }
+    world.spawn(worker.start())
+    return process
+  }
+
+  replace(host: number): void {
+    this.#world.spawn(this.processes[host]!.stop())
+    this.processes[host] = this.launch(host)
+  }
+
+  kill(host: number): void {
+    this.#world.spawn(this.processes[host]!.link.close())
+    this.processes[host] = this.launch(host)
+  }
+
+  /** Compares all workflows with the model. Call it when they have ended. */
+  async check(): Promise<void> {
+    const { instances } = this.recorder
+    const ports = { instances, replay: this.#replay, slackMs: this.machine.jumpedMs + roundingMs }
+    for (const instance of instances.values()) {
+      const check = (holds: boolean, invariant: string, detail = ''): void => {
+        if (!holds) this.#world.trace.add(instance.label, `${invariant}: ${detail}`)
+        this.#world.check(holds, invariant, instance.label)
+      }
+      await new Model(instance, { ...ports, check }).check()
+    }
+  }
+
+  readonly #replay = async (run: Run, entryCount: number): Promise<readonly Line[]> => {
+    const {
+      instance: { id },
+      input: { generation },
+      job,
+      payload,
+      signals,
+    } = run
+    let lines: readonly Line[] = []
+    const workflow = this.#define(this.release, undefined, (one) => (lines = one.lines)).find(
+      (one) => jobNameOf(one) === job,
+    )!
+    // The engine does not run the function of a workflow that has ended.
+    const entries = run.entries.slice(0, entryCount)
+    const last = entries.findLastIndex((text) => /^\{"is":"(close|rewind)"/.test(text))
+    if (entries[last]?.startsWith('{"is":"close"')) entries.length = last
+    const problem = await checkHistory(workflow, { id, generation, payload, entries, signals })
+    if (problem !== undefined) this.#world.trace.add(run.instance.label, JSON.stringify(problem))
+    this.#world.check(
+      problem === undefined,
+      'a history fits the code that wrote it',
+      run.instance.label,
+    )
+    return lines
+  }
+
+  /** @param clock undefined if no step may run. */
+  #define(
+    release: Release,
+    clock: Clock | undefined,
+    onExecute?: (one: Interpreter) => void,
+  ): Workflow<Input>[] {
+    const environment: Environment = {
+      release,
+      serverClock: this.machine.process.clock,
+      workflowOf: (name) => workflows.find((one) => one.name === name)!,
+      call: (site) => {
+        this.#world.check(clock !== undefined, 'a check of a history runs no step', site.step.id)
+        return this.services.call(site, clock!)
+      },
+    }
+    const workflows = this.#programs.map((program) =>
+      defineWorkflow(
+        program.name,
+        (flow, input: Input) => {
+          const run = this.recorder.instances.get(labelOf(program.name, flow.id))!.runs[
+            input.generation
+          ]!
+          const interpreter = new Interpreter(flow, run, environment)
+          this.#world.count('executions')
+          onExecute?.(interpreter)
+          return interpreter.execute(program, input)
+        },
+        { version: program.version },
+      ),
+    )
+    return workflows
+  }
+}

@@ -1,0 +1,33 @@
+/** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
+import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
+
+// prettier-ignore
+export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+  'called-before-saved': ['workflow/src/runner/run', '      await this.#save()\n      for (const call of instance.calls.splice(0)) void this.#calls.run(call)', 'for (const call of instance.calls.splice(0)) void this.#calls.run(call)\nawait this.#save()'],
+  'recorded-step-runs-again': ['workflow/src/core/steps', 'else if (hasSucceeded(outcome)) this.#end', 'else if (hasSucceeded(outcome) && operation.attempts.length === 2) this.#ready.set(key, operation)\nelse if (hasSucceeded(outcome)) this.#end'],
+  'lost-attempt-had-no-effect': ['workflow/src/core/steps', "{ status: 'unknown', error: lostAttemptMessage, retryMs: 0 }", "{ status: 'failed', error: 'the process ended' }"],
+  'error-before-compensation': ['workflow/src/core/steps', 'else if (!this.needsCompensation(operation)) this.#end', 'else if (true) this.#end'],
+  'compensates-in-order': ['workflow/src/core/decider', 'one.entryIndex - other.entryIndex', 'other.entryIndex - one.entryIndex'],
+  'cancel-passes-pivot': ['workflow/src/core/actions', 'if (!isDenied) return', 'if (false) return'],
+  'children-not-cancelled': ['workflow/src/core/history', "if (kind === 'sleep' || kind === 'wait') this.open", "if (kind !== 'step') this.open"],
+  'race-loser-takes-event': ['workflow/src/core/mailbox', ' && !this.#host.isDormant(wait)', ''],
+  'timer-overtakes-event': ['workflow/src/core/decider', ' && this.wakeAt < (signalAt ?? Infinity)', ''],
+  'timer-fires-early': ['workflow/src/core/decider', 'this.wakeAt <= confirmedAt &&', 'this.wakeAt <= confirmedAt + 300 &&'],
+  'retry-keeps-undone-key': ['workflow/src/core/operation', 'return isUndone ? round + 1 : round', 'return round'],
+  'retry-loses-events': ['workflow/src/core/history', 'this.processed.delete(operation.end.signal)', '{}'],
+  'generations-share-keys': ['workflow/src/runner/step-calls', '/${generation}/`', '/0/`'],
+  'misfit-continues': ['workflow/src/runner/replay', 'else if (requests.size > 0 && begins.at(-1)!.hasNext !== true) this.#setMismatch(undefined)', ''],
+  'patch-applies-in-replay': ['workflow/src/runner/flow', 'execution.patches.set(name, !execution.isReplaying)', 'execution.patches.set(name, true)'],
+  'cache-trusts-lost-entries': ['workflow/src/runner/instance-cache', 'if (expected.some((text, i) => text !== tail.entries[i])) return undefined', 'if (tail.entries.length < expected.length) return undefined'],
+  'cancellation-not-reported': ['workflow/src/core/decider', "if (cancellation !== undefined) return 'cancelled'", ''],
+  'continue-drops-events': ['scheduler/src/core/long-append', 'carried.concat(signalsFrom(memory, carryFrom))', '[...carried]'],
+  'effects-apply-again': ['scheduler/src/core/long-append', '  storeProgress(state, firing, content)\n', '  else for (const one of effects) applyEffect(state, firing, { ...one, signalId: String(state.at) }, content.limits)\n  storeProgress(state, firing, content)\n'],
+  'generation-forgets-parent': ['scheduler/src/core/long-append', '    parent,\n    replyTag,\n', '    parent,\n'],
+  'generation-forgets-signal-ids': ['scheduler/src/core/long-append', 'signalIds.slice(-keptSignalIds) : signalIds,', 'signalIds.slice(-keptSignalIds) : [],'],
+}
+
+/** @param name the bug to plant; undefined loads the unchanged code. */
+export function loadSimulation(name?: string): Promise<SimulateSeed> {
+  const packages = ['workflow', 'saga', 'scheduler']
+  return importAcrossPackages(import.meta.resolve('./simulate.ts'), packages, mutants, name)
+}

@@ -1,0 +1,121 @@
+/** Copies the facts about each workflow from the scheduler's durable state, after each command. */
+import { callName, isOver, isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import type { Machine, World } from '../../../scheduler/test/support/simulation.ts'
+import { readEntry } from '../../src/core/entries.ts'
+import { decodeResult, type Problem } from '../../src/core/summary.ts'
+import { decodeValue, readSignal } from '../../src/values.ts'
+import { Instance, labelOf, Run, type Input } from './facts.ts'
+
+type State = Machine['auditor']['state']
+
+export class Recorder {
+  /** By label. */
+  readonly instances = new Map<string, Instance>()
+  /** The fencing token that stored each result of a step or compensation. */
+  readonly storedResults = new Map<string, number>()
+  /** Called when a run has stored entries. */
+  onEntries: ((run: Run, token: number) => void) | undefined
+  readonly #world: World
+  readonly #state: State
+  /** The firings whose work has not ended, by id. */
+  readonly #open = new Map<number, { firing: Firing; readonly run: Run }>()
+  #lastFiringId = 0
+
+  constructor(world: World, state: State) {
+    this.#world = world
+    this.#state = state
+  }
+
+  /** The firing of the workflow's newest run, unless it is evicted. */
+  firingOf({ id, last }: Instance): Firing | undefined {
+    return this.#state.durables.get(callName(last.job, id))
+  }
+
+  update(): void {
+    const state = this.#state
+    for (const [id, open] of this.#open) {
+      open.firing = state.firings.get(id) ?? open.firing
+      this.#copy(open.firing, open.run)
+    }
+    while (this.#lastFiringId < state.lastFiringId) {
+      const firing = state.firings.get(++this.#lastFiringId)!
+      const run = this.#findOrAddRun(firing)
+      this.#open.set(firing.id, { firing, run })
+      this.#copy(firing, run)
+    }
+  }
+
+  #findOrAddRun({ key, job, payload, memory }: Firing): Run {
+    const world = this.#world
+    const instance = this.instances.get(labelOf(job.name, key)) ?? new Instance(job.name, key)
+    this.instances.set(instance.label, instance)
+    const reopened = instance.runs[memory!.generation!]
+    if (reopened !== undefined) return Object.assign(reopened, { status: 'running', reported: [] })
+    const [input] = decodeValue(payload) as [Input]
+    const isNext = input.generation === instance.runs.length
+    world.check(isNext, 'each generation starts once', instance.label)
+    const run = new Run(instance, job.name, payload, input)
+    // The signals that a generation inherits were accepted earlier.
+    if (input.generation > 0) run.signals.push(...memory!.signals)
+    instance.runs.push(run)
+    world.count(
+      input.origin === '' || input.generation > 0 ? 'runs of roots and generations' : 'children',
+    )
+    return run
+  }
+
+  #copy(firing: Firing, run: Run): void {
+    const { entries, signals, summary } = firing.memory!
+    run.summary = summary!
+    if (entries.length > run.entries.length) {
+      const { token } = firing.runs[0]!.attempts.at(-1)!
+      for (const text of entries.slice(run.entries.length)) this.#addEntry(run, text, token)
+      this.onEntries?.(run, token)
+    }
+    while (run.signals.length < signals.length) this.#addSignal(run, signals[run.signals.length]!)
+    if (firing.phase === 'succeeded' || firing.phase === 'cancelled' || isOver(firing))
+      this.#end(firing, run)
+  }
+
+  #addEntry(run: Run, text: string, token: number): void {
+    const entry = readEntry(text)
+    const index = run.entries.push(text) - 1
+    this.#world.trace.add(run.instance.label, `token ${token} stores ${text.replace('\n', ' ')}`)
+    for (const [result] of text.matchAll(/result-\d+/g))
+      if (!this.storedResults.has(result)) this.storedResults.set(result, token)
+    if (entry.is === 'end' && entry.signal !== undefined) run.consumedCount++
+    if (entry.is === 'cancel') run.cancelMs = this.#world.nowMs
+    if (entry.is !== 'rewind') return
+    run.rewinds.push({ key: entry.key, index, token })
+    run.cancelMs = Infinity
+    this.#world.count('retries from a step')
+  }
+
+  #addSignal(run: Run, stored: Run['signals'][number]): void {
+    const { instance } = run
+    const { at, event, value, order } = readSignal(stored)
+    run.signals.push(stored)
+    this.#world.trace.add(instance.label, `at ${at} it gets ${stored.text.replace('\n', ' ')}`)
+    if (event !== undefined) instance.events.push({ name: event, value: value as string, at })
+    if (order === 'cancel')
+      instance.cancelToken = Math.min(instance.cancelToken, this.#state.leases.lastToken)
+  }
+
+  #end(firing: Firing, run: Run): void {
+    const { isContinued, result, trouble } = firing.memory!
+    this.#open.delete(firing.id)
+    run.endMs = this.#world.nowMs
+    run.endAt = this.#state.at
+    if (isContinued) run.status = 'continued'
+    else if (isTerminated(firing)) run.status = 'terminated'
+    else {
+      const { status, value } = decodeResult(result!)
+      run.status = status
+      run.result = status === 'succeeded' ? decodeValue(value) : undefined
+      const indexes = isOver(firing) ? (JSON.parse(trouble) as Problem).events! : []
+      run.reported = indexes.map((index) => readSignal(run.signals[index]!).value as string)
+    }
+    this.#world.trace.add(run.instance.label, `it ends as ${run.status}`)
+    this.#world.count(`runs ${run.status}`)
+  }
+}
