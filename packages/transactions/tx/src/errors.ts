@@ -110,6 +110,11 @@ export const txErrors = {
     retryable: false,
     summary: 'The work arrived after its cancel, or a confirm arrived without its try.',
   },
+  SETTEE_TX_BARRIER_NO_RESULT: {
+    retryable: false,
+    summary:
+      'A barrier has a record of the work, but not the result that a repeated step asks for.',
+  },
   SETTEE_TX_BARRIER_TORN: {
     retryable: false,
     summary: 'A Redis script failed after it had written; an operator must revert its writes.',

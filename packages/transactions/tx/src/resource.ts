@@ -2,7 +2,12 @@
  * For packages that put a resource under global transactions, as `@settee/at` does with databases.
  */
 export type { ChangedRow, ChangedRows, DirtyRow, DirtyRows, RepairChoice } from './api.ts'
-export { interceptBarrier, type BarrierInterceptor } from './barrier/barrier.ts'
+export {
+  interceptBarrier,
+  resultCodec,
+  type BarrierInterceptor,
+  type ResultCodec,
+} from './barrier/barrier.ts'
 export { BarrierCallTracker } from './barrier/call-tracker.ts'
 export { oversee, Passages, type Overseer } from './barrier/deprecated.ts'
 export {
@@ -31,6 +36,12 @@ export type {
   TransactionHost,
   UndoLogKey,
 } from './client/resource.ts'
+export {
+  interceptTransaction,
+  openClients,
+  type OpenClient,
+  type TransactionInterceptor,
+} from './client/step-hook.ts'
 export { runInNewBranch } from './client/tcc.ts'
 export { instantOf } from './core/id-sequence.ts'
 export { badOption, txError } from './errors.ts'

@@ -20,6 +20,16 @@ export const sagaErrors = {
     retryable: false,
     summary: "A compensation's barrier has no record of a step that may have taken effect.",
   },
+  SETTEE_SAGA_UNDECIDED: {
+    retryable: false,
+    summary:
+      "It is unknown whether an earlier attempt's global transaction has committed. An operator must decide.",
+  },
+  SETTEE_SAGA_RESULT_LOST: {
+    retryable: false,
+    summary:
+      'A repeated step needs the result of a committed global transaction, which could not be stored.',
+  },
   SETTEE_SAGA_FAILED: {
     retryable: false,
     summary: 'The saga ended without success. `details.verdict` has its final status.',

@@ -33,6 +33,15 @@ export const messageCatalog = defineMessageCatalog({
       'the step has happened or may have, but the barrier has no record of it; if it has happened, order compensate, which then runs the compensation, else skip',
     ],
   },
+  'saga.undecided': {
+    text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it did not commit, retry this step, otherwise do the rest of the step manually and skip it',
+  },
+  'saga.undecidedBeforeUndo': {
+    text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it committed, retry this compensation, otherwise skip it',
+  },
+  'saga.transactionsUnrecorded': {
+    text: 'an earlier attempt ran more global transactions than could be recorded; if they may run again, retry this step, otherwise finish it manually and skip it',
+  },
   'saga.compensationRequested': {
     text: 'an operator requested the compensation',
     former: ['a person has said so'],

@@ -62,6 +62,12 @@ export const sagaMessages = defineMessages(
     'saga.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
     'saga.unrecorded':
       '该步骤可能已生效，但屏障中没有记录；若已生效，请运行 settee saga compensate 撤销，否则请运行 settee saga skip',
+    'saga.undecided':
+      '全局事务“{name}”（{xid}）的结果未知；若未提交，请重试该步骤，否则请手动完成该步骤的其余工作并跳过它',
+    'saga.undecidedBeforeUndo':
+      '全局事务“{name}”（{xid}）的结果未知；若已提交，请重试该补偿，否则请跳过它',
+    'saga.transactionsUnrecorded':
+      '先前的尝试运行的全局事务过多，无法全部记录；若它们可以再次运行，请重试该步骤，否则请手动完成并跳过它',
     'saga.compensationRequested': '运维人员请求了补偿',
     'saga.cancelled': '应用取消了该 Saga：{reason}',
     'saga.stepFailed': '步骤“{key}”失败：{error}',

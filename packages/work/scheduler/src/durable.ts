@@ -4,7 +4,13 @@ import { endedProblem, type DurableApi, type StoredSignal } from './protocol/dur
 export {
   BarrierCallTracker,
   interceptBarrier,
+  interceptTransaction,
+  openClients,
+  resultCodec,
   type BarrierInterceptor,
+  type OpenClient,
+  type ResultCodec,
+  type TransactionInterceptor,
 } from '@settee/tx/internal/resource'
 // The deprecated names of the three above.
 export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'

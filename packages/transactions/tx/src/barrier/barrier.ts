@@ -41,8 +41,30 @@ export type BarrierInterceptor = (
 /** @param onUnrecorded called when a compensation finds no record of its work. Default: skip. */
 type RunBarrierCall = (fence?: FenceKey, onUnrecorded?: () => 'run' | 'skip') => Promise<boolean>
 
+/** The property under which a step carries its {@link ResultCodec}. */
+export const resultCodec: unique symbol = Symbol.for('settee.barrier.resultCodec')
+
+export interface ResultCodec {
+  encode(result: unknown): string
+  decode(text: string): unknown
+}
+
+/** A step of a saga or workflow. */
+type StepKey = Exclude<BarrierKey, string> & { readonly attempt: number; readonly uses: unknown }
+type WorkflowStepKey = StepKey & { readonly returnsBarrierResult: true }
+
 /** Created by {@link barrier}. */
 export interface Barrier<Connection, Work = (connection: Connection) => unknown> {
+  /** In a step of a workflow, a barrier on SQL does the same as {@link Barrier.result}. */
+  <Result>(
+    step: WorkflowStepKey,
+    work: (connection: Connection) => Result,
+  ): Promise<Awaited<Result>>
+  <Result>(
+    step: WorkflowStepKey,
+    name: string,
+    work: (connection: Connection) => Result,
+  ): Promise<Awaited<Result>>
   /**
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
    * Only the changes that `work` makes through its connection happen once, and `work` must not end
@@ -63,6 +85,21 @@ export interface Barrier<Connection, Work = (connection: Connection) => unknown>
    */
   (key: BarrierKey, name: string, work: Work): Promise<boolean>
   /**
+   * Runs the SQL of a step once, and returns a copy of the result of `work`. The result is stored
+   * in the same local transaction, so a repeated step gets it too. Date, Map, Set, bigint and bytes
+   * keep their types. A result that cannot be stored, or exceeds 8 MiB, rolls the work back.
+   *
+   * @throws also SETTEE_TX_BARRIER_NO_RESULT; SETTEE_TX_BAD_OPTION in a compensation or in Redis.
+   */
+  readonly result: {
+    <Result>(step: StepKey, work: (connection: Connection) => Result): Promise<Awaited<Result>>
+    <Result>(
+      step: StepKey,
+      name: string,
+      work: (connection: Connection) => Result,
+    ): Promise<Awaited<Result>>
+  }
+  /**
    * Deletes old records, 1,000 per transaction. Nothing else deletes them. Work whose record is
    * deleted would run again and could not be undone, so choose an age greater than that of any
    * replay, dead letter, open branch or running saga.
@@ -71,6 +108,8 @@ export interface Barrier<Connection, Work = (connection: Connection) => unknown>
    */
   readonly forget: (options: { readonly olderThanDays: number }) => Promise<number>
 }
+
+type Arguments = [work: unknown] | [name: string, work: unknown]
 
 const forgetBatchSize = 1000
 const maxDays = 36_500
@@ -100,10 +139,10 @@ export function barrier(database: RedisDriver): Barrier<never, RedisScript>
 export function barrier<Database extends Driver>(
   database: Database,
 ): Barrier<ConnectionOf<Database>>
-export function barrier(input: object): Barrier<never, never> {
+export function barrier(input: object): object {
   const store: Store<never> = redisStore(input) ?? sqlStore(databaseOf(input))
 
-  function once(key: BarrierKey, ...rest: [unknown] | [string, unknown]): Promise<boolean> {
+  function pass(key: BarrierKey, ...rest: Arguments): Promise<boolean> {
     const isNamed = typeof rest[0] !== 'function' && rest[1] !== undefined
     const name = isNamed ? (rest[0] as string) : undefined
     const work = rest[isNamed ? 1 : 0] as never
@@ -129,6 +168,12 @@ export function barrier(input: object): Barrier<never, never> {
     return trackersByAttempt.get(attempt)!.pass(attempt.idempotencyKey, input, runCall, name)
   }
 
+  const result = (step: BarrierKey, ...rest: Arguments) => passWithResult(store, pass, step, rest)
+  const once = (key: BarrierKey, ...rest: Arguments): Promise<unknown> =>
+    (Object(key) as Partial<WorkflowStepKey>).returnsBarrierResult && store.results
+      ? result(key, ...rest)
+      : pass(key, ...rest)
+
   async function forget({ olderThanDays: days }: { olderThanDays: number }): Promise<number> {
     if (!(days > 0 && days <= maxDays)) {
       throw badOption(`olderThanDays must be above 0 and at most ${maxDays}, not ${days}`)
@@ -139,7 +184,30 @@ export function barrier(input: object): Barrier<never, never> {
       total += count
     return total
   }
-  return Object.assign(once, { forget })
+  return Object.assign(once, { result, forget })
+}
+
+async function passWithResult(
+  { results }: Store<never>,
+  pass: (key: BarrierKey, ...rest: Arguments) => Promise<boolean>,
+  step: BarrierKey,
+  [first, second]: Arguments,
+): Promise<unknown> {
+  const codec = (Object(step) as { [resultCodec]?: ResultCodec })[resultCodec]
+  const isNamed = typeof first !== 'function' && second !== undefined
+  const barrierCall = { ...toBarrierCall(step), name: isNamed ? (first as string) : undefined }
+  if (codec === undefined || results === undefined || barrierCall.phase !== 'do')
+    throw badOption('result() needs a SQL database and a step; a compensation has no result')
+  const work = (isNamed ? second : first) as (connection: unknown) => unknown
+  let text = ''
+  const workAndStore = async (connection: unknown): Promise<void> => {
+    text = codec.encode(await work(connection))
+    await results.write(connection, barrierCall, text)
+  }
+  const didWork = await (isNamed
+    ? pass(step, first as string, workAndStore)
+    : pass(step, workAndStore))
+  return codec.decode(didWork ? text : await results.read(barrierCall))
 }
 
 function checkOutsideTransaction(): void {

@@ -58,6 +58,11 @@ export interface Store<Work> {
    * Runs the work and updates the record according to {@link transitions}. Returns the previous state.
    */
   pass(barrierCall: BarrierCall, work: Work): Promise<State>
+  /** Absent in Redis. `write` is called by the work, with the work's connection. */
+  readonly results?: {
+    write(connection: unknown, barrierCall: BarrierCall, text: string): Promise<void>
+    read(barrierCall: BarrierCall): Promise<string>
+  }
   /** Deletes records older than `seconds`, and yields the size of each batch. */
   forget(seconds: number, batchCount: number): AsyncIterable<number>
 }

@@ -70,6 +70,21 @@ export function sqlStore(
         return previousState
       })
     },
+    results: {
+      async write(connection, barrierCall, text) {
+        const { writeResult } = await import('./results.ts')
+        const sql = createStatements(database, connection, 'settee_barrier')
+        await writeResult(sql, barrierCall, text).catch((error: unknown) => {
+          throw hasCode(error, inFailedTransaction) ? rolledBack(error) : error
+        })
+      },
+      async read(barrierCall) {
+        const { readResult } = await import('./results.ts')
+        return transact((connection) =>
+          readResult(createStatements(database, connection, 'settee_barrier'), barrierCall),
+        )
+      },
+    },
     async *forget(seconds, batchCount) {
       for (let count = batchCount; count === batchCount;) {
         count = await transact((connection) =>

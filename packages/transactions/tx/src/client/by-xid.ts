@@ -50,8 +50,9 @@ const descriptions = {
 export async function readStatus(
   manager: TransactionManager,
   xid: string,
+  extraData = '',
 ): Promise<TransactionStatus> {
-  const status = await manager.getStatus(xid)
+  const status = await manager.getStatus(xid, extraData)
   const ending = status === GlobalStatus.UnKnown ? 'gone' : endingOfStatus(status)
   return { xid, ...descriptions[ending], isFinished: finishedStatuses.has(status) }
 }

@@ -141,10 +141,10 @@ export class TransactionManager {
   }
 
   /** @throws SETTEE_TX_STORE_FAILED, and the errors of {@link CoordinatorLink.call}. */
-  async getStatus(xid: string): Promise<GlobalStatus> {
+  async getStatus(xid: string, extraData = ''): Promise<GlobalStatus> {
     const response = await callWithRetry<typeof MessageType.GlobalStatus>(
       this.#link,
-      { type: MessageType.GlobalStatus, xid, extraData: '' },
+      { type: MessageType.GlobalStatus, xid, extraData },
       { limitMs: this.#requestTimeoutMs, attemptMs: this.#requestTimeoutMs },
     )
     if (response.resultCode === ResultCode.Failed)

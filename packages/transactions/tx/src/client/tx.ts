@@ -3,6 +3,7 @@ import {
   checkOptionNames,
   currentBusinessKey,
   currentContext,
+  currentWork,
   durationRange,
   isSetteeError,
   numberOption,
@@ -29,6 +30,7 @@ import { readTarget, TimerWheel, type AddressSource } from '@settee/wire/interna
 import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
+import { searchArchive } from '../protocol/global-end.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
@@ -47,6 +49,8 @@ import type { ResourceHost, TransactionHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
 import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
 import { describeRollbackReason } from './rollback-reason.ts'
+import { interceptTransaction, openClients } from './step-hook.ts'
+import type { BeforeCommit, OpenClient, TransactionInterceptor } from './step-hook.ts'
 import { TransactionManager, type TransactionManagerOptions } from './transaction-manager.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 
@@ -87,6 +91,12 @@ export interface TxRunOptions {
   readonly timeoutMs?: number
   /** Default REQUIRED: joins the surrounding transaction, or begins one. */
   readonly propagation?: Propagation
+  /**
+   * In a step of a saga or workflow, a transaction commits at most once: a later attempt gets its
+   * result, and `work` does not run. `key` distinguishes the transactions of a step that have the
+   * same name, such as those of a loop. Without it, their order does. Outside a step it has no effect.
+   */
+  readonly key?: string | number | bigint | undefined
   /** Called before `run` throws, if the transaction that it began was rolled back. */
   readonly onRollback?: ((outcome: RollbackOutcome) => void) | undefined
 }
@@ -162,9 +172,18 @@ const optionNames: OptionNames<TxOptions> = {
   tracer: true,
   meter: true,
 }
-const runOptionNames = { name: true, timeoutMs: true, propagation: true, onRollback: true }
+const runOptionNames = {
+  name: true,
+  key: true,
+  timeoutMs: true,
+  propagation: true,
+  onRollback: true,
+}
 
-type NewTransaction = TxRunOptions & { readonly timeoutMs: number }
+type NewTransaction = TxRunOptions & {
+  readonly timeoutMs: number
+  readonly beforeCommit: BeforeCommit | undefined
+}
 
 const defaultTimeoutMs = 60_000
 /** Seata's protocol carries whole milliseconds. */
@@ -211,6 +230,10 @@ class SeataTx extends DeprecatedTx implements Tx {
   readonly #runningWork = new Set<Promise<unknown>>()
   /** For each transaction begun here, the work that must succeed before it may commit. */
   readonly #commitHolds = new Map<string | undefined, Set<{ readonly work: string }>>()
+  readonly #forSteps: OpenClient = {
+    status: (xid) => readStatus(this.#manager, xid, searchArchive),
+    rollback: (xid, reason) => this.rollback(xid, reason),
+  }
   #closed: Promise<void> | undefined
 
   constructor(options: TxOptions) {
@@ -278,6 +301,7 @@ class SeataTx extends DeprecatedTx implements Tx {
       },
     }
     this.#managerLink.register()
+    openClients.add(this.#forSteps)
     this.#stopFollowingToken = options.access?.onNewToken?.(() => {
       for (const link of [this.#managerLink, this.#resourceLink]) link.repeatRegistration()
     })
@@ -296,8 +320,16 @@ class SeataTx extends DeprecatedTx implements Tx {
         return work()
       case 'leave':
         return runWithContext(withoutXid(context), work)
-      default:
-        return this.#track(this.#runTraced({ name, timeoutMs, onRollback }, context, work))
+      default: {
+        const run = (beforeCommit?: BeforeCommit) =>
+          this.#runTraced({ name, timeoutMs, onRollback, beforeCommit }, currentContext(), work)
+        const attempt = context[currentWork] as
+          | { [interceptTransaction]?: TransactionInterceptor }
+          | undefined
+        return this.#track(
+          (attempt?.[interceptTransaction]?.(options, run) ?? run()) as Promise<Result>,
+        )
+      }
     }
   }
 
@@ -347,6 +379,7 @@ class SeataTx extends DeprecatedTx implements Tx {
   }
 
   async #close(): Promise<void> {
+    openClients.delete(this.#forSteps)
     while (this.#runningWork.size > 0) await Promise.allSettled(this.#runningWork)
     this.#stopFollowingToken?.()
     this.#managerLink.close()
@@ -385,7 +418,7 @@ class SeataTx extends DeprecatedTx implements Tx {
   }
 
   async #runNew<Result>(
-    { name, timeoutMs, onRollback }: NewTransaction,
+    { name, timeoutMs, onRollback, beforeCommit }: NewTransaction,
     outerContext: RequestContext,
     work: () => Result | PromiseLike<Result>,
   ): Promise<Result> {
@@ -407,6 +440,7 @@ class SeataTx extends DeprecatedTx implements Tx {
       if (this.#clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)
       const [hold] = this.#commitHolds.get(xid)!
       if (hold !== undefined) throw unfinishedWorkError(xid, hold.work)
+      if (beforeCommit !== undefined) await beforeCommit(xid, result)
     } catch (error) {
       this.#reportRollback(error, await this.#rollBack(xid, error, span), onRollback)
       throw error

@@ -24,6 +24,12 @@ import type { GlobalStatus } from './status.ts'
  */
 export const ownerOnly = 'settee:owner-only'
 
+/**
+ * As the extraData of a status request, it asks the coordinator to look up a forgotten transaction
+ * in its archive. Seata's coordinator and earlier releases ignore it.
+ */
+export const searchArchive = 'settee:archive'
+
 type EndType =
   | typeof MessageType.GlobalCommit
   | typeof MessageType.GlobalRollback

@@ -195,6 +195,9 @@ export class CoordinatorShell implements Service {
   get state(): CoordinatorState {
     return this.#machine.state
   }
+  get archive(): TransactionArchive | undefined {
+    return this.#options.archive
+  }
   /** The retry schedule of phase two. */
   get schedule(): PhaseTwo {
     return this.#phaseTwo

@@ -11,6 +11,7 @@ import {
   type SetteeError,
 } from '@settee/kit/internal'
 import { callerOfSocket, closeWhenLatestRevoked, type Connection } from '@settee/wire/internal'
+import { findArchivedStatus } from './archived-status.ts'
 import type { BranchOutcome } from '../core/commands.ts'
 import type { BranchCall } from '../core/phase-two.ts'
 import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
@@ -38,7 +39,12 @@ import {
   type TransactionResult,
   type UnregisterRMRequest,
 } from '../protocol/index.ts'
-import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
+import {
+  ownerOnly,
+  searchArchive,
+  type GlobalCommitRequest,
+  type GlobalStatusRequest,
+} from '../protocol/global-end.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { BranchEndCall } from './branch-end-call.ts'
@@ -243,10 +249,18 @@ export class Session implements Channel {
     this.#shell.confirm((error) => (error === undefined ? read() : this.fail(type, error, respond)))
   }
 
-  #sendStatus(message: RequestMessage & { readonly xid: string }, respond: Respond): void {
-    this.#afterLeadershipCheck(message, respond, () =>
-      this.#statusReply(message, respond)(undefined, answered(this.#shell.statusOf(message.xid))),
-    )
+  #sendStatus(message: GlobalStatusRequest | GlobalReportRequest, respond: Respond): void {
+    const reply = this.#statusReply(message, respond)
+    this.#afterLeadershipCheck(message, respond, () => {
+      const status = this.#shell.statusOf(message.xid)
+      if (status !== GlobalStatus.Finished || message.extraData !== searchArchive)
+        return reply(undefined, answered(status))
+      findArchivedStatus(this.#shell.archive, message.xid).then(
+        (archivedStatus) => reply(undefined, answered(archivedStatus)),
+        (error: unknown) =>
+          this.fail(message.type, txError('SETTEE_TX_STORE_FAILED', messageOf(error)), respond),
+      )
+    })
   }
 
   #begin(timeoutMs: number, name: string, respond: Respond): void {

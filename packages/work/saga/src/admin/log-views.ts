@@ -66,8 +66,9 @@ export function inputOf(firing: Firing): string {
 export function entryViewsOf({ job, memory, scheduledAt }: Firing, from = 0): EntryView[] {
   const definition = definitionOf(job)
   let lastAt = scheduledAt
-  return memory!.entries.slice(from).map((text) => {
+  return memory!.entries.slice(from).flatMap((text) => {
     const entry = readEntry(text)
+    if (entry !== undefined && 'note' in entry) return []
     lastAt = entry?.at ?? lastAt
     const state = entry && 'key' in entry ? definition.stateAt(String(entry.key)) : undefined
     return {

@@ -1,60 +1,27 @@
 /**
  * One attempt of a step or compensation: the `Step` object that its function and barriers receive.
  */
-import {
-  currentContext,
-  currentWork,
-  runWithContext,
-  type Clock,
-  type Tracer,
-} from '@settee/kit/internal'
+import { currentContext, currentWork, runWithContext, type Tracer } from '@settee/kit/internal'
 import {
   interceptBarrier,
   BarrierCallTracker,
-  type Attempt,
+  interceptTransaction,
+  resultCodec,
   type BarrierInterceptor,
+  type ResultCodec,
+  type TransactionInterceptor,
 } from '@settee/scheduler/internal/durable'
 import type { Ending, Outcome } from '../core/graph.ts'
 import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import type { StepAttempt } from './step-attempt.ts'
+import { StepTransactions } from './step-transactions.ts'
 import type { Step } from './step.ts'
-
-/**
- * What the attempts of a step store for later attempts. Notes belong to the step's idempotency key,
- * so they stay for as long as a step with that key can run again.
- */
-export interface StepNotes {
-  /** The notes of earlier attempts, oldest first. A compensation also gets those of its step. */
-  list(): readonly unknown[]
-  /**
-   * Appends a note, which `writeValue` can encode, and resolves when it is durable. Rejects if the
-   * attempt has ended, or if this process no longer runs the saga or workflow.
-   */
-  add(note: unknown): Promise<void>
-  /** How many bytes the next note may have. Default: 60,000. */
-  readonly roomBytes?: () => number
-}
-
-export interface StepAttempt {
-  /** The id of the saga or workflow. */
-  readonly id: string
-  /** The step's key in logs and messages, such as `pay` or `pay!undo`. */
-  readonly key: string
-  readonly idempotencyKey: string
-  readonly undoes: string | undefined
-  readonly attempt: number
-  /** How the earlier attempts ended. Only `undecided` is read. */
-  readonly earlier: readonly Pick<Ending, 'undecided'>[]
-  readonly uses: unknown
-  readonly timeoutMs: number
-  readonly clock: Clock
-  readonly run: Attempt
-  /** Decides about a compensation whose barrier has no record of the step. */
-  readonly decideUnrecorded: () => 'run' | 'skip' | 'ask'
-  readonly notes: StepNotes
-}
+import { decodeResult, encodeResult } from './stored-result.ts'
 
 const unrecordedMessage = messageCatalog.format('saga.unrecorded')
+
+const codec: ResultCodec = { encode: encodeResult, decode: decodeResult }
 
 export class RunningStep implements Step<unknown> {
   readonly id: string
@@ -65,7 +32,12 @@ export class RunningStep implements Step<unknown> {
   readonly fencingToken: number
   readonly log: Step['log']
   readonly dueMs: number
+  readonly returnsBarrierResult: boolean
+  committedTransactions: readonly string[] | undefined
   readonly #options: StepAttempt
+  #transactions: StepTransactions | undefined
+  /** Set when the attempt has ended. */
+  #ending: Ending | undefined
   #controller: AbortController | undefined
   #barrierCalls: BarrierCallTracker | undefined
   #isUnrecorded = false
@@ -77,6 +49,14 @@ export class RunningStep implements Step<unknown> {
       run,
       name,
     )
+  }
+  readonly [resultCodec]: ResultCodec = codec
+  readonly [interceptTransaction]: TransactionInterceptor = (options, run) => {
+    if (this.#transactions === undefined) {
+      this.#transactions = new StepTransactions(this.#options, [])
+      if (this.#ending !== undefined) this.#transactions.end(this.#ending)
+    }
+    return this.#transactions.run(options, run)
   }
 
   constructor(options: StepAttempt) {
@@ -90,7 +70,21 @@ export class RunningStep implements Step<unknown> {
     this.log = (message, fields) =>
       run.writeLog('info', message, { id, step: key, attempt, ...fields })
     this.dueMs = options.clock.monotonic() + options.timeoutMs
+    this.returnsBarrierResult = options.returnsBarrierResult === true && this.undoes === undefined
+    this.committedTransactions = this.undoes === undefined ? undefined : []
     this.#options = options
+  }
+
+  /** Settles the global transactions that earlier attempts have left open, if there are notes. */
+  prepare(): Promise<void> | undefined {
+    const notes = this.#options.notes.list()
+    if (notes.length === 0) return undefined
+    const transactions = (this.#transactions = new StepTransactions(this.#options, notes))
+    return transactions.prepare().then(() => {
+      // The attempt may have timed out meanwhile, and the step may have been compensated since.
+      this.#controller?.signal.throwIfAborted()
+      if (this.undoes !== undefined) this.committedTransactions = transactions.committedNames
+    })
   }
 
   get signal(): AbortSignal {
@@ -103,8 +97,13 @@ export class RunningStep implements Step<unknown> {
     this.#controller.abort(reason)
   }
 
-  /** Corrects the outcome of the step's function, based on what its barrier calls have recorded. */
+  /** Ends the attempt, and corrects its outcome by what its barriers and transactions have done. */
   amend(ending: Ending): Ending {
+    this.#ending = this.#amendByBarriers(ending)
+    return this.#transactions?.end(this.#ending) ?? this.#ending
+  }
+
+  #amendByBarriers(ending: Ending): Ending {
     // This applies even if the function caught the barrier's error.
     if (this.#isUnrecorded)
       return { status: 'unknown', error: unrecordedMessage, isHopeless: true, isUnrecorded: true }
@@ -139,6 +138,8 @@ export async function runAttempt(
   const span = tracer.open('internal', spanName, context.span)
   try {
     const stepContext = { ...context, ...(span && { span }), [currentWork]: step }
+    const preparing = step.prepare()
+    if (preparing !== undefined) await preparing
     const result = await runWithContext(stepContext, run)
     span?.end()
     return { result }

@@ -32,6 +32,7 @@ import { maxErrorLength, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { readEntries } from './read-entries.ts'
 import { runAttempt, RunningStep } from './running-step.ts'
+import { SagaNotes } from './saga-notes.ts'
 
 export interface RunnerOptions extends Pick<AppContext, 'clock' | 'random' | 'tracer'> {
   readonly graph: Graph
@@ -56,6 +57,7 @@ export class SagaRunner {
   readonly #attempt: Attempt
   readonly #input: unknown
   readonly #sagaLog: SagaLog
+  readonly #notes: SagaNotes
   /**
    * Set if a newer release wrote the entries. The saga then waits for a process of that release.
    */
@@ -89,6 +91,7 @@ export class SagaRunner {
       this.#sagaLog = new SagaLog()
       this.#newerFormatError = error.message
     }
+    this.#notes = new SagaNotes(this.#sagaLog, entries)
     this.#savedCount = entries.length
     this.#savedLength = lengthOfEntries(entries)
     this.#confirmedAt = at
@@ -111,7 +114,12 @@ export class SagaRunner {
     try {
       this.#attempt.checkpoint = this.#checkMismatch() ?? (await this.#advance())
     } catch (error) {
-      for (const step of this.#runningSteps.keys()) step.abort(error)
+      const steps = [...this.#runningSteps]
+      this.#runningSteps.clear()
+      for (const [step, { key }] of steps) {
+        this.#notes.onEnded(key, () => error)
+        step.abort(error)
+      }
       throw error
     }
   }
@@ -241,6 +249,7 @@ export class SagaRunner {
         this.#savedLength += lengthOfEntries(checkpoint.entries)
         this.#confirmedAt = receipt!.at
         this.#requestSentMs = requestSentMs
+        this.#notes.onSaved(this.#savedCount)
         return receipt!.signals
       } catch (error) {
         if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
@@ -289,7 +298,7 @@ export class SagaRunner {
     const id = this.#attempt.start.key
     const idempotencyKey = `saga ${graph.name}/${encodeURIComponent(id)}/${key}`
     const { attempts, earlier } = this.#sagaLog.slots.get(key)!
-    const step = new RunningStep({
+    const step: RunningStep = new RunningStep({
       id,
       key,
       idempotencyKey,
@@ -301,11 +310,22 @@ export class SagaRunner {
       clock,
       run: this.#attempt,
       decideUnrecorded: () => this.#decideUnrecorded(call),
-      notes: { list: () => [], add: async () => {} },
+      notes: {
+        list: () => this.#notes.list(key),
+        add: (note) => this.#addNote(step, key, note),
+        roomBytes: () => this.#notes.roomBytes(this.#savedLength),
+      },
     })
     this.#runningSteps.set(step, call)
     const run = () => action.run(deepCopy(variables), step as never)
     this.#endStep(step, await runAttempt(step, tracer, action.name, run))
+  }
+
+  #addNote(step: RunningStep, key: string, note: unknown): Promise<void> {
+    if (!this.#runningSteps.has(step)) return Promise.reject(attemptEndedError(key))
+    // The delay lets the last note of a step share a save with the step's end.
+    process.nextTick(() => this.#onOutcome?.())
+    return this.#notes.add(key, note, this.#now)
   }
 
   readonly #decideUnrecorded = (call: Call) => {
@@ -329,6 +349,7 @@ export class SagaRunner {
     }
     this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#now })
     this.#runningKeys.delete(key)
+    this.#notes.onEnded(key, () => attemptEndedError(key))
     this.#onOutcome?.()
   }
 
@@ -348,7 +369,8 @@ export class SagaRunner {
         ending.writes !== undefined &&
         !key.endsWith(undoSuffix) &&
         (text.length > 1000 || !this.#options.graph.compensatesFailures) &&
-        2 * (this.#savedLength + lengthOfEntries(this.#unsavedEntries())) > maxEntriesLength
+        2 * (this.#savedLength + lengthOfEntries(this.#unsavedEntries()) - this.#notes.length) >
+          maxEntriesLength
       )
         throw new Error('the saga log is full')
       // Return the value as it would be read after a restart.
@@ -369,6 +391,10 @@ export class SagaRunner {
  */
 function deepCopy(variables: Variables): Variables {
   return readValue(writeValue(variables)!) as Variables
+}
+
+function attemptEndedError(key: string): Error {
+  return sagaError('SETTEE_SAGA_CONFLICT', `this attempt of step "${key}" has ended`)
 }
 
 function isTooLarge(text: string): boolean {

@@ -24,6 +24,11 @@ export interface Step<Uses = undefined> extends Pick<Run, 'log' | 'fencingToken'
    * was done, and to block the step if it arrives after its compensation.
    */
   readonly undoes: string | undefined
+  /**
+   * In a compensation, the names of the global transactions that its step has committed. Undefined
+   * in a step, and if the step has run more transactions than could be recorded.
+   */
+  readonly committedTransactions?: readonly string[] | undefined
   /** Aborts when the step times out, or when this process no longer runs the saga. */
   readonly signal: AbortSignal
 }

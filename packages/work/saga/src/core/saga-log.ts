@@ -25,7 +25,11 @@ export type EntryData =
       readonly until?: number
       readonly branches?: readonly Variables[]
     }
-  | ({ readonly is: 'end'; readonly key: string } & Ending)
+  /**
+   * With `note`, the entry is not an outcome, but data for later attempts of a step. Release 0.2.0
+   * refuses new kinds of entries, and ignores this one because no state has its key, `pay!note`.
+   */
+  | ({ readonly is: 'end'; readonly key: string; readonly note?: unknown } & Ending)
   /**
    * The step `key` is retried. This invalidates the decisions that were made after that step, in
    * its own flow and in the enclosing flows.
@@ -75,6 +79,7 @@ export interface Slot {
 }
 
 export const undoSuffix = '!undo'
+export const noteSuffix = '!note'
 const lostAttempt: Ending = {
   status: 'unknown',
   error: 'the process ended while the step was running',
@@ -83,6 +88,8 @@ const lostAttempt: Ending = {
 export class SagaLog {
   readonly entries: Entry[] = []
   readonly slots = new Map<string, Slot>()
+  /** By the key of their step or compensation. */
+  readonly notes = new Map<string, unknown[]>()
   readonly processed = new Set<number>()
   turn: Extract<Entry, { is: 'turn' }> | undefined
   isFinished = false
@@ -93,6 +100,7 @@ export class SagaLog {
 
   add(entry: Entry): void {
     this.entries.push(entry)
+    if ('note' in entry) return this.#addNote(entry.key.slice(0, -noteSuffix.length), entry.note)
     if (entry.is === 'turn') this.turn = entry
     if (entry.is === 'heard') this.processed.add(entry.index)
     else this.isFinished = entry.is === 'finish'
@@ -128,6 +136,11 @@ export class SagaLog {
         return key
     }
     return undefined
+  }
+
+  #addNote(key: string, note: unknown): void {
+    if (!this.notes.has(key)) this.notes.set(key, [])
+    this.notes.get(key)!.push(note)
   }
 
   #slotOf(key: string): Slot {

@@ -196,12 +196,13 @@ export class Walk implements Branch {
 
   /**
    * Decides what happens after a failure. Returns true if the step must be retried, because a pivot
-   * may have taken effect. Otherwise returns false, and starts the compensation if the saga
-   * compensates its failures.
+   * may have taken effect or an operator must decide. Otherwise returns false, and starts the
+   * compensation if the saga compensates its failures.
    */
-  #mustSucceed(key: string, { error }: Ending): boolean {
+  #mustSucceed(key: string, { error, undecided }: Ending): boolean {
     const pass = this.#pass
     const { graph, sagaLog } = pass.engineInput
+    if (undecided !== undefined && !pass.isCompensating) return true
     if (error === undefined || !graph.compensatesFailures || pass.isCompensating) return false
     if (sagaLog.finalKey(true) !== undefined) return true
     pass.add({
