@@ -15,6 +15,7 @@ import { client, type ClientOf } from '@settee/rpc/internal'
 import { sagas } from '@settee/saga/internal'
 import { jobs } from '@settee/scheduler/internal'
 import { transactions } from '@settee/tx/internal/client'
+import { workflows } from '@settee/workflow/internal'
 import { checkDefinition, checkInjectionPlace, ownDeclarationsOf } from './declarations.ts'
 
 /** The type of an injected client: `Client<typeof stockContract>`. */
@@ -60,6 +61,8 @@ export const SETTEE_PRODUCER: symbol = defineToken('producer', producer)
 export const SETTEE_JOBS: symbol = defineToken('jobs', jobs)
 /** The token of `Sagas`. */
 export const SETTEE_SAGAS: symbol = defineToken('sagas', sagas)
+/** The token of `Workflows`. */
+export const SETTEE_WORKFLOWS: symbol = defineToken('workflows', workflows)
 
 function tokenOf(
   definition: object,
@@ -122,6 +125,11 @@ export function InjectJobs(): InjectDecorator {
 /** Injects `Sagas`, which starts sagas and sends their events. */
 export function InjectSagas(): InjectDecorator {
   return inject('@InjectSagas', SETTEE_SAGAS)
+}
+
+/** Injects `Workflows`, which starts workflows and sends their events. */
+export function InjectWorkflows(): InjectDecorator {
+  return inject('@InjectWorkflows', SETTEE_WORKFLOWS)
 }
 
 /**

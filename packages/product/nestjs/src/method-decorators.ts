@@ -18,7 +18,7 @@ type AsyncMethodDecorator = TypedMethodDecorator<(...args: never[]) => PromiseLi
 type Method = (this: unknown, ...args: unknown[]) => unknown
 
 /** The options of {@link GlobalTransaction}. `name` defaults to `Class.method`. */
-export type GlobalTransactionOptions = Partial<TxRunOptions>
+export type GlobalTransactionOptions = Partial<Omit<TxRunOptions, 'key'>>
 
 const transactionOptionNames: OptionNames<GlobalTransactionOptions> = {
   name: true,

@@ -1,6 +1,6 @@
 /**
- * `fromProviders`: gives Nest's providers to the steps of a saga. Settee starts before Nest
- * constructs them, so `step.uses` is filled later, before the application accepts sagas.
+ * `fromProviders`: gives Nest's providers to the steps of a saga or workflow. Settee starts before
+ * Nest constructs them, so `step.uses` is filled later, before the application accepts work.
  */
 import type { Abstract, Type } from '@nestjs/common'
 import { fromContext, type AppContext, type FromContext } from '@settee/boot/internal'
@@ -14,8 +14,8 @@ export type ProviderTokens<Uses> = {
 export type Token = ProviderTokens<{ any: unknown }>['any']
 
 /**
- * Makes singleton providers available to the steps of a saga, as `step.uses`. The saga must be
- * orchestrated in the option `modules` of `SetteeModule`.
+ * Makes singleton providers available to the steps of a saga or workflow, as `step.uses`. It must
+ * be orchestrated in the option `modules` of `SetteeModule`.
  *
  * ```ts
  * defineSaga<Order>('checkout')
@@ -68,7 +68,7 @@ export class ProviderRequests {
   checkHost(): void {
     if (this.isInNest) return
     throw badOption(
-      'a saga that uses fromProviders() runs only in NestJS; orchestrate it in the option modules of SetteeModule.forRoot()',
+      'a saga or workflow that uses fromProviders() runs only in NestJS; orchestrate it in the option modules of SetteeModule.forRoot()',
     )
   }
 

@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { suite, test, type TestContext } from 'node:test'
 import { at } from '@settee/at/sqlite'
 import { createMemoryJournal } from '@settee/journal/internal'
-import { createManualClock, type SetteeError } from '@settee/kit'
+import type { SetteeError } from '@settee/kit'
 import { forkNode } from '@settee/test-support/process'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
@@ -18,6 +18,7 @@ import { withBusinessKey, type Step, type Tx } from '../src/index.ts'
 import { sagaKind, startStepTest, stepKinds, type StepKind } from './support/step-kinds.ts'
 
 const forever = (): Promise<never> => new Promise(() => {})
+const workerProgram = new URL('support/step-worker-process.ts', import.meta.url)
 const forgetful = { maxFinishedTransactions: 1, maxRememberedEnds: 0 }
 
 function failOnce({ attempt }: Step): void {
@@ -92,8 +93,7 @@ test('after SIGKILL at any point of a step or compensation, its transaction comm
     await startLossyRelay(t, coordinator.address, 'request'),
     await startLossyRelay(t, coordinator.address, 'response'),
   ]
-  const program = new URL('support/step-worker-process.ts', import.meta.url)
-  const worker = forkNode(t, [program, tested.url, ...relays.map(({ address }) => address)])
+  const worker = forkNode(t, [workerProgram, tested.url, ...relays.map(({ address }) => address)])
   const messages: unknown[] = []
   worker.child.on('message', (message) => messages.push(message))
   await until(() => messages.includes('ready'))
@@ -120,6 +120,38 @@ test('after SIGKILL at any point of a step or compensation, its transaction comm
   }
   assert.deepEqual(tested.committed().sort(), cases.map(({ id }) => id).sort())
   assert.equal(tested.rolledBack().filter((name) => name.includes('-note-')).length, half / 2)
+})
+
+test('a worker that was wrongly declared dead cannot commit', async (t) => {
+  await using tested = await open(sagaKind, {
+    run: (tx, { id }) => tx.run({ name: id }, () => 'second'),
+  })
+  const {
+    ctx,
+    coordinator: { address },
+  } = tested
+  const worker = forkNode(t, [workerProgram, tested.url, address, address])
+  const messages: unknown[] = []
+  worker.child.on('message', (message) => messages.push(message))
+  await until(() => messages.includes('ready'))
+  const cases = stepKinds.map((kind) => ({ ...kind.define(tested.step), id: `${kind.name}-work` }))
+  for (const one of cases) await one.start(ctx, one.id)
+  await until(() => messages.length === 1 + cases.length)
+  worker.child.kill('SIGSTOP')
+  await tested.add(createApp({ name: 'bank' }).use(cases.map(({ module }) => module)), [
+    '--log.level=error',
+  ])
+  for (const one of cases)
+    await tested.advanceUntil(
+      async () => (await one.status(ctx, one.id)).status === 'succeeded',
+      one.id,
+    )
+  worker.child.kill('SIGCONT')
+  worker.child.send('continue')
+  await until(() => tested.committed().length + tested.rolledBack().length === 2 * cases.length)
+  const ids = cases.map(({ id }) => id)
+  assert.deepEqual([tested.committed().sort(), tested.rolledBack().sort()], [ids, ids])
+  await worker.kill()
 })
 
 for (const kind of stepKinds) {
@@ -250,38 +282,6 @@ function testEndedAttempts(kind: StepKind): void {
     assert.deepEqual(tested.rolledBack(), ['attempt 1'])
   })
 
-  test('cannot commit in a worker that was wrongly declared dead', async () => {
-    const { promise: released, resolve: release } = Promise.withResolvers<void>()
-    let zombieRun: Promise<unknown> | undefined
-    await using tested = await open(kind, {
-      run: (tx, { attempt }) =>
-        attempt === 1
-          ? (zombieRun = tx.run({ name: 'zombie', timeoutMs: 600_000 }, () => released))
-          : tx.run({ name: 'zombie' }, () => 'second'),
-    })
-    // Its clock stands still, so it sends no heartbeats and notices no timeout.
-    const clock = createManualClock(tested.clock.now())
-    const zombie = await createApp({ name: 'bank' })
-      .use(kind.define(tested.step).module)
-      .start({ clock, argv: ['--url', tested.url, '--log.level=error', '--stop-limit=1h'] })
-    const finish = async (work: Promise<unknown>): Promise<void> => {
-      let hasSettled = false
-      void Promise.allSettled([work]).then(() => (hasSettled = true))
-      await tested.advanceUntil(() => (clock.advance(250), hasSettled), 'the zombie continues')
-    }
-    try {
-      await tested.start('one')
-      await until(() => zombieRun !== undefined)
-      await tested.addWorker()
-      assert.equal((await tested.end('one')).result, 'second')
-      release()
-      await finish(zombieRun!)
-      assert.deepEqual([tested.committed(), tested.rolledBack()], [['zombie'], ['zombie']])
-    } finally {
-      await finish(zombie.stop())
-    }
-  })
-
   test('has its open transaction rolled back before its compensation runs', async (t) => {
     let seen: unknown
     let first: Promise<unknown> | undefined
@@ -311,6 +311,7 @@ function testForgotten(kind: StepKind): void {
     try {
       await lossy.run({ name: step.id }, () => 'first')
     } finally {
+      await until(() => relay.lostCount() > 0)
       await lossy.close()
       await direct.commit(await direct.begin({ name: 'later' }))
     }

@@ -7,7 +7,7 @@ export type {
   WorkflowStatus,
 } from './client/client-types.ts'
 export { defineWorkflow, workflowEvent } from './client/define.ts'
-export type { ChildOptions, Flow, FlowStepOptions } from './client/flow-types.ts'
+export type { ChildOptions, Flow, FlowStepOptions, WorkflowStep } from './client/flow-types.ts'
 export type {
   Workflow,
   WorkflowModuleOptions,

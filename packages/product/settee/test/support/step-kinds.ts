@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import type { AppContext, Incident, Module } from '@settee/boot'
 import { createApp, defineSaga, orchestrate, refuse, sagas } from '../../src/index.ts'
-import type { Barrier, Step } from '../../src/index.ts'
+import { defineWorkflow, workflows } from '../../src/index.ts'
+import type { Barrier, Step, WorkflowStep } from '../../src/index.ts'
 import { testApp } from '../../src/testing.ts'
 import { callCommand } from './call-command.ts'
 
@@ -62,7 +63,25 @@ export const sagaKind: StepKind = {
   sql: (once, step, work) => once.result(step, work),
 }
 
-export const stepKinds: readonly StepKind[] = [sagaKind]
+const workflowKind: StepKind = {
+  name: 'workflow',
+  define({ run, ...options }) {
+    const workflow = defineWorkflow('order', async (flow) => {
+      const result = await flow.step('pay', run, { ...defaults, ...options })
+      await flow.step('finish', finish)
+      return result
+    })
+    return {
+      module: orchestrate(workflow),
+      start: (ctx, id) => workflows(ctx).start(workflow, undefined, { id }),
+      status: (ctx, id) => workflows(ctx).status(workflow, id, { waitMs: 0 }),
+    }
+  },
+  retry: (id) => `workflow retry order ${id}`,
+  sql: (once, step, work) => once(step as WorkflowStep, work),
+}
+
+export const stepKinds: readonly StepKind[] = [sagaKind, workflowKind]
 
 /** Starts a control plane with a manual clock, and an application that starts instances. */
 export async function startStepTest(kind: StepKind, step: StepUnderTest) {

@@ -1,7 +1,8 @@
 /**
- * A worker whose steps stop at the point that their id names, until the test kills it. Arguments:
+ * A worker whose steps stop at the point that their id names, until it gets a message. Arguments:
  * the control plane's URL, and the addresses of two relays to the coordinator.
  */
+import { once } from 'node:events'
 import { createTx } from '@settee/tx'
 import { createApp, transactions } from '../../src/index.ts'
 import { stepKinds } from './step-kinds.ts'
@@ -13,15 +14,18 @@ const relayed: Readonly<Record<string, ReturnType<typeof createTx>>> = {
   decision: createTx({ applicationId: 'bank', address: dropsResponses }),
 }
 
-function hold(): Promise<never> {
+const continued = once(process, 'message')
+
+async function hold(): Promise<void> {
   process.send!('held')
-  return new Promise(() => {})
+  await continued
 }
 
 async function pay(id: string): Promise<void> {
   const point = id.split('-')[1]!
-  await (relayed[point] ?? transactions(ctx)).run({ name: id }, () =>
-    point === 'work' ? hold() : { by: 'first', cents: 5n },
+  await (relayed[point] ?? transactions(ctx)).run(
+    { name: id, timeoutMs: point === 'work' ? 600_000 : 60_000 },
+    () => (point === 'work' ? hold() : { by: 'first', cents: 5n }),
   )
   await hold()
 }

@@ -3,7 +3,7 @@ import { writeValue } from '@settee/bolt/internal'
 import { maxEntriesLength } from '@settee/scheduler/internal/durable'
 import { noteSuffix, undoSuffix, type Entry, type SagaLog } from '../core/saga-log.ts'
 
-/** The share of a saga's log that notes may take, in characters: about 700 transactions. */
+/** The share of a saga's log that notes may take, in characters: about 500 transactions. */
 const maxNotesLength = 200_000
 
 interface Waiter extends Pick<PromiseWithResolvers<void>, 'resolve' | 'reject'> {

@@ -178,7 +178,7 @@ export const exchanges = {
     struct({ job: text, id: text }),
     struct({ hasEnded: flag, entries: list(text) }),
   ),
-  query: exchange('query', struct({ job: text, text }), text),
+  query: exchange('query', struct({ job: text, text }), longText),
   put: exchange('put', putRequest, flag),
   get: exchange('get', managedName, text),
   delete: exchange('delete', managedName, flag),

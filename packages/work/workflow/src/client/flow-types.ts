@@ -3,6 +3,12 @@ import type { LogFields } from '@settee/kit/internal'
 import type { SagaEvent, Step, StepOptions } from '@settee/saga/internal'
 import type { Workflow } from './workflow-types.ts'
 
+/** One attempt of a workflow's step. */
+export interface WorkflowStep<Uses = undefined> extends Step<Uses> {
+  /** With this step as its key, a barrier on SQL returns the result of its work. */
+  readonly returnsBarrierResult: true
+}
+
 /** Options of {@link Flow.step}. Those that a saga's step has too mean the same. */
 export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Pick<
   StepOptions<unknown, Uses, Result>,
@@ -46,7 +52,7 @@ export interface Flow<Uses = undefined> {
    */
   readonly step: <Result>(
     name: string,
-    run: (step: Step<Uses>) => Result,
+    run: (step: WorkflowStep<Uses>) => Result,
     options?: FlowStepOptions<Awaited<Result>, Uses>,
   ) => Promise<Awaited<Result>>
   /** Waits without occupying a worker. */

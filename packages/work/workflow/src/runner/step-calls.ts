@@ -72,6 +72,7 @@ export class StepCalls {
       clock,
       run: this.#attempt,
       decideUnrecorded: () => decideUnrecorded(call, this.#release),
+      returnsBarrierResult: true,
       notes: this.#notesOf(call, () => this.#running.has(step)),
     })
     const { outcome } = operation
