@@ -1,9 +1,10 @@
 /** Runs one step in a saga or in a workflow, so that both pass the same tests. */
 import assert from 'node:assert/strict'
 import type { AppContext, Incident, Module } from '@settee/boot'
+import type { WorkflowStep } from '@settee/workflow'
 import { createApp, defineSaga, orchestrate, refuse, sagas } from '../../src/index.ts'
 import { defineWorkflow, workflows } from '../../src/index.ts'
-import type { Barrier, Step, WorkflowStep } from '../../src/index.ts'
+import type { Barrier, Step } from '../../src/index.ts'
 import { testApp } from '../../src/testing.ts'
 import { callCommand } from './call-command.ts'
 
