@@ -12,7 +12,7 @@ import { until } from '@settee/test-support/until'
 import { createTx, GlobalStatus } from '@settee/tx'
 import { findCoordinator } from '@settee/tx/internal/module'
 import { MessageType } from '@settee/tx/internal/protocol'
-import { createTxServer } from '@settee/tx/internal/server'
+import { createTxServer, type TxServer } from '@settee/tx/internal/server'
 import { createApp, refuse, transactions } from '../src/index.ts'
 import { withBusinessKey, type Step, type Tx } from '../src/index.ts'
 import { sagaKind, startStepTest, stepKinds, type StepKind } from './support/step-kinds.ts'
@@ -305,8 +305,8 @@ function testEndedAttempts(kind: StepKind): void {
 
 function testForgotten(kind: StepKind): void {
   /** Commits without learning the outcome, and then makes the coordinator forget it. */
-  async function loseOutcome(t: TestContext, address: string, step: Step, direct: Tx) {
-    const relay = await startLossyRelay(t, address, 'response')
+  async function loseOutcome(t: TestContext, server: TxServer, step: Step, direct: Tx) {
+    const relay = await startLossyRelay(t, server.address, 'response')
     const lossy = createTx({ applicationId: 'bank', address: relay.address, endTimeoutMs: 100 })
     try {
       await lossy.run({ name: step.id }, () => 'first')
@@ -314,6 +314,8 @@ function testForgotten(kind: StepKind): void {
       await until(() => relay.lostCount() > 0)
       await lossy.close()
       await direct.commit(await direct.begin({ name: 'later' }))
+      // The bare status would stay for ten more minutes.
+      server.state.restoreDisplacedEnds([])
     }
   }
 
@@ -322,7 +324,7 @@ function testForgotten(kind: StepKind): void {
     await using tested = await open(kind, {
       async run(tx, step) {
         if (step.attempt > 1) return tx.run({ name: step.id }, () => 'second')
-        return loseOutcome(t, tested.coordinator.address, step, tx).catch((error: SetteeError) => {
+        return loseOutcome(t, tested.coordinator, step, tx).catch((error: SetteeError) => {
           xid = error.details['xid'] as string
           throw error
         })
@@ -346,9 +348,7 @@ function testForgotten(kind: StepKind): void {
     await using tested = await open(kind, {
       async run(_, step) {
         if (step.attempt > 1) return direct.run({ name: step.id }, () => calls.push(step.id))
-        const failure = await loseOutcome(t, server.address, step, direct).catch(
-          (error: unknown) => error,
-        )
+        const failure = await loseOutcome(t, server, step, direct).catch((error: unknown) => error)
         calls.push('lost')
         if (!step.id.endsWith('undone')) throw failure
         return 0
