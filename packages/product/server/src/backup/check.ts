@@ -16,7 +16,7 @@ export interface Summary extends Omit<BackupMetadata, 'kind'> {
    * `acceptDamage`.
    */
   readonly damage?: readonly string[]
-  /** The number of open sagas, workflows and jobs whose data is in rows. Absent if it is 0. */
+  /** The number of sagas, workflows and jobs whose data is in rows. Absent if it is 0. */
   readonly evictedCount?: number
   /** Names the work whose rows were missing or damaged. Present only with `acceptDamage`. */
   readonly lostWork?: string
@@ -49,8 +49,8 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
   if (lostWork !== undefined && !options?.acceptDamage) {
     throw serverError(
       'SETTEE_BACKUP_UNREADABLE',
-      `this backup was taken with ${lostWork}. Bring the rows back or end that work, and take ` +
-        'another backup, or add --accept-damage',
+      `this backup was taken with ${lostWork}. Put the rows back, or give each up with ` +
+        '`settee job cancel JOB --firing ID`, and take another backup; or add --accept-damage',
     )
   }
   const summary = {

@@ -107,9 +107,9 @@ function refuseEvictedWork({ evictedCount }: Summary): void {
   if (evictedCount === undefined) return
   throw serverError(
     'SETTEE_BACKUP_REFUSED',
-    `the backup has ${several(evictedCount, 'row')} of waiting work, and a Raft journal has no ` +
+    `the backup has ${several(evictedCount, 'firing')} with data in rows, and a Raft journal has no ` +
       'table for rows. Run the old control plane, or a single server that is restored from this ' +
-      'file, with --job.evict-after 0 until it has loaded that work into memory, and take another backup',
+      'file, with --job.evict-after 0 until the metric settee_job_evicted_firings is 0, and take another backup',
   )
 }
 

@@ -35,7 +35,7 @@ export interface EncodedRow extends RowRef {
 
 const version = formatVersion('a row of the scheduler', 1)
 // prettier-ignore
-const part = struct<Part>({ entryEnd: uint, signalEnd: uint, length: uint, write: uint, checksum: uint })
+export const part = struct<Part>({ entryEnd: uint, signalEnd: uint, length: uint, write: uint, checksum: uint })
 export const headRow = struct<HeadRow>({ head, parts: list(part), rest: segment })
 /** Counted for each entry and signal, in addition to its text. */
 const itemOverhead = 8

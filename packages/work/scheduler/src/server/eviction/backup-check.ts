@@ -1,0 +1,94 @@
+/** Compares the scheduler's stream in a backup with the rows in that backup. */
+import { unpack, type JournalCut } from '@settee/journal/internal'
+import type { StoredRow } from '@settee/journal/internal/tables'
+import { list, struct } from '@settee/kit/internal/fields'
+import { ByteReader } from '@settee/wire/internal'
+import { head } from '../../core/eviction/head.ts'
+import { listFiringsWithRows } from '../../core/eviction/snapshot.ts'
+import type { RowRef } from '../../core/eviction/stub-page.ts'
+import type { Job, State } from '../../core/state.ts'
+import { createMachine } from '../machine.ts'
+import { decodeRow, part, type HeadRow } from './row-format.ts'
+
+export interface RowCheck {
+  /** The number of firings, open or ended, that refer to rows. */
+  readonly evictedCount: number
+  /** The number of open firings with a missing or damaged row. */
+  readonly lostCount: number
+  /** Names the first few of them. */
+  readonly examples: readonly string[]
+}
+
+interface OpenFiring {
+  readonly id: number
+  readonly job: Job
+}
+
+const maxExamples = 5
+/** The beginning of a head row. */
+const headAndParts = struct<Omit<HeadRow, 'rest'>>({ head, parts: list(part) })
+
+/**
+ * @param cut is emptied, to free its memory.
+ * @param rows the intact rows, by rising key.
+ */
+export async function checkRows(
+  cut: JournalCut,
+  rows: AsyncIterable<StoredRow>,
+): Promise<RowCheck> {
+  const state = replay(cut)
+  const completeIds = await listCompleteIds(state, rows)
+  const examples: string[] = []
+  let lostCount = 0
+  for (const { id, job } of listOpenWithRows(state)) {
+    if (includes(completeIds, id)) continue
+    if (lostCount++ < maxExamples) examples.push(`firing ${id} of "${job.name}"`)
+  }
+  const evictedCount = state.stubs.size + [...listFiringsWithRows(state)].length
+  return { evictedCount, lostCount, examples }
+}
+
+function replay(cut: JournalCut): State {
+  const machine = createMachine()
+  const stream = cut.of('job')
+  cut.clear()
+  if (stream.index > 0) machine.restore(stream.snapshot)
+  let { index } = stream
+  for (const pack of stream.packs)
+    for (const record of unpack(pack))
+      machine.apply(machine.decode(new ByteReader(record)), ++index)
+  return machine.state
+}
+
+/** Returns the rising ids of the open firings whose head row and parts are all among `rows`. */
+async function listCompleteIds(state: State, rows: AsyncIterable<StoredRow>): Promise<number[]> {
+  const jobs = new Map(state.stubs.tables.keys().map((job) => [job.id, job]))
+  const ids: number[] = []
+  let [id, writes] = [-1, new Set<number>()]
+  let parts: readonly RowRef[] | undefined
+  for await (const { owner, part: jobId, writeId, bytes } of rows) {
+    if (owner !== id) [id, writes, parts] = [owner, new Set(), undefined]
+    writes.add(writeId)
+    const job = jobs.get(jobId)
+    const ref = (job && state.stubs.get(job, id)) ?? state.firings.get(id)?.memory?.rows
+    if (ref?.write === writeId) parts = decodeRow(headAndParts, bytes, ref)?.parts
+    if (parts?.every(({ write }) => writes.has(write)) && ids.at(-1) !== id) ids.push(id)
+  }
+  return ids
+}
+
+function* listOpenWithRows({ stubs, firings }: State): Generator<OpenFiring> {
+  for (const { job, pages } of stubs.tables.values())
+    for (const page of pages) for (let i = 0; i < page.length; i++) yield { id: page.idAt(i), job }
+  for (const firing of firings.values()) if (firing.memory?.rows !== undefined) yield firing
+}
+
+function includes(sorted: readonly number[], value: number): boolean {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (sorted[middle]! < value) low = middle + 1
+    else high = middle
+  }
+  return sorted[low] === value
+}
