@@ -4,6 +4,7 @@
  * may be down, or may have been upgraded and serve different files.
  */
 import { createElement, use, type ComponentType } from 'react'
+import { defineMessages, type Language, type Messages } from './messages/translate.ts'
 import type { PageProps } from './section-definition.ts'
 
 type Page = ComponentType<PageProps>
@@ -11,7 +12,7 @@ type Page = ComponentType<PageProps>
 /** The file of a page could not be fetched. */
 export class PageLoadError extends Error {}
 
-const fetchers = new Set<() => Promise<Page>>()
+const fetchers = new Set<() => Promise<unknown>>()
 
 /**
  * Declares a lazily loaded page: `latePage(async () => (await import('./queues.tsx')).QueuesPage)`.
@@ -32,6 +33,19 @@ export function latePage(load: () => Promise<Page>): Page {
   fetchers.add(fetchPage)
   // A failed page is fetched again only after a reconnect. Otherwise each render would retry.
   return (props) => createElement(use(page ?? fetchPage()), props)
+}
+
+/**
+ * Returns messages that have only the section's name until the others are fetched with the late
+ * pages. Until then, incidents and changes are shown in English.
+ */
+export function lateMessages(
+  nav: Record<Language, string>,
+  load: () => Promise<Messages<'nav'>>,
+): Messages<'nav'> {
+  const messages = defineMessages({ nav: nav.en }, { nav: nav.zh })
+  fetchers.add(async () => Object.assign(messages, await load()))
+  return messages
 }
 
 /** Fetches all late pages that are not loaded yet. */

@@ -15,7 +15,7 @@ export const pageMessages = extendMessages(
     namespace: 'Namespace',
     otherNamespaces: 'Also in',
     sharedName:
-      'Traffic, contracts, consumers, jobs and sagas include all applications of this name.',
+      'Traffic, contracts, consumers, jobs, sagas and workflows include all applications of this name.',
     status: 'Status',
     instances: 'Instances',
     versions: 'Versions',
@@ -75,7 +75,7 @@ export const pageMessages = extendMessages(
     unreadable: '无法读取模块“{module}”，因此本页不完整：{reason}',
     namespace: '命名空间',
     otherNamespaces: '同名应用所在',
-    sharedName: '流量、契约、消费者、任务和 Saga 包含所有同名应用。',
+    sharedName: '流量、契约、消费者、任务、Saga 和工作流包含所有同名应用。',
     status: '状态',
     instances: '实例',
     versions: '版本',

@@ -208,25 +208,25 @@ it('unread events, bugs and a version without workers are incidents', async () =
   assert.match((await incidents()).at(-1)!, /^unserved: .*"sloppy@1" \(1 open\)/)
 })
 
-it('a committed cancellation that a later worker refuses because of the pivot is an incident', async () => {
-  const wire = defineWorkflow('wire', async (flow) => {
+it('a cancellation that commits without a worker takes effect, or is an incident if it is refused', async () => {
+  const wire = defineWorkflow('wire', async (flow, hasPivot: boolean) => {
     await flow.sleep(5000)
-    await flow.step('wire', () => {}, { kind: 'pivot' })
-    await flow.sleep(hour)
+    if (hasPivot) await flow.step('wire', () => assert.fail(), { kind: 'pivot' })
   })
   await using test = await openWorkflows()
+  const tx = transactions(test.app.context)
   const worker = createApp({ name: 'worker' }).use(orchestrate(wire))
   const running = await test.add(worker)
-  await test.start(wire, undefined, { id: 'a' })
+  for (const hasPivot of [true, false]) await test.start(wire, hasPivot, { id: `${hasPivot}` })
   await test.advance(500)
-  await Promise.all([running.stop(), test.advance(10_000)])
-  const committing = transactions(test.app.context).run(() => test.cancel(wire, 'a'), {
-    name: 'undo',
-  })
-  await test.advance(5000)
+  await Promise.all([running.stop(), test.advance(6000)])
+  const commits = ['true', 'false'].map((id) => tx.run({ name: id }, () => test.cancel(wire, id)))
+  await test.advance(3000)
   await test.add(worker)
-  await Promise.all([committing, test.advance(30_000)])
-  assert.match((await test.incidents()).join('\n'), /^undelivered: .*"wire": a \(pivot, /m)
+  await Promise.all([...commits, test.advance(15_000)])
+  assert.equal((await test.status(wire, 'true')).status, 'cancelled')
+  assert.equal((await test.status(wire, 'false')).status, 'succeeded')
+  assert.match((await test.incidents()).join('\n'), /^undelivered: .*"wire": false \(ended, \w+\);/)
 })
 
 it('check replays open histories against a file, runs no step, and reports what it cannot check', async () => {

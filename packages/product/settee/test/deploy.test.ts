@@ -123,8 +123,9 @@ test('a node has the documented listeners and metrics, and stays alive without i
   const reference = read('docs/reference/metrics.md')
   // `settee_default` is the Compose network, and `settee_cluster` a label of the targets.
   for (const [name] of find(all, /\b(settee_(?!default|cluster\b)\w+)/g)) {
-    // A node has no such series until a saga ends, and none of a key-value store. The reference is generated from the code.
-    if (/^settee_(saga_ended|kv_)/.test(name)) assert.ok(reference.includes(`| \`${name}\``))
+    // A node has no such series until a saga ends or a workflow runs, and none of a key-value store. The reference is generated from the code.
+    if (/^settee_(saga_ended|workflow_(started|ended|duration)|kv_)/.test(name))
+      assert.ok(reference.includes(`| \`${name}\``))
     else assert.ok(new RegExp(`^${name}[ {]`, 'm').test(metrics), name)
   }
 

@@ -16,6 +16,7 @@ import { startProcess } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { parse, stringify } from 'yaml'
 import { client, consume, createApp, defineContract, defineSaga, method } from '../src/index.ts'
+import { defineWorkflow, workflows } from '../src/index.ts'
 import { orchestrate, producer, sagas, serve, topic, transactions } from '../src/index.ts'
 import type { RunningApp } from '../src/index.ts'
 import { flagsOf, TestAuthority } from './support/authority.ts'
@@ -142,10 +143,12 @@ async function startShop(settings: Record<string, string>) {
   const contract = defineContract('shop.Stock', { take: method<void, void>({ timeoutMs: 60_000 }) })
   const orders = topic<string>('orders')
   const deliver = defineSaga<string>('deliver').step('pack', { kind: 'retriable', run() {} })
+  const renew = defineWorkflow('renew', async () => {})
   const app = await createApp({ name: 'shop' })
     .use(serve(contract, { take() {} }))
     .use(consume(orders, () => {}))
     .use(orchestrate(deliver))
+    .use(orchestrate(renew))
     .start({ argv: flagsOf({ ...settings, 'observe.metrics-every': '1s' }) })
   const ctx = app.context
   const [stock, tx, { send }, { start, result }] = [
@@ -154,6 +157,7 @@ async function startShop(settings: Record<string, string>) {
     producer(ctx),
     sagas(ctx),
   ]
+  const renewals = workflows(ctx)
   let sagaCount = 0
   return {
     sagaCount: () => sagaCount,
@@ -162,6 +166,7 @@ async function startShop(settings: Record<string, string>) {
       await tx.run({ name: 'sell' }, () => send(orders, 'tea'))
       await result(deliver, (await start(deliver, 'tea')).id)
       sagaCount++
+      await renewals.start(renew, undefined)
     },
     [Symbol.asyncDispose]: () => app.stop(),
   }

@@ -3,11 +3,12 @@
  */
 import { EraseButton, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { Input } from 'antd'
-import { useEffect, useState, type ReactNode } from 'react'
+import { useState, type ReactNode } from 'react'
 import type { Offer, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { stepLabel } from './components.tsx'
+import { useFrozenInDialog } from './family/use-frozen.ts'
 import { undoSuffix } from './progress.ts'
 import { SendEvent } from './send-event.tsx'
 
@@ -19,15 +20,7 @@ export function labelKeyOf(action: string, step: string) {
 }
 
 export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode {
-  // Freeze the buttons while a dialog is open, so that a new attempt does not close the dialog.
-  const [frozenDetail, setFrozenDetail] = useState<SagaDetail>()
-  const { offers, awaitedEvents = [] } = frozenDetail ?? detail
-  const freeze = (): void => setFrozenDetail(detail)
-  useEffect(() => {
-    const unfreeze = (): void => setFrozenDetail(undefined)
-    document.addEventListener('close', unfreeze, true)
-    return () => document.removeEventListener('close', unfreeze, true)
-  }, [])
+  const [{ offers, awaitedEvents = [] }, freeze] = useFrozenInDialog(detail)
   return (
     <div className="head-row head-row-end saga-actions">
       {awaitedEvents.map((awaited) => (

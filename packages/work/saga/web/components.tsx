@@ -1,8 +1,8 @@
-/** Components that the saga pages share. */
+/** Components that the pages of sagas and workflows share. */
 import { Label, useServerNow, useMessages, type Tone } from '@settee/console/internal/web'
 import type { Translate } from '@settee/console/internal/messages'
 import type { ReactNode } from 'react'
-import type { SagaView } from '../src/api.ts'
+import type { WaitView } from '../src/api.ts'
 import { pageMessages } from './page-messages.ts'
 import { undoSuffix } from './progress.ts'
 import './section.css'
@@ -16,6 +16,7 @@ const tones: Readonly<Record<string, Tone>> = {
   failed: 'bad',
   unknown: 'bad',
   abandoned: 'bad',
+  terminated: 'bad',
   queued: 'waiting',
   compensate: 'waiting',
   compensating: 'waiting',
@@ -29,16 +30,24 @@ export function toneOf(status: string): Tone {
   return tones[status] ?? 'calm'
 }
 
-export function StatusLabel({ status }: SagaView): ReactNode {
-  const { t } = useMessages(pageMessages)
-  return <Label tone={toneOf(status)}>{t(`status.${status}`)}</Label>
+export function StatusLabel(props: {
+  readonly status: string
+  readonly messages?: typeof pageMessages
+}): ReactNode {
+  const { status, messages = pageMessages } = props
+  const { t } = useMessages(messages)
+  return <Label tone={toneOf(status)}>{t.orElse(status, `status.${status}`)}</Label>
+}
+
+export function groupLabel(t: Translator, group: string): string {
+  return group === 'open' || group === 'stuck' ? t(group) : t.orElse(group, `status.${group}`)
 }
 
 export function stepLabel(t: Translator, step: string): string {
   return step.endsWith(undoSuffix) ? t('undoOf', { step: step.slice(0, -undoSuffix.length) }) : step
 }
 
-export function Waits({ waits }: Pick<SagaView, 'waits'>): ReactNode {
+export function Waits({ waits }: { readonly waits: readonly WaitView[] }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   return waits.map(({ step, kind, event, since, until }) => (

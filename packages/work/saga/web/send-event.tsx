@@ -1,9 +1,9 @@
 /** The button that sends a waiting saga its event. */
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { AwaitedEvent, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
+import { createSignalId, JsonField } from './family/json-field.tsx'
 import { pageMessages } from './page-messages.ts'
 
 export function SendEvent(props: {
@@ -27,18 +27,12 @@ export function SendEvent(props: {
       onOpen={props.onOpen}
     >
       <p>{t('signal.hint', { step, event })}</p>
-      <div>
-        <label>
-          {t('signal.value')}
-          <Input.TextArea
-            rows={3}
-            value={value}
-            spellCheck={false}
-            onChange={({ target }) => setDraft(draftOf(target.value))}
-          />
-        </label>
-        <p className="quiet">{t('signal.unrecorded')}</p>
-      </div>
+      <JsonField
+        label={t('signal.value')}
+        hint={t('signal.unrecorded')}
+        value={value}
+        onChange={(next) => setDraft(draftOf(next))}
+      />
       <p className="toned-notice" data-tone={hasSchema ? 'calm' : 'waiting'}>
         {t(hasSchema ? 'signal.schema' : 'signal.noSchema')}
       </p>
@@ -47,6 +41,5 @@ export function SendEvent(props: {
 }
 
 function draftOf(value: string): { readonly value: string; readonly signalId: string } {
-  // Browsers offer `crypto.randomUUID` only over HTTPS and on loopback.
-  return { value, signalId: `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` }
+  return { value, signalId: createSignalId() }
 }

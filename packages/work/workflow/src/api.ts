@@ -348,7 +348,7 @@ export const workflowApi = defineContract('settee.Workflow', {
     request: v.strictObject({
       action: v.picklist(bulkActions),
       workflow,
-      // If `workflow` is empty, each is `NAME/ID`.
+      // If `workflow` is empty, each is `NAME/ID`, or `NAME#RUN/ID` to require the latest run.
       ids: v.optional(
         v.pipe(
           v.array(text('An id.', 400)),

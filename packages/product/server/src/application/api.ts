@@ -10,6 +10,7 @@ import { GroupView } from '@settee/mq/internal/api'
 import { ServiceSummary } from '@settee/registry/internal/api'
 import { DefinitionView } from '@settee/saga/internal/api'
 import { JobView } from '@settee/scheduler/internal/api'
+import { DefinitionView as WorkflowVersion } from '@settee/workflow/internal/api'
 import * as v from 'valibot'
 
 const [number, string] = [v.number(), v.string()]
@@ -97,6 +98,7 @@ export const ApplicationDetail = v.object({
   /** Whether the application may have more jobs than `jobs` lists. */
   hasMoreJobs: v.boolean(),
   sagas: v.nullable(v.array(DefinitionView)),
+  workflows: v.nullable(v.array(WorkflowVersion)),
   limits: v.nullable(v.array(ResourceRow)),
   settings: v.nullable(SettingsSummary),
 })

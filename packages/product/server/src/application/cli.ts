@@ -203,14 +203,6 @@ function renderWork(view: ApplicationDetail): string {
       next: (one) => formatInstant(one.nextAt),
     },
   })
-  const sagas = renderTable(view.sagas ?? [], {
-    columns: {
-      saga: (one) => one.saga,
-      version: (one) => one.version,
-      open: (one) => one.counts['open'],
-      stuck: (one) => one.counts['stuck'],
-    },
-  })
   const limits = renderTable(view.limits ?? [], {
     columns: {
       resource: (one) => one.resource,
@@ -225,7 +217,8 @@ function renderWork(view: ApplicationDetail): string {
     section('Consumers', consumers),
     section('Jobs', jobs),
     view.hasMoreJobs && 'The application may have more jobs. See settee job list.',
-    section('Sagas', sagas),
+    section('Sagas', renderVersions('saga', view.sagas)),
+    section('Workflows', renderVersions('workflow', view.workflows)),
     section('Limits (last ten seconds)', limits),
   )
 }
@@ -236,4 +229,20 @@ function renderUnreadable(unreadable: ApplicationStatus['unreadable']): string {
       oneLine(`This is incomplete, because the module "${module}" cannot be read: ${message}`),
     )
     .join('\n')
+}
+
+type Version = Pick<NonNullable<ApplicationDetail['sagas']>[number], 'version' | 'counts'>
+
+function renderVersions<Noun extends string>(
+  noun: Noun,
+  rows: readonly (Version & Record<Noun, string>)[] | null,
+): string {
+  return renderTable(rows ?? [], {
+    columns: {
+      [noun]: (one) => one[noun],
+      version: (one) => one.version,
+      open: (one) => one.counts['open'],
+      stuck: (one) => one.counts['stuck'],
+    },
+  })
 }

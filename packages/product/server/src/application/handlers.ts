@@ -43,7 +43,9 @@ export function createHandlers(ctx: AppContext): Handlers {
       const found = directory.find(application, namespace)
       const work = await readWork(sources, directory, found)
       const resources = await sources.read('guard', 'resources')
-      const hasWork = [work.consumers, work.jobs, work.sagas].some((list) => list?.length)
+      const hasWork = [work.consumers, work.jobs, work.sagas, work.workflows].some(
+        (list) => list?.length,
+      )
       if (hasWork) directory.addName(application)
       // If a module cannot be read, the application may exist.
       if (sources.unreadable.length === 0) requireKnown(directory, found)
@@ -87,10 +89,11 @@ async function readAll(sources: Sources) {
 }
 
 async function readWork(sources: Sources, { registered }: Directory, { application }: Application) {
-  const [groups, jobList, definitions] = await Promise.all([
+  const [groups, jobList, definitions, workflows] = await Promise.all([
     sources.read('mq', 'lag'),
     sources.read('job', 'list', { match: application.slice(0, 200), limit, spanMs: 0 }),
     sources.read('saga', 'definitions'),
+    sources.read('workflow', 'definitions'),
   ])
   const contracts = registered?.find((one) => one.application === application)
   return {
@@ -100,6 +103,7 @@ async function readWork(sources: Sources, { registered }: Directory, { applicati
     jobs: jobList?.items.filter(({ app }) => app === application) ?? null,
     hasMoreJobs: jobList !== null && jobList.count > jobList.items.length,
     sagas: definitions?.filter(({ app }) => app === application) ?? null,
+    workflows: workflows?.filter(({ app }) => app === application) ?? null,
   }
 }
 
@@ -147,18 +151,21 @@ function findStartup({ application, processes }: Application, id: string | undef
 function createChangeFilter({ application, namespace }: Application, work: Work) {
   const dataIds = new Set<unknown>(work.served?.map(({ dataId }) => dataId))
   const jobs = new Set<unknown>(work.jobs?.map(({ job }) => job))
-  const sagas = new Set<unknown>(work.sagas?.map(({ saga }) => saga))
+  const definitions = new Set([
+    ...(work.sagas ?? []).map(({ saga }) => `saga ${saga}`),
+    ...(work.workflows ?? []).map(({ workflow }) => `workflow ${workflow}`),
+  ])
   return ({ module, request }: Change): boolean => {
     // The namespace of a request to the registry is not that of the application.
     if (module === 'registry')
       return request['application'] === application || dataIds.has(request['dataId'])
     if ((request['namespace'] ?? namespace) !== namespace) return false
     if (request['application'] === application || request['app'] === application) return true
-    const { dataId, group, topic, job, saga } = request
+    const { dataId, group, topic, job } = request
     if (module === 'config') return dataId === application && group === settingsGroup
     if (module === 'job') return jobs.has(job)
-    // A saga is named with or without its version.
-    if (module === 'saga') return sagas.has(saga) || sagas.has(String(saga).replace(/@[^@]*$/, ''))
+    // A saga or workflow is named with or without its version.
+    if (definitions.has(`${module} ${String(request[module]).split('@')[0]}`)) return true
     const isOwnGroup = work.consumers?.some((one) => one.topic === topic && one.group === group)
     return module === 'mq' && (group === application || isOwnGroup === true)
   }

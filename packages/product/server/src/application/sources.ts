@@ -12,6 +12,7 @@ import { observeApi } from '@settee/observe/internal/api'
 import { registryApi } from '@settee/registry/internal/api'
 import { sagaApi } from '@settee/saga/internal/api'
 import { jobApi } from '@settee/scheduler/internal/api'
+import { workflowApi } from '@settee/workflow/internal/api'
 import * as v from 'valibot'
 
 const apis = {
@@ -22,6 +23,7 @@ const apis = {
   observe: observeApi.methods,
   registry: registryApi.methods,
   saga: sagaApi.methods,
+  workflow: workflowApi.methods,
 }
 type Apis = typeof apis
 type MethodOf<Module extends keyof Apis, Name extends keyof Apis[Module]> = Extract<

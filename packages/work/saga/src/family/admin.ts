@@ -3,7 +3,7 @@ export { answerQuery, cancel, isOpen, isRunning } from './client-queries.ts'
 export type { CancelDecision, CancelState, ClientAnswers } from './client-queries.ts'
 export { eraseInstance } from './erase.ts'
 export { findEnded, hasEnded } from './list.ts'
-export { jobOf, peekLive, requireLive, withHistory } from './lookup.ts'
+export { jobOf, peekLive, requireLive } from './lookup.ts'
 export { rowOf, scanOpen, type Row } from './open-rows.ts'
 export { parseJsonOption } from './parse-json.ts'
 export {

@@ -28,6 +28,8 @@ export interface ListQuery extends Partial<TimeRange> {
    * take it into account.
    */
   readonly accepts?: ((row: Row) => boolean | Promise<boolean>) | undefined
+  /** After this time, a search among the open ones returns what it has found. Default 250. */
+  readonly maxScanMs?: number
   /** Selects among the ended ones. */
   readonly acceptsEnded?: (firing: Firing) => boolean
 }
@@ -46,8 +48,7 @@ export interface ListPage {
   readonly next: string | null
 }
 
-/** After this time, a search among the open ones returns what it has found and a cursor. */
-const maxScanMs = 250
+const defaultScanMs = 250
 const maxCountedRows = 1000
 
 export async function listInstances(
@@ -127,11 +128,11 @@ async function countUnended(
 /** Returns the first matches after the cursor, and the cursor after the last examined firing. */
 async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, cursor: string) {
   const { clock } = monitor.scheduler
-  const untilMs = clock.monotonic() + maxScanMs
+  const untilMs = clock.monotonic() + (query.maxScanMs ?? defaultScanMs)
   const items: Row[] = []
   let position = cursor
   for await (const row of listUnended(monitor, query, from, cursor)) {
-    if (position !== cursor && clock.monotonic() > untilMs)
+    if (position !== cursor && clock.monotonic() >= untilMs)
       return { items, position, hasMore: true }
     if (matches(row, query) && ((await query.accepts?.(row)) ?? true)) {
       if (items.length === query.limit) return { items, position, hasMore: true }

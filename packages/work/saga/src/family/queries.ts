@@ -78,7 +78,7 @@ export async function findInstance(
   const query = { name, id, acceptsEnded: selects, limit: 1, needsHistory: true }
   const page = await findEnded(instances, query, findInHistory(monitor, query))
   const [firing] = name === '' || id === '' ? [] : page.items
-  if (firing !== undefined) return (await withHistory(monitor, rowOf(firing)))!
+  if (firing !== undefined) return (await withHistory(monitor, rowOf(firing))) ?? firing
   const absence = await requireLive(monitor, name, id).then(
     () => `"${monitor.kind.name}:${name}" with id "${id}" has no such earlier run`,
     messageOf,

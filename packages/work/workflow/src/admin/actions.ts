@@ -13,7 +13,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { encodeValue } from '../values.ts'
 import { examineCancel } from './cancel.ts'
 import { findRetryingSteps } from './detail.ts'
-import { actionCatalog } from './message-catalog.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
 import type { Recordings } from './recording.ts'
@@ -88,12 +88,12 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const { history } = await recordings.read(found)
   const retrying = isOpen(found) ? findRetryingSteps(found) : []
   if (step === '' && retrying.length === 0)
-    throw refusalError(actionCatalog.format('workflow.needsStep'))
+    throw refusalError(messageCatalog.format('workflow.needsStep'))
   const key = step === '' ? retrying[0]! : resolveKey(history, step)
   if (!retrying.includes(key)) {
     const refusal = findRetryRefusals(found, history).get(key)
     if (refusal !== '')
-      throw refusalError(refusal ?? actionCatalog.format('workflow.notRetryable', { key }))
+      throw refusalError(refusal ?? messageCatalog.format('workflow.notRetryable', { key }))
   }
   const signal = { order: 'retry', key } as const
   if (isOpen(found)) return send(action, await findLive(action), signal)
@@ -116,7 +116,7 @@ export async function skip(action: Action, step: string, value: unknown): Promis
 export async function dismiss(action: Action): Promise<Outcome> {
   const firing = await findLive(action)
   if (hasEnded(firing) || !hasUnhandledEvents(firing))
-    throw refusalError(actionCatalog.format('workflow.noUnusedEvents'))
+    throw refusalError(messageCatalog.format('workflow.noUnusedEvents'))
   if (!isOver(firing)) return send(action, firing, { order: 'dismiss' })
   const content = { job: firing.job.name, firing: firing.id, isDeadOnly: false }
   await action.monitor.scheduler.writer.submit('cancel', content)
@@ -133,9 +133,9 @@ function resolveKey(history: History, step: string): string {
   const suffix = step.endsWith(undoSuffix) ? undoSuffix : ''
   const key = step.slice(0, step.length - suffix.length)
   if (history.find(`${key}#1`) === undefined)
-    throw refusalError(actionCatalog.format('workflow.noSuchStep', { key }))
+    throw refusalError(messageCatalog.format('workflow.noSuchStep', { key }))
   if (history.find(`${key}#2`) !== undefined)
-    throw refusalError(actionCatalog.format('workflow.ambiguousStep', { key }))
+    throw refusalError(messageCatalog.format('workflow.ambiguousStep', { key }))
   return `${key}#1${suffix}`
 }
 
@@ -193,11 +193,11 @@ async function poll<Found>(
 }
 
 export function endedError(firing: Firing): Error {
-  return refusalError(actionCatalog.format('workflow.ended', { status: outcomeOf(firing).status }))
+  return refusalError(messageCatalog.format('workflow.ended', { status: outcomeOf(firing).status }))
 }
 
 export function refusalError(error: string): Error {
-  const message = actionCatalog.format('workflow.actionRefused', { error })
+  const message = messageCatalog.format('workflow.actionRefused', { error })
   return workflowError('SETTEE_WORKFLOW_CONFLICT', message)
 }
 

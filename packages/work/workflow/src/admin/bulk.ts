@@ -9,7 +9,7 @@ import { badOption } from '../errors.ts'
 import { cancelWorkflow, dismiss, refusalError, retry, sendEvent } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
 import { workflowKind } from './kind.ts'
-import { actionCatalog } from './message-catalog.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { listWorkflows, type Handlers } from './queries.ts'
 import type { Recordings } from './recording.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
@@ -18,7 +18,7 @@ type BulkRequest = Parameters<Handlers['bulk']>[0]
 type Item = BulkResult['items'][number]
 
 interface Target extends Pick<Item, 'workflow' | 'id'> {
-  /** The ended run that a filter has selected. */
+  /** The ended run that was selected. */
   readonly endedRun?: number | undefined
 }
 
@@ -39,7 +39,7 @@ export async function applyToMany(
     try {
       // A workflow that has failed and was then retried must not run again.
       if (endedRun !== undefined && (await recordings.find(action)).id !== endedRun)
-        throw refusalError(actionCatalog.format('workflow.superseded'))
+        throw refusalError(messageCatalog.format('workflow.superseded'))
       return { workflow, id, outcome: dryRun ? 'selected' : await apply(action), why: '' }
     } catch (error) {
       return { workflow, id, outcome: 'refused', why: messageOf(error) }
@@ -102,5 +102,6 @@ async function selectTargets(
 function readPath(path: string): Target {
   const slash = path.indexOf('/')
   if (slash < 1) throw badOption('without a workflow, each id must have the form NAME/ID')
-  return { workflow: path.slice(0, slash), id: path.slice(slash + 1) }
+  const [workflow = '', run] = path.slice(0, slash).split('#')
+  return { workflow, id: path.slice(slash + 1), endedRun: run ? Number(run) : undefined }
 }

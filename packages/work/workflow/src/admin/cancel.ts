@@ -4,7 +4,7 @@ import { isOpen, isRunning } from '@settee/saga/internal/family-admin'
 import type { CancelDecision, CancelState } from '@settee/saga/internal/family-admin'
 import { hasSignal, type Firing } from '@settee/scheduler/internal/module'
 import type { Summary } from '../core/summary.ts'
-import { actionCatalog } from './message-catalog.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
 
@@ -16,9 +16,9 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
   if (!isOpen(firing)) {
     const { status } = outcomeOf(firing)
     if (status === 'cancelled' || status === 'compensated' || status === 'failed') return accepted
-    return refuse('ended', actionCatalog.format('workflow.ended', { status }))
+    return refuse('ended', messageCatalog.format('workflow.ended', { status }))
   }
-  if (firing.stop !== '') return refuse('ended', actionCatalog.format('workflow.wasTerminated'))
+  if (firing.stop !== '') return refuse('ended', messageCatalog.format('workflow.wasTerminated'))
   const summary = readSummary(firing.memory!.summary)
   if (summary === undefined) return refuse('refused', unreadable)
   // An ended workflow that an operator has just retried still has the summary of its end.
@@ -31,8 +31,8 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
   // The running attempt decides, because its pivot may yet fail without effect.
   if (isPending && isRunning(firing)) return { isPending }
   if (summary.pivot !== undefined)
-    return refuse('pivot', actionCatalog.format('workflow.pivotReached', { key: summary.pivot }))
-  if (summary.hasReturned) return refuse('ended', actionCatalog.format('workflow.hasReturned'))
+    return refuse('pivot', messageCatalog.format('workflow.pivotReached', { key: summary.pivot }))
+  if (summary.hasReturned) return refuse('ended', messageCatalog.format('workflow.hasReturned'))
   const refusal = hasSignal(firing, signalId) ? findRefusal(firing, summary, index) : undefined
   if (refusal !== undefined) return refuse('refused', sanitize(refusal))
   return { isPending, mayBeRefused: !comesFirst(firing, summary, index) }

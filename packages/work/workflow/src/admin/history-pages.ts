@@ -1,7 +1,7 @@
 /** Serves the open histories of one version in pages, for `settee workflow check`. */
 import { messageOf } from '@settee/kit/internal'
-import { unreadable, type Monitor } from '@settee/saga/internal/family'
-import { isOpen, scanOpen, withHistory, type Row } from '@settee/saga/internal/family-admin'
+import { splitName, unreadable, type Monitor } from '@settee/saga/internal/family'
+import { isOpen, peekLive, scanOpen, type Row } from '@settee/saga/internal/family-admin'
 import type { Job } from '@settee/scheduler/internal/module'
 import type { HistoryPart } from '../api.ts'
 
@@ -60,7 +60,7 @@ async function readPart(
   const part = { id: row.key, run: row.id, generation: 0, entries: [], signals: [], isLast: true }
   if (row.key === '') return { ...part, problem: unreadable }
   try {
-    const firing = await withHistory(monitor, row)
+    const firing = row.firing ?? (await peekLive(monitor, splitName(row.job).name, row.key))
     if (firing === undefined || !isOpen(firing)) return undefined
     const history = await monitor.scheduler.durables.readHistory(firing)
     const { entryIndex = 0, signalIndex = 0 } = from ?? {}

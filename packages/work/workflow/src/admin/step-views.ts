@@ -85,7 +85,7 @@ export function signalViewsOf(firing: Firing, recording: Recording): SignalView[
       step: sanitize(String(key)),
       name: sanitize(String(event ?? by)),
       why: sanitize(refusals.get(i) ?? ''),
-      value: valueViewOf(firing, recording, `signal:${i}`),
+      value: order === 'cancel' ? undefined : valueViewOf(firing, recording, `signal:${i}`),
     })
   }
   return views.toReversed()

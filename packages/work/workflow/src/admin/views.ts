@@ -5,7 +5,7 @@ import type { Row } from '@settee/saga/internal/family-admin'
 import { isOver } from '@settee/scheduler/internal/module'
 import type { WorkflowView } from '../api.ts'
 import type { OpenOperation, Summary } from '../core/summary.ts'
-import { actionCatalog } from './message-catalog.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 
 type Wait = WorkflowView['waits'][number]
@@ -31,7 +31,7 @@ export function viewOf(row: Row): WorkflowView {
   const problem = firing && problemOf(firing)
   if (firing && isOver(firing)) {
     const values = { status: outcomeOf(firing).status, error: problem!.sentence }
-    const why = actionCatalog.format('workflow.endedWithProblem', values)
+    const why = messageCatalog.format('workflow.endedWithProblem', values)
     return { ...view, status: 'troubled', why }
   }
   const open = row.phase === 'dead' ? [] : (summary?.open ?? [])

@@ -1,4 +1,5 @@
 /** Applies or refuses cancellations and the actions of operators. */
+import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
 import { undoSuffix, type Signal } from './entries.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -54,7 +55,7 @@ export class Actions {
     if (finish !== undefined || close?.how === 'returned') return 'the workflow has ended'
     for (const pivot of pivots.values()) {
       const isDenied = by !== undefined && key === pivot.key && pivot.outcome?.status === 'unknown'
-      if (!isDenied) return `step "${pivot.key}" may have taken effect, and cannot be undone`
+      if (!isDenied) return messageCatalog.format('workflow.pivotMayHaveEffect', { key: pivot.key })
     }
     const reason = (typeof value === 'string' ? value : '').slice(0, maxReasonLength)
     host.add({ is: 'cancel', signal, reason, ...(host.isBlocked && { isForced: true }) })

@@ -1,4 +1,5 @@
 /** Derives from a history what its checkpoints report: summary, result and problems with events. */
+import { messageCatalog } from '../message-catalog.ts'
 import type { Host } from './agenda.ts'
 import type { Decider } from './decider.ts'
 import { undoSuffix } from './entries.ts'
@@ -80,7 +81,7 @@ export function findUnusedEvents(host: Host): Problem | undefined {
   })
   if (events.length === 0) return undefined
   const names = [...new Set(events.map((index) => `"${signals[index]!.event}"`))].slice(0, 5)
-  const sentence = `no step will handle the event ${names.join(', ')}; handle it manually, then dismiss it`
+  const sentence = messageCatalog.format('workflow.unusedEvents', { names: names.join(', ') })
   return { key: '', sentence, kind: 'events', events: events.slice(0, 100) }
 }
 

@@ -1,4 +1,5 @@
 /** Decides from which steps a workflow can safely run again. */
+import { messageCatalog } from '../message-catalog.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
 
@@ -13,7 +14,7 @@ export function findRetryPoints(history: History): Map<string, string> {
     if (operation.begin.kind === 'step' && (operation.end ?? operation.outcome) !== undefined) {
       const refusal =
         operation.position <= believedUntil
-          ? `"${undone!.key}" began earlier and has been undone; retry from an earlier step`
+          ? messageCatalog.format('workflow.earlierUndone', { key: undone!.key })
           : ''
       points.set(operation.key, generalRefusal ?? refusal)
     }
@@ -26,13 +27,13 @@ export function findRetryPoints(history: History): Map<string, string> {
 
 function findGeneralRefusal(history: History): string | undefined {
   if (history.cancellation !== undefined && history.finish === undefined)
-    return 'the workflow is being cancelled'
-  if (history.close?.how === 'continued') return 'the workflow continues as new'
+    return messageCatalog.format('workflow.cancelling')
+  if (history.close?.how === 'continued') return messageCatalog.format('workflow.continues')
   for (const operation of history.operations.values()) {
     if (operation.undoAttempts.length > 0 && !operation.isUndone)
-      return `the compensation of step "${operation.key}" has not ended`
+      return messageCatalog.format('workflow.compensationOpen', { key: operation.key })
     if (operation.isChildCancelled && operation.end === undefined)
-      return `the cancellation of "${operation.key}" has not ended`
+      return messageCatalog.format('workflow.cancellationOpen', { key: operation.key })
   }
   return undefined
 }

@@ -6,6 +6,7 @@
  *        └───┴─► unknown ─ last attempt ─► compensation ────► the code gets the error
  *                            └─ at or after a pivot ─► incident, and further attempts
  */
+import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
 import { undoSuffix, type EntryOf } from './entries.ts'
 import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
@@ -71,7 +72,10 @@ export class Steps {
     problems.delete(key)
     if (hasSucceeded(outcome)) return true
     if (!host.hasCompensation(operation)) {
-      const sentence = `step "${operation.key}" may have taken effect, but the code has no compensation for it any more; deploy it again, or undo the step manually and skip "${key}"`
+      const sentence = messageCatalog.format('workflow.lostCompensation', {
+        key: operation.key,
+        undoKey: key,
+      })
       problems.set(key, { key, sentence, kind: 'step' })
     } else if (outcome === undefined) this.#ready.set(key, operation)
     else this.#insist(operation, outcome, operation.undoAttempts.length)
@@ -114,8 +118,8 @@ export class Steps {
   }
 
   #report(key: string, { error }: EntryOf<'outcome'>, isRetried: boolean): void {
-    const state = isRetried ? 'is still being retried' : 'will not be retried automatically'
-    const sentence = `step "${key}" has failed and ${state}: ${error}`
+    const code = isRetried ? 'workflow.stepRetrying' : 'workflow.stepNotRetried'
+    const sentence = messageCatalog.format(code, { key, error: error ?? '' })
     this.#agenda.problems.set(key, { key, sentence, kind: 'step' })
   }
 

@@ -1,4 +1,5 @@
 /** Decides what the end of the workflow's function means: a `close` entry, or an incident. */
+import { messageCatalog } from '../message-catalog.ts'
 import { isSetteeError } from '@settee/kit/internal'
 import type { EntryData } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
@@ -18,7 +19,9 @@ export function judgeEnding(ending: Ending, history: History): EntryData | Probl
         ? closeWithError(ending.error)
         : pastPivot(ending.error, history)
     case 'bug': {
-      const sentence = `the workflow's code has a bug: ${describeThrown(ending.error)}; deploy a fix to resume the workflow, or cancel it`
+      const sentence = messageCatalog.format('workflow.bug', {
+        error: describeThrown(ending.error),
+      })
       return { key: '', kind: 'bug', sentence }
     }
   }
@@ -45,6 +48,9 @@ function pastPivot(error: unknown, { pivots, script, operations }: History): Pro
   const [pivot] = pivots.keys()
   const last = script.findLast((entry) => entry.is === 'end')
   const isStep = last?.status === 'failed' && operations.get(last.key)!.begin.kind === 'step'
-  const sentence = `the workflow has failed, but step "${pivot}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: ${describeThrown(error)}`
+  const sentence = messageCatalog.format('workflow.failedAfterPivot', {
+    key: pivot!,
+    error: describeThrown(error),
+  })
   return { key: isStep ? last.key : '', kind: 'step', sentence }
 }

@@ -2,6 +2,7 @@
  * Feeds a history's script to the workflow's function, and compares what the function does in each
  * turn with what is recorded. A new outcome takes the same way as one that was recorded long ago.
  */
+import { messageCatalog } from '../message-catalog.ts'
 import { setImmediate } from 'node:timers/promises'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History, ScriptEntry } from '../core/history.ts'
@@ -134,7 +135,7 @@ export class Replay {
     this.mismatch = {
       key: recordedKey ?? requestedKey!,
       kind: 'mismatch',
-      sentence: `the code does not fit: ${this.#difference}; deploy the earlier code again, and use flow.patched() or a new version for the change`,
+      sentence: messageCatalog.format('workflow.mismatch', { error: this.#difference }),
     }
   }
 }

@@ -1,0 +1,31 @@
+/** The field of a dialog in which an operator enters an input or the data of an event. */
+import { Input } from 'antd'
+import type { ReactNode } from 'react'
+
+export function JsonField(props: {
+  readonly label: string
+  readonly hint: string
+  readonly value: string
+  readonly onChange: (value: string) => void
+}): ReactNode {
+  return (
+    <div>
+      <label>
+        {props.label}
+        <Input.TextArea
+          rows={3}
+          value={props.value}
+          spellCheck={false}
+          onChange={({ target }) => props.onChange(target.value)}
+        />
+      </label>
+      <p className="quiet">{props.hint}</p>
+    </div>
+  )
+}
+
+/** With the same id, a request that is sent twice takes effect once. */
+export function createSignalId(): string {
+  // Browsers offer `crypto.randomUUID` only over HTTPS and on loopback.
+  return `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`
+}

@@ -1,0 +1,54 @@
+/** The problems and refusals that histories store or that the console translates, by stable code. */
+import { defineMessageCatalog } from '@settee/kit/internal/messages'
+
+export const messageCatalog = defineMessageCatalog({
+  'workflow.lostCompensation': {
+    text: 'step "{key}" may have taken effect, but the code has no compensation for it any more; deploy it again, or undo the step manually and skip "{undoKey}"',
+  },
+  'workflow.unusedEvents': {
+    text: 'no step will handle the event {names}; handle it manually, then dismiss it',
+  },
+  'workflow.earlierUndone': {
+    text: '"{key}" began earlier and has been undone; retry from an earlier step',
+  },
+  'workflow.cancelling': { text: 'the workflow is being cancelled' },
+  'workflow.continues': { text: 'the workflow continues as new' },
+  'workflow.compensationOpen': { text: 'the compensation of step "{key}" has not ended' },
+  'workflow.cancellationOpen': { text: 'the cancellation of "{key}" has not ended' },
+  'workflow.pivotMayHaveEffect': {
+    text: 'step "{key}" may have taken effect, and cannot be undone',
+  },
+  'workflow.bug': {
+    text: "the workflow's code has a bug: {error}; deploy a fix to resume the workflow, or cancel it",
+  },
+  'workflow.failedAfterPivot': {
+    text: 'the workflow has failed, but step "{key}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: {error}',
+  },
+  'workflow.mismatch': {
+    text: 'the code does not fit: {error}; deploy the earlier code again, and use flow.patched() or a new version for the change',
+  },
+  'workflow.stepRetrying': { text: 'step "{key}" has failed and is still being retried: {error}' },
+  'workflow.stepNotRetried': {
+    text: 'step "{key}" has failed and will not be retried automatically: {error}',
+  },
+  'workflow.actionRefused': { text: 'the action was refused: {error}' },
+  'workflow.ended': { text: 'the workflow has ended as {status}' },
+  'workflow.hasReturned': { text: 'its function has returned' },
+  'workflow.wasTerminated': { text: 'an operator has terminated it' },
+  'workflow.pivotReached': {
+    text: 'the pivot "{key}" has taken effect or is running, and cannot be undone',
+  },
+  'workflow.endedWithProblem': { text: 'the workflow ended as {status}, but {error}' },
+  'workflow.noUnusedEvents': { text: 'the workflow has no unused events' },
+  'workflow.superseded': { text: 'this id has a later run' },
+  'workflow.incomplete': { text: 'its history is no longer stored completely' },
+  'workflow.needsStep': { text: 'it is not stuck at a step; choose the step to retry from' },
+  'workflow.noSuchStep': { text: 'it has no step "{key}"' },
+  'workflow.ambiguousStep': {
+    text: 'step "{key}" ran several times; add # and its number',
+  },
+  'workflow.notRetryable': { text: '"{key}" is not a step that has been attempted' },
+  'workflow.lostReply': {
+    text: 'the workflow was terminated while "{key}" was open; retry from an earlier step',
+  },
+})

@@ -1,0 +1,123 @@
+/** The buttons for the actions on one workflow. Each dialog explains the consequences. */
+import { follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { createSignalId, JsonField, stepLabel, useFrozenInDialog } from '@settee/saga/internal/web'
+import { useState, type ReactNode } from 'react'
+import type { Offer, WorkflowDetail } from '../src/api.ts'
+import { linkToWorkflow, workflows } from './api.ts'
+import { EventFields } from './fields.tsx'
+import { workflowMessages } from './messages.ts'
+
+interface ActionProps {
+  readonly detail: WorkflowDetail
+  readonly onOpen: () => void
+}
+
+export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
+  const [detail, onOpen] = useFrozenInDialog(props.detail)
+  const takesEvents = detail.offers.some(({ action }) => action === 'terminate')
+  return (
+    <div className="head-row head-row-end saga-actions">
+      {takesEvents ? <SendEvent detail={detail} onOpen={onOpen} /> : null}
+      {detail.offers.map((offer) => (
+        <OfferButton key={offer.action + offer.step} {...{ detail, offer, onOpen }} />
+      ))}
+    </div>
+  )
+}
+
+function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { workflow, id, awaitedEvents } = detail
+  const [draft, setDraft] = useState({ event: '', value: '', signalId: '' })
+  return (
+    <ReasonDialog
+      api={workflows}
+      method="signal"
+      request={{ workflow, id, ...draft, value: draft.value.trim() }}
+      action={t('send')}
+      title={`${workflow} ${id}`}
+      isPrimary={awaitedEvents.length > 0}
+      isReady={draft.event !== ''}
+      onOpen={() => {
+        onOpen()
+        setDraft({ event: awaitedEvents[0] ?? '', value: '', signalId: createSignalId() })
+      }}
+    >
+      <EventFields
+        draft={draft}
+        awaitedEvents={awaitedEvents}
+        onChange={(next) => setDraft({ ...next, signalId: createSignalId() })}
+      />
+    </ReasonDialog>
+  )
+}
+
+function labelKeyOf({ action, step }: Offer) {
+  if (action === 'retry') return step === '' ? 'revive' : action
+  if (action === 'cancel') return step === '' ? action : 'cancelPivot'
+  return action === 'skip' && step.endsWith('!undo') ? 'skipUndo' : action
+}
+
+function OfferButton({
+  detail,
+  offer,
+  onOpen,
+}: ActionProps & { readonly offer: Offer }): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { workflow, id } = detail
+  const { action, step } = offer
+  const [result, setResult] = useState('')
+  const labelKey = labelKeyOf(offer)
+  const values = { step: stepLabel(t, step) }
+  return (
+    <ReasonDialog
+      api={workflows}
+      method={action}
+      request={{
+        workflow,
+        id,
+        ...(step !== '' && { step }),
+        ...(result.trim() !== '' && { result }),
+        ...(action === 'terminate' && { withoutCleanUp: true }),
+      }}
+      action={t(labelKey, values)}
+      title={`${workflow} ${id}`}
+      isPrimary={action === 'retry'}
+      onOpen={onOpen}
+    >
+      <p>{t(`${labelKey}.hint`, values)}</p>
+      {labelKey === 'skip' && !step.startsWith('sleep(') ? (
+        <JsonField
+          label={t('result')}
+          hint={t('skip.result')}
+          value={result}
+          onChange={setResult}
+        />
+      ) : null}
+    </ReasonDialog>
+  )
+}
+
+export function RewindButton(props: {
+  readonly detail: WorkflowDetail
+  readonly step: string
+}): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { detail, step } = props
+  const { workflow, id } = detail
+  const [signalId, setSignalId] = useState('')
+  return (
+    <ReasonDialog
+      api={workflows}
+      method="retry"
+      request={{ workflow, id, step, signalId }}
+      action={t('rewind')}
+      title={`${workflow} ${id}`}
+      onOpen={() => setSignalId(createSignalId())}
+      onDone={() => follow(linkToWorkflow(detail))}
+    >
+      <p>{t('rewind.hint', { step })}</p>
+      {detail.parent && detail.endedAt !== null ? <p>{t('rewind.parent')}</p> : null}
+    </ReasonDialog>
+  )
+}

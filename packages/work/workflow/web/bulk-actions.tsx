@@ -1,0 +1,123 @@
+/** The actions on the selected workflows of a list, or on all that match its filter. */
+import { ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { createSignalId, type ListFilter } from '@settee/saga/internal/web'
+import { useState, type ReactNode } from 'react'
+import type { BulkResult, WorkflowView } from '../src/api.ts'
+import { linkToWorkflow, workflows } from './api.ts'
+import { EventFields, TextField } from './fields.tsx'
+import { workflowMessages } from './messages.ts'
+
+interface BulkProps {
+  readonly rows: readonly WorkflowView[]
+  readonly filter: ListFilter
+  readonly paths: ReadonlySet<string>
+  readonly onSelect: (paths: Set<string>) => void
+}
+
+const actions = ['signal', 'cancel', 'retry', 'dismiss', 'terminate'] as const
+const maxShownRefusals = 10
+
+/** Returns the entry of `ids` for a row. For an ended run, the server checks that it is the latest. */
+export function pathOf({ workflow, id, run, endedAt }: WorkflowView): string {
+  return `${workflow}${endedAt === null ? '' : `#${run}`}/${id}`
+}
+
+export function BulkActions({ rows, filter, paths, onSelect }: BulkProps): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const [isAll, setAll] = useState(false)
+  const [result, setResult] = useState<BulkResult>()
+  const isPageSelected = rows.length > 0 && rows.every((one) => paths.has(pathOf(one)))
+  const selection = isAll ? filter : { workflow: '', ids: [...paths] }
+  const title = isAll ? t('bulk.matching') : t('bulk.selected', { count: paths.size })
+  function onDone(response: unknown): void {
+    setResult(response as BulkResult)
+    setAll(false)
+    onSelect(new Set())
+  }
+  return (
+    <>
+      <div
+        className="head-row workflow-bulk"
+        hidden={rows.length === 0 && paths.size === 0 && !isAll}
+      >
+        <label>
+          <input
+            type="checkbox"
+            checked={isPageSelected}
+            onChange={() => onSelect(new Set(isPageSelected ? [] : rows.map(pathOf)))}
+          />
+          {t('bulk.page')}
+        </label>
+        {filter['workflow'] && filter['only'] ? (
+          <label>
+            <input type="checkbox" checked={isAll} onChange={() => setAll(!isAll)} />
+            {t('bulk.filter')}
+          </label>
+        ) : null}
+        {(isAll || paths.size > 0) &&
+          actions.map((action) => (
+            <BulkDialog key={action} {...{ action, title, selection, rows, onDone }} />
+          ))}
+      </div>
+      {result && <Report {...result} />}
+    </>
+  )
+}
+
+function BulkDialog(props: {
+  readonly action: (typeof actions)[number]
+  readonly title: string
+  readonly selection: object
+  readonly rows: readonly WorkflowView[]
+  readonly onDone: (response: unknown) => void
+}): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { action } = props
+  const [draft, setDraft] = useState({ event: '', value: '' })
+  const [step, setStep] = useState('')
+  const [signalId, setSignalId] = useState('')
+  const fields = { event: draft.event, value: draft.value.trim(), step: step.trim(), signalId }
+  const awaitedEvents = [...new Set(props.rows.flatMap((one) => one.awaitedEvents))]
+  return (
+    <ReasonDialog
+      api={workflows}
+      method="bulk"
+      request={{ action, ...props.selection, ...fields, withoutCleanUp: action === 'terminate' }}
+      action={t(action === 'dismiss' ? action : `bulk.${action}`)}
+      title={props.title}
+      isReady={action !== 'signal' || draft.event !== ''}
+      onOpen={() => setSignalId(createSignalId())}
+      onDone={props.onDone}
+    >
+      {action === 'signal' ? (
+        <EventFields draft={draft} awaitedEvents={awaitedEvents} onChange={setDraft} />
+      ) : action === 'retry' ? (
+        <>
+          <TextField label={t('bulk.step')} value={step} onChange={setStep} />
+          <p>{fields.step ? t('rewind.hint', { step: fields.step }) : t('bulk.retry.hint')}</p>
+        </>
+      ) : (
+        <p>{t(`${action}.hint`)}</p>
+      )}
+    </ReasonDialog>
+  )
+}
+
+function Report({ items, next }: BulkResult): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const refusals = items.filter(({ outcome }) => outcome === 'refused')
+  const isWhole = refusals.length === 0 && next === null
+  return (
+    <div role="status" className="toned-notice saga-text" data-tone={isWhole ? 'good' : 'waiting'}>
+      <p>
+        {t('bulk.done', { done: items.length - refusals.length, refused: refusals.length })}{' '}
+        {next === null ? null : t('bulk.more')}
+      </p>
+      {refusals.slice(0, maxShownRefusals).map((one, index) => (
+        <p key={index}>
+          <a href={linkToWorkflow(one)}>{one.id}</a> · {t.text(one.why)}
+        </p>
+      ))}
+    </div>
+  )
+}

@@ -1,0 +1,62 @@
+/** The fields that the dialogs for workflows share. */
+import { useMessages } from '@settee/console/internal/web'
+import { JsonField } from '@settee/saga/internal/web'
+import { Input } from 'antd'
+import { useId, type ReactNode } from 'react'
+import { workflowMessages } from './messages.ts'
+
+export interface EventDraft {
+  readonly event: string
+  readonly value: string
+}
+
+export function TextField(props: {
+  readonly label: string
+  readonly value: string
+  readonly suggestions?: readonly string[]
+  readonly onChange: (value: string) => void
+}): ReactNode {
+  const listId = useId()
+  return (
+    <label>
+      {props.label}
+      <Input
+        list={listId}
+        value={props.value}
+        spellCheck={false}
+        onChange={({ target }) => props.onChange(target.value)}
+      />
+      <datalist id={listId}>
+        {props.suggestions?.map((one) => (
+          <option key={one} value={one} />
+        ))}
+      </datalist>
+    </label>
+  )
+}
+
+export function EventFields(props: {
+  readonly draft: EventDraft
+  readonly awaitedEvents: readonly string[]
+  readonly onChange: (draft: EventDraft) => void
+}): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { draft, onChange } = props
+  return (
+    <>
+      <p>{t('send.hint')}</p>
+      <TextField
+        label={t('send.event')}
+        value={draft.event}
+        suggestions={props.awaitedEvents}
+        onChange={(event) => onChange({ ...draft, event: event.trim() })}
+      />
+      <JsonField
+        label={t('signal.value')}
+        hint={t('signal.unrecorded')}
+        value={draft.value}
+        onChange={(value) => onChange({ ...draft, value })}
+      />
+    </>
+  )
+}

@@ -1,0 +1,56 @@
+/** The dialog that starts a workflow. */
+import { Choice, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { JsonField, titleOf, useVersions } from '@settee/saga/internal/web'
+import { useState, type ReactNode } from 'react'
+import { linkToWorkflow, workflows } from './api.ts'
+import { TextField } from './fields.tsx'
+import { workflowMessages } from './messages.ts'
+
+/** @param chosen the name, with or without a version, of the page that has the dialog. */
+export function StartDialog({ chosen }: { readonly chosen: string }): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const versions = useVersions({ api: workflows }).data?.map(titleOf) ?? []
+  const names = [...new Set([chosen, ...versions.map((one) => one.split('@')[0]!)])].filter(Boolean)
+  const [draft, setDraft] = useState({ workflow: '', id: '', input: '' })
+  const [existing, setExisting] = useState<{ workflow: string; id: string }>()
+  if (versions.length === 0) return null
+  const request = { workflow: draft.workflow, id: draft.id.trim(), input: draft.input.trim() }
+  function onDone(response: unknown): void {
+    if ((response as { isNew: boolean }).isNew) follow(linkToWorkflow(request))
+    else setExisting(request)
+  }
+  return (
+    <div className="head-row">
+      {existing && (
+        <p role="status">
+          {t('start.exists')} <a href={linkToWorkflow(existing)}>{existing.id}</a>
+        </p>
+      )}
+      <ReasonDialog
+        api={workflows}
+        method="start"
+        request={request}
+        action={t('start')}
+        title={t('start')}
+        isReady={request.id !== ''}
+        onOpen={() => setDraft({ ...draft, workflow: names[0]! })}
+        onDone={onDone}
+      >
+        <p>{t('start.hint')}</p>
+        <Choice
+          label={t('definition')}
+          value={draft.workflow}
+          options={names.map((name) => [name, name])}
+          onChange={(workflow) => setDraft({ ...draft, workflow })}
+        />
+        <TextField label={t('id')} value={draft.id} onChange={(id) => setDraft({ ...draft, id })} />
+        <JsonField
+          label={t('start.input')}
+          hint={t('start.unrecorded')}
+          value={draft.input}
+          onChange={(input) => setDraft({ ...draft, input })}
+        />
+      </ReasonDialog>
+    </div>
+  )
+}
