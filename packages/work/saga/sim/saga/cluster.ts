@@ -70,8 +70,14 @@ export class TestCluster {
 
   /**
    * Starts a saga, sends its events within `eventsMs`, and acts as its operator until it has ended.
+   * @param cancelsWithinMs if set, an application cancels the saga within this time.
    */
-  async conduct(saga: RandomSaga, id: string, eventsMs: number): Promise<void> {
+  async conduct(
+    saga: RandomSaga,
+    id: string,
+    eventsMs: number,
+    cancelsWithinMs?: number,
+  ): Promise<void> {
     const world = this.#world
     const { auditor } = this.machine
     const checker = new SagaChecker(world, saga, id, () => this.machine.jumpedMs + roundingMs)
@@ -100,6 +106,10 @@ export class TestCluster {
       const send = () => this.#signal(checker, { event, value: `${world.nowMs} extra` })
       if (world.chance.happens(0.5)) events.push(world.pause(15_000).then(send))
       else checker.onLastCall = () => world.spawn(world.pause(300).then(send))
+    }
+    if (cancelsWithinMs !== undefined) {
+      const cancel = () => this.#signal(checker, { order: 'cancel', value: 'withdrawn' })
+      events.push(world.pause(cancelsWithinMs).then(cancel))
     }
     await Promise.all([...events, this.#operate(checker)])
   }

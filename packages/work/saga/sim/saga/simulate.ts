@@ -29,7 +29,8 @@ export function simulateSeed(seed: number): Promise<SeedResult> {
     for (const mark of ['', '!undo'])
       if (chance.happens(0.25)) cluster.refusing.add(`${id} ${chance.pick(saga.leaves).key}${mark}`)
     await world.pause(12_000)
-    await cluster.conduct(saga, id, chance.pick([100, 3000, 8000]))
+    const cancelsWithinMs = chance.happens(0.25) ? chance.pick([500, 4000, 12_000]) : undefined
+    await cluster.conduct(saga, id, chance.pick([100, 3000, 8000]), cancelsWithinMs)
   }
   const live = async (): Promise<void> => {
     const conducted = Array.from({ length: sagaCount }, (_, i) => conduct(`order-${i}`))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { simulateSeed } from './simulate.ts'
 
-const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 14]
 
 it(`sagas complete or are fully compensated under faults, for ${seeds.length} seeds`, async () => {
   const met: string[] = []
@@ -14,6 +14,7 @@ it(`sagas complete or are fully compensated under faults, for ${seeds.length} se
   for (const wanted of [
     'sagas succeeded',
     'sagas compensated',
+    'turns by cancellation',
     'problems reported',
     'attempts lost',
     'errors of the kind final',

@@ -159,6 +159,8 @@ export class SagaChecker {
       'no step runs after the saga has ended',
     )
     if (entry.is === 'heard' && entry.refusal !== undefined) this.#onRefused(entry.index)
+    if (entry.is === 'heard' && this.#signals[entry.index]!.order === 'cancel')
+      this.#onCancelHeard(entry.refusal === undefined)
     if ('key' in entry) {
       this.key = entry.key
       this.#check(this.#of(entry.key).goodEnd === undefined, 'a successful step is not repeated')
@@ -209,6 +211,17 @@ export class SagaChecker {
     this.#world.count(`errors of the kind ${meaning}`)
   }
 
+  #onCancelHeard(isAccepted: boolean): void {
+    const hasReachedPivot = this.saga.leaves.some(
+      ({ key, kind }) => ['pivot', 'retriable'].includes(kind) && this.#of(key).tokens.length > 0,
+    )
+    this.#check(
+      isAccepted ? this.#turnedBy !== undefined : hasReachedPivot || this.verdict !== undefined,
+      'a cancellation starts the compensation, unless a pivot has begun or the saga has ended',
+    )
+    this.#world.count(isAccepted ? 'cancellations accepted' : 'cancellations refused')
+  }
+
   #onRefused(index: number): void {
     const { event, value } = this.#signals[index]!
     if (event === undefined) return
@@ -224,6 +237,9 @@ export class SagaChecker {
       person:
         why === messageCatalog.format('saga.compensationRequested') &&
         this.#signals.some(({ order }) => order === 'compensate'),
+      cancellation:
+        why === messageCatalog.format('saga.cancelled', { reason: 'withdrawn' }) &&
+        this.#signals.some(({ order }) => order === 'cancel'),
       timeout:
         why === messageCatalog.format('saga.timedOut', { ms: timeoutMs }) &&
         this.#hasCome(this.#bornMs + timeoutMs),
