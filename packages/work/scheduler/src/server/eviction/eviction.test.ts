@@ -191,8 +191,8 @@ describe('eviction', () => {
     await cluster.jump(hourMs)
     assert.deepEqual([long.scheduler.state.firings.size, evictedCount()], [20, 280])
     const sent: string[] = []
-    await cluster.addWorker('bob', { mail: [{}, ({ key }) => void sent.push(key)] })
-    await cluster.pass(5000)
+    await cluster.addWorker('bob', { mail: [{}, (run) => void sent.push(run.idempotencyKey.split('/')[1]!)] })
+    await cluster.pass(10_000)
     assert.deepEqual(sent.toSorted(), ids.toSorted())
   })
 

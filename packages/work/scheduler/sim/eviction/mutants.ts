@@ -1,0 +1,36 @@
+/** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
+import { importWith, type SimulateSeed } from '@settee/sim/planted-bug'
+
+const folder = 'packages/work/scheduler/'
+
+// prettier-ignore
+export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+  'command-before-row': ['server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
+  'evicts-despite-change': ['core/eviction/transitions', 'if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0', 'if (firing === undefined) return 0'],
+  'forgets-signal-ids': ['core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
+  'starts-before-load': ['server/eviction/eviction', 'return this.#reader.isLoaded(firing)', 'return true'],
+  'drops-inbox': ['core/eviction/transitions', 'else if (!isCancelled) addSignal', 'else if (false) addSignal'],
+  'snapshot-forgets-inbox': ['core/eviction/snapshot', 'for (const one of deliveries) addToInbox', 'for (const one of []) addToInbox'],
+  'new-leader-ignores-inbox': ['server/eviction/eviction', 'of state.stubs.inboxes) this', 'of []) this'],
+  'snapshot-has-loaded-data': ['core/snapshot', 'withoutRows(whole)', 'whole'],
+  'size-depends-on-load': ['core/firings', 'payloadLengthOf(firing) + trace', 'firing.payload.length + trace'],
+  'new-leader-loses-timers': ['server/eviction/eviction', '    this.#timers.reset()\n', ''],
+  'cancel-misses-stubs': ['core/eviction/transitions', 'table.cancelledUpTo = state.lastFiringId', ''],
+  'collects-rows-in-flight': ['server/eviction/row-collector', 'this.#writing = new Set(ids)', ''],
+  'collects-parts': ['server/eviction/row-collector', '!row.parts.some(({ write }) => write === writeId)', 'true'],
+  'keeps-orphans': ['server/eviction/row-collector', 'if (keys.length > 0) await this.#check(keys)', ''],
+  'archive-holds-no-rows': ['server/eviction/eviction', 'yield* listHeld()', 'yield* []'],
+  'never-heals': ['server/eviction/waker', '    void this.#retry()\n', ''],
+  'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
+}
+
+/** @param name the bug to plant; undefined loads the unchanged code. */
+export async function loadSimulation(name?: string): Promise<SimulateSeed> {
+  if (name !== undefined && !Object.hasOwn(mutants, name))
+    throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
+  const [file, from = '', to = ''] = mutants[name ?? ''] ?? []
+  const patches = [{ path: `${folder}src/${file}.ts`, from, to }]
+  const bug = name === undefined ? undefined : { name, patches, folders: [folder] }
+  const [module] = await importWith(bug, [new URL('./simulate.ts', import.meta.url).href])
+  return (module as { simulateSeed: SimulateSeed }).simulateSeed
+}
