@@ -19,7 +19,8 @@ export interface TestedApp extends AsyncDisposable {
   /**
    * Moves the date of {@link TestedApp.clock} forward without simulating the time between, for
    * messages and jobs that are hours or days ahead. Only the first 1,000 ms and the last 2,000 ms
-   * pass as in `advance`. Timeouts, sleeps and retry delays see only that time.
+   * pass as in `advance`. Timeouts, sleeps and retry delays see only that time. The jump also
+   * stops wherever a workflow wakes, and lets it run until it waits again.
    */
   jump(ms: number): Promise<void>
   readonly app: RunningApp

@@ -3,6 +3,7 @@ import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
 import { createControlPlane } from '../control-plane.ts'
 import { trackExternalResponses } from './external-responses.ts'
 import type { ManualTime } from './manual-time.ts'
+import { listWakeTimes } from './workflow-timers.ts'
 
 export interface TestEnvironment {
   readonly controlPlane: RunningApp
@@ -68,6 +69,7 @@ export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvir
     time ? time.advanceDuring(stopApps()).finally(stopTracking) : stopApps()
   try {
     const controlPlane = await start(createControlPlane(), { argv: controlPlaneFlags })
+    time?.stopJumpsAt(() => listWakeTimes(controlPlane.context))
     const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
     return {
       controlPlane,

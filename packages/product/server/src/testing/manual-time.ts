@@ -8,6 +8,8 @@ export interface ManualTime {
   readonly advance: (ms: number) => Promise<void>
   /** Moves the date forward by `ms`. Timers see only the first 1,000 ms and the last 2,000 ms. */
   readonly jump: (ms: number) => Promise<void>
+  /** Makes `jump` stop at each of these times, until none of them lies in the past. */
+  readonly stopJumpsAt: (list: () => Promise<readonly number[]>) => void
   /** Advances the clock until `work`, which may wait for timers, has settled. */
   readonly advanceDuring: (work: Promise<void>) => Promise<void>
 }
@@ -24,6 +26,9 @@ const turnsPerStep = 32
 const beforeJumpMs = 1000
 /** The time simulated after a jump. The queue checks the date once a second. */
 const afterJumpMs = 2000
+/** The most stops of one jump, and the most time that is simulated at each. */
+const maxStops = 1000
+const maxBusyMs = 5000
 
 export function createManualTime(): ManualTime {
   const clock = createManualClock(Date.now())
@@ -37,11 +42,30 @@ export function createManualTime(): ManualTime {
       for (let turn = 0; turn < turnsPerStep; turn++) await new Promise(setImmediate)
     }
   }
+  let listStops = async (): Promise<readonly number[]> => []
+  /** Lets the work that is due run, for a limited time, and returns the next stop. */
+  const findNextStop = async (beforeAt: number): Promise<number> => {
+    for (let waitedMs = 0; ; waitedMs += stepMs) {
+      const stops = await listStops()
+      const now = clock.now()
+      const isBusy = stops.some((at) => at <= now)
+      if (!isBusy || waitedMs >= maxBusyMs || now + stepMs > beforeAt)
+        return stops.reduce((next, at) => (at > now ? Math.min(next, at) : next), Infinity)
+      await advance(stepMs)
+    }
+  }
   return {
     clock,
     advance,
+    stopJumpsAt: (list) => void (listStops = list),
     async jump(ms) {
-      const leadingMs = Math.max(ms - afterJumpMs, 0)
+      const tailAt = clock.now() + ms - afterJumpMs
+      for (let stopCount = 0; stopCount < maxStops; stopCount++) {
+        const stopAt = await findNextStop(tailAt)
+        if (stopAt >= tailAt) break
+        jumpedMs += stopAt - clock.now()
+      }
+      const leadingMs = Math.max(tailAt - clock.now(), 0)
       await advance(Math.min(leadingMs, beforeJumpMs))
       jumpedMs += Math.max(leadingMs - beforeJumpMs, 0)
       await advance(Math.min(ms, afterJumpMs))

@@ -24,7 +24,7 @@ const jobOf = ({ name, version }: Workflow): string => `workflow:${name}@${versi
 export class WorkflowFixture {
   test!: TestedApp
 
-  /** Shares one control plane among the tests of the current suite. Names of workflows must differ. */
+  /** Shares one control plane among the tests of the current file or suite. Names of workflows must differ. */
   static share(): WorkflowFixture {
     const fixture = new WorkflowFixture()
     before(async () => void (fixture.test = await testApp(createApp({ name: 'client' }))))

@@ -147,8 +147,9 @@ export class Decider {
       const { kind, result } = host.signals[signal]!.reply!
       const isDone =
         kind === 'ended' ? decodeResult(result).status === 'succeeded' : kind === 'done'
-      const status = isDone ? 'succeeded' : 'failed'
-      return host.add({ is: 'end', key, status: isCancelled ? 'cancelled' : status, signal })
+      const end = { is: 'end', key, status: isDone ? 'succeeded' : 'failed', signal } as const
+      if (!isCancelled) return host.add(end)
+      return host.add({ ...end, status: 'cancelled', ...(isDone && { hasEffect: true }) })
     }
     if (operation.begin.kind !== 'child' || operation.isChildCancelled) return
     if (!isCancelled && host.history.close === undefined) return

@@ -62,6 +62,8 @@ export interface End {
   readonly status: 'succeeded' | 'failed' | 'timedOut' | 'cancelled'
   /** The index of the event or reply that the operation consumed. */
   readonly signal?: number
+  /** The code gets a cancellation, although the child, start or signal has succeeded. */
+  readonly hasEffect?: true
 }
 
 /** A cancellation was accepted. */

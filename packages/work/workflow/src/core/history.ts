@@ -91,7 +91,7 @@ export class History {
   #addRefusal({ signal, refusal }: EntryOf<'processed'>): void {
     if (refusal === undefined) return
     this.refusals.set(signal, refusal)
-    this.newestRefusal = { signal, message: refusal.slice(0, 500) }
+    this.newestRefusal = { signal, message: refusal.slice(0, 300) }
   }
 
   #addToScript(entry: ScriptEntry): void {

@@ -74,7 +74,6 @@ export function effectKeyOf(key: string, round: number): string {
 export function roundAfter(discarded: Operation | undefined): number {
   if (discarded === undefined) return 0
   const { begin, end, round } = discarded
-  const isUndone =
-    begin.kind === 'step' ? discarded.isUndone : end !== undefined && end.status !== 'succeeded'
-  return isUndone ? round + 1 : round
+  const hasFailed = end !== undefined && end.status !== 'succeeded' && end.hasEffect !== true
+  return (begin.kind === 'step' ? discarded.isUndone : hasFailed) ? round + 1 : round
 }

@@ -23,7 +23,7 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
 
   static {
     // On the prototype of a subclass, the getter does not slow down the other promises of V8.
-    Object.defineProperty(this.prototype, 'constructor', {
+    void Object.defineProperty(this.prototype, 'constructor', {
       get(this: object) {
         if (#awaitCount in this) this.#onRead()
         return Promise
@@ -92,7 +92,11 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
 }
 
 function isNative(handler: unknown): handler is NativeHandler {
-  return typeof handler === 'function' && handler.name === '' && /\[native code]/.test(`${handler}`)
+  return (
+    typeof handler === 'function' &&
+    handler.name === '' &&
+    /\[native code]/.test(handler.toString())
+  )
 }
 
 function noteCall(handler: NativeHandler): NativeHandler {

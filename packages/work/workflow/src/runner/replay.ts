@@ -2,12 +2,12 @@
  * Feeds a history's script to the workflow's function, and compares what the function does in each
  * turn with what is recorded. A new outcome takes the same way as one that was recorded long ago.
  */
-import { messageCatalog } from '../message-catalog.ts'
 import { setImmediate } from 'node:timers/promises'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History, ScriptEntry } from '../core/history.ts'
 import type { Limits } from '../core/limits.ts'
 import type { Problem } from '../core/summary.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue } from '../values.ts'
 import { describeThrown, Execution } from './execution.ts'
 import { createFlow, type FlowOptions } from './flow.ts'

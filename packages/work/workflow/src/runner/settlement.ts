@@ -1,11 +1,12 @@
 /** Builds the value or the error that the code gets for an operation, always from what is stored. */
+import { writeValue } from '@settee/bolt/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import type { Operation } from '../core/operation.ts'
 import { decodeResult } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
-import { decodeError, decodeValue, encodeValue } from '../values.ts'
+import { decodeError, decodeValue } from '../values.ts'
 import type { Request } from './request.ts'
 
 export function valueOf({ draft }: Request, operation: Operation, signal?: Signal): unknown {
@@ -18,7 +19,7 @@ export function valueOf({ draft }: Request, operation: Operation, signal?: Signa
   const [key] = events.find(([, { name }]) => name === signal!.event)!
   if (end!.value !== undefined) return present(key, (decodeValue(end!.value) as unknown[])[0])
   // The signal outlives this run of the function, so the code must not be able to change it.
-  return present(key, decodeValue(encodeValue(signal!.value, 'an event')))
+  return present(key, decodeValue(writeValue(signal!.value)))
 }
 
 export function errorOf(history: History, operation: Operation, signal?: Signal): Error {

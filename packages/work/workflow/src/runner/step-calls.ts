@@ -123,7 +123,10 @@ export class StepCalls {
       if (!checkRunning()) return promise
       this.#push({
         entry: { is: 'note', key, value: encodeValue(note, 'the result of a transaction') },
-        onRefused: (error) => void reject(error),
+        onRefused: (error) => {
+          reject(error)
+          return undefined
+        },
         onSaved: () => checkRunning() && resolve(),
       })
       this.#noteRejecters.add(reject)

@@ -1,0 +1,18 @@
+/** Finds when the workflows of a test's control plane wake, so that a jump can stop there. */
+import type { AppContext } from '@settee/boot/internal'
+import { longHistoryPrefix } from '@settee/scheduler/internal/long-history'
+import { schedulerOf } from '@settee/scheduler/internal/module'
+
+/**
+ * Returns one time for each open workflow, which is 0 if it is running or waits for a worker. A
+ * workflow with an incident is left out, because it wakes every few seconds for ever.
+ */
+export async function listWakeTimes(controlPlane: AppContext): Promise<number[]> {
+  const { state, openWork } = schedulerOf(controlPlane)
+  const jobs = [...state.jobs.values()].filter(({ name }) => name.startsWith(longHistoryPrefix))
+  const pages = await Promise.all(jobs.map((job) => openWork.page(job, { limit: Infinity })))
+  return pages
+    .flat()
+    .filter(({ trouble, phase }) => trouble === '' && phase !== 'dead')
+    .map(({ phase, wakeAt }) => (phase === 'deferred' ? wakeAt : 0))
+}
