@@ -8,7 +8,7 @@
  */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
-import { backoffMs, describeError, isSetteeError, sleep } from '@settee/kit/internal'
+import { describeError, isSetteeError } from '@settee/kit/internal'
 import {
   endedProblem,
   lengthOfEntries,
@@ -30,6 +30,7 @@ import type { Call, Problem } from '../core/pass.ts'
 import { decideUnrecorded } from '../core/unrecorded.ts'
 import { maxErrorLength, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { AttemptChannel } from './attempt-channel.ts'
 import { readEntries } from './read-entries.ts'
 import { runAttempt, RunningStep } from './running-step.ts'
 import { SagaNotes } from './saga-notes.ts'
@@ -43,7 +44,6 @@ export interface RunnerOptions extends Pick<AppContext, 'clock' | 'random' | 'tr
   readonly release?: { readonly code: number; readonly startedMs: number; startedAt?: number }
 }
 
-const saveBackoff = { minMs: 100, maxMs: 2000 }
 /** How often signals are fetched while steps are running. */
 const signalPollIntervalMs = 1000
 /**
@@ -55,6 +55,7 @@ const mismatchPauseMs = 10_000
 export class SagaRunner {
   readonly #options: RunnerOptions
   readonly #attempt: Attempt
+  readonly #channel: AttemptChannel
   readonly #input: unknown
   readonly #sagaLog: SagaLog
   readonly #notes: SagaNotes
@@ -70,12 +71,6 @@ export class SagaRunner {
   readonly #runningSteps = new Map<RunningStep, Call>()
   #savedCount: number
   #savedLength: number
-  /**
-   * The control plane's time in its last response. `#requestSentMs` is the local monotonic time at
-   * which the request for that response was sent.
-   */
-  #confirmedAt: number
-  #requestSentMs: number
   #problem: Problem | undefined
   #onOutcome: (() => void) | undefined
 
@@ -94,20 +89,10 @@ export class SagaRunner {
     this.#notes = new SagaNotes(this.#sagaLog, entries)
     this.#savedCount = entries.length
     this.#savedLength = lengthOfEntries(entries)
-    this.#confirmedAt = at
-    this.#requestSentMs = attempt.startMs
+    this.#channel = new AttemptChannel(options, attempt, at)
     this.#addSignals(signals)
     const { release } = options
     if (release) release.startedAt ??= at - Math.ceil(attempt.startMs - release.startedMs)
-  }
-
-  /**
-   * The current time by the control plane's clock, which is the clock that wakes the saga. Every
-   * save corrects this estimate, because the message that started the run may have been delayed in
-   * transit.
-   */
-  get #now(): number {
-    return this.#confirmedAt + Math.floor(this.#options.clock.monotonic() - this.#requestSentMs)
   }
 
   async run(): Promise<void> {
@@ -126,7 +111,7 @@ export class SagaRunner {
 
   #checkMismatch(): Checkpoint | undefined {
     if (this.#newerFormatError !== undefined) {
-      return this.#buildCheckpoint(this.#now + mismatchPauseMs, {
+      return this.#buildCheckpoint(this.#channel.now + mismatchPauseMs, {
         key: '',
         sentence: this.#newerFormatError,
       })
@@ -135,7 +120,10 @@ export class SagaRunner {
     const [startEntry] = this.#sagaLog.entries
     if (startEntry?.is !== 'start' || startEntry.shape === shapeOf(graph)) return undefined
     const message = messageCatalog.format('saga.stepsChanged', { version: graph.version })
-    return this.#buildCheckpoint(this.#now + mismatchPauseMs, { key: '', sentence: message })
+    return this.#buildCheckpoint(this.#channel.now + mismatchPauseMs, {
+      key: '',
+      sentence: message,
+    })
   }
 
   async #advance(): Promise<Checkpoint> {
@@ -144,7 +132,7 @@ export class SagaRunner {
     const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
     for (;;) {
       if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
-      const [now, confirmedAt] = [this.#now, this.#confirmedAt]
+      const { now, confirmedAt } = this.#channel
       const { calls, wakeAt, problem, isFinished } = isDraining()
         ? {
             calls: [],
@@ -165,7 +153,7 @@ export class SagaRunner {
       if (
         storedSignals.length === 0 &&
         sagaLog.entries.length === this.#savedCount &&
-        wakeAt > this.#confirmedAt
+        wakeAt > this.#channel.confirmedAt
       )
         await this.#wait(wakeAt)
     }
@@ -188,7 +176,7 @@ export class SagaRunner {
    */
   async #wait(wakeAt: number): Promise<void> {
     const { clock } = this.#options
-    let waitMs = Math.min(wakeAt - this.#now, signalPollIntervalMs)
+    let waitMs = Math.min(wakeAt - this.#channel.now, signalPollIntervalMs)
     for (const { dueMs } of this.#runningSteps.keys())
       waitMs = Math.min(waitMs, dueMs - clock.monotonic())
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -235,30 +223,15 @@ export class SagaRunner {
     }
   }
 
-  /** Retries without limit, so that a step's result is not lost while the control plane is down. */
   async #save(checkpoint: Checkpoint): Promise<readonly StoredSignal[]> {
-    const { api, clock, random } = this.#options
-    const attempt = this.#attempt
-    for (let failures = 1; attempt.stopReason === undefined; failures++) {
-      try {
-        const requestSentMs = clock.monotonic()
-        const receipt = await api.save(attempt.start.token, checkpoint)
-        if (receipt === undefined) attempt.stop('lost')
-        if (attempt.stopReason !== undefined) break
-        this.#savedCount += checkpoint.entries.length
-        this.#savedLength += lengthOfEntries(checkpoint.entries)
-        this.#confirmedAt = receipt!.at
-        this.#requestSentMs = requestSentMs
-        this.#notes.onSaved(this.#savedCount)
-        return receipt!.signals
-      } catch (error) {
-        if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
-          throw error
-        await sleep(backoffMs(failures, saveBackoff, random), clock)
-        this.#endTimedOutSteps()
-      }
-    }
-    throw attempt.stopReason
+    const { signals } = await this.#channel.request(
+      (token) => this.#options.api.save(token, checkpoint),
+      () => this.#endTimedOutSteps(),
+    )
+    this.#savedCount += checkpoint.entries.length
+    this.#savedLength += lengthOfEntries(checkpoint.entries)
+    this.#notes.onSaved(this.#savedCount)
+    return signals
   }
 
   #addSignals(storedSignals: readonly StoredSignal[]): void {
@@ -325,7 +298,7 @@ export class SagaRunner {
     if (!this.#runningSteps.has(step)) return Promise.reject(attemptEndedError(key))
     // The delay lets the last note of a step share a save with the step's end.
     process.nextTick(() => this.#onOutcome?.())
-    return this.#notes.add(key, note, this.#now)
+    return this.#notes.add(key, note, this.#channel.now)
   }
 
   readonly #decideUnrecorded = (call: Call) => {
@@ -347,7 +320,7 @@ export class SagaRunner {
         attempt: step.attempt,
       })
     }
-    this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#now })
+    this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#channel.now })
     this.#runningKeys.delete(key)
     this.#notes.onEnded(key, () => attemptEndedError(key))
     this.#onOutcome?.()
