@@ -7,7 +7,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'doubt-trusts-new-barrier': ['saga/src/core/unrecorded', 'release !== undefined &&', 'false &&'],
   'declared-error-retried-at-pivot': ['saga/src/core/step-failure', "return { status: 'unknown', error, isHopeless: true }", "return { status: 'unknown', error }"],
   'listed-error-not-refused': ['saga/src/core/step-failure', 'isRefusal(thrown, refusesOn))', 'isRefusal(thrown, []))'],
-  'cancel-passes-unknown-pivot': ['saga/src/core/engine', 'pass.engineInput.sagaLog.finalKey(true)', 'pass.engineInput.sagaLog.finalKey(false)'],
+  'cancel-passes-pivot': ['saga/src/core/engine', 'pass.engineInput.sagaLog.finalKey(true)', 'undefined'],
   'late-event-dropped': ['saga/src/core/events', 'events.length === 0', 'true'],
   'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
 }
