@@ -55,6 +55,8 @@ export async function auditShop(databases: Databases): Promise<Audit> {
     'account',
     'SELECT SUM(balance) AS total FROM accounts',
   )
+  const restocked = await sumOf(databases, 'stock', 'SELECT SUM(quantity) AS total FROM restocks')
+  const refunded = await sumOf(databases, 'account', 'SELECT SUM(amount) AS total FROM refunds')
   const [undoRowCount, markerRowCount] = await countUndoRows(databases)
   const counts = await databases.query('order', 'SELECT COUNT(*) AS total FROM orders')
   const movedQuantity = sum(movements, 'quantity')
@@ -63,8 +65,8 @@ export async function auditShop(databases: Databases): Promise<Audit> {
     xidOfOrder: new Map([...orders].map(([orderId, row]) => [orderId, String(row['xid'])])),
     halfDone: [...halfDone(orders, movements, entries)].slice(0, 10),
     isConserved:
-      remainingStock + movedQuantity === startTotals.quantity &&
-      totalBalance + paidAmount === startTotals.balance &&
+      remainingStock + movedQuantity - restocked === startTotals.quantity &&
+      totalBalance + paidAmount - refunded === startTotals.balance &&
       sum(orders, 'amount') === paidAmount &&
       sum(orders, 'quantity') === movedQuantity,
     orderCounts: counts.map((row) => Number(row['total'])),

@@ -44,17 +44,28 @@ export interface Debit {
 
 export const orderContract = defineContract('shop.OrderService', {
   purchase: method<Purchase, { amount: number }>({ timeoutMs: 30_000 }),
+  announceReturn: method<{ orderId: string }, { itemCount: number }>({ timeoutMs: 30_000 }),
 })
 
 export const stockContract = defineContract('shop.StockService', {
   quote: method<{ productId: string }, { price: number }>({ timeoutMs: 30_000 }),
   deduct: method<Deduction, { price: number }>({ timeoutMs: 10_000 }),
+  /** A negative quantity takes a returned item out of the stock again. */
+  restock: method<Deduction, void>({ timeoutMs: 10_000 }),
 })
 
-/** It has Java types, so that `--java` can replace its provider. `debit` returns the new balance. */
+/**
+ * It has Java types, so that `--java` can replace its provider. Both methods return the new
+ * balance. A negative amount takes a refund back.
+ */
 export const accountContract = defineContract('shop.AccountService', {
   debit: javaMethod({
     parameters: { orderId: java.string, userId: java.string, amount: java.int, delayMs: java.int },
+    returns: java.int,
+    timeoutMs: 10_000,
+  }),
+  refund: javaMethod({
+    parameters: { orderId: java.string, userId: java.string, amount: java.int },
     returns: java.int,
     timeoutMs: 10_000,
   }),

@@ -19,6 +19,7 @@ import { shopError } from './errors.ts'
 import { accountSchema } from './services/account.ts'
 import { deliverySchema } from './services/delivery.ts'
 import { orderSchema } from './services/order.ts'
+import { returnsSchema } from './services/returns.ts'
 import { settlementSchema } from './services/settlement.ts'
 import { shippingSchema } from './services/shipping.ts'
 import { stockSchema } from './services/stock.ts'
@@ -43,7 +44,7 @@ const schemas: Readonly<Record<DatabaseName, string>> = {
   order: orderSchema,
   stock: stockSchema,
   account: accountSchema,
-  shipping: `${shippingSchema};${settlementSchema};${deliverySchema}`,
+  shipping: `${shippingSchema};${settlementSchema};${deliverySchema};${returnsSchema}`,
 }
 
 /** @param seed SQL that fills the tables of a service. */

@@ -7,6 +7,7 @@ import { isSetteeError } from '@settee/kit'
 import { Faults } from './nodes/faults.ts'
 import { makePurchase } from './purchases.ts'
 import { pointsVictims } from './python-points.ts'
+import { Returns } from './returns.ts'
 import type { Shop, Victim } from './shop.ts'
 import type { ProgressLine } from './terminal.ts'
 
@@ -26,6 +27,7 @@ export async function runDemo(
   const seed = Date.now() % 1_000_000
   const faults = new Faults(shop.controlPlane, progress, signal)
   const victims = [...usualVictims, ...(shop.points ? pointsVictims : [])]
+  const returns = new Returns(shop, signal)
   let nextNumber = 0
   let boughtCount = 0
   let failedCount = 0
@@ -38,6 +40,7 @@ export async function runDemo(
       try {
         await shop.orders.purchase(purchase, { signal })
         boughtCount++
+        returns.consider(purchase.orderId)
         faults.gaps.note(begunMs)
       } catch (error) {
         if (signal.aborted) return

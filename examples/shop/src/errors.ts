@@ -5,6 +5,7 @@ export const shopErrors = {
   SHOP_OUT_OF_STOCK: { retryable: false, summary: 'The stock is lower than the ordered quantity.' },
   SHOP_BAD_DATABASE: { retryable: false, summary: 'The database cannot be used.' },
   SHOP_NOT_ENOUGH_MONEY: { retryable: false, summary: 'The balance does not cover the amount.' },
+  SHOP_NO_ORDER: { retryable: false, summary: 'The order does not exist.' },
   SHOP_REFUSED: {
     retryable: false,
     summary: 'The bank or the courier company rejected the request.',

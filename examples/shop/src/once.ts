@@ -16,7 +16,7 @@ import {
 import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitForDeliveries } from './external-audit.ts'
 import { refused, Sale } from './sale.ts'
-import type { Check, CheckResults } from './checks.ts'
+import { checkNone, type Check, type CheckResults } from './checks.ts'
 import { waitForPendingWork, type PendingWork } from './pending-work.ts'
 import { auditPoints } from './points-audit.ts'
 import type { Shop, Victim } from './shop.ts'
@@ -58,6 +58,8 @@ export async function runOnce(
     options.signal.throwIfAborted()
     progress.update(`waiting: ${what}`)
   }
+  showWaiting('the last returns are in progress')
+  await workload.returns.whenEnded()
   const pending = await waitForPendingWork(
     shop.httpUrl,
     pendingLimitMs,
@@ -77,6 +79,7 @@ export async function runOnce(
   )
   showWaiting('the last deliveries are in progress')
   const external = await checkExternal(shop, options.signal)
+  const returns = await workload.returns.audit()
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
@@ -97,6 +100,7 @@ export async function runOnce(
     audit,
     settlement,
     external,
+    returns,
     traces,
     settings,
     startedMs,
@@ -171,10 +175,6 @@ async function checkExternal(shop: Shop, signal: AbortSignal): Promise<CheckResu
   }
 }
 
-function checkNone(name: string, value: number | string, wrong: readonly string[]): Check {
-  return [name, [value, ...wrong].join(', '), wrong.length === 0]
-}
-
 interface Findings {
   readonly workload: Workload
   readonly faultResult: CheckResults
@@ -183,6 +183,7 @@ interface Findings {
   readonly audit: Audit
   readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
   readonly external: CheckResults
+  readonly returns: CheckResults
   readonly traces: TraceAudit
   readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
@@ -215,6 +216,7 @@ function report(findings: Findings): boolean {
     ...checkMessages(findings),
     ...checkSettlement(findings),
     ...findings.external.checks,
+    ...findings.returns.checks,
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', ') || 'nobody', true],
     price,
@@ -243,6 +245,7 @@ function report(findings: Findings): boolean {
       shipped: audit.shippedCount,
       settled: findings.settlement.settledCount,
       ...findings.external.counts,
+      ...findings.returns.counts,
       traces: traces.completeCount,
       settingsApplied: appliedCount,
       rolloutTakenBack: rollout[2],

@@ -9,7 +9,10 @@ import type { Pool } from 'pg'
 export const rules = defineRules({
   name: 'shop',
   shards: ['s0', 's1', 's2', 's3'],
-  tables: { orders: { key: 'order_id', type: 'text', hash: ['s0', 's1', 's2', 's3'] } },
+  tables: {
+    orders: { key: 'order_id', type: 'text', hash: ['s0', 's1', 's2', 's3'] },
+    order_returns: { key: 'order_id', type: 'text', hash: ['s0', 's1', 's2', 's3'] },
+  },
 })
 
 /** @param pools the pools of the shards in the order of `rules`, each wrapped by `at` or `xa`. */

@@ -11,7 +11,7 @@ import { isSetteeError, longestTimerMs, type Tracer } from '@settee/kit'
 import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
 import { jobSettings } from '@settee/scheduler'
-import { sagas } from 'settee'
+import { sagas, workflows, type Workflows } from 'settee'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
 import { changeSettings } from './call-api.ts'
 import { consumerNames, orderContract, stockContract, type ServiceName } from './contracts.ts'
@@ -73,6 +73,8 @@ export interface Shop {
   readonly sidecars: Sidecars | undefined
   /** Undefined unless the shop has the Python service. */
   readonly points: PythonPoints | undefined
+  /** The buyer's client for workflows. */
+  readonly workflows: Workflows
   /** The buyer's tracer. */
   readonly tracer: Tracer
   /** The services of a purchase that use Settee's SDK, and so have its settings and spans. */
@@ -134,6 +136,9 @@ class RunningShop implements Shop {
   }
   get stock(): Shop['stock'] {
     return (this.#stock ??= client(this.#buyer!.context, stockContract))
+  }
+  get workflows(): Workflows {
+    return workflows(this.#buyer!.context)
   }
   get tracer(): Tracer {
     return this.#buyer!.context.tracer

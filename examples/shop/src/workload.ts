@@ -4,6 +4,7 @@ import { codeOf } from './errors.ts'
 import type { FaultResult, Target } from './inject-faults.ts'
 import type { Gaps } from './nodes/gaps.ts'
 import { makePurchase, salePriceOf } from './purchases.ts'
+import { Returns } from './returns.ts'
 import type { Sale } from './sale.ts'
 import type { Check } from './checks.ts'
 import type { Shop, Victim } from './shop.ts'
@@ -41,6 +42,7 @@ export class Workload implements Target {
   /** The orders whose caller received `ok`. */
   readonly confirmed = new Set<string>()
   readonly killed: Victim[] = []
+  readonly returns: Returns
   readonly #sale: Sale
   readonly #options: WorkloadOptions
   readonly #progress: ProgressLine
@@ -52,6 +54,7 @@ export class Workload implements Target {
   constructor(shop: Shop, sale: Sale, options: WorkloadOptions, progress: ProgressLine) {
     this.shop = shop
     this.signal = options.signal
+    this.returns = new Returns(shop, options.signal)
     this.#sale = sale
     this.#options = options
     this.#progress = progress
@@ -135,6 +138,7 @@ export class Workload implements Target {
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
     if (outcome === 'ok') {
       this.confirmed.add(purchase.orderId)
+      this.returns.consider(purchase.orderId)
       gaps?.note(begunMs)
     }
     this.#doneCount++

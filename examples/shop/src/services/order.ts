@@ -1,4 +1,4 @@
-/** Takes orders. The global transaction begins and ends in this service. */
+/** Takes orders and returns. Their global transactions begin and end in this service. */
 import {
   client,
   createApp,
@@ -7,6 +7,8 @@ import {
   serve,
   transactions,
   withBusinessKey,
+  workflows,
+  type AppContext,
 } from 'settee'
 import { applicationClient } from 'settee/runtime'
 import {
@@ -18,6 +20,9 @@ import {
   type Purchase,
 } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
+import { shopError } from '../errors.ts'
+import type { Database } from '../queries.ts'
+import { orderReturn } from './returns.ts'
 
 export const orderSchema = `
   CREATE TABLE orders (
@@ -27,6 +32,9 @@ export const orderSchema = `
     quantity INTEGER NOT NULL,
     amount INTEGER NOT NULL,
     xid VARCHAR(128) NOT NULL
+  );
+  CREATE TABLE order_returns (
+    order_id VARCHAR(64) NOT NULL PRIMARY KEY
   )`
 
 /** The transaction timeout in ms. A purchase that takes longer is rolled back. */
@@ -78,9 +86,34 @@ export const order = createApp({ name: 'order' }).use(
           withBusinessKey(request.orderId, () =>
             tx.run({ name: 'purchase', timeoutMs }, () => purchase(request)),
           ),
+        announceReturn: ({ orderId }) =>
+          withBusinessKey(orderId, () =>
+            tx.run({ name: 'return' }, () => announceReturn(ctx, database, orderId)),
+          ),
       }
     }),
   ),
 )
+
+/** Runs in a global transaction, so the workflow starts if and only if the row is committed. */
+async function announceReturn(
+  ctx: AppContext,
+  database: Database,
+  orderId: string,
+): Promise<{ itemCount: number }> {
+  const { rows } = await database.query('SELECT * FROM orders WHERE order_id = $1', [orderId])
+  const [row] = rows
+  if (row === undefined) throw shopError('SHOP_NO_ORDER', `order "${orderId}" does not exist`)
+  const itemCount = Number(row['quantity'])
+  const item = {
+    orderId,
+    userId: String(row['user_id']),
+    productId: String(row['product_id']),
+    price: Number(row['amount']) / itemCount,
+  }
+  await database.query('INSERT INTO order_returns VALUES ($1)', [orderId])
+  await workflows(ctx).start(orderReturn, { item, itemCount }, { id: orderId })
+  return { itemCount }
+}
 
 if (import.meta.main) await order.run()

@@ -4,6 +4,7 @@ import { orders } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
 import { printLabel } from '../printer.ts'
 import { delivery } from './delivery.ts'
+import { itemReturn, orderReturn } from './returns.ts'
 import { settlement } from './settlement.ts'
 
 /**
@@ -22,6 +23,8 @@ export const shippingSchema = `
 export const shipping = createApp({ name: 'shipping' })
   .use(settlement)
   .use(orchestrate(delivery))
+  .use(orchestrate(orderReturn))
+  .use(orchestrate(itemReturn))
   .use(
     consume(
       orders,

@@ -1,10 +1,12 @@
 /** Manages the stock. Its database writes join the caller's global transaction automatically. */
+import { randomUUID } from 'node:crypto'
 import { createApp, defineSettings, fromContext, serve, settingsOf } from 'settee'
 import { stockContract, type Deduction } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
 import type { Queries } from '../queries.ts'
 import { shopError } from '../errors.ts'
 
+/** Each restock has a random key, so the audit would detect one that was booked twice. */
 export const stockSchema = `
   CREATE TABLE stock (
     product_id VARCHAR(64) NOT NULL PRIMARY KEY,
@@ -14,6 +16,11 @@ export const stockSchema = `
   CREATE TABLE stock_movements (
     order_id VARCHAR(64) NOT NULL PRIMARY KEY,
     product_id VARCHAR(64) NOT NULL,
+    quantity INTEGER NOT NULL
+  );
+  CREATE TABLE restocks (
+    restock_id VARCHAR(64) NOT NULL PRIMARY KEY,
+    order_id VARCHAR(64) NOT NULL,
     quantity INTEGER NOT NULL
   )`
 
@@ -60,12 +67,26 @@ export const stock = createApp({ name: 'stock' })
             return quote(local, productId)
           })
 
+        const restock = ({ orderId, productId, quantity }: Deduction) =>
+          database.transaction(async (local) => {
+            await local.query('UPDATE stock SET quantity = quantity + $1 WHERE product_id = $2', [
+              quantity,
+              productId,
+            ])
+            await local.query('INSERT INTO restocks VALUES ($1, $2, $3)', [
+              randomUUID(),
+              orderId,
+              quantity,
+            ])
+          })
+
         // Quotes and purchases share one rate limit per product. The rule is in
         // deploy/settings/stock.json.
         return {
           quote: (request) =>
             ctx.guard('product', () => quote(database, request.productId), { request }),
           deduct: (request) => ctx.guard('product', () => deduct(request), { request }),
+          restock,
         }
       }),
     ),

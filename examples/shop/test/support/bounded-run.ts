@@ -8,7 +8,16 @@ export async function assertRunPasses(db: string, description: RegExp): Promise<
   assert.match(output, description)
   assert.match(output, /✓ +taken over +attempt \d+, fencing token \d+/)
   const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
-  const { committed, rolledBack, killed, compensated, shards, seconds: _, ...others } = last
+  const {
+    committed,
+    rolledBack,
+    killed,
+    compensated,
+    workflows,
+    shards,
+    seconds: _,
+    ...others
+  } = last
   // Which purchases commit differs from run to run.
   assert.ok(db === 'sharded' ? Number(shards) > 1 : shards === undefined, String(shards))
   // The order of the kills depends on timing.
@@ -16,6 +25,7 @@ export async function assertRunPasses(db: string, description: RegExp): Promise<
   assert.equal(Number(committed) + Number(rolledBack), 60)
   assert.ok(Number(committed) > 0)
   assert.ok(Number(compensated) > 0 && Number(compensated) < Number(committed))
+  assert.ok(Number(workflows) > 0)
   assert.deepEqual(others, {
     purchases: 60,
     inDoubt: 0,

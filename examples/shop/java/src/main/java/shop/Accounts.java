@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.UUID;
 import javax.sql.DataSource;
 
 /**
@@ -25,7 +26,7 @@ public class Accounts implements AccountService {
     System.out.println("call");
     card.hold(null, orderId, userId, amount);
     try {
-      int balance = inTransaction(orderId, userId, amount);
+      int balance = inTransaction(connection -> withdraw(connection, orderId, userId, amount));
       Thread.sleep(delayMs);
       return balance;
     } catch (SQLException | InterruptedException error) {
@@ -33,11 +34,25 @@ public class Accounts implements AccountService {
     }
   }
 
-  private int inTransaction(String orderId, String userId, int amount) throws SQLException {
+  @Override
+  public int refund(String orderId, String userId, int amount) {
+    System.out.println("call");
+    try {
+      return inTransaction(connection -> deposit(connection, orderId, userId, amount));
+    } catch (SQLException error) {
+      throw new IllegalStateException("the refund of " + orderId + " failed", error);
+    }
+  }
+
+  private interface Booking {
+    int run(Connection connection) throws SQLException;
+  }
+
+  private int inTransaction(Booking booking) throws SQLException {
     try (Connection connection = database.getConnection()) {
       connection.setAutoCommit(false);
       try {
-        int balance = withdraw(connection, orderId, userId, amount);
+        int balance = booking.run(connection);
         connection.commit();
         return balance;
       } catch (SQLException | RuntimeException error) {
@@ -60,6 +75,24 @@ public class Accounts implements AccountService {
     try (PreparedStatement statement = prepare(connection, insert, orderId, userId, amount)) {
       statement.executeUpdate();
     }
+    return readBalance(connection, userId);
+  }
+
+  private static int deposit(Connection connection, String orderId, String userId, int amount)
+      throws SQLException {
+    String update = "UPDATE accounts SET balance = balance + ? WHERE user_id = ?";
+    try (PreparedStatement statement = prepare(connection, update, amount, userId)) {
+      statement.executeUpdate();
+    }
+    String insert = "INSERT INTO refunds (refund_id, order_id, amount) VALUES (?, ?, ?)";
+    String refundId = UUID.randomUUID().toString();
+    try (PreparedStatement statement = prepare(connection, insert, refundId, orderId, amount)) {
+      statement.executeUpdate();
+    }
+    return readBalance(connection, userId);
+  }
+
+  private static int readBalance(Connection connection, String userId) throws SQLException {
     String select = "SELECT balance FROM accounts WHERE user_id = ?";
     try (PreparedStatement statement = prepare(connection, select, userId);
         ResultSet rows = statement.executeQuery()) {
