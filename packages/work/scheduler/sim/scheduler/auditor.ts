@@ -43,8 +43,8 @@ export class Auditor {
   readonly calls = new Map<string, { readonly call: Call; isRefused: boolean; hasFired: boolean }>()
   /** An attempt has added to the memory of a durable firing. */
   onSaved: ((firing: Firing, token: number) => void) | undefined
-  /** Called after each command. */
-  onApplied: ((command: AnyCommand) => void) | undefined
+  /** Called after each command, with the virtual time at which it was written. */
+  onApplied: ((atMs: number) => void) | undefined
   readonly #world: World
   readonly #long: LongModel
   readonly #entries = new Map<Firing, Entry>()
@@ -75,7 +75,7 @@ export class Auditor {
     applyRecord(this.state, { at, steadyMs, commands: [] })
     for (const command of commands as readonly AnyCommand[]) {
       this.#apply(command)
-      this.onApplied?.(command)
+      this.onApplied?.(atMs)
     }
   }
 

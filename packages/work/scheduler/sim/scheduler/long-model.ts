@@ -3,7 +3,7 @@
  * the auditor does not predict their phases; the workflow simulation checks what they do.
  */
 import type { Command, Kind } from '../../src/core/commands.ts'
-import { isLong, signalCountOf, sizeOfLong } from '../../src/core/long-memory.ts'
+import { isLong, signalCountOf, sizeOfLong, sizeOfSignal } from '../../src/core/long-memory.ts'
 import type { Run, State } from '../../src/core/state.ts'
 import type { AttemptModel } from './attempt-model.ts'
 import type { World } from './world.ts'
@@ -36,9 +36,11 @@ export class LongModel {
 
   /** Called after each command. */
   check({ kind, content }: AnyCommand, atMs: number): void {
-    const { long, firings } = this.#state
+    const { long, firings, stubs } = this.#state
     if (long === undefined) return
     let sizeBytes = long.staged.values().reduce((sum, one) => sum + one.sizeBytes, 0)
+    for (const one of stubs.inboxes.values().flatMap(({ deliveries }) => deliveries))
+      sizeBytes += sizeOfSignal(one.kind === 'reply' ? one.text : one.signal.text)
     for (const firing of firings.values()) {
       if (!isLong(firing)) continue
       const { job, phase, stop, memory, runs } = firing

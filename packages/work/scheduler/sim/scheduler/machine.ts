@@ -3,6 +3,7 @@
  * disk.
  */
 import { createFileJournal, createReplica, type Replica } from '@settee/journal/internal'
+import type { RowStore } from '@settee/journal/internal/tables'
 import {
   createSimulatedFiles,
   type DiskOperation,
@@ -37,6 +38,10 @@ export interface MachineOptions {
   readonly limits?: Partial<SchedulerLimits>
   /** After how many bytes of records a snapshot may be due. */
   readonly snapshotSizes?: readonly number[]
+  /** Connects one incarnation to the table for waiting firings. */
+  readonly openRows?: (isAlive: () => boolean) => RowStore
+  /** Restores the first `recordCount` records of another machine. No fault may occur any more. */
+  readonly backup?: { readonly machine: Machine; readonly recordCount: number }
 }
 
 const diskErrors = ['EIO', 'ENOSPC'].map((code) => Object.assign(new Error(code), { code }))
@@ -48,10 +53,12 @@ export class Machine {
   incarnation: Incarnation | undefined
   /** The sum of the absolute sizes of all clock jumps. */
   jumpedMs = 0
+  /** All durable records, with the virtual time at which each was written. */
+  readonly records: (readonly [JournalRecord, number])[] = []
   readonly #world: World
   readonly #files: SimulatedFiles
   readonly #limits: SchedulerLimits
-  readonly #snapshotSizes: readonly number[]
+  readonly #options: MachineOptions
   /** When each record was written, by its index. */
   readonly #writtenMs: number[] = []
   #auditedIndex = 0
@@ -62,18 +69,21 @@ export class Machine {
     const { chance, queue, night } = world
     this.#world = world
     this.auditor = new Auditor(world)
+    const origin = options.backup?.machine
     this.#limits = {
-      silenceMs: chance.pick([3000, 8000]),
+      silenceMs: origin ? origin.#limits.silenceMs : chance.pick([3000, 8000]),
       maxJobs: 7,
       maxOpen: chance.pick([12, 40, 1000]),
       maxOpenBytes: chance.pick([150, 100_000, 100_000]),
       rememberedCalls,
       ...options.limits,
     }
-    this.#snapshotSizes = options.snapshotSizes ?? [2000, 6000]
+    this.#options = options
     this.process = new SimulatedProcess('scheduler', queue)
     const { clock } = this.process
-    this.process.jumpWall(night.at - chance.integer(2000, 15_000) - clock.now())
+    const startAt = origin?.process.clock.now() ?? night.at - chance.integer(2000, 15_000)
+    this.process.jumpWall(startAt - clock.now())
+    this.jumpedMs = origin?.jumpedMs ?? 0
     this.#files = createSimulatedFiles(chance.random)
     this.#files.fault = (operation, file) => this.#faultOf(operation, file)
     const usualMs = chance.pick([2, 15, 50])
@@ -120,12 +130,14 @@ export class Machine {
     const replicate = (machine: StateMachine) =>
       (replica = this.#replicate(machine, (record, index) => onApply(record, index)))
     const freezer = new Freezer(this.process.clock)
+    const number = this.process.incarnation
     const ctx = {
       clock: freezer.clock,
       random: world.chance.random,
       log: world.log,
       meter: silentMeter,
       replicate,
+      openRows: () => this.#options.openRows?.(() => this.process.isIn(number)),
     }
     const scheduler = new Scheduler(ctx as unknown as SchedulerContext, this.#limits)
     try {
@@ -135,6 +147,7 @@ export class Machine {
     }
     // Audit only now, because data that a recovery has read may be lost again before it ends.
     for (const [journalRecord, index] of recovered) this.#audit(journalRecord, index)
+    if (this.#options.backup && this.#auditedIndex === 0) await this.#restore(replica)
     // This also holds after a crash: a flush that ends in the same turn is durable, and is applied.
     onApply = (record, index) => this.#audit(record, index)
     this.#compare(scheduler, 'recovery gives the live state')
@@ -153,6 +166,19 @@ export class Machine {
     Object.assign(scheduler.writer, { decide: judged })
     world.trace.add('', 'the scheduler starts')
     scheduler.start()
+  }
+
+  async #restore(replica: Replica<JournalRecord, readonly number[]>): Promise<void> {
+    const world = this.#world
+    const { machine, recordCount } = this.#options.backup!
+    for (const [record, writtenMs] of machine.records.slice(0, recordCount)) {
+      await new Promise((resolve) => replica.propose(record, resolve))
+      // The other machine has checked these records, and only it knows what their handlers did.
+      const { violation } = world
+      this.#writtenMs[this.#auditedIndex + 1] = writtenMs
+      this.#audit(record, this.#auditedIndex + 1)
+      world.violation = violation
+    }
   }
 
   /** Without `source` snapshots need no thread. */
@@ -176,7 +202,7 @@ export class Machine {
       ...ports,
       journal,
       machine: { ...machine, apply },
-      snapshotEveryBytes: chance.pick(this.#snapshotSizes),
+      snapshotEveryBytes: chance.pick(this.#options.snapshotSizes ?? [2000, 6000]),
       maxPending: chance.pick([4, 1000, 1000]),
       verifyCodec: true,
       onFailed: (error) => this.#fail(error),
@@ -186,6 +212,7 @@ export class Machine {
   #audit(journalRecord: JournalRecord, index: number): void {
     if (index <= this.#auditedIndex) return
     this.#auditedIndex = index
+    this.records.push([journalRecord, this.#writtenMs[index]!])
     this.auditor.read(journalRecord, this.#writtenMs[index]!)
   }
 

@@ -4,6 +4,7 @@
  *     starts, events, operator ─► Machine ◄─► workers ─► runner ─► Interpreter ─► Services
  *                                    └ Recorder ─► Model ◄─ lines and calls ─┘
  */
+import type { MemoryRows } from '@settee/journal/internal/tables'
 import { silentTracer, type Clock } from '@settee/kit'
 import { HandledRun } from '@settee/scheduler/internal/durable'
 import {
@@ -14,6 +15,7 @@ import {
 } from '../../../scheduler/test/support/simulation.ts'
 import { defineWorkflow } from '../../src/client/define.ts'
 import type { Workflow } from '../../src/client/workflow-types.ts'
+import { readEntry } from '../../src/core/entries.ts'
 import { jobNameOf } from '../../src/job.ts'
 import { checkHistory, createRunner } from '../../src/runner/index.ts'
 import { labelOf, type Input, type Line, type Run } from './facts.ts'
@@ -22,8 +24,9 @@ import { Model } from './model.ts'
 import type { Program } from './program.ts'
 import { Recorder } from './recorder.ts'
 import { Services } from './services.ts'
+import { drawEvictionLimits, Table } from './table.ts'
 
-export const firstRelease: Release = {
+const firstRelease: Release = {
   hasPatch: false,
   version: 1,
   hasBug: false,
@@ -32,16 +35,32 @@ export const firstRelease: Release = {
 /** Clocks are read in whole ms. */
 const roundingMs = 5
 
+export interface ClusterOptions {
+  /** Whether waiting workflows move to the table. */
+  readonly evicts: boolean
+  readonly release?: Release
+  readonly backup?: Backup
+}
+
+export interface Backup {
+  readonly machine: Machine
+  readonly recordCount: number
+  readonly rows: MemoryRows
+  /** The virtual time at which it was taken. */
+  readonly atMs: number
+}
+
 export class TestCluster {
   readonly machine: Machine
+  readonly table: Table
   readonly recorder: Recorder
   readonly services: Services
   /** By host. */
   readonly processes: WorkerProcess[]
   /** The release that newly started processes run. */
   release: Release
-  /** Called after each command that has become durable. */
-  onWrite: ((kind: string) => void) | undefined
+  /** Called after each command that has become durable, and after each change of the table. */
+  onWrite: ((store: 'journal' | 'table') => void) | undefined
   hasDeployed = false
   /** The runs that a release which is still deployed does not fit. */
   readonly brokenRuns = new Set<Run>()
@@ -50,23 +69,29 @@ export class TestCluster {
   /** The release that got each attempt, by fencing token. */
   readonly #releases = new Map<number, Release>()
 
-  constructor(world: World, programs: readonly Program[], release: Release) {
+  constructor(world: World, programs: readonly Program[], options: ClusterOptions) {
+    const { chance } = world
+    const { release = firstRelease, evicts, backup } = options
     this.#world = world
     this.#programs = programs
     this.release = release
+    this.table = new Table(world, backup?.rows ?? new Map(), () => this.onWrite?.('table'))
+    const eviction = evicts && drawEvictionLimits(chance)
     this.machine = new Machine(world, {
-      limits: { maxOpen: world.chance.pick([16, 1000, 1000, 1000]), maxOpenBytes: 100_000 },
+      limits: { maxOpen: chance.pick([16, 1000, 1000, 1000]), maxOpenBytes: 100_000, ...eviction },
       snapshotSizes: [10_000, 30_000],
+      ...(evicts && { openRows: this.table.open }),
+      ...(backup && { backup }),
     })
     const { auditor, process } = this.machine
     this.recorder = new Recorder(world, auditor.state)
     this.services = new Services(world, this.recorder, process.clock)
-    auditor.onApplied = ({ kind }) => {
-      this.recorder.update()
-      this.onWrite?.(kind)
+    auditor.onApplied = (atMs) => {
+      this.recorder.update(atMs)
+      this.onWrite?.('journal')
     }
     this.recorder.onEntries = (run, token) => {
-      const isMisfit = this.#releases.get(token)!.breakages.has(run)
+      const isMisfit = this.#releases.get(token)?.breakages.has(run) === true
       world.check(
         !isMisfit,
         'code that does not fit the history stores nothing',
@@ -121,6 +146,40 @@ export class TestCluster {
     this.processes[host] = this.launch(host)
   }
 
+  backUp(): Backup {
+    const { machine, table } = this
+    const atMs = this.#world.nowMs
+    return { machine, recordCount: machine.records.length, rows: new Map(table.rows), atMs }
+  }
+
+  /**
+   * Ends this cluster, and starts another from the backup. The model forgets the calls that came
+   * after the backup, because a restored workflow makes them again.
+   */
+  async restore(backup: Backup): Promise<TestCluster> {
+    const world = this.#world
+    this.machine.process.kill()
+    for (const { link } of this.processes) await link.close()
+    world.trace.add('', `the backup of ${Math.round(backup.atMs)} ms is restored`)
+    world.count('restores')
+    const cluster = new TestCluster(world, this.#programs, {
+      evicts: true,
+      release: this.release,
+      backup,
+    })
+    cluster.hasDeployed = this.hasDeployed
+    cluster.recorder.onRun = (run) => {
+      const earlier = this.recorder.instances.get(run.instance.label)?.runs[run.input.generation]
+      if (earlier === undefined) return
+      const { skipped, hasMetUnpatchedCode, reachedAt } = earlier
+      Object.assign(run, { skipped, hasMetUnpatchedCode, reachedAt })
+      for (const call of earlier.calls)
+        if (call.startMs < backup.atMs) cluster.services.adopt(run, call)
+    }
+    while (cluster.machine.incarnation === undefined) await world.pause(1000)
+    return cluster
+  }
+
   /** Compares all workflows with the model. Call it when they have ended. */
   async check(): Promise<void> {
     const { instances } = this.recorder
@@ -142,14 +201,16 @@ export class TestCluster {
       payload,
       signals,
     } = run
-    let lines: readonly Line[] = []
-    const workflow = this.#define(this.release, undefined, (one) => (lines = one.lines)).find(
-      (one) => jobNameOf(one) === job,
-    )!
-    // The engine does not run the function of a workflow that has ended.
     const entries = run.entries.slice(0, entryCount)
-    const last = entries.findLastIndex((text) => /^\{"is":"(close|rewind)"/.test(text))
-    if (entries[last]?.startsWith('{"is":"close"')) entries.length = last
+    const kinds = entries.map((text) => readEntry(text).is)
+    // The engine runs no function for a workflow that has finished, or has closed without an operation.
+    const isBlank = !kinds.includes('begin')
+    const end = kinds.indexOf(isBlank ? 'close' : 'finish', kinds.lastIndexOf('rewind') + 1)
+    if (end >= 0) entries.length = end
+    const release = isBlank ? { ...this.release, hasPatch: kinds.includes('patch') } : this.release
+    let lines: readonly Line[] = []
+    const workflows = this.#define(release, undefined, (one) => (lines = one.lines))
+    const workflow = workflows.find((one) => jobNameOf(one) === job)!
     const problem = await checkHistory(workflow, { id, generation, payload, entries, signals })
     if (problem !== undefined) this.#world.trace.add(run.instance.label, JSON.stringify(problem))
     this.#world.check(

@@ -1,11 +1,11 @@
 /**
- * Crashes processes after every write of one workflow. There are no other faults, so all runs are
+ * Crashes processes after every write of one workflow, to the journal or the table. There are no other faults, so all runs are
  * identical up to the crash, and each must end as the run without a crash does.
  */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hosts, World } from '../../../scheduler/test/support/simulation.ts'
-import { firstRelease, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { rootIdOf, rootName } from './interpreter.ts'
 import { Operator } from './operator.ts'
 import type { Block, Program, Statement } from './program.ts'
@@ -33,7 +33,7 @@ const endings = {
 
 async function live(root: Program, victims: readonly string[], crashAfter: number) {
   const world = new World(1, 0)
-  const cluster = new TestCluster(world, [root, item], firstRelease)
+  const cluster = new TestCluster(world, [root, item], { evicts: true })
   const operator = new Operator(world, cluster)
   let [goal, writeCount] = ['it ends', 0]
   const crash = (): void => {
@@ -50,19 +50,19 @@ async function live(root: Program, victims: readonly string[], crashAfter: numbe
     goal = ''
   }
   world.spawn(run())
-  const { explanation } = await world.run(() => goal)
+  const { explanation, counts } = await world.run(() => goal)
   assert.equal(explanation, '', `after write ${crashAfter}: ${explanation}`)
   const instances = [...cluster.recorder.instances.values()]
-  return { writeCount, statuses: instances.map(({ last }) => last.status) }
+  return { writeCount, counts, statuses: instances.map(({ last }) => last.status) }
 }
 
 for (const victims of [['workers'], ['control plane'], ['workers', 'control plane']]) {
   for (const [status, ending] of Object.entries(endings)) {
     it(`a workflow ends ${status}, after whichever write ${victims.join(' and ')} crash`, async () => {
       const root = { name: rootName, version: 1, ...ending }
-      const { writeCount, statuses } = await live(root, victims, 0)
+      const { writeCount, statuses, counts } = await live(root, victims, 0)
       assert.equal(statuses[0], status)
-      assert.ok(writeCount > 25)
+      assert.ok(writeCount > 25 && counts['writes of rows']! > 0)
       for (let write = 1; write <= writeCount; write++)
         assert.deepEqual(
           (await live(root, victims, write)).statuses,

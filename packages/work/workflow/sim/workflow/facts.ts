@@ -1,6 +1,7 @@
 /** What the simulation observes about each workflow. The checkers see nothing else. */
 import type { Step } from '@settee/saga/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
+import type { World } from '../../../scheduler/test/support/simulation.ts'
 import type { Operation, StepStatement } from './program.ts'
 
 export interface Input {
@@ -136,6 +137,12 @@ export class Instance {
 /** @param name that of a workflow, or of its job. */
 export function labelOf(name: string, id: string): string {
   return `${name.replaceAll(/^workflow:|@.*/g, '')}/${id}`
+}
+
+/** Counts up for the whole seed, also across a restore. */
+export function nextNumber(world: World, what: string): number {
+  world.count(what)
+  return world.counts[what]!
 }
 
 export function isUndo({ step }: Call): boolean {

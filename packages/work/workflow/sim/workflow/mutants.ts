@@ -24,6 +24,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'effects-apply-again': ['scheduler/src/core/long-append', '  storeProgress(state, firing, content)\n', '  else for (const one of effects) applyEffect(state, firing, { ...one, signalId: String(state.at) }, content.limits)\n  storeProgress(state, firing, content)\n'],
   'generation-forgets-parent': ['scheduler/src/core/long-append', '    parent,\n    replyTag,\n', '    parent,\n'],
   'generation-forgets-signal-ids': ['scheduler/src/core/long-append', 'signalIds.slice(-keptSignalIds) : signalIds,', 'signalIds.slice(-keptSignalIds) : [],'],
+  'eviction-drops-replies': ['scheduler/src/core/eviction/transitions', 'else if (!isCancelled) addSignal', 'else if (false) addSignal'],
+  'evicted-without-row': ['scheduler/src/server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
+  'eviction-forgets-signal-ids': ['scheduler/src/core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
 }
 
 /** @param name the bug to plant; undefined loads the unchanged code. */

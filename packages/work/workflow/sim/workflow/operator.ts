@@ -7,7 +7,7 @@ import { decodeSummary, type Problem } from '../../src/core/summary.ts'
 import { jobNameOf } from '../../src/job.ts'
 import { encodeInput, encodeValue } from '../../src/values.ts'
 import type { TestCluster } from './cluster.ts'
-import { isUndo, keyOf, type Instance, type Run } from './facts.ts'
+import { isUndo, keyOf, nextNumber, type Instance, type Run } from './facts.ts'
 import { rootName } from './interpreter.ts'
 import { eventNames } from './program.ts'
 
@@ -24,7 +24,6 @@ export class Operator {
   readonly #fedWaits = new Set<string>()
   readonly #actionCounts = new Map<Instance, number>()
   #pendingCount = 0
-  #signalCount = 0
 
   constructor(world: World, cluster: TestCluster) {
     this.#world = world
@@ -156,11 +155,17 @@ export class Operator {
   }
 
   #drawEvent(names: readonly string[] = eventNames): Message {
-    return { event: this.#world.chance.pick(names), value: `event-${++this.#signalCount}` }
+    return {
+      event: this.#world.chance.pick(names),
+      value: `event-${nextNumber(this.#world, 'signals')}`,
+    }
   }
 
   #encode(signal: Message): { signalId: string; text: string } {
-    return { signalId: String(++this.#signalCount), text: encodeValue(signal, 'a signal')! }
+    return {
+      signalId: String(nextNumber(this.#world, 'signals')),
+      text: encodeValue(signal, 'a signal')!,
+    }
   }
 
   #send(instance: Instance, signal: Message): void {

@@ -15,11 +15,13 @@ export class Recorder {
   readonly storedResults = new Map<string, number>()
   /** Called when a run has stored entries. */
   onEntries: ((run: Run, token: number) => void) | undefined
+  onRun: ((run: Run) => void) | undefined
   readonly #world: World
   readonly #state: State
   /** The firings whose work has not ended, by id. */
   readonly #open = new Map<number, { firing: Firing; readonly run: Run }>()
   #lastFiringId = 0
+  #atMs = 0
 
   constructor(world: World, state: State) {
     this.#world = world
@@ -31,7 +33,9 @@ export class Recorder {
     return this.#state.durables.get(callName(last.job, id))
   }
 
-  update(): void {
+  /** @param atMs the virtual time at which the command was written. */
+  update(atMs: number): void {
+    this.#atMs = atMs
     const state = this.#state
     for (const [id, open] of this.#open) {
       open.firing = state.firings.get(id) ?? open.firing
@@ -58,6 +62,7 @@ export class Recorder {
     // The signals that a generation inherits were accepted earlier.
     if (input.generation > 0) run.signals.push(...memory!.signals)
     instance.runs.push(run)
+    this.onRun?.(run)
     world.count(
       input.origin === '' || input.generation > 0 ? 'runs of roots and generations' : 'children',
     )
@@ -84,7 +89,7 @@ export class Recorder {
     for (const [result] of text.matchAll(/result-\d+/g))
       if (!this.storedResults.has(result)) this.storedResults.set(result, token)
     if (entry.is === 'end' && entry.signal !== undefined) run.consumedCount++
-    if (entry.is === 'cancel') run.cancelMs = this.#world.nowMs
+    if (entry.is === 'cancel') run.cancelMs = this.#atMs
     if (entry.is !== 'rewind') return
     run.rewinds.push({ key: entry.key, index, token })
     run.cancelMs = Infinity
@@ -104,7 +109,7 @@ export class Recorder {
   #end(firing: Firing, run: Run): void {
     const { isContinued, result, trouble } = firing.memory!
     this.#open.delete(firing.id)
-    run.endMs = this.#world.nowMs
+    run.endMs = this.#atMs
     run.endAt = this.#state.at
     if (isContinued) run.status = 'continued'
     else if (isTerminated(firing)) run.status = 'terminated'

@@ -5,7 +5,7 @@
 import { defineErrors, sleep, type Clock } from '@settee/kit'
 import { refuse } from '@settee/saga/internal'
 import type { World } from '../../../scheduler/test/support/simulation.ts'
-import { isUndo, type Call, type Run } from './facts.ts'
+import { isUndo, nextNumber, type Call, type Run } from './facts.ts'
 import type { CallSite } from './interpreter.ts'
 import type { Recorder } from './recorder.ts'
 
@@ -14,14 +14,11 @@ const declaredError = defineErrors({
 })
 
 export class Services {
-  /** Called at the start of each call. */
-  onCall: (() => void) | undefined
   readonly #world: World
   readonly #recorder: Recorder
   readonly #serverClock: Clock
   /** By the idempotency key of the step, also for its compensation. */
   readonly #calls = new Map<string, Call[]>()
-  #callCount = 0
 
   constructor(world: World, recorder: Recorder, serverClock: Clock) {
     this.#world = world
@@ -35,12 +32,11 @@ export class Services {
     const { chance } = world
     const call = this.#record(site)
     const ending = this.#drawEnding(call)
-    call.text = `${ending}-${++this.#callCount}`
+    call.text = `${ending}-${nextNumber(world, 'calls')}`
     world.trace.add(
       site.execution.run.instance.label,
       `token ${site.step.fencingToken} calls ${site.path} as "${site.step.idempotencyKey}", attempt ${site.step.attempt}: ${call.text}`,
     )
-    this.onCall?.()
     // A refusal has no effect, even if the caller never learns of it.
     if (ending === 'refusal') call.ending = ending
     if (world.strikes('endless handlers', 0.05)) await new Promise(() => {})
@@ -50,6 +46,13 @@ export class Services {
     if (ending === 'result') return call.text
     if (ending === 'refusal') throw refuse(call.text)
     throw ending === 'final' ? declaredError('DECLINED', call.text) : new Error(call.text)
+  }
+
+  /** Also for a call that was made before a backup. */
+  adopt(run: Run, call: Call): void {
+    const key = call.step.undoes ?? call.step.idempotencyKey
+    this.#calls.set(key, [...(this.#calls.get(key) ?? []), call])
+    run.calls.push(call)
   }
 
   #drawEnding(call: Call): Call['ending'] {
@@ -75,8 +78,7 @@ export class Services {
     for (const other of earlier) this.#compare(call, other, check)
     if (isUndo(call) && call.given !== undefined)
       check(!this.#isBusy(run, call), 'compensation waits for the running steps')
-    this.#calls.set(key, [...earlier, call])
-    run.calls.push(call)
+    this.adopt(run, call)
     return call
   }
 
@@ -85,7 +87,8 @@ export class Services {
     const { fencingToken, attempt } = call.step
     const isSameEpoch = call.epoch === other.epoch
     const isSameStep =
-      call.execution.run === other.execution.run && (!isSameEpoch || call.path === other.path)
+      isSameRun(call.execution.run, other.execution.run) &&
+      (!isSameEpoch || call.path === other.path)
     check(isSameStep, 'an idempotency key means one effect')
     if (isUndo(other) && !isUndo(call))
       check(fencingToken < other.step.fencingToken, 'no step runs after its compensation')
@@ -101,4 +104,8 @@ export class Services {
         step.fencingToken === fencingToken && endMs === Infinity && !step.signal.aborted,
     )
   }
+}
+
+function isSameRun(one: Run, other: Run): boolean {
+  return one.originOf('') === other.originOf('')
 }
