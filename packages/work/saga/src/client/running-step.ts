@@ -30,7 +30,6 @@ export class RunningStep implements Step<unknown> {
   readonly idempotencyKey: string
   readonly undoes: string | undefined
   readonly fencingToken: number
-  readonly log: Step['log']
   readonly dueMs: number
   readonly returnsBarrierResult: boolean
   committedTransactions: readonly string[] | undefined
@@ -60,15 +59,13 @@ export class RunningStep implements Step<unknown> {
   }
 
   constructor(options: StepAttempt) {
-    const { id, key, attempt, run } = options
+    const { id, attempt, run } = options
     this.id = id
     this.uses = options.uses
     this.attempt = attempt
     this.idempotencyKey = options.idempotencyKey
     this.undoes = options.undoes
     this.fencingToken = run.start.token
-    this.log = (message, fields) =>
-      run.writeLog('info', message, { id, step: key, attempt, ...fields })
     this.dueMs = options.clock.monotonic() + options.timeoutMs
     this.returnsBarrierResult = options.returnsBarrierResult === true && this.undoes === undefined
     this.committedTransactions = this.undoes === undefined ? undefined : []
@@ -85,6 +82,13 @@ export class RunningStep implements Step<unknown> {
       this.#controller?.signal.throwIfAborted()
       if (this.undoes !== undefined) this.committedTransactions = transactions.committedNames
     })
+  }
+
+  // V8 allocates a function that is assigned to a property, unlike a field, in the old generation.
+  // From there it would keep the whole attempt alive until a full garbage collection.
+  readonly log: Step['log'] = (message, fields) => {
+    const { id, key, attempt, run } = this.#options
+    run.writeLog('info', message, { id, step: key, attempt, ...fields })
   }
 
   get signal(): AbortSignal {

@@ -27,6 +27,22 @@ type UntypedFlow = { readonly [Key in keyof Flow]: unknown }
 const maxStatusLength = 1024
 const never = (): Promise<never> => new Promise(() => {})
 
+/**
+ * V8 allocates the getter of an object literal in the old generation. From there it would keep the
+ * whole execution alive until a full garbage collection, so the getter is on a prototype.
+ */
+class FlowProperties {
+  readonly #execution: Execution
+
+  constructor(execution: Execution) {
+    this.#execution = execution
+  }
+
+  get shouldContinueAsNew(): boolean {
+    return this.#execution.isHalfFull
+  }
+}
+
 /** @param seed makes `random` and `uuid` the same in every replay. */
 export function createFlow(execution: Execution, options: FlowOptions, seed: string): UntypedFlow {
   const request = (method: string, draft: () => Draft): Promise<unknown> =>
@@ -59,8 +75,7 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
       if (!execution.isSilent || currentContext()[currentWork]) options.log(message, fields)
     },
   }
-  return {
-    ...methods,
+  return Object.assign(new FlowProperties(execution), methods, {
     step: (name: string, run: () => unknown, stepOptions = {}) =>
       request('step', () => drafts.draftStep(name, run, stepOptions, options.random)),
     waitFor: (event: SagaEvent<unknown>, waitOptions?: WaitOptions) => {
@@ -71,10 +86,7 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
       const present: WaitCode['present'] = (event, value) => ({ event, value })
       return wait('waitForAny', { events: Object.entries(events), present }, waitOptions)
     },
-    get shouldContinueAsNew() {
-      return execution.isHalfFull
-    },
-  }
+  })
 }
 
 /** A value beyond its limit fails the operation. Any other invalid argument is a bug, and throws. */

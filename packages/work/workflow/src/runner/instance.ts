@@ -234,10 +234,14 @@ export class Instance implements Host {
     this.#replay = this.#createReplay()
     this.#decider = new Decider(this)
     this.#dormant.clear()
-    this.#replay.execution.onAwait = (key) => {
-      const wait = this.history.operations.get(key)
-      if (wait !== undefined && this.#dormant.delete(wait)) this.#decider.mailbox.addWait(wait)
-    }
+    this.#replay.execution.onAwait = this.#onAwait
+  }
+
+  // A function that is assigned to a property is allocated in V8's old generation, and would keep
+  // the instance alive until a full garbage collection.
+  readonly #onAwait = (key: string): void => {
+    const wait = this.history.operations.get(key)
+    if (wait !== undefined && this.#dormant.delete(wait)) this.#decider.mailbox.addWait(wait)
   }
 
   #createReplay(): Replay {
