@@ -66,7 +66,9 @@ export function measureBytes(value: unknown): number {
   if (typeof value === 'string') return Buffer.byteLength(value) + 4
   if (typeof value !== 'object' || value === null) return 8
   let sizeBytes = 4
-  for (const member of Object.values(value)) sizeBytes += measureBytes(member)
+  // Each append is measured several times, and `Object.values` would copy every list and object.
+  if (Array.isArray(value)) for (const item of value) sizeBytes += measureBytes(item)
+  else for (const name in value) sizeBytes += measureBytes(value[name as keyof object])
   return sizeBytes
 }
 
