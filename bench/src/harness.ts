@@ -57,6 +57,7 @@ const metrics = {
   corePercent: { unit: '% of a core', higherIsBetter: false },
   peakMiB: { unit: 'MiB', higherIsBetter: false },
   residentMiB: { unit: 'MiB', higherIsBetter: false },
+  costRatio: { unit: 'times', higherIsBetter: false },
   bytesPerItem: { unit: 'B', higherIsBetter: false },
   flushesPerOp: { unit: 'flushes', higherIsBetter: false },
   roundTripsPerOp: { unit: 'round trips', higherIsBetter: false },

@@ -6,16 +6,21 @@ import { casesOf, createReport, type BenchOptions, type Row } from '@settee/benc
 import { measureLongWorkflows } from './workflow/long-workflows.ts'
 import { startSystem, systemNames } from './workflow/systems.ts'
 import { compareThreeSteps } from './workflow/three-steps.ts'
+import { measureWaiting } from './workflow/waiting/waiting.ts'
 
 const loads = ['32', '1']
 const longCases = ['steps', 'sleeps']
 const usualCases = [...loads, ...longCases]
 
 export async function run(options: BenchOptions): Promise<Row[]> {
-  const words = casesOf(options, [...usualCases, ...systemNames], [])
+  const report = createReport('workflow', options)
+  if (options.cases?.includes('waiting')) {
+    await measureWaiting(report, options)
+    return report.rows()
+  }
+  const words = casesOf(options, [...usualCases, 'waiting', ...systemNames], [])
   const named = (all: readonly string[]): string[] => all.filter((one) => words.includes(one))
   const cases = words.every((one) => systemNames.includes(one)) ? usualCases : named(usualCases)
-  const report = createReport('workflow', options)
 
   const inFlights = loads.filter((one) => cases.includes(one)).map(Number)
   if (inFlights.length > 0) {

@@ -32,6 +32,7 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
   const { name } = content
   const firing = state.durables.get(name)
   if ((firing?.id ?? 0) !== content.firing || state.firings.has(content.firing)) return 0
+  if (state.stubs.find(name) !== undefined) return 0
   if (firing !== undefined) replaceInHistory(state, firing, copyErased(firing, content.remains))
   const at = Math.max(state.at, content.endedAt)
   const { erasures } = longStateOf(state)
