@@ -42,6 +42,7 @@ export interface RecordCodec<Item> {
 const [nullTag, shortTag, intTag, floatTag] = [252, 253, 254, 255]
 const maxNumberBytes = 9
 const deltaSlotCount = 4
+const maxUnindexedTexts = 32
 
 export class RecordWriter {
   readonly texts: string[] = ['']
@@ -69,7 +70,7 @@ export class RecordWriter {
   reset(): void {
     this.texts.length = this.#successors.length = 1
     this.#successors[0] = this.#lastShared = this.#at = this.#textLength = 0
-    this.#indexes.clear()
+    if (this.#indexes.size > 0) this.#indexes.clear()
     this.#previous.fill(0)
   }
 
@@ -103,12 +104,22 @@ export class RecordWriter {
     // Records repeat their texts in the same order, and comparing is cheaper than hashing.
     let index = this.#successors[this.#lastShared]!
     if (this.texts[index] !== text) {
-      index = this.#indexes.get(text) ?? this.#append(text)
-      this.#indexes.set(text, index)
+      index = this.#findOrAppend(text)
       this.#successors[this.#lastShared] = index
     }
     this.#lastShared = index
     this.number(index)
+  }
+
+  /** A table has a writer for each record, whose few texts are not worth a map. */
+  #findOrAppend(text: string): number {
+    if (this.texts.length < maxUnindexedTexts) {
+      const position = this.texts.indexOf(text)
+      return position < 0 ? this.#append(text) : position
+    }
+    const index = this.#indexes.get(text) ?? this.#append(text)
+    this.#indexes.set(text, index)
+    return index
   }
 
   #append(text: string): number {

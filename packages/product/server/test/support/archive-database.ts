@@ -14,7 +14,7 @@ import type { TransactionDetail, TransactionPage } from '@settee/tx/internal/api
 import { workflows } from '@settee/workflow'
 import type { WorkflowDetail } from '@settee/workflow/internal/api'
 import { createControlPlane } from '../../src/index.ts'
-import { countdown, createFolder, purchase, refund, startWorker } from './archive.ts'
+import { countdown, createFolder, purchase, refund, review, startWorker } from './archive.ts'
 import { call, listenerAddressOf, quiet, startPair } from './nodes.ts'
 
 export interface TestDatabase {
@@ -90,11 +90,19 @@ export function testArchiveInDatabase(database: TestDatabase): void {
     )
   })
 
-  test('the files of release 0.2.0 are searchable from a node that never had them', async () => {
+  test('a saga that was evicted is archived whole, and earlier files are imported', async () => {
     await using stack = new AsyncDisposableStack()
     const nodes = stack.use(new TestCluster(database.url, createControlPlane()))
-    const leader = await nodes.start(0, settings)
+    const sql = async (text: string) =>
+      toText(await database.sql(`${text} WHERE cluster = '${nodes.name}'`))
+    const leader = await nodes.start(0, { ...settings, 'job.evict-after': '1ms' })
     await purchase(leader, ['order-7'])
+    await abandonEvictedSaga(stack, leader, () => sql('SELECT count(*) FROM settee_row'))
+    const row = await until(
+      async () =>
+        (await sql('SELECT status, input FROM settee_sagas').catch(() => '')) || undefined,
+    )
+    assert.match(row, /^abandoned "?evicted input"?$/)
     const data = await createFolder(stack, true)
     const follower = await nodes.start(1, { ...settings, data })
     stack.defer(() => follower.stop())
@@ -106,6 +114,19 @@ export function testArchiveInDatabase(database: TestDatabase): void {
       [8, [], true],
     )
   })
+}
+
+/** The saga ends while its input is only in the table of waiting work. */
+async function abandonEvictedSaga(
+  stack: AsyncDisposableStack,
+  node: RunningApp,
+  countRows: () => Promise<string>,
+): Promise<void> {
+  const worker = await startWorker(stack, node)
+  await sagas(worker.context).start(review, 'evicted input', { id: 'waiting' })
+  await until(async () => Number(await countRows().catch(() => 0)) > 0)
+  await worker.stop()
+  await call(node, 'POST /saga/sagas/review/waiting/abandon', { withoutCompensation: true })
 }
 
 async function checkWorkflowErasure(

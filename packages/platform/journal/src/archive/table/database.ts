@@ -3,7 +3,7 @@ import type { TableAnswer } from '../../tables/database.ts'
 import type { Tables } from '../../tables/tables.ts'
 
 export type Row = TableAnswer['rows'][number]
-export type SqlValue = string | number | Buffer | null
+export type SqlValue = string | number | Uint8Array | null
 /** Runs one statement, whose text has a `?` for each value. */
 export type Query = (text: string, values?: readonly SqlValue[]) => Promise<readonly Row[]>
 

@@ -2,6 +2,7 @@
 import { messageOf } from '@settee/kit/internal'
 import { RecordWriter, type RecordCodec } from '../record-codec.ts'
 import type { ArchiveDatabase, Query, Row, SqlValue } from './database.ts'
+import { ArrayBatch, placeholders, ValuesBatch, type Columns } from './insert-batch.ts'
 import type { TableLayout } from './layout.ts'
 import { decodePieces, encodePiece, encodePieces } from './record-pieces.ts'
 import type { ServerTraits } from './schema.ts'
@@ -24,14 +25,13 @@ export interface NewRecord<Item> {
 export const storedColumns = 'ord, item_id, ended_ms, size_bytes, part_count, record'
 
 // prettier-ignore
-const insertedColumns = [
-  'cluster', 'ord', 'item_id', 'ended_ms', 'started_ms', 'erased_ms', 'name', 'item_key',
-  'application', 'status', 'detail', 'input', 'result', 'record', 'part_count', 'size_bytes',
-]
+const insertedColumns: Columns = {
+  cluster: 'text', ord: 'int8', item_id: 'int8', ended_ms: 'int8', started_ms: 'int8', erased_ms: 'int8',
+  name: 'text', item_key: 'text', application: 'text', status: 'text', detail: 'text', input: 'text',
+  result: 'text', record: 'bytea', part_count: 'int8', size_bytes: 'int8',
+}
 const jsonColumns = ['detail', 'input', 'result'] as const
 const isRecord = 'ord = ? AND item_id = ? AND ended_ms = ?'
-/** Few sizes, because the server keeps each statement prepared. */
-const statementSizes = [256, 64, 16, 4, 1]
 /** A larger record is stored in parts, and a larger JSON text with a statement of its own. */
 const maxInlineLength = 2 ** 16
 const maxStatementBytes = 2 ** 21
@@ -48,34 +48,37 @@ export class RecordRows<Item> {
   readonly table: string
   readonly traits: ServerTraits
   readonly #options: TableOptions<Item>
-  readonly #insertTexts: ReadonlyMap<number, string>
   readonly #writer = new RecordWriter()
 
   constructor(options: TableOptions<Item>, traits: ServerTraits) {
     this.#options = options
     this.traits = traits
     this.table = `settee_archive_${options.name}`
-    const insert = `INSERT INTO ${this.table} (${insertedColumns.join(', ')}) VALUES `
-    const row = `(${placeholders(insertedColumns.length)})`
-    this.#insertTexts = new Map(
-      statementSizes.map((size) => [size, insert + Array<string>(size).fill(row).join(', ')]),
-    )
   }
 
   /** @returns the size of the new rows in bytes. */
   async insert(query: Query, records: readonly NewRecord<Item>[]): Promise<number> {
-    const rows: EncodedRow[] = []
+    const { database, codec } = this.#options
+    const isMysql = database.dialect === 'mysql'
+    const batch = isMysql
+      ? new ValuesBatch(this.table, { ...insertedColumns, ended_at: 'text' })
+      : new ArrayBatch(this.table, insertedColumns)
     let [sizeBytes, sentBytes] = [0, 0]
-    for (const [i, record] of records.entries()) {
+    for (const record of records) {
       const piece = this.#encodeIfSmall(record.item)
       const row = piece ? this.#encodeRow(record, piece) : await this.#insertParts(query, record)
-      rows.push(row)
+      batch.add(isMysql ? [...row.values, toDatetime(codec.endedAtOf(record.item))] : row.values)
       sizeBytes += row.sizeBytes
-      const isFull = rows.length === statementSizes[0] || sizeBytes - sentBytes > maxStatementBytes
-      if (!isFull && i < records.length - 1) continue
-      await this.#insertRows(query, rows.splice(0))
+      const isLarge = row.largeJson.length > 0 || sizeBytes - sentBytes > maxStatementBytes
+      if (!batch.isFull && !isLarge) continue
+      await batch.send(query)
       sentBytes = sizeBytes
+      for (const [column, json] of row.largeJson) {
+        const update = `UPDATE ${this.table} SET ${column} = ? WHERE cluster = ? AND ${isRecord}`
+        await query(update, [json, ...row.values.slice(0, 4)])
+      }
     }
+    await batch.send(query)
     return sizeBytes
   }
 
@@ -174,21 +177,6 @@ export class RecordRows<Item> {
     return { values, sizeBytes, largeJson }
   }
 
-  async #insertRows(query: Query, rows: readonly EncodedRow[]): Promise<void> {
-    for (let start = 0; start < rows.length;) {
-      const size = statementSizes.find((one) => one <= rows.length - start)!
-      const values: SqlValue[] = []
-      for (const end = start + size; start < end; start++) values.push(...rows[start]!.values)
-      await query(this.#insertTexts.get(size)!, values)
-    }
-    for (const { values, largeJson } of rows) {
-      for (const [column, json] of largeJson) {
-        const update = `UPDATE ${this.table} SET ${column} = ? WHERE cluster = ? AND ${isRecord}`
-        await query(update, [json, ...values.slice(0, 4)])
-      }
-    }
-  }
-
   #partKeyOf(key: readonly number[]): SqlValue[] {
     return [this.#options.database.cluster, this.#options.name, ...key]
   }
@@ -199,10 +187,10 @@ export function keyOf(row: Row): [order: number, id: number, endedAt: number] {
   return [Number(row['ord']), Number(row['item_id']), Number(row['ended_ms'])]
 }
 
-export function hasAbridgedRecord(row: Row): boolean {
-  return Number(row['part_count']) > 0 && (row['record'] as Buffer).length > 0
+function toDatetime(at: number): string {
+  return new Date(at).toISOString().slice(0, -1).replace('T', ' ')
 }
 
-export function placeholders(count: number): string {
-  return Array<string>(count).fill('?').join(', ')
+export function hasAbridgedRecord(row: Row): boolean {
+  return Number(row['part_count']) > 0 && (row['record'] as Buffer).length > 0
 }

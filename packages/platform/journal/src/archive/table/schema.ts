@@ -100,9 +100,12 @@ function defineRecordTable(dialect: Dialect): string {
   const isMysql = dialect === 'mysql'
   const text = isMysql ? `VARCHAR(${maxColumnLength})` : 'TEXT COLLATE "C"'
   const json = isMysql ? 'LONGTEXT' : 'TEXT'
+  // MariaDB refuses this conversion in a generated column, so there the writer supplies the time.
+  const time = isMysql
+    ? 'DATETIME(3) NOT NULL'
+    : `TIMESTAMPTZ GENERATED ALWAYS AS (${toTime(dialect, 'ended_ms')}) STORED`
   const columns = `ord ${number}, item_id ${number}, started_ms ${number}, ended_ms ${number},
-    ended_at ${isMysql ? 'DATETIME(3)' : 'TIMESTAMPTZ'}
-      GENERATED ALWAYS AS (${toTime(dialect, 'ended_ms')}) STORED,
+    ended_at ${time},
     erased_ms BIGINT, size_bytes ${number}, part_count INTEGER NOT NULL,
     cluster VARCHAR(40) ${isMysql ? '' : 'COLLATE "C"'} NOT NULL, name ${text} NOT NULL,
     item_key ${text}, application ${text} NOT NULL, status ${text} NOT NULL,
