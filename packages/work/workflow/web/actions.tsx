@@ -1,5 +1,5 @@
 /** The buttons for the actions on one workflow. Each dialog explains the consequences. */
-import { follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { EraseButton, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { createSignalId, JsonField, stepLabel, useFrozenInDialog } from '@settee/saga/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { Offer, WorkflowDetail } from '../src/api.ts'
@@ -21,6 +21,14 @@ export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
       {detail.offers.map((offer) => (
         <OfferButton key={offer.action + offer.step} {...{ detail, offer, onOpen }} />
       ))}
+      {detail.endedAt !== null && (detail.isLatest || detail.isErased) ? (
+        <EraseButton
+          api={workflows}
+          request={{ workflow: detail.workflow, id: detail.id }}
+          id={detail.id}
+          isErased={detail.isErased}
+        />
+      ) : null}
     </div>
   )
 }

@@ -24,6 +24,7 @@ const serverMessagesInChinese = {
   'change.start': '启动了 {workflow} {id}',
   'change.signal': '向 {workflow} {id} 发送了 {event}',
   'change.cancel': '请求取消 {workflow} {id}',
+  'change.erase': '擦除了 {workflow} {id} 的数据',
   'change.terminate': '终止了 {workflow} {id}，未执行清理',
   'change.retry': '请求重试 {workflow} {id}',
   'change.skip': '请求跳过 {workflow} {id} 的 {step}',
