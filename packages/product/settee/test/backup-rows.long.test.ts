@@ -134,6 +134,26 @@ test('waiting work survives moves from SQLite to PostgreSQL to MySQL to SQLite',
   await (await connect(servers, listenerAddressOf(plane), count)).finish()
 })
 
+test('a leader removes no row while a backup is between its journal and its rows', async () => {
+  await using held = new AsyncDisposableStack()
+  const { url } = held.adopt(await startPostgres(), (one) => one.stop())
+  const plane = await startPlane(held, `--journal=${url}`)
+  const { start, poke } = await connect(held, listenerAddressOf(plane), count)
+  await start()
+  await untilEvicted(plane, count + 1)
+  // Over HTTP, the buffers of the sockets would take the whole backup at once.
+  const { instance } = plane.context.modules.find(({ module }) => module.name === 'backup')!
+  const { take } = instance.handlers as Record<string, (...args: object[]) => ReadableStream>
+  const chunks = take!({}, { describe() {} }).values()
+  await writeFile(at('paused'), (await chunks.next()).value as Uint8Array)
+  const hasRemoved = await replaceRows(plane, poke)
+  // These rounds outlast the delay of a removal.
+  for (let round = 0; round < 4; round++) await replaceRows(plane, poke)
+  await writeFile(at('paused'), chunks, { flag: 'a' })
+  assert.equal((await checkBackup(at('paused'))).evictedCount, count + 1)
+  await until(hasRemoved)
+})
+
 test('a backup names the work that has lost a row, also if that is not its first row', async () => {
   await restoreBackup(at('sqlite-3'), at('lossy'), '')
   {
