@@ -143,7 +143,7 @@ backup:
   enabled: false
   schedule: 0 2 * * *
   timeZone: Etc/UTC
-  # How many backups stay. The volume needs room for one more.
+  # How many backups stay. The volume needs room for one more. Each includes all waiting work.
   keep: 7
   # Empty creates the claim NAME-backups, which helm uninstall keeps.
   existingClaim: ''

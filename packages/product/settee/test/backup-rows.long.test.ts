@@ -138,8 +138,9 @@ test('a leader removes no row while a backup is between its journal and its rows
   await using held = new AsyncDisposableStack()
   const { url } = held.adopt(await startPostgres(), (one) => one.stop())
   const plane = await startPlane(held, `--journal=${url}`)
-  const { start, poke } = await connect(held, listenerAddressOf(plane), count)
-  await start()
+  const application = await connect(held, listenerAddressOf(plane), count)
+  const { poke } = application
+  await application.start()
   await untilEvicted(plane, count + 1)
   // Over HTTP, the buffers of the sockets would take the whole backup at once.
   const { instance } = plane.context.modules.find(({ module }) => module.name === 'backup')!

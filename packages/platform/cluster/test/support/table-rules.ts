@@ -35,7 +35,10 @@ export function checkTables(url: string): void {
           WHERE ${fixture.own} AND owner = ${owner} AND piece = piece_count - 1`)),
     })
   })
+  checkSharing(url)
+}
 
+function checkSharing(url: string): void {
   test('a former leader neither writes nor removes, and reports no row as missing', async () => {
     await using fixture = new JournalFixture(url)
     const [{ store: former }, row] = [await openAsLeader(fixture), rowOf(1)]

@@ -64,7 +64,7 @@ export function explainProblem(shown: string, problem: TableProblem, cause: unkn
   const remedy =
     problem === 'denied'
       ? 'grant the missing right to the user of the control plane'
-      : 'bring back what is missing or damaged, or restore a backup'
+      : 'bring back what is missing or damaged, or restore a backup (for a SQLite file, see settee repair)'
   return tableError('SETTEE_JOURNAL_TABLE_UNUSABLE', `${text}; ${remedy}`, options)
 }
 

@@ -65,6 +65,16 @@ test('a repair that was interrupted between its two renames loses no further row
   assert.deepEqual(await listLost(), lost)
 })
 
+test('a truncated file keeps the rows of its remaining pages', async (t) => {
+  const { file, repair, listLost } = await createFixture(t)
+  const rest = readFileSync(file).subarray(0, 20 * pageBytes)
+  writeFileSync(file, rest)
+  await repair()
+  const lost = rows.filter(({ bytes }) => !rest.includes(bytes)).map(({ owner }) => owner)
+  assert.ok(lost.length < rows.length)
+  assert.deepEqual(await listLost(), lost)
+})
+
 test('a missing or overwritten file is replaced by an empty one', async (t) => {
   const { file, quarantineDir, repair, listLost } = await createFixture(t)
   for (const destroy of [() => rmSync(file), () => writeFileSync(file, 'x'.repeat(pageBytes))]) {

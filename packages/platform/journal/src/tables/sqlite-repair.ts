@@ -84,7 +84,7 @@ export async function repairTables(
 
 function openExisting(file: string): DatabaseSync | undefined {
   if (!statSync(file, { throwIfNoEntry: false })?.size) return undefined
-  return new (process.getBuiltinModule('node:sqlite').DatabaseSync)(file)
+  return new (process.getBuiltinModule('node:sqlite').DatabaseSync)(file, { defensive: false })
 }
 
 function findDamage(database: DatabaseSync): string | undefined {
@@ -116,6 +116,8 @@ async function refuseNewerFormat(dataDir: string, isMoved: boolean): Promise<voi
 
 /** Reads by `rowid`, which needs no index, and skips the ranges whose pages are damaged. */
 function* salvage(database: DatabaseSync): Generator<Piece[]> {
+  // Without this, SQLite reads nothing from a file that is shorter than its header says.
+  database.exec('PRAGMA writable_schema = ON')
   const read = (
     from: number,
     limit: number,

@@ -114,7 +114,8 @@ async function readFolder(
   const tables = resources.adopt(new Tables(openSqlite(dir)), (one) => one.close())
   const rows = await openRowEntries(tables).catch((error: unknown) => {
     if (!isSetteeError(error) || !hasProblem(error, 'damaged')) throw error
-    return void gaps.add('the backup lacks the data of all work that had left memory', error)
+    gaps.add('the backup lacks the data of all work that had left memory', error)
+    return undefined
   })
   return { cut, rows }
 }
