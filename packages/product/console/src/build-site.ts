@@ -127,13 +127,16 @@ const sourceCheck: Vite.Plugin = {
   },
 }
 
-/** The summaries of API methods are for the command line and OpenAPI. No page shows them. */
+/** The summaries of methods and fields are for the command line and OpenAPI. No page shows them. */
 const withoutSummaries: Vite.Plugin = {
   name: 'without-summaries',
   enforce: 'pre',
   transform: {
     filter: { id: /[\\/]src[\\/](.*[\\/])?api\.ts$/ },
-    handler: (code) => code.replaceAll(/^ {4}summary:\s+(['"]).*\1,$/gm, ''),
+    handler: (code) =>
+      code
+        .replaceAll(/^ {4}summary:\s+(['"]).*\1,$/gm, '')
+        .replaceAll(/\b(text|whole|flag)\(\s*(['"])(?:\\.|(?!\2).)*\2/g, "$1(''"),
   },
 }
 

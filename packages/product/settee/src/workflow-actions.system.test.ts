@@ -189,7 +189,7 @@ it('the archive has earlier generations and large histories, whose steps and val
   assert.match(await workflow('retry count a --step add#4'), /was carried out/)
 })
 
-it('unread events, bugs and a version without workers are incidents', async () => {
+it('unread events, bugs, changed code and a version without workers are incidents', async () => {
   const sloppy = defineWorkflow('sloppy', async (flow, input: { fail: boolean }) => {
     await flow.sleep(hour)
     if (input.fail) throw new TypeError('oops')
@@ -206,6 +206,10 @@ it('unread events, bugs and a version without workers are incidents', async () =
   assert.match(await workflow('dismiss sloppy false'), /false +succeeded/)
   await test.advance(75_000)
   assert.match((await incidents()).at(-1)!, /^unserved: .*"sloppy@1" \(1 open\)/)
+  const changed = defineWorkflow('sloppy', async (flow) => flow.step('new', () => assert.fail()))
+  await test.add(createApp({ name: 'bank' }).use(orchestrate(changed)))
+  await test.advance(2000)
+  assert.match((await incidents()).join('\n'), /^mismatch: .*"true".*"sleep\(\)#1".*"new#1".*$/)
 })
 
 it('a cancellation that commits without a worker takes effect, or is an incident if it is refused', async () => {

@@ -43,6 +43,9 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.superseded': { text: 'this id has a later run' },
   'workflow.incomplete': { text: 'its history is no longer stored completely' },
   'workflow.needsStep': { text: 'it is not stuck at a step; choose the step to retry from' },
+  'workflow.needsJudgement': {
+    text: 'find out first whether the step has taken effect; then skip or retry "{key}" by its name',
+  },
   'workflow.noSuchStep': { text: 'it has no step "{key}"' },
   'workflow.ambiguousStep': {
     text: 'step "{key}" ran several times; add # and its number',

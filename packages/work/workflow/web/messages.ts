@@ -98,7 +98,8 @@ const texts = extendMessages(
     'terminate.hint':
       'The workflow and its children end at once. No clean-up and no compensation runs, and a running step may still take effect. To undo the steps, cancel instead.',
     retry: 'Retry {step}',
-    'retry.hint': 'The {step} runs again now, with the same idempotency key.',
+    'retry.hint':
+      'This runs {step} again now, with the same idempotency key. If the message on the page asks you to check something, do that first.',
     'revive.hint':
       'The workers continue the workflow from the end of its history. Fix the cause first.',
     rewind: 'Retry from this step',
@@ -186,7 +187,7 @@ const texts = extendMessages(
     'terminate.hint':
       '工作流及其子工作流立即结束。不执行清理和补偿，运行中的步骤仍可能生效。如需撤销各步骤，请改用取消。',
     retry: '重试 {step}',
-    'retry.hint': '立即用相同的幂等键再次执行 {step}。',
+    'retry.hint': '立即用相同的幂等键再次执行 {step}。如果页面上的消息要求核实，请先核实。',
     'revive.hint': '执行器将从历史的末尾继续。请先排除原因。',
     rewind: '从此步骤重试',
     'rewind.hint':
@@ -237,6 +238,7 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.superseded': '该 ID 已有更晚的运行',
   'workflow.incomplete': '它的历史已不再完整保存',
   'workflow.needsStep': '它没有在某个步骤受阻；请选择要从哪个步骤重试',
+  'workflow.needsJudgement': '请先核实该步骤是否已生效，再指名跳过或重试“{key}”',
   'workflow.noSuchStep': '它没有步骤“{key}”',
   'workflow.ambiguousStep': '步骤“{key}”执行过多次；请用 # 加上序号',
   'workflow.notRetryable': '“{key}”不是已尝试过的步骤',

@@ -26,7 +26,6 @@ export async function openWorkflows(...modules: Module[]) {
     url,
     ask,
     show,
-    restart: () => test.add(app),
     workflow: async (line: string) => (await run(`workflow ${line}`)).render(),
     incidents: async () =>
       (await ask<Incident[]>('incidents'))

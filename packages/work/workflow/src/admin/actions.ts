@@ -90,6 +90,8 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   if (step === '' && retrying.length === 0)
     throw refusalError(messageCatalog.format('workflow.needsStep'))
   const key = step === '' ? retrying[0]! : resolveKey(history, step)
+  if (step === '' && needsJudgement(history, key))
+    throw refusalError(messageCatalog.format('workflow.needsJudgement', { key }))
   if (!retrying.includes(key)) {
     const refusal = findRetryRefusals(found, history).get(key)
     if (refusal !== '')
@@ -100,6 +102,14 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const text = encodeSignal(action, signal)
   const reopened = await durables.reopen(found, { signalId, text }).catch(throwAsRefusal)
   return awaitProcessing(action, reopened, text, history.entryCount)
+}
+
+/** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */
+function needsJudgement(history: History, key: string): boolean {
+  const operation = history.find(key)
+  const attempts = key.endsWith(undoSuffix) ? operation?.undoAttempts : operation?.attempts
+  const outcome = attempts?.at(-1)?.outcome
+  return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
 }
 
 export async function skip(action: Action, step: string, value: unknown): Promise<Outcome> {

@@ -24,7 +24,7 @@ export async function showWorkflow(
   request: DetailRequest,
 ): Promise<WorkflowDetail> {
   const { workflow, id, run, limit } = request
-  const firing = await recordings.find(request)
+  const firing = await recordings.findRecent(request)
   const isSelected = (run ?? request.generation) !== undefined
   const isLatest = !isSelected || (await recordings.find({ workflow, id })).id === firing.id
   let problem: string | undefined

@@ -6,10 +6,11 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { messageOf, remember } from '@settee/kit/internal'
 import type { Instances } from '@settee/saga/internal/family'
 import { findEnded, findInstance } from '@settee/saga/internal/family-admin'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { callName, type Firing } from '@settee/scheduler/internal/module'
 import { readEntry, type Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'
 import { workflowError } from '../errors.ts'
+import { jobPrefix } from '../job.ts'
 import { readSignal } from '../values.ts'
 
 export interface Recording {
@@ -27,11 +28,15 @@ export interface RunSelector {
 
 const maxCachedCount = 16
 const entriesPerTurn = 2000
+/** A history with this many entries, read from a table or the archive, is shown again for a while. */
+const reuse = { minEntryCount: 5000, maxAgeMs: 10_000 }
 
 export class Recordings {
   readonly #instances: Instances
   /** By the id of the firing. The garbage collector may drop them, because they can be large. */
   readonly #cache = new Map<number, WeakRef<Recording & { lastEntry?: string | undefined }>>()
+
+  #lastLarge: { key: string; firing: WeakRef<Firing>; untilMs: number } | undefined
 
   constructor(instances: Instances) {
     this.#instances = instances
@@ -52,6 +57,25 @@ export class Recordings {
       acceptsEnded: (one: Firing) => one.id === firing.id,
     }
     return (await findEnded(this.#instances, query, [])).items[0] ?? firing
+  }
+
+  /** Like {@link find}, for display. A workflow that wakes or is retried is always read again. */
+  async findRecent(selector: RunSelector): Promise<Firing> {
+    const { state, clock } = this.#instances.monitor.scheduler
+    const { workflow, id, generation, run } = selector
+    const resident = state.durables.get(callName(`${jobPrefix}${workflow}@`, id))
+    const key = JSON.stringify([workflow, id, generation, run, resident?.id])
+    const last = this.#lastLarge
+    const recent = last?.key === key && clock.monotonic() < last.untilMs && last.firing.deref()
+    if (recent) return recent
+    const firing = await this.find(selector)
+    if (firing !== resident && firing.memory!.entries.length >= reuse.minEntryCount)
+      this.#lastLarge = {
+        key,
+        firing: new WeakRef(firing),
+        untilMs: clock.monotonic() + reuse.maxAgeMs,
+      }
+    return firing
   }
 
   /** @throws SETTEE_WORKFLOW_CONFLICT if an entry is unreadable, because a part would mislead. */

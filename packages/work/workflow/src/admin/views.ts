@@ -39,7 +39,7 @@ export function viewOf(row: Row): WorkflowView {
     ...view,
     status: statusOf(row, summary),
     why: problem?.sentence ?? (summary && row.key !== '' ? '' : unreadable),
-    waits: open.map((operation) => waitOf(operation, problem?.key)),
+    waits: open.map((operation) => waitOf(operation, problem?.key, row.phase === 'deferred')),
     awaitedEvents: summary?.awaitedEvents ?? [],
   }
 }
@@ -58,12 +58,16 @@ function statusOf({ phase, trouble, key, firing }: Row, summary?: Summary): Work
   return phase === 'deferred' ? 'resting' : 'running'
 }
 
-function waitOf(operation: OpenOperation, blockedKey: string | undefined): Wait {
+function waitOf(
+  operation: OpenOperation,
+  blockedKey: string | undefined,
+  isSuspended: boolean,
+): Wait {
   const { key: step, kind, since, until = null, events = [], target } = operation
   const wait = { step, event: '', since, until }
   if (kind === 'wait') return { ...wait, kind: 'event', event: events.join(', ') }
   if (kind === 'sleep') return { ...wait, kind }
   if (kind === 'child') return { ...wait, kind, event: target?.id ?? '' }
   if (until !== null) return { ...wait, kind: 'retry' }
-  return { ...wait, kind: step === blockedKey ? 'person' : 'call' }
+  return { ...wait, kind: step === blockedKey ? 'person' : isSuspended ? 'retry' : 'call' }
 }

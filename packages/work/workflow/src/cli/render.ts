@@ -1,4 +1,6 @@
 /** The output of the `settee workflow` commands. */
+import { inspect } from 'node:util'
+import { readValue } from '@settee/bolt/internal'
 import { formatAge, formatInstant, formatLabel, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import { oneLine, several } from '@settee/kit/internal'
@@ -100,8 +102,9 @@ function describeAttempts({ attempts, compensation, why }: StepView): string {
 function describeValue(value: ValueView | undefined): string {
   if (value === undefined) return ''
   const { text, length, source } = value
-  if (text !== undefined && text.length <= maxCellLength) return oneLine(text)
-  return `${length} characters; see settee workflow value --source ${quoteArgument(source)}`
+  if (text !== undefined && text.length <= maxCellLength)
+    return oneLine(text.startsWith('~') ? inspect(readValue(text), { depth: 6 }) : text)
+  return `${length} characters; see settee workflow value … ${quoteArgument(source)}`
 }
 
 function listCommands(detail: WorkflowDetail): string[] {
