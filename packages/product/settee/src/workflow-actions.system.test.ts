@@ -83,7 +83,7 @@ it('a failure after the pivot and a failing compensation are incidents that retr
   await workflow('signal pay a approved')
   assert.match(await workflow('cancel pay b'), /was carried out/)
   await test.advance(60_000)
-  assert.deepEqual((await incidents()).map((text) => text.split(' is stuck')[0]).toSorted(), [
+  assert.deepEqual((await incidents()).map((text) => text.split(' is stuck')[0]!).toSorted(), [
     'afterPivot: workflow "pay@1" with id "a"',
     'compensation: workflow "pay@1" with id "b"',
   ])

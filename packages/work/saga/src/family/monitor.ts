@@ -77,8 +77,8 @@ export class Monitor {
   stuck(): Map<Job, Firing[]> {
     const { blocked, leases } = this.scheduler.state
     const dead = this.#ownFirings(leases.dead.values().map(({ firing }) => firing))
-    const troubled = this.#ownFirings(blocked.values().filter(({ phase }) => phase !== 'dead'))
-    return Map.groupBy([...dead, ...troubled], ({ job }) => job)
+    const others = this.#ownFirings(blocked.values().filter(({ phase }) => phase !== 'dead'))
+    return Map.groupBy([...dead, ...others], ({ job }) => job)
   }
 
   incidents(): ModuleIncident[] {

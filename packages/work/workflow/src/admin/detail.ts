@@ -75,11 +75,16 @@ function offersOf(firing: Firing, history: History): Offer[] {
   }
   const open = readSummary(firing.memory!.summary)?.open ?? []
   for (const { key, kind } of open) if (kind === 'sleep') add('skip', key)
-  if (examineCancel(firing, '').decision === undefined) add('cancel')
-  for (const { key, outcome } of history.cancellation ? [] : history.pivots.values())
-    if (outcome?.status === 'unknown') add('cancel', key)
+  for (const step of findCancelOptions(firing, history)) add('cancel', step)
   add('terminate')
   return offers
+}
+
+/** Returns '' if a plain cancellation is possible, and each pivot whose outcome is unknown. */
+function findCancelOptions(firing: Firing, { cancellation, pivots }: History): string[] {
+  if (examineCancel(firing, '').decision === undefined) return ['']
+  const unknown = [...pivots.values()].filter(({ outcome }) => outcome?.status === 'unknown')
+  return cancellation === undefined ? unknown.map(({ key }) => key) : []
 }
 
 /** Returns the steps and compensations that wait for their next attempt or for an operator. */
