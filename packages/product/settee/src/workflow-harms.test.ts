@@ -356,6 +356,9 @@ describe('harms of endings', () => {
   })
 
   it('harm 13: a nested step is refused, a rejection may be awaited late, and the end waits for running steps', async (t) => {
+    const onUnhandled = t.mock.fn()
+    process.on('unhandledRejection', onUnhandled)
+    t.after(() => process.off('unhandledRejection', onUnhandled))
     const [slow, forgotten] = [createLatch(), createLatch()]
     const workflow = defineWorkflow('promises', async (flow) => {
       const messageOf = (error: Error) => error.message
@@ -378,7 +381,7 @@ describe('harms of endings', () => {
     forgotten.release()
     const [nested, late] = await fixture.result(workflow)
     assert.match(String(nested), /flow\.step\(\) was called inside a step/)
-    assert.equal(late, 'no')
+    assert.deepEqual([late, onUnhandled.mock.callCount()], ['no', 0])
   })
 
   it('harm 13: awaiting something that does not come from flow is named in an incident', async (t) => {

@@ -1,9 +1,10 @@
 // covers: workflow scheduler
-/** Long and wide workflows. The cost of an operation must not grow with their number. */
+/** Long and wide workflows, and large values. The cost of an operation must not grow with their number. */
 import assert from 'node:assert/strict'
-import { it, type TestContext } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
+import { passEverywhere, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { createApp, defineWorkflow, orchestrate, workflowEvent, workflows } from './index.ts'
 import type { Workflow } from './index.ts'
 
@@ -65,3 +66,13 @@ for (const [workflow, count] of [
     assert.ok((await measure(workflow, count)) < 1.5 * baseline)
   })
 }
+
+describe('a value of 4 MiB', () => {
+  const fixture = WorkflowFixture.share()
+  it('can be text that needs escapes', (t) =>
+    passEverywhere(t, fixture, 'text', '"\\\n中'.repeat((4 * 2 ** 20) / 6)))
+  it('can be JSON', (t) => {
+    const rows = Array.from({ length: 4096 }, (_, i) => ({ i, text: 'x'.repeat(1000) }))
+    return passEverywhere(t, fixture, 'json', rows)
+  })
+})

@@ -3,36 +3,18 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { isDeepStrictEqual } from 'node:util'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
-import { id, orchestrateWith, WorkflowFixture } from '../test/support/workflow-fixture.ts'
-import { createApp, defineWorkflow, orchestrate, workflowEvent, workflows } from './index.ts'
+import { id, passEverywhere, WorkflowFixture } from '../test/support/workflow-fixture.ts'
+import { createApp, defineWorkflow, orchestrate, workflows } from './index.ts'
 
 const sizeBytes = 4 * 2 ** 20
-const data = workflowEvent<unknown>('data')
 
 describe('a value of 4 MiB', () => {
   const fixture = WorkflowFixture.share()
-  const values: Record<string, () => unknown> = {
-    escapes: () => '"\\\n中'.repeat(Math.floor(sizeBytes / 6)),
-    bytes: () => randomBytes(sizeBytes),
-  }
-  for (const [name, create] of Object.entries(values)) {
-    it(`is an input, a step's result, an event, a child's result and a result: ${name}`, async (t) => {
-      const value = create()
-      const child = defineWorkflow(`child-${name}`, async (_, input: unknown) => input)
-      const workflow = defineWorkflow(name, async (flow, input: unknown) => {
-        const result = await flow.step('echo', () => input)
-        assert.ok(isDeepStrictEqual(await flow.waitFor(data), result))
-        return flow.child(child, result)
-      })
-      await fixture.deploy(t, [orchestrateWith(workflow, () => ({})), child])
-      await fixture.client.start(workflow, value, { id })
-      await fixture.client.signal(workflow, id, data, value)
-      assert.ok(isDeepStrictEqual(await fixture.client.result(workflow, id), value))
-    })
-  }
+
+  it("is an input, a step's result, an event, a child's result and a result", (t) =>
+    passEverywhere(t, fixture, 'bytes', randomBytes(sizeBytes)))
 
   it("is the limit for a child's input and for the result", async (t) => {
     const tooLarge = 'x'.repeat(sizeBytes + 2 ** 17)

@@ -1,6 +1,8 @@
 /** A control plane with a manual clock, on which tests deploy workflows and act as operators. */
+import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, type TestContext } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { writeValue } from '@settee/bolt/internal'
 import type { AppContext, Module } from '@settee/boot'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
@@ -9,14 +11,14 @@ import { schedulerOf } from '@settee/scheduler/internal/module'
 import { until } from '@settee/test-support/until'
 import { createRunner, type RunnerOptions } from '@settee/workflow/internal/runner'
 import { createApp, fromContext, orchestrate, schedule, workflows } from '../../src/index.ts'
-import type { Workflow } from '../../src/index.ts'
+import { defineWorkflow, workflowEvent, type Workflow } from '../../src/index.ts'
 import { testApp, type TestedApp } from '../../src/testing.ts'
 
 export const day = 86_400_000
 /** The id of each workflow that a test starts with {@link WorkflowFixture.start}. */
 export const id = 'w'
 
-type Problem = { key: string; kind: string; sentence: string; hasEnded?: true }
+type Problem = Record<'key' | 'kind' | 'sentence', string> & { hasEnded?: true }
 type StoredEntry = { is: string; key?: string; status?: string; refusal?: string }
 
 const jobOf = ({ name, version }: Workflow): string => `workflow:${name}@${version}`
@@ -152,6 +154,26 @@ export function orchestrateWith(
       run(HandledRun.attemptOf(handled))
   }
   return schedule<unknown>(jobOf(workflow), { workerConcurrency: 64 }, fromContext(create))
+}
+
+/** Sends a value through each place of a workflow that stores one. */
+export async function passEverywhere(
+  t: TestContext,
+  fixture: WorkflowFixture,
+  name: string,
+  value: unknown,
+): Promise<void> {
+  const data = workflowEvent<unknown>('data')
+  const child = defineWorkflow(`child-${name}`, async (_, input: unknown) => input)
+  const workflow = defineWorkflow(name, async (flow, input: unknown) => {
+    const result = await flow.step('echo', () => input)
+    assert.ok(isDeepStrictEqual(await flow.waitFor(data), result))
+    return flow.child(child, result)
+  })
+  await fixture.deploy(t, [orchestrateWith(workflow, () => ({})), child])
+  await fixture.client.start(workflow, value, { id })
+  await fixture.client.signal(workflow, id, data, value)
+  assert.ok(isDeepStrictEqual(await fixture.client.result(workflow, id), value))
 }
 
 /** A step that ends when the test says so. */

@@ -31,11 +31,6 @@ export interface OperationView extends Pick<Begin, 'until' | 'events' | 'target'
   readonly error: string | undefined
 }
 
-/** Returns the operations in the order in which they began, without those that a retry discarded. */
-export function readOperations(history: History, signals: readonly Signal[]): OperationView[] {
-  return Array.from(history.operations.values(), (one) => viewOfOperation(history, one, signals))
-}
-
 export function viewOfOperation(
   history: History,
   operation: Operation,

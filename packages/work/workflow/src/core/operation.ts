@@ -45,7 +45,7 @@ export class Operation {
 
   /** The key with the round. It identifies the operation's effect, and tags the reply to it. */
   get effectKey(): string {
-    return effectKeyOf(this.key, this.round)
+    return this.round === 0 ? this.key : `${this.key}~${this.round}`
   }
 
   get outcome(): EntryOf<'outcome'> | undefined {
@@ -64,10 +64,6 @@ export class Operation {
 
 export function hasSucceeded(outcome: EntryOf<'outcome'> | undefined): boolean {
   return outcome?.status === 'succeeded' || outcome?.status === 'skipped'
-}
-
-export function effectKeyOf(key: string, round: number): string {
-  return round === 0 ? key : `${key}~${round}`
 }
 
 /** Returns the round of the operation that takes the key of a discarded one. */

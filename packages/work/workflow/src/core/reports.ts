@@ -81,12 +81,12 @@ export function findUnusedEvents(host: Host): Problem | undefined {
   })
   if (events.length === 0) return undefined
   const names = [...new Set(events.map((index) => `"${signals[index]!.event}"`))].slice(0, 5)
-  const sentence = messageCatalog.format('workflow.unusedEvents', { names: names.join(', ') })
-  return { key: '', sentence, kind: 'events', events: events.slice(0, 100) }
+  const message = messageCatalog.format('workflow.unusedEvents', { names: names.join(', ') })
+  return { key: '', sentence: message, kind: 'events', events: events.slice(0, 100) }
 }
 
 export function findInvalidEvents({ mailbox: { invalid } }: Decider): Problem | undefined {
-  const [sentence] = invalid.values()
-  if (sentence === undefined) return undefined
-  return { key: '', sentence, kind: 'events', events: [...invalid.keys().take(100)] }
+  const [message] = invalid.values()
+  if (message === undefined) return undefined
+  return { key: '', sentence: message, kind: 'events', events: [...invalid.keys().take(100)] }
 }

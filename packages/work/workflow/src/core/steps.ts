@@ -72,11 +72,11 @@ export class Steps {
     problems.delete(key)
     if (hasSucceeded(outcome)) return true
     if (!host.hasCompensation(operation)) {
-      const sentence = messageCatalog.format('workflow.lostCompensation', {
+      const message = messageCatalog.format('workflow.lostCompensation', {
         key: operation.key,
         undoKey: key,
       })
-      problems.set(key, { key, sentence, kind: 'step' })
+      problems.set(key, { key, sentence: message, kind: 'step' })
     } else if (outcome === undefined) this.#ready.set(key, operation)
     else this.#insist(operation, outcome, operation.undoAttempts.length)
     return false
@@ -119,8 +119,8 @@ export class Steps {
 
   #report(key: string, { error }: EntryOf<'outcome'>, isRetried: boolean): void {
     const code = isRetried ? 'workflow.stepRetrying' : 'workflow.stepNotRetried'
-    const sentence = messageCatalog.format(code, { key, error: error ?? '' })
-    this.#agenda.problems.set(key, { key, sentence, kind: 'step' })
+    const message = messageCatalog.format(code, { key, error: error ?? '' })
+    this.#agenda.problems.set(key, { key, sentence: message, kind: 'step' })
   }
 
   /** Records the outcome of an attempt whose process has died. */

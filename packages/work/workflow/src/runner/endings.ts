@@ -19,10 +19,10 @@ export function judgeEnding(ending: Ending, history: History): EntryData | Probl
         ? closeWithError(ending.error)
         : pastPivot(ending.error, history)
     case 'bug': {
-      const sentence = messageCatalog.format('workflow.bug', {
+      const message = messageCatalog.format('workflow.bug', {
         error: describeThrown(ending.error),
       })
-      return { key: '', kind: 'bug', sentence }
+      return { key: '', kind: 'bug', sentence: message }
     }
   }
 }
@@ -48,9 +48,9 @@ function pastPivot(error: unknown, { pivots, script, operations }: History): Pro
   const [pivot] = pivots.keys()
   const last = script.findLast((entry) => entry.is === 'end')
   const isStep = last?.status === 'failed' && operations.get(last.key)!.begin.kind === 'step'
-  const sentence = messageCatalog.format('workflow.failedAfterPivot', {
+  const message = messageCatalog.format('workflow.failedAfterPivot', {
     key: pivot!,
     error: describeThrown(error),
   })
-  return { key: isStep ? last.key : '', kind: 'step', sentence }
+  return { key: isStep ? last.key : '', kind: 'step', sentence: message }
 }

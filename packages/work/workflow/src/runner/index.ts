@@ -47,9 +47,15 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
       const resumed = cache.has(firingId) ? await cache.resume(channel) : undefined
       instance = resumed ?? (await loadInstance(options, channel))
     } catch (error) {
-      const trouble = JSON.stringify(problemWithFormat(error))
+      const problem = JSON.stringify(problemWithFormat(error))
       const wakeAt = channel.now + faultPauseMs
-      const checkpoint = { from: entryCount, entries: [], seen: signalCount, wakeAt, trouble }
+      const checkpoint = {
+        from: entryCount,
+        entries: [],
+        seen: signalCount,
+        wakeAt,
+        trouble: problem,
+      }
       attempt.checkpoint = checkpoint satisfies LongCheckpoint
       return
     }
@@ -91,8 +97,8 @@ function findLostCompensation(instance: Instance): Problem | undefined {
     const { key, begin, mayHaveEffect, isUndone } = operation
     if (!begin.hasCompensation || !mayHaveEffect || isUndone || instance.hasCompensation(operation))
       continue
-    const sentence = `step "${key}" may have taken effect, but the code has no compensation for it any more`
-    return { key, kind: 'mismatch', sentence }
+    const message = `step "${key}" may have taken effect, but the code has no compensation for it any more`
+    return { key, kind: 'mismatch', sentence: message }
   }
   return undefined
 }

@@ -126,9 +126,9 @@ export class Run {
   async #saveBatch(): Promise<void> {
     const { unsaved } = this.#instance
     for (;;) {
-      const sentence = await this.#append(unsaved.nextBatch())
-      if (sentence === undefined) return unsaved.confirmBatch()
-      await this.#append(emptyBatch, { key: '', kind: 'full', sentence })
+      const message = await this.#append(unsaved.nextBatch())
+      if (message === undefined) return unsaved.confirmBatch()
+      await this.#append(emptyBatch, { key: '', kind: 'full', sentence: message })
       await sleep(fullPauseMs, this.#options.clock)
     }
   }
