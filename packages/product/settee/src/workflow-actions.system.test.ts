@@ -50,7 +50,7 @@ it('an operator starts, inspects and signals a workflow, and the change log has 
   assert.match(await workflow('start pay a'), /Nothing was started/)
   assert.match(
     await workflow('show pay a'),
-    /a +waiting .*waiting for the event "approved" since.*"password":"\*\*\*".*"held".*hold#1 +succeeded.*signal pay a approved/s,
+    /a +waiting .*waiting for the event "approved" since.*password: '\*\*\*'.*"held".*hold#1 +succeeded.*signal pay a approved/s,
   )
   const customStatus = { stage: 'held' }
   const progress = { steps: ['waitFor(approved)#1'], awaitedEvents: ['approved'], customStatus }

@@ -228,5 +228,5 @@ test('a wait whose event did not come says so', async () => {
   await see(page, '✕ Timed out', 'courier')
   await see(page, 'no "arrived"', 'courier')
   await keepScreenshot(page, 'saga-timed-out')
-  assert.equal(await page.locator('.saga-actions button').count(), 0)
+  assert.match((await page.locator('.saga-actions button').allInnerTexts()).join(), /^Erase[^,]*$/)
 })
