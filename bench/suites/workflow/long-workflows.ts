@@ -13,16 +13,18 @@ export async function measureLongWorkflows(
 ): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const { application, version } = await startSystem(stack, 'settee')
-  const [shortCount, longCount] = options.quick ? [100, 1000] : [1000, 10_000]
+  const [shortCount, longCount] = options.quick ? [30, 300] : [1000, 10_000]
   const measure = (stepCount: number, workflowCount: number): Promise<Figures> =>
     application.ask('measureOnce', 'runLoops', stepCount * workflowCount, workflowCount, {
       stepCount,
       sleeps,
     })
+  // A step with a sleep takes four flushes instead of one, so fewer of them fill a round.
+  const shortRepeats = sleeps || options.quick ? 2 : 10
   // The warm-up.
-  await measure(shortCount, options.quick ? 1 : 5)
+  await measure(shortCount, shortRepeats)
   const all = await inTurns([shortCount, longCount], options, (stepCount) =>
-    measure(stepCount, stepCount === shortCount ? 3 : 1),
+    measure(stepCount, stepCount === shortCount ? shortRepeats : 1),
   )
   for (const [stepCount, rounds] of all) {
     const title = `1 of ${stepCount.toLocaleString('en')} ${sleeps ? 'steps and sleeps' : 'steps'}`
