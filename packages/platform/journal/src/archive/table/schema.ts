@@ -32,6 +32,9 @@ const archiveKey = 'cluster VARCHAR(40) NOT NULL, archive VARCHAR(40) NOT NULL'
 const mysqlOptions = `ENGINE = InnoDB CHARACTER SET utf8mb4
   /*!80017 COLLATE utf8mb4_0900_bin */ /*M! COLLATE utf8mb4_nopad_bin */`
 
+/** MariaDB would write through a view with a join, whatever subquery it has. */
+const mariadbReadOnly = '/*M! ALGORITHM = TEMPTABLE */'
+
 /** The tables that all archives share. */
 export const sharedSchema: TableSchema = {
   name: 'archive',
@@ -77,7 +80,9 @@ export function defineViewSchema(name: string, views: TableLayout<unknown>['view
       return Object.fromEntries(
         Object.entries(views).map(([view, columns]) => [
           view,
-          [`CREATE VIEW ${view} AS ${select(`settee_archive_${name}`, columns)}`],
+          [
+            `CREATE ${dialect === 'mysql' && hasChildren(columns) ? mariadbReadOnly : ''} VIEW ${view} AS ${select(`settee_archive_${name}`, columns)}`,
+          ],
         ]),
       )
     },
@@ -147,6 +152,10 @@ function selectColumn(dialect: Dialect, column: Extract<ViewColumn, string>): st
   return expressions[column] ?? `r.${column}`
 }
 
+function hasChildren(view: View): boolean {
+  return Object.values(view).some((column) => typeof column === 'object' && 'child' in column)
+}
+
 /** PostgreSQL refuses to write through a view that has more than one source. */
 function definePostgresView(table: string, view: View): string {
   const convert = (text: string, type: ValueType): string =>
@@ -159,8 +168,7 @@ function definePostgresView(table: string, view: View): string {
     const text = 'fact' in column ? `d.detail -> 0 ->> ${column.fact}` : `c ->> ${column.child}`
     return `${convert(text, column.type)} AS ${name}`
   })
-  if (Object.values(view).some((column) => typeof column === 'object' && 'child' in column))
-    sources += ' CROSS JOIN LATERAL jsonb_array_elements(d.detail -> 1) c'
+  if (hasChildren(view)) sources += ' CROSS JOIN LATERAL jsonb_array_elements(d.detail -> 1) c'
   return `SELECT r.cluster, ${columns.join(', ')} FROM ${sources}`
 }
 
