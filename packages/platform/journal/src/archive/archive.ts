@@ -22,10 +22,11 @@ import { badOption } from '../errors.ts'
 import { nodeFiles, type JournalFiles } from '../files.ts'
 import type { ReplicaObserver } from '../replica.ts'
 import type { BlockHead } from './block-file.ts'
-import { BlockStore, findGaps, type ArchiveGap, type Block, type Problem } from './block-store.ts'
+import { BlockStore, findGaps, type Block, type Problem } from './block-store.ts'
 import { applyErasures, FileEraser, type Erasure, type Erasures } from './erasure.ts'
 import type { RecordCodec } from './record-codec.ts'
 import { ArchiveSearch, type ArchivePage, type ArchiveQuery } from './search.ts'
+import type { ArchiveStatus } from './status.ts'
 import type { TableArchive, TableArchiveOptions } from './table/table-archive.ts'
 
 export interface ArchiveOptions<Item> {
@@ -64,21 +65,6 @@ export interface ArchiveOptions<Item> {
   readonly maxSearchMs?: number
   readonly clock?: Clock
   readonly files?: JournalFiles
-}
-
-export interface ArchiveStatus {
-  /** When the oldest record ended, in ms since the Unix epoch; null if there is none. */
-  readonly oldestAt: number | null
-  readonly count: number
-  readonly sizeBytes: number
-  readonly maxAgeMs: number
-  readonly maxBytes: number
-  /** False if the archive is in memory only. */
-  readonly isDurable: boolean
-  /** True if all nodes share the archive, in the journal's database. */
-  readonly isShared?: boolean
-  /** The newest 20 gaps, oldest first. */
-  readonly gaps: readonly ArchiveGap[]
 }
 
 const anyAmount = { min: 0, max: Number.MAX_SAFE_INTEGER }

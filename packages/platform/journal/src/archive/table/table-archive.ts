@@ -10,10 +10,10 @@
  */
 import { messageOf, type Clock, type Timer } from '@settee/kit/internal'
 import type { Tables, TableSchema } from '../../tables/tables.ts'
-import type { ArchiveStatus } from '../archive.ts'
 import type { BlockStore, Problem } from '../block-store.ts'
 import type { Erasure } from '../erasure.ts'
 import { takeFirst, type ArchivePage, type ArchiveQuery } from '../search.ts'
+import type { ArchiveStatus } from '../status.ts'
 import { Backlog, gapsWith, type Waiting } from './backlog.ts'
 import { createDatabase } from './database.ts'
 import { FileImport } from './file-import.ts'
