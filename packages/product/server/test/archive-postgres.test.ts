@@ -12,5 +12,8 @@ after(() => client.end().then(() => server.stop()))
 testArchiveInDatabase({
   url: server.url,
   isPostgres: true,
-  sql: async (text) => (await client.query({ text, rowMode: 'array' })).rows,
+  async sql(text) {
+    const query: pg.QueryArrayConfig = { text, rowMode: 'array' }
+    return (await client.query<unknown[]>(query)).rows
+  },
 })

@@ -40,6 +40,11 @@ const cents = 2n ** 63n - 1n
 const toText = (rows: unknown[][]): string => rows.map((row) => row.join(' ')).join(', ')
 
 export function testArchiveInDatabase(database: TestDatabase): void {
+  testSharedArchive(database)
+  testOtherSources(database)
+}
+
+function testSharedArchive(database: TestDatabase): void {
   test('two nodes share one archive, which SQL reads and an operator erases from', async () => {
     await using stack = new AsyncDisposableStack()
     const nodes = stack.use(new TestCluster(database.url, createControlPlane()))
@@ -89,7 +94,9 @@ export function testArchiveInDatabase(database: TestDatabase): void {
       [],
     )
   })
+}
 
+function testOtherSources(database: TestDatabase): void {
   test('a saga that was evicted is archived whole, and earlier files are imported', async () => {
     await using stack = new AsyncDisposableStack()
     const nodes = stack.use(new TestCluster(database.url, createControlPlane()))
