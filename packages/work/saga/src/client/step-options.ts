@@ -6,16 +6,20 @@ import {
   durationRange,
   numberOptions,
   systemRandom,
+  type BackoffOptions,
   type Random,
 } from '@settee/kit/internal'
 import type { FailurePolicy } from '../core/step-failure.ts'
 import { badOption } from '../errors.ts'
-import type { StepOptions } from './define.ts'
 
-type SharedOptions = Pick<
-  StepOptions<never, never, unknown>,
-  'maxAttempts' | 'refusesOn' | 'backoff' | 'timeoutMs' | 'ifUnrecorded'
->
+/** `StepOptions` describes them. */
+interface SharedOptions {
+  readonly maxAttempts?: number
+  readonly refusesOn?: readonly string[]
+  readonly backoff?: Partial<BackoffOptions>
+  readonly timeoutMs?: number
+  readonly ifUnrecorded?: 'compensate' | 'skip'
+}
 
 export interface StepSettings {
   readonly timeoutMs: number

@@ -160,7 +160,7 @@ export class SagaChecker {
     )
     if (entry.is === 'heard' && entry.refusal !== undefined) this.#onRefused(entry.index)
     if (entry.is === 'heard' && this.#signals[entry.index]!.order === 'cancel')
-      this.#onCancelHeard(entry.refusal === undefined)
+      this.#onCancelProcessed(entry.refusal === undefined)
     if ('key' in entry) {
       this.key = entry.key
       this.#check(this.#of(entry.key).goodEnd === undefined, 'a successful step is not repeated')
@@ -211,7 +211,7 @@ export class SagaChecker {
     this.#world.count(`errors of the kind ${meaning}`)
   }
 
-  #onCancelHeard(isAccepted: boolean): void {
+  #onCancelProcessed(isAccepted: boolean): void {
     const hasReachedPivot = this.saga.leaves.some(
       ({ key, kind }) => ['pivot', 'retriable'].includes(kind) && this.#of(key).tokens.length > 0,
     )

@@ -74,6 +74,6 @@ export class OpenWork {
 
 export function toOpenItem(firing: Firing): OpenItem {
   const { id, key, scheduledAt, phase } = firing
-  const { summary = '', trouble = '' }: { summary?: string; trouble?: string } = firing.memory ?? {}
-  return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, summary, trouble, firing }
+  const texts = { summary: firing.memory?.summary ?? '', trouble: firing.memory?.trouble ?? '' }
+  return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, ...texts, firing }
 }
