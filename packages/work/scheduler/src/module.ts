@@ -104,7 +104,7 @@ const settings = {
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
     summary:
-      'Maximum number of firings that wait in the table. Each takes about 60 bytes of memory, and three times that during a snapshot.',
+      'Maximum number of firings that wait in the table. Each takes about 60 bytes of memory, and 100 during a snapshot.',
   },
 } as const satisfies ConfigSchema
 

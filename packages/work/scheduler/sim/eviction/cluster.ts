@@ -16,6 +16,7 @@ export class Cluster {
   readonly #world: World
   readonly #around: Surroundings
   #backup: Backup | undefined
+  #lateRestartCount = 0
 
   constructor(world: World) {
     const { chance } = (this.#world = world)
@@ -58,7 +59,10 @@ export class Cluster {
 
   #mayFail(): void {
     // Deliveries to evicted firings are rare, and wait only briefly.
-    const share = this.leader.scheduler.state.stubs.inboxes.size > 0 ? 0.1 : 0.008
+    const hasDelivery = this.leader.scheduler.state.stubs.inboxes.size > 0
+    if (hasDelivery && this.#world.isCalm && this.#lateRestartCount++ % 8 === 0)
+      return this.restartFromSnapshot()
+    const share = hasDelivery ? 0.1 : 0.008
     if (this.#world.strikes('crashes', share)) this.#replaceLeader('dead')
     else if (this.#world.strikes('leader changes', share)) this.#replaceLeader('deposed')
   }

@@ -12,14 +12,27 @@ export interface Machine extends StateMachine<JournalRecord, readonly number[]> 
   readonly state: State
 }
 
+const minStubsWithoutThread = 250_000
+const maxItemsWithoutThread = 50_000
+
+/**
+ * A snapshot of such a state mostly copies bytes, which blocks the event loop only briefly. A thread
+ * would need memory for two more copies of all stubs.
+ */
+function consistsOfStubs({ stubs, firings, jobs, history }: State): boolean {
+  if (stubs.size < minStubsWithoutThread) return false
+  const endedCount = history.values().reduce((sum, { length }) => sum + length, 0)
+  return firings.size + jobs.size + endedCount <= maxItemsWithoutThread
+}
+
 export function createMachine(rememberedCalls?: number): Machine {
   const state = new State(rememberedCalls)
+  const source = { module: import.meta.url, create: 'createMachine', options: rememberedCalls }
   // A writer that grows would hold the stubs twice. Memory that it does not use stays untouched.
   const estimateBytes = (): number => Math.min(4096 + 3 * state.stubs.size * stubBytes, 2 ** 30)
-  return {
+  const machine: Machine = {
     state,
     minSnapshotIntervalBytes: () => 2 * state.stubs.size * stubBytes,
-    source: { module: import.meta.url, create: 'createMachine', options: rememberedCalls },
     encode: (one, writer) => journalRecord.write(writer, one),
     decode: (reader) => journalRecord.read(reader),
     apply: (one) => applyRecord(state, one),
@@ -34,4 +47,6 @@ export function createMachine(rememberedCalls?: number): Machine {
         state,
       ),
   }
+  const get = () => (consistsOfStubs(state) ? undefined : source)
+  return Object.defineProperty(machine, 'source', { get, enumerable: true })
 }

@@ -28,7 +28,7 @@ async function start(limits: Partial<SchedulerLimits> = {}) {
     evictedCount: () => long.scheduler.state.stubs.size,
     incidents: () => Array.from(long.scheduler.eviction.incidents(), ({ kind }) => kind),
     admin: () => createHandlers(long.scheduler, new JobMonitor(long.scheduler)),
-    async suspend(id: string, entries = ['e'], wakeAt = never) {
+    suspend: async (id: string, entries = ['e'], wakeAt = never) => {
       await long.launch(id, `["${id}"]`)
       await long.end(id, { entries, wakeAt, summary: `of ${id}` })
     },
@@ -104,6 +104,19 @@ describe('an idle workflow', () => {
     cluster.onTable = undefined
     await cluster.pass(1500)
     assert.deepEqual(long.signalsOf('parent'), ['x', 'child ended done'])
+    assert.deepEqual(incidents(), [])
+  })
+
+  it('ends the incident of the table when that is back, although nothing needs it', async () => {
+    const { long, cluster, suspend, idle, incidents } = await start()
+    await suspend('a')
+    await idle()
+    cluster.onTable = () => Promise.reject(new Error('it is away'))
+    await assert.rejects(long.scheduler.eviction.peek(job, 'a'), busy)
+    await idle()
+    assert.deepEqual(incidents(), ['table'])
+    cluster.onTable = undefined
+    await idle()
     assert.deepEqual(incidents(), [])
   })
 
@@ -191,7 +204,9 @@ describe('eviction', () => {
     await cluster.jump(hourMs)
     assert.deepEqual([long.scheduler.state.firings.size, evictedCount()], [20, 280])
     const sent: string[] = []
-    await cluster.addWorker('bob', { mail: [{}, (run) => void sent.push(run.idempotencyKey.split('/')[1]!)] })
+    await cluster.addWorker('bob', {
+      mail: [{}, (run) => void sent.push(run.idempotencyKey.split('/')[1]!)],
+    })
     await cluster.pass(10_000)
     assert.deepEqual(sent.toSorted(), ids.toSorted())
   })

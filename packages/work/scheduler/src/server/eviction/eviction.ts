@@ -93,6 +93,7 @@ export class Eviction {
   }
 
   sweep(): void {
+    this.#reader.sweep()
     this.#waker.sweep()
     this.#timers.sweep()
     if (!this.#hasStore) return

@@ -104,7 +104,7 @@ export class Evictor {
     if (this.#idle.size === 0 || evictAfterMs === 0 || host.writer.refusal !== undefined) return []
     if (!isRunning() || !isAllowed()) return []
     const isUrgent = hasMemoryPressure(state, limits)
-    const idleMs = isUrgent ? Math.min(tuning.minIdleMs, evictAfterMs) : evictAfterMs
+    const idleMs = isUrgent ? Math.min(tuning.minIdleMs || 1, evictAfterMs) : evictAfterMs
     const maxCount = Math.min(maxBatchCount, maxEvicted - state.stubs.size)
     for (const [firing, idleness] of this.#idle) {
       if (batch.length >= maxCount || idleness.sinceMs > steadyMs - idleMs) break

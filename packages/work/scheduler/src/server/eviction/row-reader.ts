@@ -28,10 +28,20 @@ export class RowReader {
   /** Head rows go first, so that a long history does not delay the short ones. */
   readonly #requests = { heads: new Queue<Request>(), parts: new Queue<Request>() }
   #runningCount = 0
+  /** A key of the last read, if that has failed. */
+  #failedKey: RowKey | undefined
 
   constructor(ports: EvictionPorts, failures: Failures) {
     this.#ports = ports
     this.#failures = failures
+  }
+
+  /** Repeats a failed read, so that its incident ends even if no work asks for a row. */
+  sweep(): void {
+    if (this.#failedKey === undefined || this.#runningCount > 0) return
+    const request = { ...Promise.withResolvers<RowContent>(), key: this.#failedKey, length: 0 }
+    request.promise.catch(() => {})
+    void this.#readBatch([request])
   }
 
   isLoaded({ memory }: Firing): boolean {
@@ -117,8 +127,10 @@ export class RowReader {
     try {
       const keys = batch.map(({ key }) => key)
       const contents = await this.#failures.watch('read', this.#ports.store.get(keys))
+      this.#failedKey = undefined
       for (const [i, { resolve }] of batch.entries()) resolve(contents[i]!)
     } catch (error) {
+      this.#failedKey = batch[0]!.key
       for (const { reject } of batch) reject(error)
       // Otherwise each waiting batch would take as long to fail.
       for (const queue of Object.values(this.#requests))
