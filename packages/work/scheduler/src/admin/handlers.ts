@@ -164,14 +164,7 @@ function firingActions(
         describe({ message: `gave up firing ${firing} of job "${job}", whose row is lost` })
         return { count: 1 }
       }
-      if (isSaga(job))
-        throw refusalError(
-          `job "${job}" is a saga, and cancelling it would not undo its steps; use "settee saga compensate" or "settee saga abandon"`,
-        )
-      if (managerOf(job) === 'workflow')
-        throw refusalError(
-          `job "${job}" is a workflow, and cancelling its firings would not undo their steps; use "settee workflow cancel" or "settee workflow terminate"`,
-        )
+      checkNotManaged(job)
       if ([firing, dead, all].filter(Boolean).length !== 1) {
         throw badOption(
           'choose the firings to cancel with exactly one of --firing, --dead and --all',
@@ -192,6 +185,17 @@ function firingActions(
       return { count }
     },
   }
+}
+
+function checkNotManaged(job: string): void {
+  if (isSaga(job))
+    throw refusalError(
+      `job "${job}" is a saga, and cancelling it would not undo its steps; use "settee saga compensate" or "settee saga abandon"`,
+    )
+  if (managerOf(job) === 'workflow')
+    throw refusalError(
+      `job "${job}" is a workflow, and cancelling its firings would not undo their steps; use "settee workflow cancel" or "settee workflow terminate"`,
+    )
 }
 
 /**

@@ -124,8 +124,7 @@ export function jobQueries(
       const resident = openFirings.items.filter(matchesFilter)
       const hasDeferred = (statusFilter ?? 'deferred') === 'deferred'
       const evicted = await listEvicted(scheduler, job, hasDeferred ? limit - resident.length : 0)
-      const all = [...resident, ...evicted, ...endedFirings]
-      const items = [...new Map(all.map((one) => [one.id, one])).values()]
+      const items = withoutRepeats([...resident, ...evicted, ...endedFirings])
         .slice(0, limit)
         .map((one) => views.firing(one))
       return {
@@ -135,6 +134,10 @@ export function jobQueries(
       }
     },
   }
+}
+
+function withoutRepeats(firings: readonly Firing[]): Firing[] {
+  return [...new Map(firings.map((one) => [one.id, one])).values()]
 }
 
 /** Returns copies of the oldest evicted firings of the job, without their payloads. */
