@@ -81,7 +81,7 @@ export function describeEvictedLimit({ stubs }: State, { maxEvicted = Infinity }
 export function hasMemoryPressure({ firings, sizeBytes, long }: State, limits: Limits): boolean {
   const { maxOpen, maxOpenBytes, maxHistoryBytes = defaultLongLimits.maxHistoryBytes } = limits
   if (16 * firings.size > maxOpen || 8 * sizeBytes > maxOpenBytes) return true
-  return 8 * (long?.sizeBytes ?? 0) > maxHistoryBytes
+  return 16 * (long?.sizeBytes ?? 0) > maxHistoryBytes
 }
 
 /** Whether evicted firings of the job that are not due fit into memory. */

@@ -27,6 +27,6 @@ it('a state of many stubs is snapshotted less often, and without a thread', () =
   const { stubs } = machine.state
   assert.notEqual(machine.source, undefined)
   const job = machine.state.jobOf('mail')
-  for (let id = 1; id <= 250_000; id++) stubs.add({ job, id, dueAt: 1, write: 1, checksum: 1 }, '')
-  assert.deepEqual([machine.source, machine.minSnapshotIntervalBytes!()], [undefined, 20_000_000])
+  for (let id = 1; id <= 10_000; id++) stubs.add({ job, id, dueAt: 1, write: 1, checksum: 1 }, '')
+  assert.deepEqual([machine.source, machine.minSnapshotIntervalBytes!()], [undefined, 800_000])
 })

@@ -12,15 +12,17 @@ export interface Machine extends StateMachine<JournalRecord, readonly number[]> 
   readonly state: State
 }
 
-const minStubsWithoutThread = 250_000
+const minStubsWithoutThread = 10_000
 const maxItemsWithoutThread = 50_000
+const maxBytesWithoutThread = 48 * 2 ** 20
 
 /**
  * A snapshot of such a state mostly copies bytes, which blocks the event loop only briefly. A thread
- * would need memory for two more copies of all stubs.
+ * would need memory for two more copies of the state.
  */
-function consistsOfStubs({ stubs, firings, jobs, history }: State): boolean {
+function consistsOfStubs({ stubs, firings, jobs, history, sizeBytes, long }: State): boolean {
   if (stubs.size < minStubsWithoutThread) return false
+  if (sizeBytes + (long?.sizeBytes ?? 0) > maxBytesWithoutThread) return false
   const endedCount = history.values().reduce((sum, { length }) => sum + length, 0)
   return firings.size + jobs.size + endedCount <= maxItemsWithoutThread
 }

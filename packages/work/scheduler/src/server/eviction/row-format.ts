@@ -39,12 +39,17 @@ export const part = struct<Part>({ entryEnd: uint, signalEnd: uint, length: uint
 export const headRow = struct<HeadRow>({ head, parts: list(part), rest: segment })
 /** Counted for each entry and signal, in addition to its text. */
 const itemOverhead = 8
+/** It is reused, unless a large row has made it grow. */
+let writer: ByteWriter | undefined
+const maxReusedBytes = 2 ** 16
 
 export function encodeRow<Value>(field: Field<Value>, value: Value, write: number): EncodedRow {
-  const writer = new ByteWriter(undefined, sizeRange.max)
+  writer ??= new ByteWriter(undefined, sizeRange.max)
+  writer.reset()
   version.write(writer, 1)
   field.write(writer, value)
   const bytes = new Uint8Array(writer.bytes())
+  if (bytes.length > maxReusedBytes) writer = undefined
   return { bytes, write, checksum: crc32c(bytes, 0, bytes.length) }
 }
 
