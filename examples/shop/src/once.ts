@@ -43,12 +43,7 @@ export async function runOnce(
   const nodes = shop.controlPlane.nodes.length
   const faults = nodes > 1 ? new Faults(shop.controlPlane, progress, options.signal) : undefined
   await faults?.whenHealthy()
-  const injectFaults = (): Promise<FaultResult> =>
-    faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
-  const buying = workload.during(
-    options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
-    faults?.gaps,
-  )
+  const buying = workload.during(injectFaults(workload, faults, options), faults?.gaps)
   const restarts = [upgradeMesh(workload, progress), killPoints(workload, options)]
   const [{ faultResult, ...changed }] = await Promise.all([buying, Promise.all(restarts)])
   progress.update('rolling out a bad flow rule')
@@ -79,7 +74,6 @@ export async function runOnce(
   )
   showWaiting('the last deliveries are in progress')
   const external = await checkExternal(shop, options.signal)
-  const returns = await workload.returns.audit()
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
@@ -100,11 +94,20 @@ export async function runOnce(
     audit,
     settlement,
     external,
-    returns,
+    returns: await workload.returns.audit(),
     traces,
     settings,
     startedMs,
   })
+}
+
+async function injectFaults(
+  workload: Workload,
+  faults: Faults | undefined,
+  options: OnceOptions,
+): Promise<FaultResult> {
+  if (options.isCalm) return { checks: [], counts: {} }
+  return faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
 }
 
 /** Upgrades the sidecars before the kills, and again after them. */

@@ -18,7 +18,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'generations-share-keys': ['workflow/src/runner/step-calls', '/${generation}/`', '/0/`'],
   'misfit-continues': ['workflow/src/runner/replay', 'else if (requests.size > 0 && begins.at(-1)!.hasNext !== true) this.#setMismatch(undefined)', ''],
   'patch-applies-in-replay': ['workflow/src/runner/flow', 'execution.patches.set(name, !execution.isReplaying)', 'execution.patches.set(name, true)'],
-  'cache-trusts-lost-entries': ['workflow/src/runner/instance-cache', 'if (expected.some((text, i) => text !== tail.entries[i])) return undefined', 'if (tail.entries.length < expected.length) return undefined'],
+  'cache-misses-entries': ['workflow/src/runner/instance-cache', 'instance.load(tail.entries.slice(expected.length))', 'instance.load([])'],
   'cancellation-not-reported': ['workflow/src/core/decider', "if (cancellation !== undefined) return 'cancelled'", ''],
   'continue-drops-events': ['scheduler/src/core/long-append', 'carried.concat(signalsFrom(memory, carryFrom))', '[...carried]'],
   'effects-apply-again': ['scheduler/src/core/long-append', '  storeProgress(state, firing, content)\n', '  else for (const one of effects) applyEffect(state, firing, { ...one, signalId: String(state.at) }, content.limits)\n  storeProgress(state, firing, content)\n'],

@@ -50,6 +50,12 @@ export class Operator {
     const { chance } = world
     const cancelShare = chance.pick([0, 0.05, 0.2])
     const retryShare = chance.pick([0, 0, 0.4])
+    // These signals race with the write that follows a step, which may end or continue the run.
+    this.#cluster.services.onEnd = ({ instance }) => {
+      if (world.isCalm || !chance.happens(0.08)) return
+      const isCancel = chance.happens(cancelShare)
+      this.#send(instance, isCancel ? { order: 'cancel', value: 'late' } : this.#drawEvent())
+    }
     for (; !world.isCalm; await world.pause(1000)) {
       const instances = [...this.#cluster.recorder.instances.values()]
       if (instances.length === 0) continue

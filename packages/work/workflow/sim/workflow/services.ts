@@ -14,6 +14,8 @@ const declaredError = defineErrors({
 })
 
 export class Services {
+  /** Called when a call ends. */
+  onEnd: ((run: Run) => void) | undefined
   readonly #world: World
   readonly #recorder: Recorder
   readonly #serverClock: Clock
@@ -43,6 +45,7 @@ export class Services {
     await sleep(chance.between(1, world.strikes('slow handlers', 0.2) ? 4000 : 300), clock)
     Object.assign(call, { ending, endMs: world.nowMs })
     world.count(`${isUndo(call) ? 'compensations' : 'steps'} that end with: ${ending}`)
+    this.onEnd?.(site.execution.run)
     if (ending === 'result') return call.text
     if (ending === 'refusal') throw refuse(call.text)
     throw ending === 'final' ? declaredError('DECLINED', call.text) : new Error(call.text)
