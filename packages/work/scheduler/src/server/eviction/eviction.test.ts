@@ -233,7 +233,7 @@ describe('eviction', () => {
     assert.equal(rows.size, 0)
   })
 
-  it('removes the rows of a crash before their command, and no others', async () => {
+  it('removes the rows of a crash before their command and of a restore, and no others', async () => {
     const { cluster, suspend, idle, rows, evictedCount } = await start()
     await suspend('a', [large])
     await idle()
@@ -243,6 +243,7 @@ describe('eviction', () => {
     await idle()
     const [orphan] = [...rows.keys()].slice(2)
     cluster.onTable = undefined
+    await cluster.table.put([{ owner: 1, part: 0, writeId: 1, bytes: Buffer.of(1) }])
     await cluster.restart()
     await cluster.pass(2500)
     assert.deepEqual([evictedCount(), rows.size, rows.has(orphan!)], [2, 3, false])

@@ -115,11 +115,11 @@ export class RowCollector {
     }
   }
 
-  #indexEnded(): Map<number, RowRef> {
-    const refs = new Map<number, RowRef>()
-    for (const { id, memory } of this.#ports.listEnded())
-      if (memory?.rows !== undefined) refs.set(id, memory.rows)
-    return refs
+  #indexEnded(): Map<number, Firing> {
+    const firings = new Map<number, Firing>()
+    for (const firing of this.#ports.listEnded())
+      if (firing.memory?.rows !== undefined) firings.set(firing.id, firing)
+    return firings
   }
 
   async #scan(): Promise<void> {
@@ -139,12 +139,13 @@ export class RowCollector {
     const ended = this.#indexEnded()
     const jobs = new Map(state.stubs.tables.keys().map((job) => [job.id, job]))
     const checks: Promise<void>[] = []
-    for (const [id, ownKeys] of Map.groupBy(keys, ({ owner }) => owner)) {
+    // After a restore, rows of the same firing id may belong to different jobs.
+    for (const ownKeys of Map.groupBy(keys, ({ owner, part }) => `${owner}/${part}`).values()) {
+      const { owner: id, part: jobId } = ownKeys[0]!
       if (this.#writing.has(id)) this.#undecided.push(...ownKeys)
       if (this.#writing.has(id) || this.#unconfirmed.has(id)) continue
-      const job = jobs.get(ownKeys[0]!.part)
-      const ref =
-        (job && state.stubs.get(job, id)) ?? state.firings.get(id)?.memory?.rows ?? ended.get(id)
+      const [job, firing] = [jobs.get(jobId), state.firings.get(id) ?? ended.get(id)]
+      const ref = firing?.job.id === jobId ? firing.memory?.rows : job && state.stubs.get(job, id)
       const others = ownKeys.filter(({ writeId }) => writeId !== ref?.write)
       if (ref === undefined) this.#addUnused(others)
       else if (others.length > 0) checks.push(this.#checkParts(ref, others))
