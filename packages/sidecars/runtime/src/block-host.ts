@@ -5,6 +5,7 @@ import type { BlockStatus } from './block.ts'
 import type { RuntimeConfig } from './config/model.ts'
 import type { InvocationBlock } from './invocation/interface.ts'
 import type { PubsubBlock } from './pubsub/interface.ts'
+import type { Resiliency } from './resiliency/resiliency.ts'
 import type { SecretsBlock } from './secrets/interface.ts'
 import type { StateBlock } from './state/interface.ts'
 
@@ -26,6 +27,7 @@ export interface BlockHost {
   readonly appId: string
   /** Undefined if the application has no port. */
   readonly app: AppChannel | undefined
+  readonly resiliency: Resiliency
   /** A block may use the others from its `start` on. */
   readonly blocks: SharedBlocks
   readonly phase: Phase

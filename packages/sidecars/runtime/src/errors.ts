@@ -71,6 +71,16 @@ export const runtimeErrors = {
     status: 500,
     summary: 'The control plane has not confirmed the request, which may have been executed.',
   },
+  SETTEE_RUNTIME_CIRCUIT_OPEN: {
+    retryable: true,
+    status: 500,
+    summary: 'The circuit breaker of a Resiliency policy is open. This attempt was not made.',
+  },
+  SETTEE_RUNTIME_POLICY_TIMEOUT: {
+    retryable: false,
+    status: 500,
+    summary: 'The timeout of a Resiliency policy has passed. The request may have been executed.',
+  },
   SETTEE_RUNTIME_FUNCTION_NOT_LOADED: {
     retryable: false,
     status: 500,

@@ -10,12 +10,14 @@ import type { BlockHost, Phase } from './block-host.ts'
 import type { BlockStatus, BuildingBlock } from './block.ts'
 import { createBlocks, type Blocks } from './blocks.ts'
 import type { RuntimeConfig } from './config/model.ts'
+import { Resiliency } from './resiliency/resiliency.ts'
 
 export class Runtime implements BlockHost {
   readonly ctx: AppContext
   readonly config: RuntimeConfig
   readonly appId: string
   readonly app: AppChannel | undefined
+  readonly resiliency: Resiliency
   readonly blocks: Blocks
   readonly counts: RequestCounts = { requestCount: 0, failureCount: 0 }
   readonly #stopRequest = Promise.withResolvers<void>()
@@ -37,11 +39,13 @@ export class Runtime implements BlockHost {
     this.config = config
     this.appId = ctx.identity.name
     this.app = config.app && new AppChannel(config.app, config.limits, ctx.clock)
+    this.resiliency = new Resiliency(ctx, config.resources)
     this.blocks = createBlocks(this)
     this.#list = Object.values(this.blocks)
-    const routes = this.#list.flatMap(({ httpRoutes = [] }) => httpRoutes)
+    const served = this.#list.map((block) => this.resiliency.watchCallers(block))
+    const routes = served.flatMap(({ httpRoutes = [] }) => httpRoutes)
     this.#http = new HttpApi(ctx, config, routes, this.counts)
-    this.#grpc = createGrpcApi(ctx, config, this.#list, this.counts)
+    this.#grpc = createGrpcApi(ctx, config, served, this.counts)
   }
 
   get httpPort(): number {
@@ -102,6 +106,7 @@ export class Runtime implements BlockHost {
 
   async stop(): Promise<void> {
     this.phase = 'stopping'
+    this.resiliency.stop()
     await this.#grpc.flush(100)
     await Promise.all([this.#http.listener.stop(), this.#grpc.stop()])
     for (const block of this.#list.toReversed()) await this.#report(block.stop?.())

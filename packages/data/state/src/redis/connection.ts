@@ -93,6 +93,11 @@ export class RedisConnection {
     }
   }
 
+  /** For other data than state. The caller closes the client, which never connects again. */
+  connectSeparately(): Promise<Redis> {
+    return this.#connect(false)
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     // Redis responds to QUIT after the commands that are in progress.
@@ -106,7 +111,7 @@ export class RedisConnection {
     if (client?.status !== 'end') client?.disconnect()
   }
 
-  async #connect(): Promise<Redis> {
+  async #connect(isForState = true): Promise<Redis> {
     const driver = await import('ioredis').catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error
       throw badOption('the Redis driver "ioredis" is not installed; run npm install ioredis')
@@ -117,10 +122,13 @@ export class RedisConnection {
     // The promise of `connect` only says that the connection is closed; the event has the reason.
     let reason: unknown
     client.on('error', (error) => (reason ??= error))
-    client.once('end', () => void (this.#client === connecting && (this.#client = undefined)))
+    if (isForState)
+      client.once('end', () => void (this.#client === connecting && (this.#client = undefined)))
     try {
       await client.connect()
-      await this.#check(client)
+      // With the driver's own option, a failed SELECT would leave the connection in database 0.
+      if (this.#database !== 0) await client.select(this.#database)
+      if (isForState) await this.#check(client)
       return client
     } catch (error) {
       if (client.status !== 'end') client.disconnect()
@@ -129,8 +137,6 @@ export class RedisConnection {
   }
 
   async #check(client: Redis): Promise<void> {
-    // With the driver's own option, a failed SELECT would leave the connection in database 0.
-    if (this.#database !== 0) await client.select(this.#database)
     const info = await client.info().catch((error: Error) => {
       if (error.name !== 'ReplyError') throw error
       return ''

@@ -14,11 +14,23 @@ import type { Resource } from './resource.ts'
 
 export type BreakerState = 'closed' | 'open' | 'halfOpen'
 
+type BreakerRule = Pick<
+  Rule<'degrade'>,
+  | 'grade'
+  | 'count'
+  | 'minRequestAmount'
+  | 'slowRatioThreshold'
+  | 'statIntervalMs'
+  | 'timeWindow'
+  | 'probeNum'
+  | 'probeTimeoutMs'
+>
+
 export class Breaker implements Limit {
   state: BreakerState = 'closed'
   /** When the breaker last entered or left the closed state. */
   sinceMs = -Infinity
-  readonly #rule: Rule<'degrade'>
+  readonly #rule: BreakerRule
   readonly #onChange: (state: BreakerState) => void
   readonly #probes = new Set<Entry>()
   /**
@@ -29,7 +41,7 @@ export class Breaker implements Limit {
   #count = 0
   #badCount = 0
 
-  constructor(rule: Rule<'degrade'>, onChange: (state: BreakerState) => void) {
+  constructor(rule: BreakerRule, onChange: (state: BreakerState) => void) {
     this.#rule = rule
     this.#onChange = onChange
   }

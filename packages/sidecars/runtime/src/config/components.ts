@@ -9,8 +9,8 @@ export const supportedTypes: Readonly<Record<ComponentKind, readonly string[]>> 
   state: storeTypes,
   lock: storeTypes,
   sequencer: storeTypes,
-  pubsub: ['settee', 'in-memory'],
-  configuration: ['settee', 'in-memory'],
+  pubsub: ['settee', 'in-memory', 'redis'],
+  configuration: ['settee', 'in-memory', 'redis'],
   secretstores: ['local.file', 'local.env'],
   function: ['wasm'],
 }

@@ -95,7 +95,7 @@ const refusals = [
     component('a', 'state.redis', '{ name: p, secretKeyRef: { name: p } }'),
     /needs auth.secretStore/,
   ],
-  [document('Resiliency', 'r', ''), /Resiliency "r": this kind is not supported/],
+  [document('Unknown', 'r', ''), /Unknown "r": this kind is not supported/],
   [document('Configuration', 'c', 'accessControl: {}'), /spec.accessControl is not supported/],
   ['- a', /a document must be a mapping/],
 ] as const

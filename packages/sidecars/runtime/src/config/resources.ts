@@ -17,11 +17,16 @@ export interface ResourceOptions {
 }
 
 /** The kinds that a building block reads from `config.resources`. */
-const blockKinds: readonly string[] = ['Subscription', 'Configuration', 'TccAction', 'Saga']
+const blockKinds: readonly string[] = [
+  'Subscription',
+  'Configuration',
+  'Resiliency',
+  'TccAction',
+  'Saga',
+]
 
 /** What to use instead of the kinds of Dapr that Settee does not support. */
 const replacements: Readonly<Record<string, string>> = {
-  Resiliency: 'set timeouts with --app-timeout, and limits and circuit breakers with guard rules',
   HTTPEndpoint: 'call the address from the application',
 }
 

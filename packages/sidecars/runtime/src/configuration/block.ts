@@ -16,6 +16,6 @@ export function createConfigurationBlock(runtime: BlockHost): BuildingBlock {
           runtime.blocks.invocation.reservePath(`/configuration/${name}/*`)
       }
     },
-    stop: async () => store.stop(),
+    stop: () => store.stop(),
   }
 }

@@ -4,7 +4,8 @@ import { flag, message, repeated, text } from '@settee/protobuf/internal/schema'
 import { unary } from '../api/grpc-method.ts'
 import { badRequest, runtimeError } from '../errors.ts'
 import { apiMessage, daprService, layottoService, mapOf, stringMap } from '../protocol/fields.ts'
-import type { ConfigurationStore, Items, Query } from './store.ts'
+import type { Items, Query } from './source.ts'
+import type { ConfigurationStore } from './store.ts'
 
 type GrpcMethods = Readonly<Record<string, GrpcMethod>>
 
@@ -18,15 +19,16 @@ const update = apiMessage({ id: [1, text], items: [2, items] })
 
 export function daprMethods(store: ConfigurationStore): GrpcMethods {
   const methods: GrpcMethods = {
-    GetConfiguration: unary(query, apiMessage({ items: [1, items] }), (request) => ({
-      items: store.get(request),
+    GetConfiguration: unary(query, apiMessage({ items: [1, items] }), async (request) => ({
+      items: await store.get(request),
     })),
     SubscribeConfiguration: {
       async serverStream(bytes, stream, call) {
-        const { id, ended } = store.subscribe(query.decode(bytes), (changed) =>
-          stream.send(update.encode({ id, items: changed })).then(() => []),
+        const { id, ended } = await store.subscribe(
+          query.decode(bytes),
+          (changed, own) => stream.send(update.encode({ id: own, items: changed })).then(() => []),
+          (own) => void stream.send(update.encode({ id: own })),
         )
-        void stream.send(update.encode({ id }))
         await Promise.race([ended, call.ended])
         store.unsubscribe(id)
       },
@@ -76,8 +78,8 @@ export function layottoMethods(store: ConfigurationStore, appId: string): GrpcMe
   }
   return {
     [`${layottoService}/GetConfiguration`]: {
-      unary: (bytes) =>
-        layottoResponse.encode({ items: toList(store.get(readQuery(bytes, appId))) }),
+      unary: async (bytes) =>
+        layottoResponse.encode({ items: toList(await store.get(readQuery(bytes, appId))) }),
     },
     [`${layottoService}/SubscribeConfiguration`]: {
       async stream(stream) {
@@ -88,7 +90,8 @@ export function layottoMethods(store: ConfigurationStore, appId: string): GrpcMe
             const { storeName } = request
             const send = (changed: Items) =>
               stream.send(layottoUpdate.encode({ storeName, appId, items: toList(changed) }))
-            ids.push(store.subscribe(request, (changed) => send(changed).then(() => [])).id)
+            const { id } = await store.subscribe(request, (changed) => send(changed).then(() => []))
+            ids.push(id)
           }
         } finally {
           for (const id of ids) store.unsubscribe(id)
@@ -115,7 +118,7 @@ function readQuery(bytes: Buffer, ownAppId: string): Query {
 }
 
 function toList(all: Items) {
-  return Object.entries(all).map(([key, { value, metadata }]) => ({
+  return Object.entries(all).map(([key, { value = '', metadata = {} }]) => ({
     key,
     content: value,
     metadata,

@@ -4,7 +4,8 @@ import { jsonHeaders, jsonResponse, noContent, readMetadata } from '../api/http-
 import type { ApiRequest, HttpRoute } from '../api/http-route.ts'
 import { badRequest } from '../errors.ts'
 import type { BlockHost } from '../block-host.ts'
-import type { ConfigurationStore, Query, SendUpdate } from './store.ts'
+import type { Query } from './source.ts'
+import type { ConfigurationStore, SendUpdate } from './store.ts'
 
 export function configurationRoutes(
   runtime: BlockHost,
@@ -15,8 +16,8 @@ export function configurationRoutes(
       methods: 'GET',
       path: '/configuration/:store',
       errorCode: 'ERR_CONFIGURATION_GET',
-      handle(request) {
-        const items = store.get(readQuery(request))
+      async handle(request) {
+        const items = await store.get(readQuery(request))
         return Object.keys(items).length === 0 ? noContent : jsonResponse(items)
       },
     },
@@ -24,11 +25,10 @@ export function configurationRoutes(
       methods: 'GET',
       path: '/configuration/:store/subscribe',
       errorCode: 'ERR_CONFIGURATION_SUBSCRIBE',
-      handle(request) {
+      async handle(request) {
         const query = readQuery(request)
-        return jsonResponse({
-          id: store.subscribe(query, postUpdates(runtime, query.storeName)).id,
-        })
+        const { id } = await store.subscribe(query, postUpdates(runtime, query.storeName))
+        return jsonResponse({ id })
       },
     },
     {

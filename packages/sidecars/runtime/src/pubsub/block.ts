@@ -8,7 +8,7 @@ import { daprService, empty, layottoService } from '../protocol/fields.ts'
 import { checkJson, splitJsonArray, splitJsonObject } from '../protocol/json.ts'
 import type { BlockHost } from '../block-host.ts'
 import { binaryType, mediaTypeOf, readBase64 } from './cloud-event.ts'
-import { PubsubComponent } from './component.ts'
+import { PubsubComponent, warnOfSharedTopics } from './component.ts'
 import { bulkRequest, bulkResponse, delayRequest, delayResponse } from './messages.ts'
 import { publishRequest } from './messages.ts'
 import { Publisher, type BulkPublication } from './publisher.ts'
@@ -22,8 +22,9 @@ export function createPubsubBlock(runtime: BlockHost): PubsubBlock {
   const components = new ComponentMap(
     runtime.config.components,
     'pubsub',
-    (component) => new PubsubComponent(component, runtime.appId),
+    (component) => new PubsubComponent(component, runtime),
   )
+  warnOfSharedTopics(components.values, runtime.ctx.log.warn)
   const publisher = new Publisher(runtime, components)
   const subscriptions = new Subscriptions(runtime, components, publisher)
   const publish = unary(publishRequest, empty, async (request) => {

@@ -29,22 +29,27 @@ export function parseExactly(json: string): unknown {
   )
 }
 
-/** @throws SETTEE_RUNTIME_BAD_OPTION, which names the part that is not supported. */
-export function parseMatch(expression: string): Match {
+/**
+ * @param variables the names of the fields that the expression reads in place of `event.FIELD`.
+ * @throws SETTEE_RUNTIME_BAD_OPTION, which names the part that is not supported.
+ */
+export function parseMatch(expression: string, variables?: readonly string[]): Match {
   if (expression.length > maxExpressionLength)
     throw badOption(`a rule has more than ${maxExpressionLength} characters; split it`)
   const tokens: string[] = expression.match(tokenPattern) ?? []
   const refuse = (token = 'its end'): never => {
     throw badOption(
-      `the rule ${JSON.stringify(expression)} is not supported at ${token}; use comparisons of event.FIELD with literals, has(), !, && and ||`,
+      `the rule ${JSON.stringify(expression)} is not supported at ${token}; use comparisons of ${variables?.join(', ') ?? 'event.FIELD'} with literals, has(), !, && and ||`,
     )
   }
   const accept = (token: string): boolean => tokens[0] === token && tokens.shift() === token
   const close = (match: Match): Match => (accept(')') ? match : refuse(tokens[0]))
-  const readPath = (token: string | undefined): string[] =>
-    /^event(?:\.[a-z_]\w*)+$/i.test(token ?? '') && tokens[0] !== '('
+  const readPath = (token: string | undefined): string[] => {
+    if (variables !== undefined) return variables.includes(token!) ? [token!] : refuse(token)
+    return /^event(?:\.[a-z_]\w*)+$/i.test(token ?? '') && tokens[0] !== '('
       ? token!.split('.').slice(1)
       : refuse(token)
+  }
   const readOperand = (): Match => {
     if (accept('(')) return close(readEither())
     if (accept('!')) return negate(readOperand())

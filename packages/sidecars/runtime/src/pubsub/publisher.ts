@@ -1,6 +1,5 @@
 /** Publishes events to the queue, for every protocol. */
 import { hash } from 'node:crypto'
-import { toQueueName } from '@settee/access/internal'
 import { callWithContext, currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
 import { producer, type Producer, type SendOptions, type Topic } from '@settee/mq/internal'
 import { isValid } from '@settee/mq/internal/relay'
@@ -124,7 +123,7 @@ export class Publisher {
     }
     const body = storeEvent(event, properties)
     return {
-      topic: topicOf(topic),
+      topic: topicOf(component.queueNameOf(topic)),
       body,
       options: toOptions(given, properties),
       xid: readXid(given),
@@ -154,8 +153,9 @@ function withoutRetry(error: unknown): unknown {
   return runtimeError('SETTEE_RUNTIME_UNCONFIRMED', `${error.message}, ${advice}`, { cause: error })
 }
 
+/** @param name in the queue. */
 function topicOf(name: string): Topic<Uint8Array> {
-  return { name: toQueueName(name), format: 'bytes' }
+  return { name, format: 'bytes' }
 }
 
 function sortMetadata(metadata: Metadata) {

@@ -2,7 +2,6 @@
  * Consumes one subscription: turns each message into a CloudEvent, chooses its route, and turns the
  * application's response into the message's outcome.
  */
-import { toQueueName } from '@settee/access/internal'
 import { isSetteeError, messageOf, sleep } from '@settee/kit/internal'
 import type { Message } from '@settee/mq/internal'
 import { createRelay, OutcomeError, toPlainJson } from '@settee/mq/internal/relay'
@@ -64,7 +63,7 @@ export class Subscriber {
     this.#deliver = deliver
     this.relay = createRelay(
       ctx,
-      toQueueName(subscription.topic),
+      subscription.component.queueNameOf(subscription.topic),
       options,
       this.#handle,
       (error) => {
@@ -97,7 +96,12 @@ export class Subscriber {
     if (status === 'RETRY' && (deadLetterTopic === '' || message.attempt < lastAttempt))
       throw new Error(reason)
     if (deadLetterTopic !== '')
-      await this.#publisher.forward(deadLetterTopic, stored, properties, message.idempotencyKey)
+      await this.#publisher.forward(
+        this.subscription.component.queueNameOf(deadLetterTopic),
+        stored,
+        properties,
+        message.idempotencyKey,
+      )
     const cause = hasExpired ? 'expired' : status === 'DROP' ? 'dropped' : 'failed'
     const { meter } = this.#runtime.ctx
     metrics.bind(meter, 'settee_runtime_undelivered_events_total', { topic, cause }).add(1)

@@ -13,6 +13,7 @@ import { parseMatch, type Match } from './match.ts'
 import { readFlag } from './publisher.ts'
 
 export interface Subscription extends SubscriptionStatus {
+  readonly component: PubsubComponent
   /** The condition of each rule; undefined for the default route. */
   readonly matches: readonly (Match | undefined)[]
   readonly isRaw: boolean
@@ -81,7 +82,16 @@ export function readSubscription(
     if (rules.length === 0) throw badOption('it has no route')
     const matches = rules.map(({ match }) => (match.trim() === '' ? undefined : parseMatch(match)))
     const options = readOptions(component, metadata, appId, deadLetterTopic !== '')
-    return { pubsubName: component.name, topic, rules, deadLetterTopic, type, matches, ...options }
+    return {
+      component,
+      pubsubName: component.name,
+      topic,
+      rules,
+      deadLetterTopic,
+      type,
+      matches,
+      ...options,
+    }
   } catch (error) {
     throw badOption(`the subscription to "${topic}" ${origin} is refused: ${messageOf(error)}`)
   }

@@ -165,9 +165,11 @@ function findRival(
   list: readonly Subscriber[],
   { subscription }: Subscriber,
 ): Subscriber | undefined {
-  const { topic, options } = subscription
+  const { topic, options, component } = subscription
   return list.find(
-    ({ subscription: other }) => other.topic === topic && other.options.group === options.group,
+    ({ subscription: other }) =>
+      other.component.queueNameOf(other.topic) === component.queueNameOf(topic) &&
+      other.options.group === options.group,
   )
 }
 

@@ -119,7 +119,7 @@ function readRaft(metadata: Metadata): StoreOptions {
   }
 }
 
-function readRedis(metadata: Metadata): StoreOptions {
+export function readRedis(metadata: Metadata): StoreOptions {
   if (metadata.flag('failover'))
     throw metadata.refuse('failover', 'false; Sentinel is not supported')
   if ((metadata.text('redisType') ?? 'node') !== 'node')
