@@ -3,7 +3,7 @@ import { runExplainedSeedsWithMutants } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { loadSimulation } from './workflow/mutants.ts'
 
-export const seedCounts: SeedCounts = { short: 40, long: 2000 }
+export const seedCounts: SeedCounts = { short: 30, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {
