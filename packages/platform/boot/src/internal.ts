@@ -1,5 +1,6 @@
 /** For Settee's other packages. Nothing here is promised to users. */
 export * from './index.ts'
+export { defaultUrl } from './admission-settings.ts'
 export { FileCache } from './cache/file-cache.ts'
 export { createVersionedLayout, flatLayout } from './cache/layouts.ts'
 export { nameAddressSettings } from './name-flags.ts'

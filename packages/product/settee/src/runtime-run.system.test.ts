@@ -109,11 +109,12 @@ test('an application that ignores SIGTERM is killed', async (t) => {
   assert.match(runtime.output(), /has not exited 50 ms after SIGTERM/)
 })
 
-test('an unsupported component is refused by name, before the application starts', async (t) => {
+test('an unsupported component causes a warning, and the application starts', async (t) => {
   const component =
     'apiVersion: v1\nkind: Component\nmetadata: {name: bus}\nspec: {type: pubsub.kafka}'
   writeFileSync(join(dir, 'bus.yaml'), component)
-  const runtime = run(t, ['--app-id=a', '--components-path=bus.yaml', '--', 'echo', 'started'])
-  assert.equal(await runtime.exitCode, 2)
-  assert.match(runtime.output(), /^a: bus.yaml:4:8: Component "bus": the type "pubsub.kafka" .*\n$/)
+  const runtime = run(t, ['--components-path=bus.yaml', 'echo', 'it runs'])
+  assert.equal(await runtime.exitCode, 0)
+  assert.match(runtime.output(), /bus.yaml:4:8: Component .*pubsub.kafka.* is not supported/)
+  assert.match(runtime.output(), /^it runs$/m)
 })

@@ -14,18 +14,32 @@ exit code of COMMAND.
 
   settee runtime run --app-id orders --app-port 8000 -- python app.py
 
-A flag may omit "runtime.". Dapr's names work too: -a, -p, -P, -H, -G, -d,
---dapr-http-port, --dapr-grpc-port, --components-path, --app-channel-address,
---log-level, and the variables APP_ID, APP_PORT, APP_PROTOCOL, APP_API_TOKEN,
-DAPR_HTTP_PORT, DAPR_GRPC_PORT and DAPR_API_TOKEN.
+With -f FILE, or a folder with dapr.yaml, it runs all applications of that run
+file. If no control plane is named and none answers, it starts one, which other
+runs share and which stops after the last of them.
+
+A flag may omit "runtime.". The flags of "dapr run" work too, and the variables
+APP_ID, APP_PORT, APP_PROTOCOL, APP_API_TOKEN, DAPR_HTTP_PORT, DAPR_GRPC_PORT and
+DAPR_API_TOKEN.
 
 With --mesh.file FILE, the same process also runs a sidecar; see settee mesh run.`,
   loadOptions: async () => (await import('./run/command.ts')).listRunOptions(),
   main: async (argv) => (await import('./run/command.ts')).runRuntime(argv),
 }
 
+const stop: UnparsedCommand = {
+  words: 'runtime stop',
+  arguments: '[APP_ID...]',
+  summary: 'Stop runtimes that you have started on this machine, and their applications.',
+  details: `Returns when they have exited.
+
+  settee runtime stop --app-id orders
+  settee runtime stop -f dapr.yaml`,
+  main: async (argv) => (await import('./run/stop.ts')).stopRuns(argv),
+}
+
 export const cli: ModuleCli<typeof runtimeApi.methods> = {
   summary: 'Runtimes: the APIs of Dapr and Layotto for any language.',
   methods: { list: { render: renderList }, show: { render: renderList } },
-  commands: [run],
+  commands: [run, stop],
 }

@@ -8,7 +8,7 @@ import {
 } from '@settee/boot/internal'
 import { formatAddress, isLoopback } from '@settee/wire/internal'
 import type { RuntimeReport } from './api.ts'
-import { Supervisor } from './application/supervisor.ts'
+import { Supervisor, type Launch } from './application/supervisor.ts'
 import type { AppAddress, RuntimeConfig } from './config/model.ts'
 import { readResources } from './config/resources.ts'
 import { badOption } from './errors.ts'
@@ -20,7 +20,7 @@ import { Runtime } from './runtime.ts'
 const stopMarginMs = 3000
 
 /** @param command starts the application; empty if something else does. */
-export function runtimeModule(command: readonly string[]): Module {
+export function runtimeModule(command: readonly string[], launch: Launch = {}): Module {
   // A child learns the ports from its environment, so several runtimes can share a machine.
   const freePorts = command.length > 0 && {
     'http-port': { ...runtimeSettings['http-port'], default: 0 },
@@ -30,7 +30,7 @@ export function runtimeModule(command: readonly string[]): Module {
     name: 'runtime',
     summary: "Serves Dapr's and Layotto's APIs to one application.",
     settings: { ...runtimeSettings, ...freePorts },
-    create: (ctx, settings) => new RuntimeInstance(ctx, settings, command),
+    create: (ctx, settings) => new RuntimeInstance(ctx, settings, command, launch),
   })
 }
 
@@ -40,11 +40,17 @@ export class RuntimeInstance implements ModuleInstance {
   readonly supervisor: Supervisor
   readonly #start: { readonly at: number; readonly monotonicMs: number }
 
-  constructor(ctx: AppContext, settings: RuntimeSettings, command: readonly string[]) {
+  constructor(
+    ctx: AppContext,
+    settings: RuntimeSettings,
+    command: readonly string[],
+    launch: Launch,
+  ) {
     checkSettings(ctx, settings)
     this.#start = { at: ctx.clock.now(), monotonicMs: ctx.clock.monotonic() }
     this.runtime = new Runtime(ctx, readConfig(ctx, settings))
     this.supervisor = new Supervisor(this.runtime, {
+      ...launch,
       command,
       readyPath: settings['app-ready-path'],
       exitTimeoutMs: settings['exit-timeout'],
@@ -109,21 +115,32 @@ function readConfig(ctx: AppContext, settings: RuntimeSettings): RuntimeConfig {
     protocol: settings['app-protocol'] as AppAddress['protocol'],
     token: settings['app-token'],
   }
-  // Repeated flags are joined with spaces, which a single path may contain too.
-  const pathText = settings['resources-path']
-  const paths = existsSync(pathText) ? [pathText] : pathText.split(' ').filter(Boolean)
   return {
     host: settings['api-host'],
     httpPort: settings['http-port'],
     grpcPort: settings['grpc-port'],
     apiToken: settings['api-token'],
     app: app.port === 0 ? undefined : app,
-    ...readResources(paths, { appId: ctx.identity.name, env: ctx.env, warn: ctx.log.warn }),
+    ...readResources(splitPaths(settings['resources-path']), {
+      appId: ctx.identity.name,
+      env: ctx.env,
+      warn: ctx.log.warn,
+      configPath: settings['dapr-config'] || undefined,
+    }),
     limits: {
       maxBodyBytes: settings['max-body-size'],
       maxConcurrentRequests: settings['max-concurrent-requests'],
       appTimeoutMs: settings['app-timeout'],
       drainTimeoutMs: settings['drain-timeout'],
+      maxAppConcurrency: settings['app-max-concurrency'],
     },
   }
+}
+
+/** Repeated flags are joined with spaces, and Dapr separates with commas. A path may contain both. */
+function splitPaths(text: string): readonly string[] {
+  if (text === '') return []
+  const ends = [...text.matchAll(/[ ,]|$/g)].map(({ index }) => index)
+  const end = ends.findLast((index) => existsSync(text.slice(0, index))) ?? ends[0]!
+  return [text.slice(0, end), ...splitPaths(text.slice(end + 1))].filter(Boolean)
 }

@@ -1,5 +1,5 @@
 /** The application as a child process. It gets its own process group, which is signalled as a whole. */
-import { spawn, type ChildProcess } from 'node:child_process'
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { constants } from 'node:os'
 import { messageOf, sleep, type Clock, type Logger } from '@settee/kit/internal'
 
@@ -24,11 +24,13 @@ export class ChildApplication {
     [file, ...args]: readonly string[],
     env: NodeJS.ProcessEnv,
     { clock, log }: { readonly clock: Clock; readonly log: Logger },
+    outputFd?: number,
   ) {
     this.#clock = clock
     this.#log = log
     // In its own group it does not get the terminal's Ctrl-C, so that the runtime can drain first.
-    const child = (this.#child = spawn(file!, args, { env, stdio: 'inherit', detached: true }))
+    const stdio: StdioOptions = outputFd === undefined ? 'inherit' : ['ignore', outputFd, outputFd]
+    const child = (this.#child = spawn(file!, args, { env, stdio, detached: true }))
     this.exited = new Promise((resolve) => {
       child.on('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]))
       child.on('error', (error) => {
@@ -44,6 +46,10 @@ export class ChildApplication {
     }).on('error', () =>
       log.warn('/bin/sh is missing, so the application would outlive a runtime that is killed'),
     )
+  }
+
+  get hasStarted(): boolean {
+    return this.#child.pid !== undefined
   }
 
   /** Sends SIGTERM, and SIGKILL after `limitMs`. Resolves with false if it had to kill. */

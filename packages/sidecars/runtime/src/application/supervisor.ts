@@ -8,7 +8,18 @@ import type { Runtime } from '../runtime.ts'
 import { ChildApplication } from './child.ts'
 import { createAppEnvironment } from './environment.ts'
 
-export interface SupervisorOptions {
+/** How the command is started, where that differs from a single run. */
+export interface Launch {
+  /** Takes the command's output in place of the runtime's own stdout and stderr. */
+  readonly outputFd?: number
+  readonly env?: Readonly<Record<string, string>>
+  /** If it is given, the runtime keeps running after the command has exited. */
+  readonly onExit?: (code: number) => void
+  /** Whether another application on this machine has been given the same port. */
+  readonly isPortShared?: () => Promise<boolean>
+}
+
+export interface SupervisorOptions extends Launch {
   /** Empty if something else, such as Kubernetes, starts the application. */
   readonly command: readonly string[]
   readonly readyPath: string
@@ -16,6 +27,8 @@ export interface SupervisorOptions {
 }
 
 const pollIntervalMs = 50
+/** After the first reminder, because nothing may ever listen on the port. */
+const slowPollIntervalMs = 250
 const reminderIntervalMs = 10_000
 const probeTimeoutMs = 1000
 /** What a program that has no handler for SIGTERM ends with. */
@@ -39,15 +52,21 @@ export class Supervisor {
     void runtime.stopRequested.then(() => this.#finish())
   }
 
+  get hasCommand(): boolean {
+    return this.#options.command.length > 0
+  }
+
   /** Starts the application, waits for its port, and starts the deliveries. */
   async launch(): Promise<void> {
     const { ctx, config } = this.#runtime
-    const { command } = this.#options
+    const { command, env, outputFd } = this.#options
     if (config.app !== undefined) await this.#checkAppPort(config.app)
     if (command.length > 0) {
-      if (this.#runtime.phase === 'stopping') return
-      this.#child = new ChildApplication(command, createAppEnvironment(this.#runtime, ctx.env), ctx)
-      void this.#child.exited.then((code) => this.#onExit(code))
+      if (this.#runtime.phase === 'stopping' || this.#hasEnded) return
+      const variables = { ...createAppEnvironment(this.#runtime, ctx.env), ...env }
+      this.#child = new ChildApplication(command, variables, ctx, outputFd)
+      const exit = this.#child.exited.then((code) => this.#onExit(code))
+      if (!this.#child.hasStarted) return exit
     }
     if (config.app !== undefined) await this.#waitUntilReady(config.app)
     if (!this.#hasEnded) await Promise.race([this.#runtime.open(), this.ended])
@@ -60,7 +79,8 @@ export class Supervisor {
     await this.#runtime.close()
     this.#isTerminating = true
     if (this.#child !== undefined) return void (await this.#child.stop(exitTimeoutMs))
-    if (config.app === undefined || this.#hasEnded || !(await isListening(config.app))) return
+    if (config.app === undefined || this.#hasEnded || this.hasCommand) return
+    if (!(await isListening(config.app))) return
     ctx.log.info(`the runtime serves its application for up to ${exitTimeoutMs} ms, until it stops`)
     const endMs = ctx.clock.monotonic() + exitTimeoutMs
     while (!this.#hasEnded && ctx.clock.monotonic() < endMs && (await isListening(config.app)))
@@ -71,7 +91,12 @@ export class Supervisor {
   async #checkAppPort(app: AppAddress): Promise<void> {
     const { config, httpPort, grpcPort } = this.#runtime
     const isOwn = app.host === config.host && [httpPort, grpcPort].includes(app.port)
-    if (!isOwn && !(this.#options.command.length > 0 && (await isListening(app)))) return
+    if (!isOwn && !(this.hasCommand && (await isListening(app)))) return
+    if (!isOwn && (await this.#options.isPortShared?.())) {
+      return this.#runtime.ctx.log.warn(
+        `another application listens on --app-port ${app.port}, and gets the deliveries of this one`,
+      )
+    }
     // The stop must not wait for that port to close.
     this.#finish()
     throw badOption(
@@ -82,7 +107,10 @@ export class Supervisor {
   }
 
   #onExit(code: number): void {
-    if (!this.#isTerminating || code !== terminatedExitCode) this.exitCode = code
+    const result = this.#isTerminating && code === terminatedExitCode ? 0 : code
+    const { onExit } = this.#options
+    if (onExit !== undefined && this.#child!.hasStarted) return onExit(result)
+    this.exitCode = result
     if (!this.#isTerminating)
       this.#runtime.ctx.log[code === 0 ? 'info' : 'error'](
         `the application has exited with ${code}`,
@@ -99,6 +127,7 @@ export class Supervisor {
     const { clock, log } = this.#runtime.ctx
     const { readyPath } = this.#options
     let reminderAtMs = clock.monotonic() + reminderIntervalMs
+    let pauseMs = pollIntervalMs
     while (
       this.#runtime.phase === 'starting' &&
       !this.#hasEnded &&
@@ -106,11 +135,12 @@ export class Supervisor {
     ) {
       if (clock.monotonic() > reminderAtMs) {
         reminderAtMs = clock.monotonic() + reminderIntervalMs
+        pauseMs = slowPollIntervalMs
         log.warn(
           `the application is not ready at ${formatAddress(address.host, address.port)}${readyPath} yet, so it gets no invocations, messages or jobs; check --app-port`,
         )
       }
-      await sleep(pollIntervalMs, clock)
+      await sleep(pauseMs, clock)
     }
   }
 

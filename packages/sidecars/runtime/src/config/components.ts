@@ -1,4 +1,5 @@
 /** The component types that exist, the default components, and the lookup by name. */
+import { isSetteeError } from '@settee/kit/internal'
 import { badOption, runtimeError } from '../errors.ts'
 import type { Component, ComponentKind } from './model.ts'
 
@@ -54,19 +55,36 @@ export function checkMetadataNames(component: Component, names: readonly string[
   )
 }
 
+/** The warning at the start about a component that cannot be used. */
+export function describeUnusable(problem: string): string {
+  return `${problem}. Each use of this component fails`
+}
+
 /** The values that a building block has created for the components of one kind. */
 export class ComponentMap<Value> {
   readonly #values = new Map<string, Value>()
+  /** Why a component cannot be used, by its name. */
+  readonly #problems = new Map<string, string>()
   readonly #kind: ComponentKind
 
+  /** @param warn if it is given, an error of `create` fails the component's uses, not the start. */
   constructor(
     components: readonly Component[],
     kind: ComponentKind,
     create: (component: Component) => Value,
+    warn?: (message: string) => void,
   ) {
     this.#kind = kind
     for (const component of components) {
-      if (component.kind === kind) this.#values.set(component.name, create(component))
+      const { name, type, problem } = component
+      if (problem !== undefined && type.startsWith(`${kind}.`)) this.#problems.set(name, problem)
+      try {
+        if (component.kind === kind) this.#values.set(name, create(component))
+      } catch (error) {
+        if (warn === undefined || !isSetteeError(error)) throw error
+        this.#problems.set(name, error.message)
+        warn(describeUnusable(error.message))
+      }
     }
   }
 
@@ -78,6 +96,11 @@ export class ComponentMap<Value> {
   get(name: string, daprCode: string, status = 400): Value {
     const value = this.#values.get(name)
     if (value !== undefined) return value
+    const problem = this.#problems.get(name)
+    if (problem !== undefined) {
+      const message = `${this.#kind} component "${name}" cannot be used: ${problem}`
+      throw runtimeError('SETTEE_RUNTIME_NO_COMPONENT', message, { status, details: { daprCode } })
+    }
     const names =
       [...this.#values.keys()].map((one) => `"${one}"`).join(', ') ||
       'none; declare it in --resources-path'

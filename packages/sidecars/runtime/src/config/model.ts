@@ -11,6 +11,8 @@ export type ComponentKind =
   | 'secretstores'
   | 'function'
 
+export const unusableKind = 'unusable' as ComponentKind
+
 export interface Component {
   readonly name: string
   readonly kind: ComponentKind
@@ -21,6 +23,11 @@ export interface Component {
   readonly metadata: ReadonlyMap<string, string>
   /** The file, for messages and relative paths; undefined for a default component. */
   readonly path: string | undefined
+  /**
+   * Why the component cannot be used. Its `kind` is then {@link unusableKind}, so that no block opens
+   * it, and its `type` is the whole type.
+   */
+  readonly problem?: string
 }
 
 /** A document of another kind than `Component`, such as a `Subscription`. Its block checks it. */
@@ -50,6 +57,8 @@ export interface Limits {
   readonly appTimeoutMs: number
   /** How long a stop waits for the deliveries and invocations that the application is handling. */
   readonly drainTimeoutMs: number
+  /** The requests that the application handles at once; others wait. Absent or 0 means no limit. */
+  readonly maxAppConcurrency?: number
 }
 
 export const defaultLimits: Limits = {

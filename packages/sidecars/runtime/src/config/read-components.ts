@@ -1,10 +1,10 @@
 /** Turns documents of the kind `Component` into components, and resolves their references. */
 import { randomUUID } from 'node:crypto'
-import { readVariable, isFields, type Field } from '@settee/kit/internal'
+import { readVariable, isFields, isSetteeError, type Field } from '@settee/kit/internal'
 import { openSecretStore } from '../secrets/stores.ts'
-import { defaultComponents, supportedTypes } from './components.ts'
+import { describeUnusable, supportedTypes } from './components.ts'
 import type { Document } from './document.ts'
-import type { Component, ComponentKind } from './model.ts'
+import { unusableKind, type Component, type ComponentKind } from './model.ts'
 
 interface Options {
   readonly appId: string
@@ -18,35 +18,39 @@ interface References extends Options {
 }
 
 /**
+ * A component that cannot be read gets a `problem`, because the application may never use it.
  * @param own the documents that apply to this application.
- * @param all also those of other applications.
  */
-export function readComponents(
-  own: readonly Document[],
-  all: readonly Document[],
-  options: Options,
-): readonly Component[] {
-  const supported = own.filter((document) => checkType(document, options))
+export function readComponents(own: readonly Document[], options: Options): readonly Component[] {
   const isSecretStore = (document: Document): boolean => kindOf(document) === 'secretstores'
-  const secretStores = supported
+  const secretStores = own
     .filter(isSecretStore)
-    .map((document) => readComponent(document, { ...options, secretStores: [] }))
-  const others = supported
+    .map((document) => tryComponent(document, { ...options, secretStores: [] }))
+  const others = own
     .filter((document) => !isSecretStore(document))
-    .map((document) => readComponent(document, { ...options, secretStores }))
-  // Beside declared stores, a default would hide a missing file or a wrong scope behind an empty store.
-  const replacesDefaults = all.some((one) =>
-    defaultComponents.some(({ kind }) => kind === kindOf(one)),
-  )
-  return [...(replacesDefaults ? [] : defaultComponents), ...secretStores, ...others]
+    .map((document) => tryComponent(document, { ...options, secretStores }))
+  return [...secretStores, ...others]
 }
 
-function kindOf(document: Document): string {
+/** The part of a component's type before the first dot. */
+export function kindOf(document: Document): string {
   return document.spec.get('type').nonEmptyText().toLowerCase().split('.', 1)[0]!
 }
 
-/** Returns false for an unsupported component that has `ignoreErrors`. */
-function checkType(document: Document, { warn }: Options): boolean {
+function tryComponent(document: Document, references: References): Component {
+  try {
+    checkType(document)
+    return readComponent(document, references)
+  } catch (error) {
+    if (!isSetteeError(error)) throw error
+    const { name, path, spec } = document
+    const [type, problem] = [spec.get('type').text().toLowerCase(), error.message]
+    references.warn(describeUnusable(problem))
+    return { name, kind: unusableKind, type, version: 'v1', metadata: new Map(), path, problem }
+  }
+}
+
+function checkType(document: Document): void {
   const { spec } = document
   spec.keys(['type', 'version', 'metadata', 'initTimeout', 'ignoreErrors'])
   const kind = kindOf(document)
@@ -54,16 +58,12 @@ function checkType(document: Document, { warn }: Options): boolean {
     ? supportedTypes[kind as ComponentKind].map((type) => `${kind}.${type}`)
     : []
   const type = spec.get('type').nonEmptyText()
-  if (types.includes(type.toLowerCase())) return true
+  if (types.includes(type.toLowerCase())) return
   const advice =
     types.length > 0
       ? `use ${types.join(' or ')}, and remove the metadata of "${type}"`
       : `the kinds of components are ${Object.keys(supportedTypes).join(', ')}`
-  const problem = `the type "${type}" is not supported; ${advice}`
-  if (spec.get('ignoreErrors').text('').toLowerCase() !== 'true')
-    document.refuse(problem, spec.get('type'))
-  warn(document.describe(`${problem}. It is skipped because of ignoreErrors`, spec.get('type')))
-  return false
+  document.refuse(`the type "${type}" is not supported; ${advice}`, spec.get('type'))
 }
 
 function readComponent(document: Document, references: References): Component {
@@ -111,6 +111,8 @@ function readSecret(document: Document, reference: Field, references: References
       reference,
     )
   }
+  if (store.problem !== undefined)
+    document.refuse(`its secret store "${storeName}" cannot be used`, reference)
   const name = reference.get('name').nonEmptyText()
   const key = reference.get('key').text('') || name
   const secret = openSecretStore(store, references.env).get(name)

@@ -68,54 +68,76 @@ test('the default components remain if no file declares a store', () => {
   assert.ok(namesOf(components).includes('statestore'))
 })
 
-test('ignoreErrors and settings for diagnostics cause a warning', () => {
-  const { components, warnings } = read({
-    'a.yaml':
-      document('Component', 'cron', 'type: bindings.cron, ignoreErrors: true') +
-      document('Configuration', 'daprConfig', 'tracing: { samplingRate: "1" }'),
-  })
-  assert.ok(!namesOf(components).includes('cron'))
-  assert.match(
-    warnings.join('\n'),
-    /"bindings.cron" is not supported.*\n.*spec.tracing has no effect/,
-  )
-})
-
-const refusals = [
+const unusable = [
   [
-    component('bus', 'pubsub.kafka'),
-    /a.yaml:5:9: Component "bus": the type "pubsub.kafka" is not supported; use pubsub.settee/,
+    component('a', 'state.mongodb'),
+    /a.yaml:5:9: Component "a": the type "state.mongodb" is not supported; use state.settee/,
   ],
-  [component('s3', 'bindings.aws.s3'), /"bindings.aws.s3" is not supported/],
-  [component('a', 'state.settee', '', 'scope: [bank]'), /Component "a": scope is not a known key/],
-  [component('a', 'state.settee', '', 'scopes: bank'), /scopes must be a list/],
-  [component('a', 'state.settee') + component('a', 'lock.settee'), /is also defined in/],
   [component('a', 'state.redis', '{ name: redisHost, envRef: UNSET }'), /UNSET is not set/],
   [
     component('a', 'state.redis', '{ name: p, secretKeyRef: { name: p } }'),
     /needs auth.secretStore/,
   ],
-  [document('Unknown', 'r', ''), /Unknown "r": this kind is not supported/],
-  [document('Configuration', 'c', 'accessControl: {}'), /spec.accessControl is not supported/],
-  ['- a', /a document must be a mapping/],
+] as const
+
+for (const [text, message] of unusable) {
+  test(`only the use of a component fails: ${message.source}`, () => {
+    const { components, warnings } = read({ 'a.yaml': text })
+    assert.equal(warnings.length, 1)
+    assert.match(warnings[0]!, message)
+    const stores = new ComponentMap(components, 'state', () => assert.fail())
+    assert.throws(() => stores.get('a', 'ERR'), message)
+  })
+}
+
+test('documents for other programs, and settings that have no effect, cause a warning each', () => {
+  const { components, resources, warnings } = read({
+    'a.yaml':
+      document('HTTPEndpoint', 'github', 'baseUrl: "http://a"') +
+      document('Service', 'web', 'type: NodePort', 'data: {}') +
+      document('Configuration', 'c', 'tracing: {}, accessControl: { defaultAction: deny }') +
+      component('limit', 'middleware.http.ratelimit'),
+    'kustomization.yaml': 'resources: [a.yaml]',
+  })
+  assert.equal(warnings.length, 6, warnings.join('\n'))
+  assert.deepEqual(namesOf(resources), ['c'])
+  assert.ok(namesOf(components).includes('statestore'))
+})
+
+test('the Configuration of --config is refused only if it restricts requests', (t) => {
+  const configPath = join(createTemporaryFolder(t), 'config.yaml')
+  const readConfig = (spec: string) => {
+    writeFileSync(configPath, document('Configuration', 'c', spec))
+    return readResources([], { appId: 'a', env: {}, warn: () => {}, configPath }).resources
+  }
+  const harmless = 'mtls: { enabled: false }, accessControl: { defaultAction: allow }, tracing: {}'
+  assert.deepEqual(namesOf(readConfig(harmless)), ['c'])
+  for (const spec of ['accessControl: { defaultAction: deny }', 'httpPipeline: { handlers: [a] }'])
+    assert.throws(() => readConfig(spec), /spec.\w+ is not supported/)
+})
+
+test('components of different kinds may have one name', () => {
+  const text = component('a', 'lock.settee') + component('a', 'pubsub.settee')
+  assert.deepEqual(namesOf(read({ 'a.yaml': text }).components), ['a', 'a'])
+})
+
+const refusals = [
+  [component('a', 'state.settee', '', 'scope: [bank]'), /Component "a": scope is not a known key/],
+  [component('a', 'state.settee', '', 'scopes: bank'), /scopes must be a list/],
+  [component('a', 'state.settee') + component('a', 'state.redis'), /is also defined in/],
+  ['- kind: Component', /a document must be a mapping/],
 ] as const
 
 for (const [text, message] of refusals) {
   test(`refused: ${message.source}`, () => assert.throws(() => read({ 'a.yaml': text }), message))
 }
 
-test('a folder without YAML files is refused', () => {
-  assert.throws(() => read({}), /has no .yaml file/)
-})
-
-test('an empty file never causes the default components to be used', () => {
-  const subscription = document('Subscription', 'orders', 'topic: a')
-  assert.throws(
-    () => read({ 'a.yaml': subscription, 'store.yaml': '' }),
-    /store.yaml has no resource/,
-  )
-  const { warnings } = read({ 'a.yaml': component('a', 'state.settee'), 'b.yaml': '# Unused' })
-  assert.match(warnings.join(), /b.yaml has no resource/)
+test('an empty folder, or an empty or damaged file, never causes the default components to be used', () => {
+  const misspelt = document('Compnent', 'statestore', 'type: state.redis')
+  for (const files of [{}, { 'a.yaml': '' }, { 'a.yaml': '- a' }, { 'a.yaml': misspelt }]) {
+    const { components, warnings } = read(files)
+    assert.deepEqual([components, warnings.length], [[], 1])
+  }
 })
 
 test('if a file has replaced the default components, the error says how to get one back', () => {

@@ -41,12 +41,14 @@ class Metadata {
     return {
       id: appId,
       runtimeVersion: `settee-${ctx.identity.version}`,
-      components: config.components.map(({ name, kind, type, version }) => ({
-        name,
-        type: `${kind}.${type}`,
-        version,
-        capabilities: capabilities[kind] ?? [],
-      })),
+      components: config.components
+        .filter(({ problem }) => problem === undefined)
+        .map(({ name, kind, type, version }) => ({
+          name,
+          type: `${kind}.${type}`,
+          version,
+          capabilities: capabilities[kind] ?? [],
+        })),
       extended: Object.fromEntries(this.#attributes),
       appConnectionProperties: app
         ? { port: app.port, protocol: app.protocol, channelAddress: app.host }

@@ -6,7 +6,8 @@ export const runtimeSettings = {
   'app-id': {
     type: 'string',
     default: '',
-    summary: 'Name of the application. Its replicas share state, messages and jobs. Required.',
+    summary:
+      'Name of the application. Its replicas share state, messages and jobs; empty invents one.',
   },
   'app-port': {
     type: 'port',
@@ -35,12 +36,22 @@ export const runtimeSettings = {
     default: defaultLimits.appTimeoutMs,
     summary: "Maximum wait for the application's response to an invocation, a message or a job.",
   },
+  'app-max-concurrency': {
+    type: 'integer',
+    default: 0,
+    summary: 'Maximum number of requests that the application handles at once; 0 means no limit.',
+  },
   'resources-path': {
     type: 'string',
     default: '',
     isRepeatable: true,
     summary:
       'YAML file, or folder of them, with components and subscriptions; empty uses the default components.',
+  },
+  'dapr-config': {
+    type: 'string',
+    default: '',
+    summary: "File with Dapr's Configuration resource, which --config also accepts.",
   },
   'api-host': {
     type: 'string',
