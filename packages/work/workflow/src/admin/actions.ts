@@ -97,7 +97,7 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
     if (refusal !== '')
       throw refusalError(refusal ?? messageCatalog.format('workflow.notRetryable', { key }))
   }
-  const signal = { order: 'retry', key } as const
+  const signal = { order: 'retry', key, ...(retrying.includes(key) && { isRepeat: true }) } as const
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
   const reopened = await durables.reopen(found, { signalId, text }).catch(throwAsRefusal)

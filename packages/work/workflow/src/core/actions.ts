@@ -40,7 +40,8 @@ export class Actions {
     if (operation === undefined) return `the workflow has no step "${key}"`
     if (host.running.has(key)) return `step "${key}" is running`
     if (order === 'skip') return this.#skip(operation, key, action.value)
-    if (key === operation.key && !host.history.open.has(operation)) return this.#rewind(key, index)
+    if (key === operation.key && !host.history.open.has(operation))
+      return action.isRepeat ? `step "${key}" has ended in the meantime` : this.#rewind(key, index)
     if (!this.#isStuck(operation, key)) return `step "${key}" is not waiting for a retry`
     if (key !== operation.key && !host.hasCompensation(operation))
       return `the code has no compensation for step "${operation.key}"`

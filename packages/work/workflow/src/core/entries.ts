@@ -128,6 +128,8 @@ export interface Signal {
    */
   readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss'
   readonly key?: string
+  /** The step was waiting when this `retry` was sent, so the retry never rewinds. */
+  readonly isRepeat?: boolean
   /** The operator who sent the signal. Absent if an application sent it. */
   readonly by?: string
   /** The data of an event, the reason of a cancellation, or the result of a skipped step. */

@@ -58,6 +58,18 @@ for (const [order, calls] of [
   })
 }
 
+it('a request to repeat a waiting step does not rewind if the step has ended meanwhile', async () => {
+  const instance = await wake(async (flow) => {
+    await flow.step('charge', nothing)
+    await flow.sleep(1000)
+  })
+  await advance(instance)
+  endAttempt(instance, 'charge#1', 'succeeded')
+  await advance(instance)
+  assert.deepEqual(await advance(instance, { order: 'retry', key: 'charge#1', isRepeat: true }), [])
+  assert.deepEqual(await advance(instance, { order: 'retry', key: 'charge#1' }), ['charge#1'])
+})
+
 it('an operator can skip a compensation that the code no longer has, also after a wake', async () => {
   const body =
     (options: object): Body =>
