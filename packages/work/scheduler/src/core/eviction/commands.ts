@@ -8,8 +8,13 @@ const target = { job: text, firing: uint, write: uint }
 
 // prettier-ignore
 export const evictionCommandFields = {
-  /** Applies only if the firing still has this due time and these counts. */
-  evict: struct({ firing: uint, dueAt: uint, entryCount: uint, signalCount: uint, write: uint, checksum: uint }),
+  /**
+   * Applies only if the firing still has this due time, these counts and the head row `previousWrite`
+   * (0 for none), whose parts the new one may list.
+   */
+  evict: struct({
+    firing: uint, dueAt: uint, entryCount: uint, signalCount: uint, write: uint, checksum: uint, previousWrite: uint,
+  }),
   /** `payload` is empty for a durable firing. Without a `head`, the firing is given up. */
   wake: struct({ ...target, head: optional(head), payload: longText }),
   /** Copies the last entries and signals of the rows back into the state, and finally the payload. */

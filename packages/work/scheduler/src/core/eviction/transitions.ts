@@ -27,6 +27,7 @@ export function evict(state: State, content: Content<'evict'>): number {
   const firing = state.firings.get(id)
   if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0
   const { job, key, memory } = firing
+  if ((memory?.rows?.write ?? 0) !== content.previousWrite) return 0
   const { entries = [], signals = [], signalIds = [] } = memory ?? {}
   if (entries.length !== entryCount || signals.length !== signalCount) return 0
   state.stubs.add({ job, id, dueAt, write, checksum }, callName(job.name, key))

@@ -169,6 +169,25 @@ describe('an idle workflow', () => {
     const history = await long.scheduler.durables.readHistory(long.firingOf('a'))
     assert.deepEqual(history, { payload: '["a"]', entries, signals: [] })
   })
+
+  it('is not evicted with parts that were removed while its row was written', async () => {
+    const { long, cluster, suspend, idle, evictedCount } = await start()
+    await suspend('a', [large])
+    await idle()
+    await long.signal('a', 'pay')
+    await cluster.pass(0)
+    await long.end('a', { entries: ['f'], wakeAt: never })
+    const { promise, resolve } = Promise.withResolvers<void>()
+    cluster.onTable = (operation) => (operation === 'put' ? promise : undefined)
+    await idle()
+    Object.assign(long.scheduler.limits, { evictAfterMs: 0 })
+    await cluster.pass(2000)
+    Object.assign(long.scheduler.limits, { evictAfterMs: 500 })
+    resolve()
+    await cluster.pass(2000)
+    assert.equal(evictedCount(), 1)
+    assert.deepEqual((await long.scheduler.eviction.peek(job, 'a'))!.memory!.entries, [large, 'f'])
+  })
 })
 
 describe('eviction', () => {

@@ -142,7 +142,7 @@ export class Evictor {
     const { entries = [], signals = [], rows } = firing.memory ?? {}
     const whole = { payload: firing.payload, entries: [...entries], signals: [...signals] }
     const head = headOf(firing)
-    const expected = { firing: firing.id, dueAt: dueAtOf(firing) }
+    const expected = { firing: firing.id, dueAt: dueAtOf(firing), previousWrite: rows?.write ?? 0 }
     // The command `wake` carries the payload of a plain job, so its head row must have it.
     const inlineLength = firing.memory === undefined ? Infinity : tuning.inlineLength
     const storedParts = reader.partsOf(firing)

@@ -25,7 +25,7 @@ export function liveEvicted(): Core {
   const row = { dueAt: 9000, entryCount: 0, signalCount: 0, write: 2 ** 50, checksum: 7 }
   for (const [i, key] of ['a', 'b'].entries()) {
     launch(key, 9000)
-    core.apply('evict', { firing: i + 1, ...row })
+    core.apply('evict', { firing: i + 1, ...row, previousWrite: 0 })
   }
   const target = { job, firing: 1, write: row.write }
   core.apply('wake', { ...target, head: evictedHead, payload: '' })
