@@ -7,8 +7,8 @@ import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-mem
 import { signalCountOf, signalsFrom, sizeOfEntries } from './long-memory.ts'
 import type { LongFiring, LongMemory } from './long-memory.ts'
 import { addReply, replyToParent, sendSignal } from './long-signals.ts'
-import { openLong } from './long-starts.ts'
-import { callName, extend, idOfCall, isOver } from './memory.ts'
+import { isIdFree, openLong, releaseId } from './long-starts.ts'
+import { callName, extend, isOver } from './memory.ts'
 import { takeStaged } from './staging.ts'
 import type { Run, State } from './state.ts'
 
@@ -85,8 +85,9 @@ function applyEffect(
 
 function startChild(state: State, parent: LongFiring, effect: EffectOf<'start'>): void {
   const { tag, job, id: key, payload, trace, isDetached } = effect
-  if (idOfCall(state, job, key) !== undefined)
+  if (!isIdFree(state, job, key, payload))
     return addReply(state, parent, { tag, kind: 'taken', result: '' })
+  releaseId(state, job, key)
   openLong(
     state,
     { job, cause: 'call', key, payload, trace, at: 0, priority: 0 },

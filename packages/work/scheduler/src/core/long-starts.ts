@@ -1,6 +1,7 @@
 /** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
 import { hash53 } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
+import { reusingPrefix } from '../protocol/long-history.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
 import { isErased } from './erase.ts'
@@ -42,6 +43,31 @@ export function openLong(state: State, origin: Origin, fields: Partial<LongMemor
   return firing
 }
 
+/** Whether a start with this payload would create a firing. */
+export function isIdFree(state: State, job: string, key: string, payload = ''): boolean {
+  if (idOfCall(state, job, key) === undefined) return true
+  if (!payload.startsWith(reusingPrefix)) return false
+  const name = callName(job, key)
+  return (
+    state.stubs.find(name) === undefined && !state.firings.has(state.durables.get(name)?.id ?? 0)
+  )
+}
+
+/** Makes room for a firing that takes the id of an ended one, which then is only in the archive. */
+export function releaseId(state: State, job: string, key: string): void {
+  const ended = state.durables.get(callName(job, key))
+  if (ended === undefined) return
+  dropFromHistory(state, ended)
+  const long = longStateOf(state)
+  long.omittedAt = Math.max(long.omittedAt, ended.endedAt)
+}
+
+/** The name under which a start that may reuse its id is remembered. No job name has the prefix. */
+function reusingStartName(job: string, key: string, payload = ''): string | undefined {
+  if (!payload.startsWith(reusingPrefix)) return undefined
+  return `${reusingPrefix}${hash53(payload)} ${callName(job, key)}`
+}
+
 /** Returns the verdict on a start. `payload` is undefined if it is no longer staged. */
 export function judgeStart(
   state: State,
@@ -49,7 +75,10 @@ export function judgeStart(
   key: string,
   payload: string | undefined,
 ): Exclude<EnqueueVerdict, 'unknown'> {
-  if (idOfCall(state, job, key) === undefined) return 'stored'
+  const startName = reusingStartName(job, key, payload)
+  if (startName !== undefined && state.recentCalls.find(startName) !== undefined) return 'duplicate'
+  if (isIdFree(state, job, key, payload)) return 'stored'
+  if (startName !== undefined) return 'different'
   const firing = state.durables.get(callName(job, key))
   if (!isLong(firing)) return 'duplicate'
   if (isTerminated(firing)) return 'cancelled'
@@ -75,7 +104,12 @@ export function launch(state: State, { signal, ...origin }: Content<'launch'>): 
     consumeText(state, job, signal.text)
   }
   consumeText(state, job, origin.payload)
-  if (isNew) openLong(state, { ...origin, payload: payload! }, {})
+  if (isNew) {
+    releaseId(state, job, key)
+    const { id } = openLong(state, { ...origin, payload: payload! }, {})
+    const startName = reusingStartName(job, key, payload)
+    if (startName !== undefined) state.recentCalls.set(startName, id)
+  }
   if (text !== undefined) postSignal(state, name, { ...signal!, text })
   return verdict
 }

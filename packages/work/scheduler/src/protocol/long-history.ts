@@ -16,6 +16,11 @@ export const maxRecordBytes = 7 * 2 ** 20
 export const maxHistoryLength = 2 ** 27
 export const maxSummaryLength = 4096
 export const stagedPrefix = '!staged '
+/**
+ * A start whose payload begins with this may take the id of a firing that has ended. The payload
+ * must differ from that of every other start of the id, because an equal one counts as a repetition.
+ */
+export const reusingPrefix = '+'
 
 export function hasLongHistory(job: string): boolean {
   return job.startsWith(longHistoryPrefix) && job.includes('@')

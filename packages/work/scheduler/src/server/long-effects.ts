@@ -2,7 +2,8 @@
 import { messageOf } from '@settee/kit/internal'
 import type { DecidedEffect } from '../core/long-commands.ts'
 import type { LongFiring } from '../core/long-memory.ts'
-import { callName, idOfCall } from '../core/memory.ts'
+import { isIdFree } from '../core/long-starts.ts'
+import { callName } from '../core/memory.ts'
 import { checkName } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { State } from '../core/state.ts'
@@ -70,7 +71,7 @@ export function decideEffect(
   })
   const denial = findDefect(effect) ?? rights('enqueue', effect.job)?.message
   if (denial !== undefined) return refuse('denied', denial)
-  if (effect.kind === 'signal' || idOfCall(state, effect.job, effect.id) !== undefined)
+  if (effect.kind === 'signal' || !isIdFree(state, effect.job, effect.id, effect.payload))
     return effect
   const shortage = admission.findStartShortage(effect.job, cost)
   if (shortage !== '') return refuse('full', shortage)

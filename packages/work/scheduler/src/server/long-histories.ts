@@ -4,8 +4,8 @@ import { longResults, type LongResult, type SignalContent } from '../core/long-c
 import { isErased } from '../core/erase.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
-import { judgeStart } from '../core/long-starts.ts'
-import { callName, idOfCall } from '../core/memory.ts'
+import { isIdFree, judgeStart } from '../core/long-starts.ts'
+import { callName } from '../core/memory.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -82,12 +82,12 @@ export class LongHistories {
     const recalling = this.#scheduler.eviction.recall(job, key)
     if (recalling !== undefined) await recalling
     const findShortage = (): string =>
-      idOfCall(state, job, key) === undefined
+      isIdFree(state, job, key, payload)
         ? this.#findStartShortage(call, sizeBytes)
         : this.#findSignalShortage(callName(job, key), content)
     const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
-    const isNew = idOfCall(state, job, key) === undefined
+    const isNew = isIdFree(state, job, key, payload)
     const addsNothing = !isNew && (content === undefined || this.#isKnown(job, key, content))
     if (addsNothing && !payload.startsWith(stagedPrefix)) return this.check(call)
     const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
