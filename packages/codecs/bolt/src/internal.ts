@@ -47,4 +47,4 @@ export {
   type ResponseTemplateOptions,
 } from './template.ts'
 export { internedText } from './text.ts'
-export { readValue, writeValue } from './value-text.ts'
+export { readValue, writeJson, writeValue } from './value-text.ts'

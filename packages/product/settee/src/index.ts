@@ -113,6 +113,7 @@ export {
   type StateStore,
 } from '@settee/state'
 export {
+  daprWorkflow,
   defineWorkflow,
   workflowEvent,
   workflows,

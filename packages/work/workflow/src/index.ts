@@ -6,7 +6,7 @@ export type {
   Workflows,
   WorkflowStatus,
 } from './client/client-types.ts'
-export { defineWorkflow, workflowEvent } from './client/define.ts'
+export { daprWorkflow, defineWorkflow, workflowEvent } from './client/define.ts'
 export type { ChildOptions, Flow, FlowStepOptions, WorkflowStep } from './client/flow-types.ts'
 export type {
   Workflow,

@@ -11,6 +11,7 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.earlierUndone': {
     text: '"{key}" began earlier and has been undone; retry from an earlier step',
   },
+  'workflow.daprNoRewind': { text: 'a Dapr workflow cannot run again from a step that has ended' },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },
   'workflow.compensationOpen': { text: 'the compensation of step "{key}" has not ended' },

@@ -8,6 +8,8 @@ import { attachKind } from '@settee/saga/internal/family'
 import { workflowKind } from './admin/kind.ts'
 import { workflowApi } from './api.ts'
 
+const loadAnswers = () => import('./admin/client-answers.ts')
+
 /** Serves the admin API of workflows. It must come after the scheduler in the list of modules. */
 export const workflow: Module = defineModule({
   name: 'workflow',
@@ -16,8 +18,9 @@ export const workflow: Module = defineModule({
   api: workflowApi,
   cli: () => import('./cli.ts'),
   create(ctx, settings) {
+    let answers: Awaited<ReturnType<typeof loadAnswers>> | undefined
     const { instances, hooks } = attachKind(ctx, settings, workflowKind, async (...query) =>
-      (await import('./admin/client-answers.ts')).answerWorkflowQuery(...query),
+      (answers ??= await loadAnswers()).answerWorkflowQuery(...query),
     )
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
     return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }

@@ -1,10 +1,12 @@
 /** Converts inputs, results, errors and signals to the texts that a history stores, and back. */
-import { readValue, writeValue } from '@settee/bolt/internal'
+import { readValue, writeJson, writeValue } from '@settee/bolt/internal'
 import { causesOf, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
 import { decodeReply, maxRecordBytes } from '@settee/scheduler/internal/long-history'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Signal } from './core/entries.ts'
+import { decodeDaprValue, isDaprText } from './dapr/texts.ts'
 import { workflowError } from './errors.ts'
+import { isDaprJob } from './job.ts'
 
 /** 4 MiB, and room for an object around them. */
 const maxValueBytes = 4 * 2 ** 20 + 2 ** 16
@@ -36,9 +38,10 @@ export function encodeValue(value: unknown, subject: string): string | undefined
   )
 }
 
-/** Reads the output of {@link encodeValue} or of `writeValue`. */
+/** Reads the output of {@link encodeValue} or of `writeValue`, or a text of a Dapr workflow. */
 export function decodeValue(text: string | undefined): unknown {
   if (text === undefined) return undefined
+  if (isDaprText(text)) return decodeDaprValue(text)
   if (!text.startsWith(deflatedPrefix)) return readValue(text)
   const deflated = Buffer.from(text.slice(deflatedPrefix.length), 'base64')
   const { inflateRawSync } = process.getBuiltinModule('node:zlib')
@@ -61,6 +64,39 @@ function sizeOf(value: unknown): number {
 /** The payload of a workflow's firing. */
 export function encodeInput(input: unknown): string {
   return encodeValue(input === undefined ? [] : [input], 'the input of a workflow')!
+}
+
+/** The payload with which a client or a parent starts `workflow`. */
+export function encodeStart({ daprName }: { readonly daprName?: string }, input: unknown): string {
+  if (input instanceof EncodedText) return input.text
+  return encodeInput(daprName === undefined ? input : { name: daprName, input: toPlainJson(input) })
+}
+
+/** @param job of the workflow that gets the signal. */
+export function encodeEvent(
+  job: string,
+  signal: Readonly<Record<string, unknown>>,
+  subject = 'the data of an event',
+): string {
+  const { value } = signal
+  if (value instanceof EncodedText) return value.text
+  const plain = isDaprJob(job) ? { ...signal, value: toPlainJson(value) } : signal
+  return encodeValue(plain, subject)!
+}
+
+/** An input or event that is in its stored form already. */
+export class EncodedText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
+/** @throws SETTEE_BOLT_UNENCODABLE_VALUE for a value that JSON would change. */
+function toPlainJson(value: unknown): unknown {
+  const json = writeJson(value)
+  return json === undefined ? undefined : JSON.parse(json)
 }
 
 /** An unreadable signal has no content. It cannot be removed, so it must not block later ones. */

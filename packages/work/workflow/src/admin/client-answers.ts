@@ -7,6 +7,7 @@ import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
 import { examineCancel } from './cancel.ts'
+import { answerDaprQuery, isDaprQuery } from './dapr-answers.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { awaitsEvent } from './views.ts'
 
@@ -17,6 +18,7 @@ export function answerWorkflowQuery(
   job: string,
   json: string,
 ): Promise<string> {
+  if (isDaprQuery(job, json)) return answerDaprQuery(instances, job, json)
   const answers: ClientAnswers = {
     groupsByStatus,
     maxSignalsLength: maxHistoryLength,

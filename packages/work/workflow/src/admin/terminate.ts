@@ -3,9 +3,10 @@
  * cannot react to their end. If the leader fails in between, a repeated request ends the rest.
  */
 import { sleep, systemClock } from '@settee/kit/internal'
-import { splitName } from '@settee/saga/internal/family'
+import { splitName, type Monitor } from '@settee/saga/internal/family'
 import { hasEnded, isOpen, peekLive, requireLive } from '@settee/saga/internal/family-admin'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import type { Begin } from '../core/entries.ts'
 import { badOption } from '../errors.ts'
 import { endedError, type Action, type Outcome } from './actions.ts'
 
@@ -32,7 +33,7 @@ export async function terminate(
   const queue = [root]
   const totals = { outcome: 'followed' as Outcome, childCount: 0 }
   async function terminateOne(found: Firing): Promise<void> {
-    const firing = isOpen(found) ? await stop(action, found) : found
+    const firing = isOpen(found) ? await stopFiring(action.monitor, found) : found
     if (!hasEnded(firing) && isOpen(firing)) totals.outcome = 'waiting'
     for (const child of await findChildren(action, firing)) {
       if (isOpen(child)) totals.childCount++
@@ -44,7 +45,7 @@ export async function terminate(
   return totals
 }
 
-async function stop({ monitor }: Action, { job, key }: Firing): Promise<Firing> {
+export async function stopFiring(monitor: Monitor, { job, key }: Firing): Promise<Firing> {
   const { writer } = monitor.scheduler
   const untilMs = systemClock.monotonic() + stopTimeoutMs
   for (;;) {
@@ -64,7 +65,7 @@ async function findChildren({ monitor, recordings }: Action, parent: Firing): Pr
   const { history } = await recordings.read(isTrimmed ? await recordings.find(selector) : parent)
   const children: Firing[] = []
   for (const { begin, end } of [...history.operations.values(), ...history.discarded.values()]) {
-    if (begin.kind !== 'child' || end !== undefined) continue
+    if (!hasChild(begin) || end !== undefined) continue
     const { job, id } = begin.target!
     const child = await peekLive(monitor, splitName({ name: job }).name, id)
     if (child !== undefined && isChildOf(child, parent) && (isOpen(child) || isTerminated(child)))
@@ -73,8 +74,13 @@ async function findChildren({ monitor, recordings }: Action, parent: Firing): Pr
   return children
 }
 
+/** An activity that another Dapr application runs is a step with a firing of its own. */
+export function hasChild({ kind, target }: Begin): boolean {
+  return kind === 'child' || (kind === 'step' && target !== undefined)
+}
+
 /** Another workflow may have taken the id that the parent wanted for its child. */
-function isChildOf({ memory }: Firing, { job, key }: Firing): boolean {
+export function isChildOf({ memory }: Firing, { job, key }: Firing): boolean {
   const { parent } = memory!
   return parent?.id === key && splitName({ name: parent.job }).name === splitName(job).name
 }

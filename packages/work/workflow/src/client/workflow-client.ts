@@ -18,7 +18,7 @@ import {
 import { decodeResult } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
-import { decodeError, decodeValue, encodeInput, encodeValue } from '../values.ts'
+import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
   WorkflowListOptions,
   WorkflowPage,
@@ -49,8 +49,8 @@ interface StatusResponse extends Omit<WorkflowProgress, 'customStatus'>, Partial
 const workflowKind: DurableKind = {
   noun: 'workflow',
   error: (cause, message, options) => workflowError(`SETTEE_WORKFLOW_${cause}`, message, options),
-  encodeSignal: (_job, signal, { mayBeUnused } = {}) =>
-    encodeValue(mayBeUnused ? { ...signal, mayBeUnused } : signal, 'the data of an event')!,
+  encodeSignal: (job, signal, { mayBeUnused } = {}) =>
+    encodeEvent(job, { ...signal, ...(mayBeUnused && { mayBeUnused }) }),
   statuses: ['running', 'succeeded', 'compensated', 'failed', 'cancelled', 'terminated'],
 }
 const maxTrackedStarts = 10_000
@@ -180,7 +180,7 @@ export class WorkflowClient {
     const transport: EnqueueTransport = {
       prepare: async (call) => ({
         ...call,
-        payload: encodeInput(await checkInput(workflow, input)),
+        payload: encodeStart(workflow, await checkInput(workflow, input)),
       }),
       send: async (call) => {
         const verdict = await this.#link.launch(call, signal).catch(this.#throwLaunchError)

@@ -12,6 +12,8 @@ export interface Workflow<Input = never, Result = unknown> {
   readonly run: (flow: never, input: Input) => Promise<Result>
   readonly usesOf: (ctx: AppContext) => unknown
   readonly schema: StandardSchema<unknown> | undefined
+  /** Set by `daprWorkflow`: the name under which the application has registered it. */
+  readonly daprName?: string
   /** `orchestrate` calls this. */
   readonly toModule: (options?: WorkflowModuleOptions<Input>) => Module
 }

@@ -34,6 +34,22 @@ export interface Begin {
   readonly mayBeUnused?: readonly string[]
   /** The other workflow of a `child`, `start` or `signal`. */
   readonly target?: { readonly job: string; readonly id: string }
+  /** In a Dapr workflow: the action that began the operation. The value is its input. */
+  readonly action?: object
+}
+
+/**
+ * What only the history of a Dapr workflow has. `turn`: the SDK has processed `count` new events, and
+ * `size` entries follow for its actions. `status`: the value is the custom status. `fired`: the
+ * timer `key` is due, after an event has ended its wait.
+ */
+export interface DaprEntry {
+  readonly is: 'dapr'
+  readonly what: 'turn' | 'status' | 'fired'
+  readonly key?: string
+  readonly count?: number
+  readonly size?: number
+  readonly version?: { readonly name?: string | undefined; readonly patches: readonly string[] }
 }
 
 /** How one attempt of a step or compensation ended. The value is its result or its error. */
@@ -84,13 +100,21 @@ export interface Close {
   readonly how: 'returned' | 'failed' | 'cancelled' | 'continued'
   readonly reason?: string
   readonly job?: string
+  /** In a Dapr workflow: the indexes of the processed signals that the next generation gets again. */
+  readonly kept?: readonly number[]
 }
 
 export type EntryData = { readonly value?: string | undefined } &
   /** The value is what the workflow's schema returned for the input, in a list. */
   (
-    | { readonly is: 'start'; readonly format: number; readonly seed: string }
+    | {
+        readonly is: 'start'
+        readonly format: number
+        readonly seed: string
+        readonly isDapr?: true
+      }
     | Begin
+    | DaprEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
     | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
     /** The value is a note that the running attempt has stored. */
@@ -124,9 +148,10 @@ export interface Signal {
   /**
    * `retry` repeats a waiting step or compensation now, and rewinds to a step that has ended. `skip`
    * ends a step, compensation or sleep. `dismiss` drops the events that are invalid. A `cancel` with
-   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect.
+   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect. Only a
+   * Dapr workflow gets `suspend` and `resume`.
    */
-  readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss'
+  readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss' | 'suspend' | 'resume'
   readonly key?: string
   /** The step was waiting when this `retry` was sent, so the retry never rewinds. */
   readonly isRepeat?: boolean
@@ -138,10 +163,12 @@ export interface Signal {
 }
 
 // prettier-ignore
-export const entryKinds: Record<Entry['is'], true> = {
+export const entryKinds: Record<Exclude<Entry['is'], 'dapr'>, true> = {
   start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
   cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
 }
+
+const readableKinds = { ...entryKinds, dapr: true }
 
 /** Writes an object as one line of JSON, followed by its `value`. */
 export function writeRecord(record: { readonly value?: string | undefined }): string {
@@ -160,7 +187,7 @@ export function readRecord(subject: string, text: string): unknown {
 export function readEntry(text: string): Entry {
   const subject = 'an entry of this workflow'
   const entry = readRecord(subject, text) as Entry
-  refuseUnknownKind(subject, entry.is, entryKinds)
+  refuseUnknownKind(subject, entry.is, readableKinds)
   if (entry.is === 'start') refuseNewerVersion('this workflow', entry.format, historyFormat)
   return entry
 }

@@ -47,6 +47,12 @@ export class History {
     return this.close?.how === 'failed' || this.close?.how === 'cancelled'
   }
 
+  /** Whether a Dapr SDK runs the workflow's code. */
+  get isDapr(): boolean {
+    const [start] = this.script
+    return start?.is === 'start' && start.isDapr === true
+  }
+
   /** Accepts the key of a compensation too. */
   find(key: string): Operation | undefined {
     const stepKey = key.endsWith(undoSuffix) ? key.slice(0, -undoSuffix.length) : key
@@ -83,6 +89,8 @@ export class History {
         return this.#rewind(this.operations.get(entry.key)!.position)
       case 'close':
         return this.#close(entry)
+      case 'dapr':
+        return undefined
       case 'finish':
         return (this.finish = entry)
     }

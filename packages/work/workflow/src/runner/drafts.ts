@@ -6,7 +6,7 @@ import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { Workflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
-import { encodeInput, encodeValue } from '../values.ts'
+import { encodeEvent, encodeStart } from '../values.ts'
 import type { Draft, StepCode, WaitCode } from './request.ts'
 
 // prettier-ignore
@@ -92,7 +92,7 @@ export function draftStart(
 ): Draft {
   checkOptionNames(`flow.${kind}()`, options, { id: true }, badOption)
   const id = options.id === undefined ? undefined : checkId(options.id)
-  const message = { job: jobOf(workflow), id, text: encodeInput(input) }
+  const message = { job: jobOf(workflow), id, text: encodeStart(workflow, input) }
   return { label: `${kind}(${workflow.name})`, begin: { kind }, message }
 }
 
@@ -104,8 +104,8 @@ export function draftSignal(
 ): Draft {
   const { name, mayBeUnused } = checkEvent(event)
   const signal = { event: name, value, ...(mayBeUnused === true && { mayBeUnused }) }
-  const text = encodeValue(signal, `event "${name}"`)!
-  const message = { job: jobOf(workflow), id: checkId(id), text }
+  const job = jobOf(workflow)
+  const message = { job, id: checkId(id), text: encodeEvent(job, signal, `event "${name}"`) }
   return { label: `signal(${workflow.name})`, begin: { kind: 'signal' }, message }
 }
 

@@ -1,0 +1,155 @@
+/** Answers the queries of dapr/queries.ts. The scheduler has checked the access rules. */
+import { isSetteeError } from '@settee/kit/internal'
+import { splitName, type Instances } from '@settee/saga/internal/family'
+import { eraseInstance, isOpen, peekLive } from '@settee/saga/internal/family-admin'
+import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import * as v from 'valibot'
+import { History } from '../core/history.ts'
+import { joinSignal } from '../dapr/queries.ts'
+import type { DaprQuery, PurgeResponse, RunCursor, RunHead, RunPage } from '../dapr/queries.ts'
+import { isDaprText } from '../dapr/texts.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { isDaprJob } from '../job.ts'
+import { decodeValue } from '../values.ts'
+import { Recordings } from './recording.ts'
+import { hasChild, isChildOf, stopFiring } from './terminate.ts'
+
+/** In characters. With all escapes, a page still fits into a frame. */
+const maxPageLength = 2 ** 18
+
+const [id, count] = [v.string(), v.pipe(v.number(), v.integer(), v.minValue(0))]
+const cursor = { run: count, entryCount: count, signalCount: count, index: count, offset: count }
+const querySchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.variant('dapr', [
+    v.object({
+      dapr: v.literal('read'),
+      id,
+      parts: v.picklist(['none', 'values', 'history']),
+      after: v.optional(v.object(cursor)),
+    }),
+    v.object({ dapr: v.literal('purge'), id, isRecursive: v.boolean(), isForced: v.boolean() }),
+  ]),
+)
+
+export function isDaprQuery(job: string, json: string): boolean {
+  return isDaprJob(job) && json.startsWith('{"dapr":')
+}
+
+export async function answerDaprQuery(
+  instances: Instances,
+  job: string,
+  json: string,
+): Promise<string> {
+  const { success, output: query } = v.safeParse(querySchema, json)
+  if (!success) throw badOption('this server does not understand the query')
+  const firing = await findRun(instances, job, query.id)
+  return JSON.stringify(
+    await (query.dapr === 'read'
+      ? readPage(instances, firing, query)
+      : purge(instances, firing, query)),
+  )
+}
+
+/** Returns undefined if the id is unknown or purged. */
+async function findRun(
+  instances: Instances,
+  job: string,
+  key: string,
+): Promise<Firing | undefined> {
+  const workflow = splitName({ name: job }).name
+  try {
+    const live = await peekLive(instances.monitor, workflow, key)
+    const isWhole = live !== undefined && live.memory!.isTrimmed !== true
+    const firing = isWhole ? live : await new Recordings(instances).find({ workflow, id: key })
+    // If the newest run has continued, the archive has lost the one after it.
+    return isErased(firing) || firing.memory!.isContinued === true ? undefined : firing
+  } catch (error) {
+    if (isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) return undefined
+    throw error
+  }
+}
+
+async function readPage(
+  { monitor }: Instances,
+  firing: Firing | undefined,
+  { parts, after }: Extract<DaprQuery, { dapr: 'read' }>,
+): Promise<RunPage> {
+  if (firing === undefined) return { absence: 'unknown' }
+  if (after !== undefined && after.run !== firing.id) return { absence: 'replaced' }
+  await monitor.scheduler.eviction.load(firing)
+  const { entries, signals, result = '' } = firing.memory!
+  const hasHistory = parts === 'history'
+  const from: RunCursor = after ?? {
+    run: firing.id,
+    entryCount: hasHistory ? entries.length : 0,
+    signalCount: hasHistory ? signals.length : 0,
+    index: 0,
+    offset: 0,
+  }
+  const head = headOf(firing, from.entryCount)
+  const textAt = (index: number): string => {
+    if (index < 2) return index === 0 ? firing.payload : result
+    const signalIndex = index - 2 - from.entryCount
+    return signalIndex < 0 ? entries[index - 2]! : joinSignal(signals[signalIndex]!)
+  }
+  const textCount = parts === 'none' ? 0 : 2 + from.entryCount + from.signalCount
+  const texts: string[] = []
+  for (let { index, offset } = from, room = maxPageLength; index < textCount; index++, offset = 0) {
+    const text = textAt(index).slice(offset, offset + room)
+    texts.push(text)
+    room -= text.length
+    if (room === 0) return { head, texts, next: { ...from, index, offset: offset + text.length } }
+  }
+  return { head, texts }
+}
+
+function headOf(firing: Firing, entryCount: number): RunHead {
+  const { summary = '', result = '', parent, isTrimmed = false } = firing.memory!
+  const ending = isTerminated(firing) ? 'terminated' : 'ended'
+  return {
+    state: isOpen(firing) ? 'open' : ending,
+    startedAt: firing.scheduledAt,
+    endedAt: firing.endedAt,
+    summary,
+    payload: withoutInput(firing.payload),
+    result: result.split('\n', 1)[0]!,
+    parent,
+    isTrimmed,
+    entryCount,
+  }
+}
+
+function withoutInput(payload: string): string {
+  if (payload === '' || isDaprText(payload)) return payload.split('\n', 1)[0]!
+  const [start] = decodeValue(payload) as ({ readonly name?: unknown } | null | undefined)[]
+  return JSON.stringify([{ name: typeof start?.name === 'string' ? start.name : '' }])
+}
+
+/** Erases the descendants first, so that a repeated request still finds those that remain. */
+async function purge(
+  instances: Instances,
+  root: Firing | undefined,
+  { isRecursive, isForced }: Extract<DaprQuery, { dapr: 'purge' }>,
+): Promise<PurgeResponse> {
+  const firings = new Map<number, Firing>(root === undefined ? [] : [[root.id, root]])
+  let count = 0
+  for (const found of firings.values()) {
+    const firing = isForced && isOpen(found) ? await stopFiring(instances.monitor, found) : found
+    if (isOpen(firing)) return { count: 0, openId: firing.key }
+    const { entries } = await instances.monitor.scheduler.durables.readHistory(firing)
+    count++
+    for (const { begin } of History.read(entries).operations.values()) {
+      if (!hasChild(begin) || (begin.kind === 'child' && !isRecursive)) continue
+      const child = await findRun(instances, begin.target!.job, begin.target!.id)
+      if (child === undefined || !isChildOf(child, firing) || firings.has(child.id)) continue
+      firings.set(child.id, child)
+      if (begin.kind === 'step') count--
+    }
+  }
+  const refuse = (message: string): Error => workflowError('SETTEE_WORKFLOW_CONFLICT', message)
+  for (const { job, key } of [...firings.values()].toReversed())
+    await eraseInstance(instances, splitName(job).name, key, refuse)
+  return { count }
+}

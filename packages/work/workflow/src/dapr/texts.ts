@@ -1,0 +1,63 @@
+/**
+ * The stored form of the values of Dapr workflows. For Dapr, a value is any text, and usually JSON.
+ * It is stored unchanged after a line of its own, and parsed only for operators and TypeScript.
+ *
+ *     j                               a result, the input of an activity, or a custom status
+ *     e{"event":"paid"}               a signal
+ *     +{"name":"order","nonce":"…"}   the payload of a firing
+ *
+ * Without a value, the text ends with that line. @format
+ */
+import { reusingPrefix } from '@settee/scheduler/internal/long-history'
+
+export const daprPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
+
+export interface DaprText<Head> {
+  readonly head: Head
+  readonly value: string | undefined
+}
+
+/** No output of `encodeValue` starts like these texts. */
+export function isDaprText(text: string): boolean {
+  const [first] = text
+  return first === daprPrefixes.value || first === daprPrefixes.signal || first === reusingPrefix
+}
+
+export function writeDaprText(
+  kind: keyof typeof daprPrefixes,
+  head: object | undefined,
+  value: string | undefined,
+): string {
+  const line = daprPrefixes[kind] + (head === undefined ? '' : JSON.stringify(head))
+  return value === undefined ? line : `${line}\n${value}`
+}
+
+export function readDaprText<Head extends object>(text: string): DaprText<Partial<Head>> {
+  const lineEnd = text.indexOf('\n')
+  const line = text.slice(1, lineEnd < 0 ? undefined : lineEnd)
+  const head = (line === '' ? {} : JSON.parse(line)) as Partial<Head>
+  return { head, value: lineEnd < 0 ? undefined : text.slice(lineEnd + 1) }
+}
+
+/** Returns what `decodeValue` returns for the same kind of text of any other workflow. */
+export function decodeDaprValue(text: string): unknown {
+  const { head, value } = readDaprText<{ readonly name: string }>(text)
+  const parsed = value === undefined || value === '' ? undefined : parseExactly(value)
+  if (text.startsWith(daprPrefixes.value)) return parsed
+  if (text.startsWith(daprPrefixes.signal)) return { ...head, value: parsed }
+  return [{ name: head.name, ...(parsed !== undefined && { input: parsed }) }]
+}
+
+/** Returns the text itself if it is not JSON. */
+function parseExactly(json: string): unknown {
+  try {
+    return /\d{16}/.test(json) ? JSON.parse(json, keepDigits) : JSON.parse(json)
+  } catch {
+    return json
+  }
+}
+
+function keepDigits(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
+  const isRounded = typeof value === 'number' && !Number.isSafeInteger(value)
+  return isRounded && /^-?\d+$/.test(context!.source!) ? BigInt(context!.source!) : value
+}
