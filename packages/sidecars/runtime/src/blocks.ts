@@ -11,12 +11,14 @@ import { createSagasBlock } from './sagas/block.ts'
 import { createStateBlock } from './state/block.ts'
 import { createTransactionsBlock } from './transactions/block.ts'
 import { createSecretsBlock } from './secrets/block.ts'
+import { createWorkflowsBlock } from './workflows/block.ts'
 
 export interface Blocks extends SharedBlocks {
   readonly lifecycle: BuildingBlock
   readonly jobs: BuildingBlock
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
+  readonly workflows: BuildingBlock
   readonly configuration: BuildingBlock
   readonly functions: BuildingBlock
 }
@@ -30,6 +32,7 @@ export function createBlocks(runtime: BlockHost): Blocks {
     jobs: createJobsBlock(runtime),
     transactions: createTransactionsBlock(runtime),
     sagas: createSagasBlock(runtime),
+    workflows: createWorkflowsBlock(runtime),
     configuration: createConfigurationBlock(runtime),
     secrets: createSecretsBlock(runtime),
     functions: createFunctionsBlock(runtime),

@@ -4,7 +4,6 @@ import { runtimeError } from '../errors.ts'
 
 const omissions: readonly (readonly [RegExp, string])[] = [
   [/actor/i, 'actors; keep the state in a state store, and protect it with a lock or an ETag'],
-  [/workflow|TaskHub/i, 'workflows; define a saga whose steps are routes of the application'],
   [/crypt|subtle/i, 'cryptography; use a library in the application'],
   [/binding/i, 'bindings; use a job for a schedule, and call other systems from the application'],
   [/convers/i, 'conversations; call the model from the application'],

@@ -21,6 +21,7 @@ import { state } from '@settee/state/internal/module'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { onCleanUp } from '@settee/test-support/owner'
 import { tx } from '@settee/tx/internal/module'
+import { workflow } from '@settee/workflow/internal/module'
 import { defaultComponents } from '../../src/config/components.ts'
 import { defaultLimits, type Component, type RuntimeConfig } from '../../src/config/model.ts'
 import { Runtime } from '../../src/runtime.ts'
@@ -33,6 +34,7 @@ const services: readonly Module[] = [
   tx,
   scheduler,
   saga,
+  workflow,
   state,
   mq,
   http({ port: 0, acceptsApplications: true }),
