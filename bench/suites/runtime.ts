@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- runtime [grpc] [function] [memory]`: the CPU time and memory of a runtime,
+ * `npm run bench -- runtime [grpc] [function] [memory] [workflow]`: the CPU time and memory of a runtime,
  * compared with an empty call to `@grpc/grpc-js` and a round trip to a worker. It needs Linux.
  */
 import { casesOf, createReport, versionOf, type BenchOptions, type Row } from '@settee/bench'
@@ -8,11 +8,13 @@ import { measureFunction } from './runtime/function.ts'
 import { measureGrpc } from './runtime/grpc.ts'
 import { measureMemory } from './runtime/memory.ts'
 import type { Setup } from './runtime/processes.ts'
+import { measureWorkflow } from './runtime/workflow.ts'
 
 const cases: Readonly<Record<string, (setup: Setup) => Promise<void>>> = {
   grpc: measureGrpc,
   function: measureFunction,
   memory: measureMemory,
+  workflow: measureWorkflow,
 }
 
 export async function run(options: BenchOptions): Promise<Row[]> {

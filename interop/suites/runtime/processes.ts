@@ -12,7 +12,7 @@ import type { Delivery, Request } from './operations.ts'
 import type { Sdk } from './sdks.ts'
 
 const here = import.meta.dirname
-const settee = [
+export const settee = [
   '--conditions=@settee/source',
   join(here, '../../../packages/product/settee/bin/settee.js'),
 ]
@@ -26,7 +26,7 @@ export interface Peer extends Sdk {
   configure(key: string, value: string): Promise<void>
 }
 
-function createFolder(stack: AsyncDisposableStack): string {
+export function createFolder(stack: AsyncDisposableStack): string {
   return stack.use(mkdtempDisposableSync(join(tmpdir(), 'settee-runtime-'))).path
 }
 

@@ -23,10 +23,10 @@ export interface Sdk {
 }
 
 const here = import.meta.dirname
-const target = join(here, '../../target/runtime')
-const versions = { node: '3.18.0', python: '1.19.0', java: '1.16.0', layotto: '1.18.0' }
-const node = [process.execPath, '--conditions=@settee/source']
-const java = ['java', '-Xmx256m', ...quickStart]
+export const target = join(here, '../../target/runtime')
+export const versions = { node: '3.18.0', python: '1.19.0', java: '1.16.0', layotto: '1.18.0' }
+export const node = [process.execPath, '--conditions=@settee/source']
+export const java = ['java', '-Xmx256m', ...quickStart]
 
 function buildJavaPeer(): JavaBuild {
   return buildJava(join(here, '../../java/dapr-sdk'), versions.java)
