@@ -3,10 +3,12 @@ import json
 import os
 import sys
 import threading
+from pathlib import Path
 
 sys.path.insert(0, sys.argv[1])
 
 from dapr.clients import DaprClient
+from dapr.clients.grpc._crypto import DecryptOptions, EncryptOptions
 from dapr.clients.grpc._request import TransactionalStateOperation, TransactionOperationType
 from dapr.ext.grpc import App, Job, SubscriptionMessage
 from google.protobuf.any_pb2 import Any
@@ -35,6 +37,11 @@ for name in ("echo", "try", "confirm", "cancel"):
 @app.subscribe("pubsub", f"to-{app_id}")
 def on_event(event: SubscriptionMessage):
     record("event", json.loads(event.raw_data()))
+
+
+@app.binding("tick")
+def on_tick(request):
+    record("tick", "")
 
 
 @app.job_event("due")
@@ -89,6 +96,13 @@ def run(op, store=None, key=None, etag=None, owner=None, data=None, xid=None, **
         return {"id": metadata.application_id, "components": [item.name for item in metadata.registered_components]}
     elif op == "invokeBinding":
         client.invoke_binding("mail", "create", text)
+    elif op == "query":
+        return client.invoke_binding("db", "query", "", {"sql": rest["sql"], "params": rest["params"]}).text()
+    elif op == "encrypt":
+        options = EncryptOptions("vault", key, rest["algorithm"], rest["cipher"])
+        Path(rest["to"]).write_bytes(client.encrypt(Path(rest["from"]).read_bytes(), options).read())
+    elif op == "decrypt":
+        Path(rest["to"]).write_bytes(client.decrypt(Path(rest["from"]).read_bytes(), DecryptOptions("vault")).read())
     else:
         raise ValueError(f"unknown operation {op}")
 

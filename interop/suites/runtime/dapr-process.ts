@@ -2,7 +2,10 @@
  * Runs JSON-line requests with the npm package `@dapr/dapr`. The arguments are the folder in which
  * it is installed, and `HTTP` or `GRPC`.
  */
+import { createReadStream, createWriteStream } from 'node:fs'
 import { createRequire } from 'node:module'
+import type { Duplex } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import type { Json } from '@settee/interop/java'
 import { answerLines } from '@settee/interop/lines'
 import { xidHeader, type Delivery, type Item, type Request } from './operations.ts'
@@ -18,6 +21,7 @@ type Outcome = { readonly error?: unknown }
 interface Server extends Api<'start'> {
   readonly pubsub: Api<'subscribe'>
   readonly invoker: Api<'listen'>
+  readonly binding: Api<'receive'>
   readonly client: {
     readonly state: Api<'save' | 'delete', Outcome> &
       Api<'get' | 'transaction'> &
@@ -29,6 +33,7 @@ interface Server extends Api<'start'> {
     readonly secret: Api<'get'>
     readonly metadata: Api<'get', { id: string; components: { name: string }[] }>
     readonly binding: Api<'send'>
+    readonly crypto: Api<'encrypt' | 'decrypt', Duplex>
   }
 }
 
@@ -53,6 +58,7 @@ for (const kind of ['echo', 'try', 'confirm', 'cancel']) {
 await server.pubsub.subscribe('pubsub', `to-${appId}`, (data: Json) => {
   received.push({ kind: 'event', data })
 })
+await server.binding.receive('tick', () => void received.push({ kind: 'tick', data: '' }))
 await server.start()
 
 function throwIfFailed({ error }: Outcome): void {
@@ -98,5 +104,20 @@ await answerLines<Request>({
     const { id, components } = await client.metadata.get()
     return { id, components: components.map(({ name }) => name) }
   },
-  invokeBinding: ({ data }) => client.binding.send('mail', 'create', data),
+  invokeBinding: async ({ data }) => void (await client.binding.send('mail', 'create', data)),
+  async query({ sql, params }) {
+    const result = await client.binding.send('db', 'query', '', { sql, params })
+    return protocol === 'GRPC'
+      ? Buffer.from((result as { data: Uint8Array }).data).toString()
+      : JSON.stringify(result)
+  },
+  async encrypt({ from, to, key, algorithm, cipher }) {
+    const options = { keyName: key, keyWrapAlgorithm: algorithm, dataEncryptionCipher: cipher }
+    const stream = await client.crypto.encrypt({ componentName: 'vault', ...options })
+    await pipeline(createReadStream(from!), stream, createWriteStream(to!))
+  },
+  async decrypt({ from, to }) {
+    const stream = await client.crypto.decrypt({ componentName: 'vault' })
+    await pipeline(createReadStream(from!), stream, createWriteStream(to!))
+  },
 })

@@ -95,5 +95,10 @@ await answerLines<Request>({
     const onClose = console.error
     client.configuration.subscribe({ storeName: store, appId, keys: [key], onData, onClose })
   },
-  invokeBinding: () => client.binding.invoke({ name: 'mail', operation: 'create', data: 'text' }),
+  invokeBinding: async ({ data }) =>
+    void (await client.binding.invoke({
+      name: 'mail',
+      operation: 'create',
+      data: JSON.stringify(data),
+    })),
 })

@@ -16,6 +16,14 @@ export interface Request {
   readonly method?: string
   readonly xid?: string
   readonly dueTime?: string
+  readonly sql?: string
+  /** The parameters of `sql`, as JSON. */
+  readonly params?: string
+  /** `encrypt` and `decrypt` read the file `from`, and write the file `to`. */
+  readonly from?: string
+  readonly to?: string
+  readonly algorithm?: string
+  readonly cipher?: string
 }
 
 /** An item of `getBulk`, which omits missing keys. */

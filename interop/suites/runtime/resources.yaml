@@ -75,3 +75,14 @@ spec:
   confirm: /confirm
   cancel: /cancel
 scopes: [node-http, node-grpc, python, java]
+---
+apiVersion: dapr.io/v1alpha1
+kind: Component
+metadata:
+  name: mail
+spec:
+  type: bindings.http
+  version: v1
+  metadata:
+    - name: url
+      envRef: INTEROP_MAIL_URL

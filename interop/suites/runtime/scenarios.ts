@@ -249,11 +249,12 @@ export const scenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'learns that bindings are not implemented',
+    name: 'invokes an HTTP binding',
     async run(peer) {
-      const sent = peer.run('invokeBinding', { data: createData() })
-      await assert.rejects(sent, /unimplemented|501/i)
-      await assert.rejects(sent, /Settee does not implement bindings/)
+      const data = createData()
+      await peer.run('invokeBinding', { data })
+      const bodies = peer.mails.map((body) => JSON.parse(body) as unknown)
+      assert.deepEqual(bodies, [data])
     },
   },
 ]

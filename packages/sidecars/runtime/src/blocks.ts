@@ -1,6 +1,8 @@
 /** The list of building blocks. They start in this order. */
+import { createBindingsBlock } from './bindings/block.ts'
 import type { BuildingBlock } from './block.ts'
 import { createConfigurationBlock } from './configuration/block.ts'
+import { createCryptoBlock } from './crypto/block.ts'
 import { createFunctionsBlock } from './functions/block.ts'
 import { createInvocationBlock } from './invocation/block.ts'
 import { createJobsBlock } from './jobs/block.ts'
@@ -21,6 +23,8 @@ export interface Blocks extends SharedBlocks {
   readonly workflows: BuildingBlock
   readonly configuration: BuildingBlock
   readonly functions: BuildingBlock
+  readonly bindings: BuildingBlock
+  readonly crypto: BuildingBlock
 }
 
 export function createBlocks(runtime: BlockHost): Blocks {
@@ -36,5 +40,7 @@ export function createBlocks(runtime: BlockHost): Blocks {
     configuration: createConfigurationBlock(runtime),
     secrets: createSecretsBlock(runtime),
     functions: createFunctionsBlock(runtime),
+    bindings: createBindingsBlock(runtime),
+    crypto: createCryptoBlock(runtime),
   }
 }

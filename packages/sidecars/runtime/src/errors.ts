@@ -66,6 +66,16 @@ export const runtimeErrors = {
     retryable: false,
     summary: 'The called application responded with a status other than 2xx; see `details.status`.',
   },
+  SETTEE_RUNTIME_BINDING_FAILED: {
+    retryable: false,
+    status: 500,
+    summary: 'An output binding has failed or cannot be used. The message says if it may have run.',
+  },
+  SETTEE_RUNTIME_CRYPTO_FAILED: {
+    retryable: false,
+    status: 500,
+    summary: 'The key is missing or unsuitable, or the encrypted input is damaged.',
+  },
   SETTEE_RUNTIME_UNCONFIRMED: {
     retryable: false,
     status: 500,

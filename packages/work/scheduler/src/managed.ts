@@ -2,4 +2,6 @@
 export { configOf, createLink } from './client/link.ts'
 export { NotAttemptedError } from './client/run.ts'
 export { Worker } from './client/worker.ts'
+export { timingOf } from './core/options.ts'
 export type { PutRequest } from './protocol/managed.ts'
+export { checkTiming } from './time/timetable.ts'

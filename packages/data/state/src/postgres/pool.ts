@@ -17,13 +17,21 @@ export class PostgresPool {
   readonly server: string
   readonly #url: URL
   readonly #timeoutMs: number
+  readonly #clientOptions: pg.ClientConfig
   readonly #beginSql: string
   readonly #pool: ConnectionPool<pg.Client>
   readonly #failedClients = new WeakSet<pg.Client>()
   #driver: Promise<typeof pg> | undefined
   #closing: Promise<void> | undefined
 
-  constructor(url: URL, timeoutMs: number, maxConnections: number) {
+  /** @param clientOptions replace the options that suit a state store. */
+  constructor(
+    url: URL,
+    timeoutMs: number,
+    maxConnections: number,
+    clientOptions: pg.ClientConfig = {},
+  ) {
+    this.#clientOptions = clientOptions
     this.#url = url
     this.#timeoutMs = Math.ceil(timeoutMs)
     this.server = `PostgreSQL at ${hostOf(url)}:${url.searchParams.get('port') ?? (url.port || 5432)}`
@@ -52,7 +60,7 @@ export class PostgresPool {
     let lease: Lease<pg.Client> | undefined
     try {
       if (this.#closing !== undefined) throw new Error('the store has been closed')
-      const acquired = (lease = await this.#acquire())
+      const acquired = (lease = await this.acquire())
       // Only the first statement can be repeated, and that of a write is its BEGIN.
       const result = await work(
         async (text, values = []) =>
@@ -95,7 +103,7 @@ export class PostgresPool {
   }
 
   /** One timeout covers both the wait for a free slot and the connect that may follow it. */
-  #acquire(): Promise<Lease<pg.Client>> {
+  acquire(): Promise<Lease<pg.Client>> {
     return new Promise((resolve, reject) => {
       const timer = systemClock.after(this.#timeoutMs, () => {
         reject(createWaitError())
@@ -116,6 +124,7 @@ export class PostgresPool {
       query_timeout: this.#timeoutMs,
       application_name: 'settee state',
       keepAlive: true,
+      ...this.#clientOptions,
     })
     client.on('error', () => this.#failedClients.add(client))
     await client.connect().catch((error: unknown) => {

@@ -4,8 +4,7 @@ import { runtimeError } from '../errors.ts'
 
 const omissions: readonly (readonly [RegExp, string])[] = [
   [/actor/i, 'actors; keep the state in a state store, and protect it with a lock or an ETag'],
-  [/crypt|subtle/i, 'cryptography; use a library in the application'],
-  [/binding/i, 'bindings; use a job for a schedule, and call other systems from the application'],
+  [/subtle/i, 'subtlecrypto; use the API to encrypt and decrypt, or a library'],
   [/convers/i, 'conversations; call the model from the application'],
   [/query/i, 'queries of state; read by key, or use a database'],
   [/File|ObjectStorage/, 'files and object storage; use the SDK of the storage service'],

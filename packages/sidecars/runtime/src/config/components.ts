@@ -14,6 +14,8 @@ export const supportedTypes: Readonly<Record<ComponentKind, readonly string[]>> 
   configuration: ['settee', 'in-memory', 'redis'],
   secretstores: ['local.file', 'local.env'],
   function: ['wasm'],
+  bindings: ['cron', 'http', 'postgresql', 'postgres'],
+  crypto: ['dapr.localstorage', 'dapr.jwks'],
 }
 
 /** The names are those of Dapr's quickstarts. */

@@ -10,6 +10,8 @@ export type ComponentKind =
   | 'configuration'
   | 'secretstores'
   | 'function'
+  | 'bindings'
+  | 'crypto'
 
 export const unusableKind = 'unusable' as ComponentKind
 

@@ -76,7 +76,8 @@ function readMoment(name: string, text: string | undefined): PutRequest['start']
   return { at: 0, delayMs: Math.max(readDurationMs(name, text), 1) }
 }
 
-function readSchedule(schedule: string): JobOptions {
+/** @throws SETTEE_RUNTIME_BAD_REQUEST. */
+export function readSchedule(schedule: string): JobOptions {
   const [, timeZone = 'UTC', text = ''] = /^(?:(?:CRON_)?TZ=(\S+)\s+)?(.*)$/s.exec(schedule)!
   if (text.startsWith('@every '))
     return { fixedRateMs: readDurationMs('@every', text.slice(7).trim()) }

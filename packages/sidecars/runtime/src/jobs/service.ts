@@ -83,7 +83,7 @@ export class Jobs {
     for (let after = 0; ;) {
       const { payloads, next } = await this.#link.listJobs(this.#runtime.appId, after)
       for (const payload of payloads) jobs.push(JSON.parse(payload) as JobDefinition)
-      if (next === 0) return jobs
+      if (next === 0) return jobs.filter((job) => !('cronBinding' in job))
       after = next
     }
   }

@@ -25,7 +25,7 @@ test('health, metadata, limits and the API token', async (t) => {
   })
 
   await t.test('what Settee leaves out responds with UNIMPLEMENTED and a reason', async () => {
-    for (const path of ['/v1.0/actors/a/1/state', '/v1.0-alpha1/crypto/c/encrypt']) {
+    for (const path of ['/v1.0/actors/a/1/state', '/v1.0-alpha1/subtlecrypto/c/sign']) {
       const response = await request('POST', path)
       assert.equal(response.status, 501)
       assert.match((await response.json()).message, /^Settee does not implement \w+; /)

@@ -1,0 +1,69 @@
+/** The output bindings of an application, by name. */
+import { messageOf } from '@settee/kit/internal'
+import type { BlockHost } from '../block-host.ts'
+import { describeComponent } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
+import { Metadata } from '../state/components.ts'
+import { hasDirection, warnOfUnknownMetadata } from './component.ts'
+import { HttpBinding, httpMetadataNames } from './http-binding.ts'
+import { bindingFailure } from './output.ts'
+import type { BindingRequest, BindingResponse, OutputBinding } from './output.ts'
+import { PostgresBinding, postgresMetadataNames } from './postgres-binding.ts'
+
+export class Outputs {
+  readonly #runtime: BlockHost
+  readonly #bindings = new Map<string, OutputBinding>()
+  /** Why a binding cannot be invoked. That does not stop the start, because it may be unused. */
+  readonly #problems = new Map<string, string>()
+
+  constructor(runtime: BlockHost, components: readonly Component[]) {
+    this.#runtime = runtime
+    for (const component of components) {
+      if (component.type === 'cron' || !hasDirection(component, 'output')) {
+        this.#problems.set(component.name, 'it is only an input binding')
+        continue
+      }
+      try {
+        this.#bindings.set(component.name, this.#create(component))
+      } catch (error) {
+        this.#problems.set(component.name, messageOf(error))
+        runtime.ctx.log.warn(`${describeComponent(component)} is ignored: ${messageOf(error)}`)
+      }
+    }
+  }
+
+  /** @throws SETTEE_RUNTIME_BINDING_FAILED, SETTEE_RUNTIME_BAD_REQUEST. */
+  async invoke(
+    name: string,
+    request: BindingRequest,
+    signal: AbortSignal,
+  ): Promise<BindingResponse | undefined> {
+    const binding = this.#bindings.get(name)
+    if (binding === undefined) {
+      const reason = this.#problems.get(name) ?? 'it is not found; declare it in --resources-path'
+      throw bindingFailure(name.slice(0, 200), reason)
+    }
+    if (!binding.operations.includes(request.operation)) {
+      throw bindingFailure(
+        name,
+        `it has no operation ${JSON.stringify(request.operation.slice(0, 100))}; use one of ${binding.operations.join(', ')}`,
+      )
+    }
+    return binding.invoke(request, signal)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#bindings.values().map((binding) => binding.close()))
+  }
+
+  #create(component: Component): OutputBinding {
+    const { ctx, config } = this.#runtime
+    const metadata = new Metadata(component)
+    if (component.type === 'http') {
+      warnOfUnknownMetadata(ctx.log, component, httpMetadataNames)
+      return new HttpBinding(metadata, ctx.clock)
+    }
+    warnOfUnknownMetadata(ctx.log, component, postgresMetadataNames)
+    return new PostgresBinding(metadata, ctx.clock, config.limits.maxBodyBytes)
+  }
+}
