@@ -7,9 +7,9 @@ import type { BlockHost } from '../block-host.ts'
 import { describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { hasDirection, warnOfUnknownMetadata } from './component.ts'
-import { eventTimeoutMs, readCronJob, toJobName, type CronJob } from './cron-job.ts'
+import { readCronJob, toJobName, type CronJob } from './cron-job.ts'
 import { CronRegistration } from './cron-registration.ts'
-import { deliverEvent, isSubscribed, type FollowUp } from './input.ts'
+import { deliverEvent, isSubscribed, type FollowUp, type Input } from './input.ts'
 import type { Outputs } from './outputs.ts'
 
 const retryPauseMs = 1000
@@ -95,11 +95,12 @@ export class CronBindings {
     const worker = (this.#worker ??= new Worker(ctx, link, configOf(ctx).concurrency))
     const name = toJobName(appId, component.name)
     const offer = { name, concurrency: maxConcurrentEvents, options: '', payload: '' }
-    worker.add<CronJob>(offer, { name }, (run) => this.#fire(app, component, run))
+    const policy = this.#runtime.resiliency.forComponent(component.name, 'Binding', 'Inbound')
+    worker.add<CronJob>(offer, { name }, (run) => this.#fire({ app, component, policy }, run))
     if (isFirst) await worker.start()
   }
 
-  async #fire(app: AppChannel, component: Component, run: Run<CronJob>): Promise<void> {
+  async #fire(input: Input, run: Run<CronJob>): Promise<void> {
     const { idempotencyKey, scheduledAt, payload, signal } = run
     const metadata = {
       timeZone: payload.cronBinding.timeZone ?? 'Local',
@@ -109,10 +110,10 @@ export class CronBindings {
     }
     let followUp: FollowUp | undefined
     try {
-      followUp = await deliverEvent(app, component, metadata, eventTimeoutMs)
+      followUp = await deliverEvent(input, metadata)
     } catch (error) {
       const releaseCount = this.#releaseCounts.get(idempotencyKey) ?? 0
-      if (!app.isUnreachable(error) || releaseCount >= maxReleases) throw error
+      if (!input.app.isUnreachable(error) || releaseCount >= maxReleases) throw error
       remember(this.#releaseCounts, maxReleasedEvents, idempotencyKey, releaseCount + 1)
       await sleep(downPauseMs, this.#runtime.ctx.clock)
       throw new NotAttemptedError(messageOf(error))

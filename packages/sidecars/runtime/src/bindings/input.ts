@@ -6,10 +6,18 @@ import type { Component } from '../config/model.ts'
 import { encodeTarget } from '../invocation/paths.ts'
 import { daprCallbackService } from '../protocol/fields.ts'
 import { asJsonText, splitJsonArray } from '../protocol/json.ts'
+import type { Policy } from '../resiliency/policy.ts'
 import type { Write } from '../state/interface.ts'
+import { eventTimeoutMs } from './cron-job.ts'
 import { readFields } from './json-fields.ts'
 import { bindingRequest, eventResponse, inputList } from './messages.ts'
 import type { BindingMetadata } from './output.ts'
+
+export interface Input {
+  readonly app: AppChannel
+  readonly component: Component
+  readonly policy: Policy
+}
 
 /** What the application's response asks the runtime to do. */
 export interface FollowUp {
@@ -25,6 +33,10 @@ const probeTimeoutMs = 10_000
 /** A server in front of the application sends these while the application starts. */
 const startingStatuses = [502, 503, 504]
 
+function isSuccess(status: number): boolean {
+  return status >= 200 && status <= 299
+}
+
 function pathOf({ name, metadata }: Component): string {
   return encodeTarget(`/${(metadata.get('route') || name).replace(/^\/+/, '')}`)
 }
@@ -38,7 +50,7 @@ export async function isSubscribed(app: AppChannel, component: Component): Promi
     const { status } = await app.request({ method: 'OPTIONS', path, timeoutMs })
     if (startingStatuses.includes(status))
       throw new Error(`the application has responded to OPTIONS ${path} with the status ${status}`)
-    return (status >= 200 && status <= 299) || status === 405
+    return isSuccess(status) || status === 405
   }
   try {
     const path = `${daprCallbackService}/ListInputBindings`
@@ -52,20 +64,23 @@ export async function isSubscribed(app: AppChannel, component: Component): Promi
 
 /** Sends an event without data. Rejects unless the application has handled it. */
 export async function deliverEvent(
-  app: AppChannel,
-  component: Component,
+  { app, component, policy }: Input,
   metadata: BindingMetadata,
-  timeoutMs: number,
 ): Promise<FollowUp | undefined> {
   if (app.address.protocol === 'grpc') {
     const event = bindingRequest.encode({ name: component.name, metadata })
     const path = `${daprCallbackService}/OnBindingEvent`
-    return readGrpcResponse(await app.call(path, event, { timeoutMs }))
+    return readGrpcResponse(
+      await policy.run(({ timeoutMs = eventTimeoutMs }) => app.call(path, event, { timeoutMs })),
+    )
   }
   const path = pathOf(component)
   const headers = { ...metadata, 'content-type': 'application/json' }
-  const { status, body } = await app.request({ method: 'POST', path, headers, timeoutMs })
-  if (status >= 200 && status <= 299) return readHttpResponse(body)
+  const { status, body } = await policy.run(
+    ({ timeoutMs = eventTimeoutMs }) => app.request({ method: 'POST', path, headers, timeoutMs }),
+    { failedStatusOf: (response) => (isSuccess(response.status) ? undefined : response.status) },
+  )
+  if (isSuccess(status)) return readHttpResponse(body)
   throw new Error(`the application has responded to POST ${path} with the status ${status}`)
 }
 

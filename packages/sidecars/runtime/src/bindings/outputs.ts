@@ -3,6 +3,7 @@ import { messageOf } from '@settee/kit/internal'
 import type { BlockHost } from '../block-host.ts'
 import { describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
+import type { Policy } from '../resiliency/policy.ts'
 import { Metadata } from '../state/components.ts'
 import { hasDirection, warnOfUnknownMetadata } from './component.ts'
 import { HttpBinding, httpMetadataNames } from './http-binding.ts'
@@ -12,7 +13,7 @@ import { PostgresBinding, postgresMetadataNames } from './postgres-binding.ts'
 
 export class Outputs {
   readonly #runtime: BlockHost
-  readonly #bindings = new Map<string, OutputBinding>()
+  readonly #bindings = new Map<string, { binding: OutputBinding; policy: Policy }>()
   /** Why a binding cannot be invoked. That does not stop the start, because it may be unused. */
   readonly #problems = new Map<string, string>()
 
@@ -24,7 +25,8 @@ export class Outputs {
         continue
       }
       try {
-        this.#bindings.set(component.name, this.#create(component))
+        const policy = runtime.resiliency.forComponent(component.name, 'Binding', 'Outbound')
+        this.#bindings.set(component.name, { binding: this.#create(component), policy })
       } catch (error) {
         this.#problems.set(component.name, messageOf(error))
         runtime.ctx.log.warn(`${describeComponent(component)} is ignored: ${messageOf(error)}`)
@@ -38,22 +40,25 @@ export class Outputs {
     request: BindingRequest,
     signal: AbortSignal,
   ): Promise<BindingResponse | undefined> {
-    const binding = this.#bindings.get(name)
-    if (binding === undefined) {
+    const output = this.#bindings.get(name)
+    if (output === undefined) {
       const reason = this.#problems.get(name) ?? 'it is not found; declare it in --resources-path'
       throw bindingFailure(name.slice(0, 200), reason)
     }
+    const { binding, policy } = output
     if (!binding.operations.includes(request.operation)) {
       throw bindingFailure(
         name,
         `it has no operation ${JSON.stringify(request.operation.slice(0, 100))}; use one of ${binding.operations.join(', ')}`,
       )
     }
-    return binding.invoke(request, signal)
+    return policy.run((attempt) =>
+      binding.invoke(request, attempt.signal ? AbortSignal.any([signal, attempt.signal]) : signal),
+    )
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#bindings.values().map((binding) => binding.close()))
+    await Promise.all(this.#bindings.values().map(({ binding }) => binding.close()))
   }
 
   #create(component: Component): OutputBinding {
