@@ -66,7 +66,7 @@ function writeComponents(folder: string, connectionString: string): string {
   const documents = [
     ['tick', 'bindings.cron', 'schedule', '* * * * * *'],
     ['db', 'bindings.postgresql', 'connectionString', connectionString],
-    ['vault', 'crypto.dapr.localstorage', 'path', folder],
+    ['keys', 'crypto.dapr.localstorage', 'path', folder],
   ].map(([name, type, key, value]) =>
     JSON.stringify({
       apiVersion: 'dapr.io/v1alpha1',

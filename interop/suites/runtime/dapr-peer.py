@@ -99,10 +99,10 @@ def run(op, store=None, key=None, etag=None, owner=None, data=None, xid=None, **
     elif op == "query":
         return client.invoke_binding("db", "query", "", {"sql": rest["sql"], "params": rest["params"]}).text()
     elif op == "encrypt":
-        options = EncryptOptions("vault", key, rest["algorithm"], rest["cipher"])
+        options = EncryptOptions("keys", key, rest["algorithm"], rest["cipher"])
         Path(rest["to"]).write_bytes(client.encrypt(Path(rest["from"]).read_bytes(), options).read())
     elif op == "decrypt":
-        Path(rest["to"]).write_bytes(client.decrypt(Path(rest["from"]).read_bytes(), DecryptOptions("vault")).read())
+        Path(rest["to"]).write_bytes(client.decrypt(Path(rest["from"]).read_bytes(), DecryptOptions("keys")).read())
     else:
         raise ValueError(f"unknown operation {op}")
 

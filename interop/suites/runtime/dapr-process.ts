@@ -113,11 +113,11 @@ await answerLines<Request>({
   },
   async encrypt({ from, to, key, algorithm, cipher }) {
     const options = { keyName: key, keyWrapAlgorithm: algorithm, dataEncryptionCipher: cipher }
-    const stream = await client.crypto.encrypt({ componentName: 'vault', ...options })
+    const stream = await client.crypto.encrypt({ componentName: 'keys', ...options })
     await pipeline(createReadStream(from!), stream, createWriteStream(to!))
   },
   async decrypt({ from, to }) {
-    const stream = await client.crypto.decrypt({ componentName: 'vault' })
+    const stream = await client.crypto.decrypt({ componentName: 'keys' })
     await pipeline(createReadStream(from!), stream, createWriteStream(to!))
   },
 })

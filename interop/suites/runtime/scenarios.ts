@@ -215,7 +215,7 @@ export const scenarios: readonly Scenario[] = [
     async run(peer) {
       const { id, components } = await peer.run<{ id: string; components: string[] }>('getMetadata')
       assert.equal(id, peer.appId)
-      const names = 'configstore lockstore pubsub sequencer shared statestore vault'
+      const names = 'configstore lockstore mail pubsub sequencer shared statestore vault'
       assert.equal(components.toSorted().join(' '), names)
     },
   },

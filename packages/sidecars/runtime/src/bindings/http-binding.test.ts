@@ -26,6 +26,7 @@ test('the HTTP binding', async (t) => {
     components: [
       component('bank', 'bindings.http', { url, maxResponseBodySize: '1Ki', ...token }),
       component('hasty', 'bindings.http', { url, responseTimeout: '20ms' }),
+      { ...component('bus', 'unusable.bindings.kafka'), problem: 'bindings.kafka is not supported' },
       component('broken', 'bindings.http', { url: 'ftp://127.0.0.1' }),
       component('inbound', 'bindings.http', { url, direction: 'input' }),
     ],
@@ -104,6 +105,7 @@ test('the HTTP binding', async (t) => {
       [invoke('list'), /no operation .*list/],
       [invoke('get', {}, 'broken'), /url of component .*broken/],
       [invoke('get', {}, 'inbound'), /only an input binding/],
+      [invoke('create', {}, 'bus'), /bindings.kafka is not supported/],
       [invoke('get', {}, 'unknown'), /not found/],
       [invoke('post', {}, 'bank', { 'tx-xid': '127.0.0.1:8091:1' }), /a rollback cannot undo/],
     ] as const)

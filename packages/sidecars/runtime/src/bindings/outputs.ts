@@ -1,7 +1,7 @@
 /** The output bindings of an application, by name. */
 import { messageOf } from '@settee/kit/internal'
 import type { BlockHost } from '../block-host.ts'
-import { describeComponent } from '../config/components.ts'
+import { describeComponent, describeUnusable } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import type { Policy } from '../resiliency/policy.ts'
 import { Metadata } from '../state/components.ts'
@@ -19,6 +19,8 @@ export class Outputs {
 
   constructor(runtime: BlockHost, components: readonly Component[]) {
     this.#runtime = runtime
+    for (const { name, type, problem } of runtime.config.components)
+      if (problem !== undefined && type.startsWith('bindings.')) this.#problems.set(name, problem)
     for (const component of components) {
       if (component.type === 'cron' || !hasDirection(component, 'output')) {
         this.#problems.set(component.name, 'it is only an input binding')
@@ -29,7 +31,7 @@ export class Outputs {
         this.#bindings.set(component.name, { binding: this.#create(component), policy })
       } catch (error) {
         this.#problems.set(component.name, messageOf(error))
-        runtime.ctx.log.warn(`${describeComponent(component)} is ignored: ${messageOf(error)}`)
+        runtime.ctx.log.warn(describeUnusable(`${describeComponent(component)}: ${messageOf(error)}`))
       }
     }
   }
