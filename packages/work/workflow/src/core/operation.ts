@@ -73,3 +73,8 @@ export function roundAfter(discarded: Operation | undefined): number {
   const hasFailed = end !== undefined && end.status !== 'succeeded' && end.hasEffect !== true
   return (begin.kind === 'step' ? discarded.isUndone : hasFailed) ? round + 1 : round
 }
+
+/** Precedes the `effectKey` in the tag of a reply, which may reach a later generation. */
+export function tagPrefixOf({ generation }: { readonly generation: number }): string {
+  return `${generation}/`
+}

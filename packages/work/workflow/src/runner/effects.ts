@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
-import { roundAfter, type Operation } from '../core/operation.ts'
+import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
 import { encodeValue } from '../values.ts'
 import type { Identity, Request } from './request.ts'
 
@@ -34,10 +34,6 @@ function deriveId({ name, id, generation }: Identity, ordinal: string, round: nu
   const suffix = `${ordinal}${generation === 0 ? '' : `g${generation}`}${round === 0 ? '' : `r${round}`}`
   const readable = `${name}:${id}:${suffix}`
   return readable.length <= maxIdLength ? readable : `${name}:${hash('sha256', id)}:${suffix}`
-}
-
-export function tagPrefixOf({ generation }: Identity): string {
-  return `${generation}/`
 }
 
 export function effectOfBegin(

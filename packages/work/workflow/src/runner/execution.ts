@@ -14,8 +14,9 @@ import {
 import type { EntryOf } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { badOption, workflowError } from '../errors.ts'
-import { drainMicrotasks, handleRejections } from './drain.ts'
+import { drainMicrotasks } from './drain.ts'
 import { FlowPromise } from './flow-promise.ts'
+import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
 import { cancelledError } from './settlement.ts'
 
@@ -66,17 +67,29 @@ export class Execution {
   readonly #limits: Limits
   readonly #counts = new Map<string, number>()
   readonly #issuedErrors = new WeakSet<object>()
+  readonly #rejections: RejectionTracker
   #operationCount = 0
   #isInTurn = false
-  #stopHandling: (() => void) | undefined
   #limitError: Error | undefined
   #mayUseReserve = false
   #refusalRounds = 0
   #isRefusing = false
   #refusingTurns = 0
 
-  constructor(limits: Limits) {
+  /** @param onLateError gets the rejections that nothing awaits and that occur between turns. */
+  constructor(limits: Limits, onLateError: (error: unknown) => void) {
     this.#limits = limits
+    this.#rejections = new RejectionTracker(() => {
+      if (this.#isInTurn) return
+      const isFailure = (error: unknown) => this.#isFailure(error)
+      for (const error of this.#rejections.takeUnawaited(isFailure))
+        if (!isFailure(error)) onLateError(error)
+    })
+  }
+
+  static #findTracker(this: void): RejectionTracker | undefined {
+    const execution = (currentContext() as ScopedContext)[scopeKey]?.execution
+    return execution !== undefined && execution.#isInTurn ? execution.#rejections : undefined
   }
 
   get isHalfFull(): boolean {
@@ -90,14 +103,15 @@ export class Execution {
     this.requests = []
     this.newPatches = []
     this.#isInTurn = true
+    beginTracking(Execution.#findTracker)
     try {
       begin()
       await drainMicrotasks()
     } finally {
       this.#isInTurn = false
-      this.#stopHandling?.()
-      this.#stopHandling = undefined
+      endTracking()
     }
+    this.#judgeRejections()
     if (this.#refusalRounds > refusalRounds) this.#refusingTurns++
     if (this.ending === undefined && !this.#isWaiting()) this.#endAsBug(foreignAwaitMessage)
   }
@@ -143,7 +157,7 @@ export class Execution {
     if (refusal !== undefined) return this.refuse(refusal)
     const count = (this.#counts.get(draft.label) ?? 0) + 1
     const key = `${draft.label}#${count}`
-    const promise = new FlowPromise(() => this.#onSubscribe(key))
+    const promise = new FlowPromise(() => this.#onSubscribe(key), this.#rejections.noteRejection)
     const request = { key, draft, isCleanUp, promise }
     this.#counts.set(draft.label, count)
     this.#operationCount++
@@ -155,7 +169,7 @@ export class Execution {
 
   /** Rejects without an entry. The reason must be the same in every replay. */
   refuse(error: Error): Promise<never> {
-    const promise = new FlowPromise<never>(() => {})
+    const promise = new FlowPromise<never>(() => {}, this.#rejections.noteRejection)
     if (!this.#isRefusing) {
       this.#isRefusing = true
       this.#refusalRounds++
@@ -169,8 +183,6 @@ export class Execution {
 
   reject(promise: Pick<FlowPromise, 'fail'>, error: Error): void {
     this.#issuedErrors.add(error)
-    const isOwn = () => (currentContext() as ScopedContext)[scopeKey]?.execution === this
-    this.#stopHandling ??= handleRejections(isOwn)
     promise.fail(error)
   }
 
@@ -187,6 +199,28 @@ export class Execution {
       if (this.open.get(key)!.promise.isAwaited) yield key
       else this.awaited.delete(key)
     }
+  }
+
+  /**
+   * A branch that nothing awaits may fail with the error of an operation. An error that the code has
+   * declared must be awaited before the function succeeds. Any other is a bug at once.
+   */
+  #judgeRejections(): void {
+    const errors = this.#rejections.takeUnawaited((error) => !this.#isIssued(error))
+    const { how } = this.ending ?? {}
+    if (how === 'failed' || how === 'bug') return
+    for (const cause of errors) {
+      if (how === undefined ? this.#isFailure(cause) : this.#isIssued(cause)) continue
+      const message = 'a promise that the function does not await was rejected'
+      this.ending = { how: 'bug', error: new Error(message, { cause }) }
+      return
+    }
+  }
+
+  #isIssued(thrown: unknown): boolean {
+    return errorsWithin(thrown)
+      .keys()
+      .some((error) => this.#issuedErrors.has(error as object))
   }
 
   #isWaiting(): boolean {

@@ -7,6 +7,7 @@
  */
 type Handler<Value, Result> = ((value: Value) => Result | PromiseLike<Result>) | null | undefined
 type NativeHandler = (value: unknown) => unknown
+type OnRejected = (promise: FlowPromise, error: unknown) => void
 
 const calledHandlers = new WeakSet<NativeHandler>()
 const ignore = (): void => {}
@@ -15,6 +16,7 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
   readonly #resolve: (value: Value) => void
   readonly #reject: (error: unknown) => void
   readonly #onSubscribe: () => void
+  readonly #onRejected: OnRejected
   #awaitCount = 0
   #followsRead = false
   #hasSubscribers = false
@@ -31,11 +33,17 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
     })
   }
 
-  constructor(onSubscribe: () => void) {
+  /** @param onRejected is called when a promise that `then` has returned rejects. */
+  constructor(onSubscribe: () => void, onRejected: OnRejected) {
     let resolvers!: [(value: Value) => void, (error: unknown) => void]
     super((...both) => (resolvers = both))
     ;[this.#resolve, this.#reject] = resolvers
     this.#onSubscribe = onSubscribe
+    this.#onRejected = onRejected
+  }
+
+  get hasSubscribers(): boolean {
+    return this.#hasSubscribers
   }
 
   get isAwaited(): boolean {
@@ -53,7 +61,9 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
 
   /** The code may await the promise later, or never, so the rejection counts as handled. */
   fail(error: unknown): void {
+    const hasSubscribers = this.#hasSubscribers
     void super.then(undefined, ignore)
+    this.#hasSubscribers = hasSubscribers
     this.#reject(error)
   }
 
@@ -84,9 +94,12 @@ export class FlowPromise<Value = unknown> extends Promise<Value> {
   }
 
   #derive(onOk: Handler<Value, unknown>, onError: Handler<unknown, unknown>): Promise<unknown> {
-    const derived = new FlowPromise(this.#onSubscribe)
+    const derived = new FlowPromise(this.#onSubscribe, this.#onRejected)
     ;(this.#derived ??= []).push(derived)
-    void super.then(onOk, onError).then(derived.#resolve, (error) => derived.fail(error))
+    void super.then(onOk, onError).then(derived.#resolve, (error) => {
+      derived.fail(error)
+      this.#onRejected(derived, error)
+    })
     return derived
   }
 }

@@ -14,12 +14,12 @@ import type { Entry, EntryData, Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'
 import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
-import type { Operation } from '../core/operation.ts'
+import { tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
 import type { Problem, Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
-import { beginOf, effectOfBegin, effectOfCancel, tagPrefixOf } from './effects.ts'
+import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
@@ -248,8 +248,9 @@ export class Instance implements Host {
     const { workflow, random, limits } = this.#options
     const { history, signals, identity } = this
     const log = (message: unknown, fields?: LogFields) => this.driver.log('info', message, fields)
+    const warn = (error: unknown) => this.driver.log('warn', error)
     const payload = this.#payload
-    return new Replay({ workflow, random, limits, history, signals, identity, payload, log })
+    return new Replay({ workflow, random, limits, history, signals, identity, payload, log, warn })
   }
 
   async #start(): Promise<void> {

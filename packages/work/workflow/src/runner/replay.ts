@@ -19,6 +19,7 @@ export interface ReplayOptions extends FlowOptions {
   readonly signals: readonly Signal[]
   readonly payload: string
   readonly limits: Limits
+  readonly warn: (error: unknown) => void
 }
 
 type Input = EntryOf<'start' | 'end' | 'cancel'>
@@ -38,7 +39,7 @@ export class Replay {
 
   constructor(options: ReplayOptions) {
     this.#options = options
-    this.execution = new Execution(options.limits)
+    this.execution = new Execution(options.limits, options.warn)
   }
 
   get isBehind(): boolean {
