@@ -59,6 +59,7 @@ export const longCheckpoint = struct<LongCheckpoint>({
   ...checkpointFields,
   effects: optional(list(effect)),
   usesReserve: optional(flag),
+  followsWork: optional(flag),
 })
 
 /** The encoded size of a checkpoint or command is at most this many bytes. */

@@ -40,6 +40,11 @@ export interface LongCheckpoint extends Checkpoint {
   readonly result?: string | undefined
   /** The checkpoint is small or belongs to a clean-up, so it may use the reserve beyond a limit. */
   readonly usesReserve?: boolean | undefined
+  /**
+   * The attempt has done work after an accepted `append`. Its outcome is then stored beyond every
+   * limit on memory, because the work would otherwise be repeated.
+   */
+  readonly followsWork?: boolean | undefined
 }
 
 /** An effect with a `tag` gets exactly one {@link Reply}, as a signal to its firing. */

@@ -127,7 +127,8 @@ export class LongAttempts {
     }
     // The end of a firing frees its memory.
     const isEnd = outcome.kind === 'succeeded' && checkpoint.wakeAt === 0
-    const shortage = isEnd ? '' : this.#findShortage(firing, checkpoint, true)
+    const shortage =
+      isEnd || checkpoint.followsWork === true ? '' : this.#findShortage(firing, checkpoint, true)
     if (shortage !== '') return { ...outcome, kind: 'failed', text: shortage }
     const { content, cost } = this.#decide(run as LongRun, checkpoint, rights, carried)
     writer.decide('append', content)
@@ -161,7 +162,9 @@ export class LongAttempts {
     const maxLength = maxHistoryLength + (usesReserve ? historyReserve : 0)
     if (memory.entriesLength + lengthOfEntries(newEntries) > maxLength)
       return `the history of "${key}" would exceed ${maxLength} characters`
-    const sizeBytes = measureBytes(newEntries) + measureBytes(checkpoint.effects)
+    // A start has a limit of its own, and is refused with a reply.
+    const effects = checkpoint.effects?.filter(({ kind }) => kind !== 'start')
+    const sizeBytes = measureBytes(newEntries) + measureBytes(effects)
     return this.#admission.findMemoryShortage(sizeBytes, usesReserve ? 'reserve' : 'growth')
   }
 

@@ -33,7 +33,7 @@ const entriesPerFaultPause = 5000
 const fullPauseMs = 2000
 /** A value of this length is stored even in a full history, so that the workflow can clean up. */
 const smallLength = 256
-const emptyBatch: Batch = { entries: [], effects: [], isLarge: false }
+const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
 
 export class Run {
   readonly #options: RunOptions
@@ -106,7 +106,7 @@ export class Run {
       await this.#save()
       const entry = { ...arrival.entry, at: this.#channel.now } as Entry
       const text = writeRecord(entry)
-      refusal = await this.#append({ entries: [text], effects: [], isLarge: true })
+      refusal = await this.#append({ entries: [text], effects: [], isLarge: true, needsRoom: true })
       if (refusal === undefined) instance.addSaved(entry, text)
     }
     if (refusal === undefined) return arrival.onSaved?.()
@@ -213,7 +213,9 @@ export class Run {
       wakeAt: 0,
       trouble: encodeProblem(problem),
       summary: summary && encodeSummary(summary, maxSummaryLength),
-      usesReserve: !batch.isLarge,
+      // The end of a workflow frees its memory, so its result must not wait for others to end.
+      usesReserve: !batch.needsRoom || instance.history.finish !== undefined,
+      followsWork: this.#calls.hasCalled,
     }
   }
 }

@@ -31,6 +31,7 @@ const maxNoteBytes = 4 * 2 ** 20
 export class StepCalls {
   readonly arrivals = new Queue<Arrival>()
   onArrival: (() => void) | undefined
+  hasCalled = false
   readonly #options: StepCallsOptions
   readonly #attempt: Attempt
   readonly #release: Release
@@ -81,6 +82,7 @@ export class StepCalls {
           code.compensate!(step, hasSucceeded(outcome) ? decodeValue(outcome!.value) : undefined)
       : () => code.run(step)
     this.#running.set(step, call)
+    this.hasCalled = true
     const spanName = isUndo ? `compensate ${code.name}` : code.name
     this.#end(step, await runAttempt(step, tracer, spanName, run))
   }

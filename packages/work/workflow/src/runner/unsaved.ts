@@ -5,8 +5,10 @@ import type { Effect } from '@settee/scheduler/internal/long-history'
 export interface Batch {
   readonly entries: readonly string[]
   readonly effects: readonly Effect[]
-  /** It has a value that is too large for the reserve of the control plane. */
+  /** It needs a request of its own, because an attempt's outcome is meant for small entries. */
   readonly isLarge: boolean
+  /** It has a value that is too large for the reserve of the control plane. */
+  readonly needsRoom: boolean
 }
 
 /** A larger value is stored in a request of its own, so that a refusal can fail its step. */
@@ -47,7 +49,12 @@ export class Unsaved {
   /** Returns the same batch until it is confirmed. */
   nextBatch(): Batch {
     if (this.#batch !== undefined) return this.#batch
-    const batch = { entries: [] as string[], effects: [] as Effect[], isLarge: false }
+    const batch = {
+      entries: [] as string[],
+      effects: [] as Effect[],
+      isLarge: false,
+      needsRoom: false,
+    }
     for (let length = 0; this.#queue.length > 0 && batch.entries.length < maxBatchEntries;) {
       const { text, effect } = this.#queue.peek()!
       const addedLength = text.length + lengthOf(effect)
@@ -57,6 +64,8 @@ export class Unsaved {
       batch.entries.push(text)
       if (effect !== undefined) batch.effects.push(effect)
       batch.isLarge ||= addedLength > 2 * largeLength
+      // The control plane refuses a start for which it has no room, and the code gets that error.
+      batch.needsRoom ||= (effect?.kind === 'start' ? text.length : addedLength) > 2 * largeLength
     }
     return (this.#batch = batch)
   }
