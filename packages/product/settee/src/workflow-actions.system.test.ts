@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import type { Change, TimelineEntry } from '@settee/boot'
+import { schedulerOf } from '@settee/scheduler/internal/module'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import type { BulkResult, WorkflowView } from '@settee/workflow/internal/api'
@@ -166,6 +167,45 @@ it('terminate reaches all descendants, runs no clean-up, and spares an independe
   assert.deepEqual(did, [])
 })
 
+// temporalio/temporal#10639 and #6193
+it('a terminated parent that is retried gets the end of a child that only the archive has', async () => {
+  const child = defineWorkflow('transfer', async (flow, _memo: string) => ({
+    cents: 2n ** 64n,
+    id: flow.id,
+  }))
+  const parent = defineWorkflow('order', async (flow) => {
+    await flow.step('check', () => {})
+    return flow.child(child, '', { id: flow.id })
+  })
+  await using test = await openWorkflows(orchestrate(parent))
+  const { workflow } = test
+  const { state, writer } = schedulerOf(test.controlPlane.context)
+  const ids = ['done', 'erased', 'terminated']
+  for (const id of ids) await workflow(`start order ${id}`)
+  await workflow('terminate order terminated --without-clean-up')
+  // The leader fails before it reaches the children.
+  for (const id of ['done', 'erased']) {
+    const firing = state.durables.get(`workflow:order@/${id}`)!.id
+    await writer.submit('cancel', { job: 'workflow:order@1', firing, isDeadOnly: false })
+  }
+  await test.add(createApp({ name: 'bank' }).use(orchestrate(child)))
+  await test.advance(3000)
+  for (let n = 0; ids.some((id) => state.durables.has(`workflow:transfer@/${id}`)); n++) {
+    await test.start(child, 'x'.repeat(1_000_000), { id: `${n}` })
+    await test.result(child, `${n}`)
+  }
+  await workflow('erase transfer erased')
+  const result = { cents: 2n ** 64n, id: 'done' }
+  assert.equal((await test.show('transfer done')).isArchived, true)
+  assert.deepEqual(await test.status(child, 'done'), { status: 'succeeded', result })
+  assert.equal((await test.status(child, 'terminated')).status, 'terminated')
+  await assert.rejects(workflow('retry order erased --step check'), /has ended is not known/)
+  for (const id of ['done', 'terminated']) await workflow(`retry order ${id} --step check`)
+  assert.deepEqual(await test.status(parent, 'done'), { status: 'succeeded', result })
+  // A child that has failed is repeated, which its fixed id prevents.
+  await assert.rejects(test.result(parent, 'terminated'), /"transfer".*exists already/)
+})
+
 it('the archive has earlier generations and large histories, whose steps and values come in parts', async () => {
   const large = '"元'.repeat(600_000)
   const count = defineWorkflow('count', async (flow, round: number): Promise<number> => {
@@ -204,6 +244,8 @@ it('unread events, bugs, changed code and a version without workers are incident
   assert.deepEqual(await test.offers('sloppy false'), ['dismiss'])
   await Promise.all([test.app.stop(), test.advance(2000)])
   assert.match(await workflow('dismiss sloppy false'), /false +succeeded/)
+  await workflow('erase sloppy false')
+  assert.equal((await test.show('sloppy false')).status, 'succeeded')
   await test.advance(75_000)
   assert.match((await incidents()).at(-1)!, /^unserved: .*"sloppy@1" \(1 open\)/)
   const changed = defineWorkflow('sloppy', async (flow) => flow.step('new', () => assert.fail()))

@@ -52,6 +52,9 @@ export const messageCatalog = defineMessageCatalog({
     text: 'step "{key}" ran several times; add # and its number',
   },
   'workflow.notRetryable': { text: '"{key}" is not a step that has been attempted' },
+  'workflow.unknownReply': {
+    text: 'the workflow was terminated while "{key}" was open, and how that has ended is not known',
+  },
   'workflow.lostReply': {
     text: 'the workflow was terminated while "{key}" was open; retry from an earlier step',
   },

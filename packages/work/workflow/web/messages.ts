@@ -247,6 +247,7 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.noSuchStep': '它没有步骤“{key}”',
   'workflow.ambiguousStep': '步骤“{key}”执行过多次；请用 # 加上序号',
   'workflow.notRetryable': '“{key}”不是已尝试过的步骤',
+  'workflow.unknownReply': '工作流被终止时“{key}”尚未结束，且无法得知其结果',
   'workflow.lostReply': '工作流被终止时“{key}”尚未结束；请从更早的步骤重试',
 })
 

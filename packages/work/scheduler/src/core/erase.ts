@@ -4,6 +4,7 @@ import { lengthOfEntries } from '../protocol/durable.ts'
 import { longSignals, longText } from '../protocol/long-fields.ts'
 import { replaceInHistory } from './history.ts'
 import { isLong, longStateOf } from './long-memory.ts'
+import { isOver } from './memory.ts'
 import type { Firing, State } from './state.ts'
 
 /** The payload of an erased firing. No encoded value looks like it. @format */
@@ -56,6 +57,8 @@ export function copyErased(firing: Firing, { entries, signals, summary, result }
   // An evicted history's rows are removed once no firing refers to them.
   delete memory.rows
   const copy: Firing = { ...firing, payload: erasedPayload, memory }
+  // Without its trouble, work that had ended before it was dismissed would look terminated.
+  if (isLong(firing) && isOver(firing)) copy.stop = ''
   copy.runs = firing.runs.map((run) => ({
     ...run,
     firing: copy,

@@ -77,9 +77,11 @@ export class Durables {
    * Creates a firing with the id, generation and long history of an ended one, which may come from
    * the archive, and adds the signal. The parent gets no second reply. Throws SETTEE_JOB_CONFLICT
    * and _FULL.
+   *
+   * @param replies the encoded replies that the firing has missed. They precede the signal.
    */
-  reopen(ended: Firing, signal: Signal): Promise<Firing> {
-    return this.#scheduler.longHistories.reopen(ended, signal)
+  reopen(ended: Firing, signal: Signal, replies: readonly string[] = []): Promise<Firing> {
+    return this.#scheduler.longHistories.reopen(ended, signal, replies)
   }
 
   async save(worker: string, token: number, checkpoint: Checkpoint): Promise<Receipt | undefined> {

@@ -145,8 +145,8 @@ export class LongHistories {
   }
 
   /** See `Durables.reopen`. */
-  async reopen(ended: Firing, signal: Signal): Promise<Firing> {
-    const { state, writer, durables } = this.#scheduler
+  async reopen(ended: Firing, signal: Signal, replies: readonly string[]): Promise<Firing> {
+    const { state, writer, durables, now } = this.#scheduler
     const { job, key, id: previousId } = ended
     const refuse = (why: string) =>
       jobError('SETTEE_JOB_CONFLICT', `"${job.name}" with id "${key}" cannot be reopened: ${why}`)
@@ -156,7 +156,8 @@ export class LongHistories {
     if (ended.memory.isContinued) throw refuse('it has continued as new')
     if (isInProgress(state, ended)) throw refuse('it has not ended')
     this.#admission.requireNewNodes()
-    const { payload, entries, signals } = await durables.readHistory(ended)
+    const { payload, entries, signals: stored } = await durables.readHistory(ended)
+    const signals = stored.concat(replies.map((text) => ({ at: now, text })))
     const items = [payload, ...entries].map((text) => ({ at: 0, text })).concat(signals)
     const cost = { sizeBytes: measureBytes(items), startCount: 0 }
     const shortage = this.#admission.findStartShortage(job.name, cost)

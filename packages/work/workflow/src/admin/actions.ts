@@ -14,6 +14,7 @@ import { encodeValue } from '../values.ts'
 import { examineCancel } from './cancel.ts'
 import { findRetryingSteps } from './detail.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
 import type { Recordings } from './recording.ts'
@@ -100,7 +101,12 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const signal = { order: 'retry', key, ...(retrying.includes(key) && { isRepeat: true }) } as const
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
-  const reopened = await durables.reopen(found, { signalId, text }).catch(throwAsRefusal)
+  const missed = await findMissedReplies(recordings, found)
+  if ('unknownKey' in missed)
+    throw refusalError(messageCatalog.format('workflow.unknownReply', { key: missed.unknownKey }))
+  const reopened = await durables
+    .reopen(found, { signalId, text }, missed.replies)
+    .catch(throwAsRefusal)
   return awaitProcessing(action, reopened, text, history.entryCount)
 }
 

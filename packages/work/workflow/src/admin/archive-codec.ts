@@ -1,6 +1,6 @@
 /** The fields that the archive's record of a workflow has in addition to those of a saga. */
 import { createCodec } from '@settee/saga/internal/family'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 
 /**
  * In files, a longer history is archived without its large values, so that one record cannot displace the
@@ -8,6 +8,8 @@ import type { Firing } from '@settee/scheduler/internal/module'
  */
 const maxHistoryLength = 2 ** 25
 const maxKeptLength = 2 ** 12
+/** Why a run has ended. @format */
+const ends = { finished: 0, continued: 1, terminated: 2 }
 
 export const workflowCodec = createWorkflowCodec(isTooLong)
 /** A table has no size limit, so it stores every history whole. */
@@ -35,17 +37,24 @@ function createWorkflowCodec(omitsValues: typeof isTooLong) {
       writer.number(generation)
       writer.sharedText(parent?.job ?? '')
       writer.text(parent?.id ?? '')
-      writer.number(Number(flags.isContinued === true))
+      writer.number(endOf(firing))
       writer.number(Number(flags.isTrimmed === true || omitsValues(firing)))
     },
-    read({ memory }, reader) {
+    read(firing, reader) {
       const [summary, result, generation] = [reader.text(), reader.text(), reader.number()]
       const [job, id] = [reader.text(), reader.text()]
-      const [isContinued, isTrimmed] = [reader.number() === 1, reader.number() === 1]
+      const [end, isTrimmed] = [reader.number(), reader.number() === 1]
+      const isContinued = end === ends.continued
+      if (end === ends.terminated) firing.stop = 'cancelled'
       const parent = job === '' ? undefined : { job, id }
-      Object.assign(memory!, { summary, result, generation, parent, isContinued, isTrimmed })
+      Object.assign(firing.memory!, { summary, result, generation, parent, isContinued, isTrimmed })
     },
   })
+}
+
+function endOf(firing: Firing): number {
+  if (firing.memory!.isContinued === true) return ends.continued
+  return isTerminated(firing) ? ends.terminated : ends.finished
 }
 
 function isTooLong({ memory }: Firing): boolean {

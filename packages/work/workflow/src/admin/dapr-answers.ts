@@ -12,7 +12,8 @@ import { badOption, workflowError } from '../errors.ts'
 import { isDaprJob } from '../job.ts'
 import { decodeValue } from '../values.ts'
 import { Recordings } from './recording.ts'
-import { hasChild, isChildOf, stopFiring } from './terminate.ts'
+import { isChildOf } from './missed-replies.ts'
+import { hasChild, stopFiring } from './terminate.ts'
 
 /** In characters. With all escapes, a page still fits into a frame. */
 const maxPageLength = 2 ** 18

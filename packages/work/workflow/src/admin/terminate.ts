@@ -9,6 +9,7 @@ import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import type { Begin } from '../core/entries.ts'
 import { badOption } from '../errors.ts'
 import { endedError, type Action, type Outcome } from './actions.ts'
+import { isChildOf } from './missed-replies.ts'
 
 const batchSize = 50
 const pollIntervalMs = 20
@@ -77,10 +78,4 @@ async function findChildren({ monitor, recordings }: Action, parent: Firing): Pr
 /** An activity that another Dapr application runs is a step with a firing of its own. */
 export function hasChild({ kind, target }: Begin): boolean {
   return kind === 'child' || (kind === 'step' && target !== undefined)
-}
-
-/** Another workflow may have taken the id that the parent wanted for its child. */
-export function isChildOf({ memory }: Firing, { job, key }: Firing): boolean {
-  const { parent } = memory!
-  return parent?.id === key && splitName({ name: parent.job }).name === splitName(job).name
 }
