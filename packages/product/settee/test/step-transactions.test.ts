@@ -1,4 +1,6 @@
 // covers: saga workflow tx
-import { testKills } from './support/step-transaction-cases.ts'
+import { stepKinds } from './support/step-kinds.ts'
+import { testBarrierCompensations, testKills } from './support/step-transaction-cases.ts'
 
 testKills()
+for (const kind of stepKinds) testBarrierCompensations(kind)

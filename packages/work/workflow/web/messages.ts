@@ -243,6 +243,8 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.daprNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
   'workflow.incomplete': '它的历史已不再完整保存',
   'workflow.needsStep': '它没有在某个步骤受阻；请选择要从哪个步骤重试',
+  'workflow.unrecorded':
+    '该步骤可能已生效，但屏障中没有记录；若已生效，请对步骤“{key}”运行 settee workflow retry 撤销，否则请运行 settee workflow skip',
   'workflow.needsJudgement': '请先核实该步骤是否已生效，再指名跳过或重试“{key}”',
   'workflow.noSuchStep': '它没有步骤“{key}”',
   'workflow.ambiguousStep': '步骤“{key}”执行过多次；请用 # 加上序号',

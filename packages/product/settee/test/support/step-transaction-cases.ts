@@ -12,7 +12,7 @@ import { createTx, GlobalStatus } from '@settee/tx'
 import { findCoordinator } from '@settee/tx/internal/module'
 import { MessageType } from '@settee/tx/internal/protocol'
 import { createTxServer, type TxServer } from '@settee/tx/internal/server'
-import { createApp, refuse, transactions } from '../../src/index.ts'
+import { barrier, createApp, refuse, transactions } from '../../src/index.ts'
 import { withBusinessKey, type Step, type Tx } from '../../src/index.ts'
 import { sagaKind, startStepTest, stepKinds, type StepKind } from './step-kinds.ts'
 
@@ -261,6 +261,29 @@ export function testFailures(kind: StepKind): void {
     assert.equal((await tested.run('inside')).status, 'failed')
     await tested.run('after')
     assert.deepEqual(undone, [['after', ['debit']]])
+  })
+}
+
+export function testBarrierCompensations(kind: StepKind): void {
+  test(`a ${kind.name} does not silently skip the compensation of a committed transaction`, async () => {
+    const once = barrier(new DatabaseSync(':memory:'))
+    const refunded: string[] = []
+    await using tested = await open(kind, {
+      maxAttempts: 1,
+      async run(tx, step) {
+        if (step.id === 'committed') await tx.run({ name: 'debit' }, () => {})
+        failOnce(step)
+      },
+      compensate: (_, step) => once(step, () => void refunded.push(step.id)),
+    })
+    await tested.addWorker()
+    await tested.run('untouched')
+    await tested.start('committed')
+    await tested.incident(new RegExp(`barrier has no record of it; .*settee ${kind.name} skip`))
+    const retry = kind.retry('committed', 'pay!undo')
+    await tested.command(kind.name === 'saga' ? retry : `${retry} --step pay!undo`)
+    await tested.end('committed')
+    assert.deepEqual(refunded, ['committed'])
   })
 }
 

@@ -19,8 +19,6 @@ import { StepTransactions } from './step-transactions.ts'
 import type { Step } from './step.ts'
 import { decodeResult, encodeResult } from './stored-result.ts'
 
-const unrecordedMessage = messageCatalog.format('saga.unrecorded')
-
 const codec: ResultCodec = { encode: encodeResult, decode: decodeResult }
 
 export class RunningStep implements Step<unknown> {
@@ -39,7 +37,8 @@ export class RunningStep implements Step<unknown> {
   #ending: Ending | undefined
   #controller: AbortController | undefined
   #barrierCalls: BarrierCallTracker | undefined
-  #isUnrecorded = false
+  /** Set if a barrier has stopped this compensation for an operator. */
+  #unrecordedMessage: string | undefined
   readonly [interceptBarrier]: BarrierInterceptor = (source, _, pass, name) => {
     const run = () => pass(undefined, () => this.#onUnrecorded())
     return (this.#barrierCalls ??= new BarrierCallTracker()).pass(
@@ -109,8 +108,9 @@ export class RunningStep implements Step<unknown> {
 
   #amendByBarriers(ending: Ending): Ending {
     // This applies even if the function caught the barrier's error.
-    if (this.#isUnrecorded)
-      return { status: 'unknown', error: unrecordedMessage, isHopeless: true, isUnrecorded: true }
+    const error = this.#unrecordedMessage
+    if (error !== undefined)
+      return { status: 'unknown', error, isHopeless: true, isUnrecorded: true }
     if (this.#barrierCalls === undefined) return ending
     // If one barrier call was refused but another barrier call has committed, the step had a
     // partial effect and must be compensated.
@@ -121,10 +121,11 @@ export class RunningStep implements Step<unknown> {
   }
 
   #onUnrecorded(): 'run' | 'skip' {
-    const decision = this.#options.decideUnrecorded()
+    const { key, decideUnrecorded, describeUnrecorded } = this.#options
+    const decision = decideUnrecorded(this.committedTransactions?.length !== 0)
     if (decision !== 'ask') return decision
-    this.#isUnrecorded = true
-    throw sagaError('SETTEE_SAGA_UNRECORDED', unrecordedMessage)
+    this.#unrecordedMessage = describeUnrecorded?.(key) ?? messageCatalog.format('saga.unrecorded')
+    throw sagaError('SETTEE_SAGA_UNRECORDED', this.#unrecordedMessage)
   }
 }
 

@@ -282,7 +282,7 @@ export class SagaRunner {
       timeoutMs: action.timeoutMs,
       clock,
       run: this.#attempt,
-      decideUnrecorded: () => this.#decideUnrecorded(call),
+      decideUnrecorded: (hasCommitted) => this.#decideUnrecorded(call, hasCommitted),
       notes: {
         list: () => this.#notes.list(key),
         add: (note) => this.#addNote(step, key, note),
@@ -301,9 +301,14 @@ export class SagaRunner {
     return this.#notes.add(key, note, this.#channel.now)
   }
 
-  readonly #decideUnrecorded = (call: Call) => {
+  readonly #decideUnrecorded = (call: Call, hasCommitted: boolean) => {
     const { release } = this.#options
-    return decideUnrecorded(this.#sagaLog, call, release && { startedAt: 0, ...release })
+    return decideUnrecorded(
+      this.#sagaLog,
+      call,
+      release && { startedAt: 0, ...release },
+      hasCommitted,
+    )
   }
 
   #endStep(step: RunningStep, outcome: Outcome): void {

@@ -33,8 +33,13 @@ export interface StepAttempt {
   readonly timeoutMs: number
   readonly clock: Clock
   readonly run: Attempt
-  /** Decides about a compensation whose barrier has no record of the step. */
-  readonly decideUnrecorded: () => 'run' | 'skip' | 'ask'
+  /**
+   * Decides about a compensation whose barrier has no record of the step.
+   * @param hasCommitted whether a global transaction of the step has, or may have, committed.
+   */
+  readonly decideUnrecorded: (hasCommitted: boolean) => 'run' | 'skip' | 'ask'
+  /** Tells the operator what to do after `ask`. Default: the text for sagas. */
+  readonly describeUnrecorded?: (key: string) => string
   readonly notes: StepNotes
   /** Whether `once(step, work)` returns the result of `work`, as in a step of a workflow. */
   readonly returnsBarrierResult?: boolean

@@ -15,11 +15,15 @@ export interface Release {
   readonly startedAt: number
 }
 
-/** Returns `ask` if the compensation must stop so that an operator can decide. */
+/**
+ * Returns `ask` if the compensation must stop so that an operator can decide.
+ * @param hasCommitted whether the step may have committed a global transaction, which no barrier records.
+ */
 export function decideUnrecorded(
   sagaLog: SagaLog,
   { key, action: { ifUnrecorded } }: Call,
   release: Release | undefined,
+  hasCommitted = false,
 ): 'run' | 'skip' | 'ask' {
   if (ifUnrecorded === 'skip') return 'skip'
   // If an earlier attempt has already stopped for this reason, an operator has requested this
@@ -33,7 +37,7 @@ export function decideUnrecorded(
   // its barrier.
   if (ending?.status === 'succeeded')
     return isScope || ifUnrecorded === 'compensate' ? 'run' : 'ask'
-  if (isScope || ending?.status === 'skipped') return 'ask'
+  if (isScope || hasCommitted || ending?.status === 'skipped') return 'ask'
   return release !== undefined && mayHaveRunOtherCode(sagaLog, stepKey, release) ? 'ask' : 'skip'
 }
 

@@ -10,7 +10,7 @@ import { decodeValue, encodeError, encodeValue } from '../values.ts'
 import { describeThrown } from './execution.ts'
 import type { Call } from './instance.ts'
 import type { Identity } from './request.ts'
-import { decideUnrecorded, type Release } from './unrecorded.ts'
+import { decideUnrecorded, describeUnrecorded, type Release } from './unrecorded.ts'
 
 export interface StepCallsOptions {
   readonly uses: unknown
@@ -72,7 +72,8 @@ export class StepCalls {
       timeoutMs: code.timeoutMs,
       clock,
       run: this.#attempt,
-      decideUnrecorded: () => decideUnrecorded(call, this.#release),
+      decideUnrecorded: (hasCommitted) => decideUnrecorded(call, this.#release, hasCommitted),
+      describeUnrecorded,
       returnsBarrierResult: true,
       notes: this.#notesOf(call, () => this.#running.has(step)),
     })

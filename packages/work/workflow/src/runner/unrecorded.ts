@@ -3,6 +3,7 @@
  * of sagas: it is skipped only if the history shows that the step cannot have run without a barrier.
  */
 import type { RecordedAttempt } from '../core/operation.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import type { Call } from './instance.ts'
 
 export interface Release {
@@ -15,14 +16,19 @@ export interface Release {
 export function decideUnrecorded(
   { operation, code }: Call,
   release: Release,
+  hasCommitted: boolean,
 ): 'run' | 'skip' | 'ask' {
   if (code.ifUnrecorded === 'skip') return 'skip'
   // An operator has requested this attempt, after an earlier one had stopped for this reason.
   if (operation.undoAttempts.some(({ outcome }) => outcome?.isUnrecorded)) return 'run'
   const status = operation.outcome?.status
   if (status === 'succeeded') return code.ifUnrecorded === 'compensate' ? 'run' : 'ask'
-  if (status === 'skipped' || operation.predecessor !== undefined) return 'ask'
+  if (hasCommitted || status === 'skipped' || operation.predecessor !== undefined) return 'ask'
   return operation.attempts.some((one) => mayHaveRunOtherCode(one, release)) ? 'ask' : 'skip'
+}
+
+export function describeUnrecorded(key: string): string {
+  return messageCatalog.format('workflow.unrecorded', { key })
 }
 
 function mayHaveRunOtherCode({ begin, outcome }: RecordedAttempt, release: Release): boolean {
