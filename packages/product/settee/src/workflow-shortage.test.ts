@@ -68,6 +68,14 @@ it('a large signal whose workflow ends before the commit is kept whole for an op
   })
 })
 
+it('a test keeps waiting workflows in memory, because its clock would outrun the table', async (t) => {
+  const workflow = defineWorkflow('idle', (flow) => flow.waitFor(go))
+  await fixture.start(t, workflow)
+  await fixture.test.advance(70_000)
+  const { state, eviction } = fixture.scheduler
+  assert.deepEqual([state.stubs.size, [...eviction.incidents()]], [0, []])
+})
+
 it('an evicted parent gets the result of its child, or a cancellation from a transaction', async (t) => {
   const undo = t.mock.fn(() => {})
   const child = defineWorkflow('evicted-child', (flow) => flow.waitFor(go))

@@ -30,6 +30,8 @@ const controlPlaneFlags = [
   '--log.level=warn,alerts=error',
   // The trace thread stops in real time, during which hours can pass on the manual clock.
   '--stop-limit=24h',
+  // The table's thread answers in real time, which the manual clock would report as an outage.
+  '--job.evict-after=0',
 ]
 
 /** @param time the manual clock of all applications. Default: the system's clock. */
