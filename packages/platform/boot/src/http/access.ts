@@ -6,7 +6,6 @@
  * rebinding). With a token any host name is allowed, because such a site does not know the token.
  */
 import type { IncomingMessage } from 'node:http'
-import { isIPv4 } from 'node:net'
 import { printable, type Access, type Secret } from '@settee/kit/internal'
 import {
   assertMayBind,
@@ -16,6 +15,7 @@ import {
   uncountedRequests,
   type Authentication,
 } from '@settee/wire/internal'
+import { isLoopbackHostHeader } from '@settee/wire/internal/web-pages'
 import { bootError } from '../errors.ts'
 
 export interface AccessOptions {
@@ -58,12 +58,7 @@ export function readHost(request: IncomingMessage): string {
 
 /** Throws SETTEE_HTTP_FORBIDDEN if there is no token and the Host header is not a loopback name. */
 export function checkHost(host: string, token: Secret): void {
-  if (!token.isEmpty) return
-  const name = host.replace(/:\d*$/, '')
-  // Accept only the spellings that browsers send, because a proxy treats other spellings of an IP
-  // address as host names.
-  if (name === 'localhost' || name === '[::1]') return
-  if (isIPv4(name) && name.startsWith('127.')) return
+  if (!token.isEmpty || isLoopbackHostHeader(host)) return
   throw bootError(
     'SETTEE_HTTP_FORBIDDEN',
     `this process answers under localhost or 127.0.0.1, not under ${JSON.stringify(host)}`,

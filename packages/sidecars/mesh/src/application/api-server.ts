@@ -4,6 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { isFields, messageOf } from '@settee/kit/internal'
 import { isLoopback, readBody, sendHttpRequest } from '@settee/wire/internal'
+import { mayComeFromWebPage } from '@settee/wire/internal/web-pages'
 import type { Sidecar } from '../sidecar.ts'
 import { createApiCalls, type ApiCall, type Fields } from './api-calls.ts'
 import type { Application } from './application.ts'
@@ -127,14 +128,11 @@ export class ApiServer {
   }
 }
 
-/** A page in a browser sends `Origin` or `Sec-Fetch-Site`, or else the name of its own host. */
 export function isFromLocalProgram(
   remoteAddress: string,
   headers: IncomingMessage['headers'],
 ): boolean {
-  const host = (headers.host ?? '').replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')
-  const isFromPage = 'origin' in headers || (headers['sec-fetch-site'] ?? 'none') !== 'none'
-  return isLoopback(remoteAddress.replace(/^::ffff:/, '')) && isLoopback(host) && !isFromPage
+  return isLoopback(remoteAddress.replace(/^::ffff:/, '')) && !mayComeFromWebPage(headers)
 }
 
 function refusal(status: number, errorMessage: string): Answer {

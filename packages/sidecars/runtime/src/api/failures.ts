@@ -1,6 +1,8 @@
 /** Turns an error into the response that the SDKs of Dapr expect. */
 import { grpcError, statusOf, type Status } from '@settee/grpc/internal'
+import type { GrpcCall } from '@settee/grpc/internal/server'
 import { isSetteeError, type SetteeError } from '@settee/kit/internal'
+import { encodeErrorDetails } from './error-details.ts'
 import { jsonResponse, type ApiResponse } from './http-route.ts'
 
 const grpcStatuses: Readonly<Record<number, Status>> = {
@@ -33,9 +35,16 @@ export function toHttpFailure(error: SetteeError, routeErrorCode: string): ApiRe
   return jsonResponse({ errorCode, message, code }, httpStatusOf(error))
 }
 
+/** The message travels twice in the trailers, which clients limit to 8 KiB. */
+const maxGrpcMessageLength = 500
+
 /** Returns other errors unchanged; the server logs them, and responds with INTERNAL. */
-export function toGrpcFailure(error: unknown): unknown {
+export function toGrpcFailure(error: unknown, path: string, call: GrpcCall): unknown {
   if (!isSetteeError(error) || statusOf(error) !== undefined) return error
-  const status = (error.details['grpcStatus'] as Status) ?? grpcStatuses[httpStatusOf(error)]
-  return grpcError(status ?? 'INTERNAL', `${error.code}: ${error.message}`)
+  const status =
+    (error.details['grpcStatus'] as Status) ?? grpcStatuses[httpStatusOf(error)] ?? 'INTERNAL'
+  const message = `${error.code}: ${error.message}`.slice(0, maxGrpcMessageLength).toWellFormed()
+  const details = encodeErrorDetails(error, path, { status, message })
+  call.trailers = { ...call.trailers, 'grpc-status-details-bin': details }
+  return grpcError(status, message)
 }

@@ -23,12 +23,12 @@ export function createGrpcApi(
   const methods = new Map<string, GrpcMethod>()
   for (const block of blocks) {
     for (const [path, method] of Object.entries(block.grpcMethods ?? {}))
-      methods.set(path, withContext(method, counts))
+      methods.set(path, withContext(method, path, counts))
   }
   const findOther = (path: string, call: GrpcCall): GrpcMethod => {
     for (const block of blocks) {
       const method = block.findGrpcMethod?.(path, call)
-      if (method !== undefined) return withContext(method, counts)
+      if (method !== undefined) return withContext(method, path, counts)
     }
     throw unimplemented(path)
   }
@@ -42,7 +42,7 @@ export function createGrpcApi(
         return methods.get(path) ?? findOther(path, call)
       } catch (error) {
         counts.failureCount++
-        throw toGrpcFailure(error)
+        throw toGrpcFailure(error, path, call)
       }
     },
     onError: ctx.log.error,
@@ -54,14 +54,14 @@ export function createGrpcApi(
   })
 }
 
-function withContext(method: GrpcMethod, counts: RequestCounts): GrpcMethod {
+function withContext(method: GrpcMethod, path: string, counts: RequestCounts): GrpcMethod {
   const isContextFree = 'isContextFree' in method
   const run = async <Result>(call: GrpcCall, handle: () => Result): Promise<Awaited<Result>> => {
     try {
       return await (isContextFree ? handle() : callWithContext(readContext(call.metadata), handle))
     } catch (error) {
       counts.failureCount++
-      throw toGrpcFailure(error)
+      throw toGrpcFailure(error, path, call)
     }
   }
   if ('unary' in method)

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AppContext } from '@settee/boot/internal'
 import { callWithContext, isSetteeError } from '@settee/kit/internal'
 import { HttpListener, isLoopback, readBody } from '@settee/wire/internal'
+import { mayComeFromWebPage } from '@settee/wire/internal/web-pages'
 import type { RuntimeConfig } from '../config/model.ts'
 import { runtimeError } from '../errors.ts'
 import { readContext } from './context.ts'
@@ -50,6 +51,8 @@ export class HttpApi {
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method = 'GET', url = '/', headers } = request
     const queryAt = url.includes('?') ? url.indexOf('?') : url.length
+    const appId = readAppIdOfUrl(headers)
+    if (appId !== undefined) headers['dapr-app-id'] ??= appId
     let match: Match | undefined
     this.#counts.requestCount++
     this.#runningCount++
@@ -70,10 +73,10 @@ export class HttpApi {
     const { apiToken, limits, host } = this.#config
     checkToken(apiToken, headers)
     // Without this check, any web page could use the API through the developer's browser.
-    if (apiToken.isEmpty && isLoopback(host) && isFromWebPage(headers)) {
+    if (apiToken.isEmpty && isLoopback(host) && mayComeFromWebPage(headers)) {
       throw runtimeError(
         'SETTEE_RUNTIME_FORBIDDEN',
-        'the API does not serve web pages; call it from the application, or set DAPR_API_TOKEN',
+        'the API does not serve web pages; call it from the application, at localhost or 127.0.0.1 and without an Origin header, or set DAPR_API_TOKEN',
       )
     }
     if (this.#runningCount <= limits.maxConcurrentRequests) return
@@ -122,10 +125,11 @@ export class HttpApi {
   }
 }
 
-/** Browsers set this header on every request to a loopback address, and scripts cannot remove it. */
-function isFromWebPage(headers: IncomingMessage['headers']): boolean {
-  const site = headers['sec-fetch-site']
-  return site !== undefined && site !== 'none'
+/** Clients send the user and password of `http://dapr-app-id:orders@…` as basic authentication. */
+function readAppIdOfUrl({ authorization = '' }: IncomingMessage['headers']): string | undefined {
+  if (!authorization.startsWith('Basic ')) return undefined
+  const pair = Buffer.from(authorization.slice('Basic '.length), 'base64').toString()
+  return /^dapr-app-id:([^:]+)$/i.exec(pair)?.[1]
 }
 
 function watchDisconnect(response: ServerResponse): AbortSignal {

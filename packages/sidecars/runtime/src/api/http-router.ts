@@ -23,7 +23,8 @@ export class HttpRouter {
   /** @throws SETTEE_RUNTIME_NOT_FOUND, SETTEE_RUNTIME_UNIMPLEMENTED, SETTEE_RUNTIME_BAD_REQUEST. */
   find(method: string, path: string, headers: IncomingHttpHeaders): Match {
     const all = path.split('/').slice(1)
-    const belowVersion = version.test(all[0] ?? '') ? all.slice(1) : undefined
+    const versionAt = skipEmpty(all, 0)
+    const belowVersion = version.test(all[versionAt] ?? '') ? all.slice(versionAt + 1) : undefined
     for (const { route, pattern } of this.#routes) {
       // A header must not redirect a request to the API, which a client may send on every request.
       const isByHeader = route.header !== undefined
@@ -38,7 +39,7 @@ export class HttpRouter {
     const fallback = this.#routes.find(({ route }) => route.header && headers[route.header])
     const params = fallback && matchPath(fallback.pattern, all)
     if (params !== undefined) return { route: fallback!.route, params }
-    throw explainMissingRoute(method, path, belowVersion ?? [])
+    throw explainMissingRoute(method, path, belowVersion?.filter(Boolean) ?? [])
   }
 }
 
@@ -54,21 +55,42 @@ function acceptsMethod({ methods }: HttpRoute, method: string): boolean {
   return methods === '*' || methods === method || methods.split(' ').includes(method)
 }
 
+/** As in Dapr, doubled and final slashes do not count, except in the path of an invocation. */
 function matchPath(
   pattern: readonly string[],
   segments: readonly string[],
 ): Match['params'] | undefined {
-  const hasRest = pattern.at(-1)!.endsWith('*')
-  if (hasRest ? segments.length < pattern.length : segments.length !== pattern.length)
-    return undefined
-  const isParameter = (part: string): boolean => part === '*' || part.startsWith(':')
-  if (!pattern.every((part, at) => isParameter(part) || part === segments[at])) return undefined
   const params: Record<string, string> = {}
-  for (const [at, part] of pattern.entries()) {
-    if (part === '*') params['*'] = segments.slice(at).join('/')
-    else if (part.endsWith('*')) params[part.slice(1, -1)] = decode(segments.slice(at).join('/'))
-    else if (isParameter(part)) params[part.slice(1)] = decode(segments[at]!)
+  let at = 0
+  for (const part of pattern) {
+    if (part === '*') return { ...decodeAll(params), '*': segments.slice(at).join('/') }
+    if (part.endsWith('*')) {
+      if (at >= segments.length) return undefined
+      const rest = segments.slice(at)
+      const filled = rest.filter(Boolean)
+      // Several segments are one name with slashes, in which each slash counts.
+      return decodeAll({
+        ...params,
+        [part.slice(1, -1)]: (filled.length > 1 ? rest : filled).join('/'),
+      })
+    }
+    at = skipEmpty(segments, at)
+    const segment = segments[at++]
+    if (segment === undefined) return undefined
+    if (part.startsWith(':')) params[part.slice(1)] = segment
+    else if (part !== segment) return undefined
   }
+  return skipEmpty(segments, at) >= segments.length ? decodeAll(params) : undefined
+}
+
+function skipEmpty(segments: readonly string[], start: number): number {
+  let at = start
+  while (segments[at] === '') at++
+  return at
+}
+
+function decodeAll(params: Record<string, string>): Match['params'] {
+  for (const name in params) params[name] = decode(params[name]!)
   return params
 }
 

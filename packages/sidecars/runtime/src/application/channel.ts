@@ -8,6 +8,7 @@ import { writeContext } from '../api/context.ts'
 import { tokenHeader } from '../api/token.ts'
 import type { AppAddress, Limits } from '../config/model.ts'
 import { runtimeError } from '../errors.ts'
+import { ConcurrencyLimit } from './concurrency-limit.ts'
 
 export interface AppRequest {
   readonly method: string
@@ -34,6 +35,8 @@ export const downPauseMs = 1000
 /** Every request gets the application's token, and the xid and trace of the current context. */
 export class AppChannel {
   readonly address: AppAddress
+  /** `request` and `call` observe it. Whoever uses `stream` for a single request must do so too. */
+  readonly concurrency: ConcurrencyLimit
   readonly #limits: Limits
   readonly #clock: Clock
   readonly #agent = new Agent({ keepAlive: true, timeout: idleConnectionMs })
@@ -45,13 +48,19 @@ export class AppChannel {
     this.address = address
     this.#limits = limits
     this.#clock = clock
+    this.concurrency = new ConcurrencyLimit(limits.maxAppConcurrency ?? 0, clock)
   }
 
   /**
    * Resolves for any status.
    * @throws SETTEE_RUNTIME_APP_UNREACHABLE, SETTEE_RUNTIME_APP_NO_RESPONSE, SETTEE_RUNTIME_TOO_LARGE.
    */
-  async request({ method, path, headers, body, ...rest }: AppRequest): Promise<AppResponse> {
+  request(request: AppRequest): Promise<AppResponse> {
+    const { timeoutMs = this.#limits.appTimeoutMs } = request
+    return this.concurrency.run(timeoutMs, () => this.#request(request))
+  }
+
+  async #request({ method, path, headers, body, ...rest }: AppRequest): Promise<AppResponse> {
     const { host, port } = this.address
     const { appTimeoutMs, maxBodyBytes } = this.#limits
     const { timeoutMs = appTimeoutMs } = rest
@@ -94,13 +103,15 @@ export class AppChannel {
   ): Promise<Buffer> {
     const { metadata, timeoutMs = this.#limits.appTimeoutMs } = options
     const complete = this.#complete(metadata, 'grpc')
-    const client = this.#connect()
-    try {
-      return await client.unary(path, request, { metadata: complete, timeoutMs })
-    } catch (error) {
-      if (!client.hasConnected) this.#unsentCalls.add(error as Error)
-      throw error
-    }
+    return this.concurrency.run(timeoutMs, async () => {
+      const client = this.#connect()
+      try {
+        return await client.unary(path, request, { metadata: complete, timeoutMs })
+      } catch (error) {
+        if (!client.hasConnected) this.#unsentCalls.add(error as Error)
+        throw error
+      }
+    })
   }
 
   /** Whether an error of `request` or `call` means that the application has received nothing. */

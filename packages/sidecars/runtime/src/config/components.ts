@@ -44,17 +44,30 @@ export function describeComponent({ name, path }: Pick<Component, 'name' | 'path
   return `component "${name}"${path === undefined ? '' : ` in ${path}`}`
 }
 
+/** Names of metadata that ask for encryption, for a kind of login, or for an outbox. */
+const guaranteeNames = /tls|ssl|cert|encryption|entra|azure|aws|iam$|^outbox/
+
 /**
- * Refuses metadata that the component would ignore, because it could be a security setting.
+ * Refuses metadata that the component would ignore.
+ * @param warn if it is given, only metadata that asks for a guarantee is refused.
  * @throws SETTEE_RUNTIME_BAD_OPTION.
  */
-export function checkMetadataNames(component: Component, names: readonly string[]): void {
+export function checkMetadataNames(
+  component: Component,
+  names: readonly string[],
+  warn?: (message: string) => void,
+): void {
   const known = new Set(names.map((name) => name.toLowerCase()))
-  const unknown = [...component.metadata.keys()].find((name) => !known.has(name))
-  if (unknown === undefined) return
-  throw badOption(
-    `${describeComponent(component)} has the metadata "${unknown}", which ${component.kind}.${component.type} does not support; remove it${names.length === 0 ? '' : `, or use one of ${names.join(', ')}`}`,
-  )
+  for (const [name, value] of component.metadata) {
+    if (known.has(name)) continue
+    const problem = `${describeComponent(component)} has the metadata "${name}", which ${component.kind}.${component.type} does not support`
+    const isGuarantee = guaranteeNames.test(name) && !/^(false|)$/i.test(value)
+    if (warn === undefined || isGuarantee) {
+      const choices = names.length === 0 ? '' : `, or use one of ${names.join(', ')}`
+      throw badOption(`${problem}; remove it${choices}`)
+    }
+    warn(`${problem}; it is ignored`)
+  }
 }
 
 /** The warning at the start about a component that cannot be used. */
@@ -88,6 +101,11 @@ export class ComponentMap<Value> {
         warn(describeUnusable(error.message))
       }
     }
+  }
+
+  /** Whether such a component is declared, even if it cannot be used. */
+  has(name: string): boolean {
+    return this.#values.has(name) || this.#problems.has(name)
   }
 
   get values(): readonly Value[] {

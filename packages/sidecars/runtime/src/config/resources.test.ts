@@ -100,7 +100,7 @@ test('documents for other programs, and settings that have no effect, cause a wa
     'kustomization.yaml': 'resources: [a.yaml]',
   })
   assert.equal(warnings.length, 6, warnings.join('\n'))
-  assert.deepEqual(namesOf(resources), ['c'])
+  assert.deepEqual(namesOf(resources), ['github', 'c'])
   assert.ok(namesOf(components).includes('statestore'))
 })
 

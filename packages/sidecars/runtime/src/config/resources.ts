@@ -28,15 +28,11 @@ export interface ResourceOptions {
 const blockKinds: readonly string[] = [
   'Subscription',
   'Configuration',
+  'HTTPEndpoint',
   'Resiliency',
   'TccAction',
   'Saga',
 ]
-
-/** What to use instead of the kinds of Dapr that Settee does not support. */
-const replacements: Readonly<Record<string, string>> = {
-  HTTPEndpoint: 'call the address from the application',
-}
 
 /** The parts of a `Configuration` that restrict or change requests, which Settee cannot do. */
 const restrictingSettings: ReadonlySet<string> = new Set(
@@ -119,10 +115,7 @@ function readFile(path: string, warn: ResourceOptions['warn']): FileContent {
   const others = files.filter((file) => !isOwn(file)).map(({ fields }) => fields)
   for (const { kind } of others) {
     const name = typeof kind === 'string' ? kind : ''
-    const advice = Object.hasOwn(replacements, name)
-      ? replacements[name]
-      : `the kinds are ${kinds.join(', ')}`
-    warn(`${path}: a document of the kind "${name}" is skipped; ${advice}`)
+    warn(`${path}: a document of the kind "${name}" is skipped; the kinds are ${kinds.join(', ')}`)
   }
   // Only components have a type with a dot.
   const isMisspelt = others.some(({ spec }) => isFields(spec) && /\./.test(String(spec['type'])))
@@ -154,6 +147,8 @@ function readDaprConfig(path: string | undefined): readonly Document[] {
 
 function readResource(document: Document, { warn, configPath }: ResourceOptions): Resource {
   const { apiVersion, kind, name, path } = document
+  if (kind === 'HTTPEndpoint')
+    warn(document.describe('it cannot be invoked; call the address from the application'))
   const settings = kind === 'Configuration' ? document.spec.entries() : []
   for (const setting of settings.filter(({ key, isSet }) => isSet && key !== 'secrets')) {
     // Dapr applies only the Configuration that --config names.

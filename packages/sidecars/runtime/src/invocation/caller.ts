@@ -9,6 +9,7 @@ import type { InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts
 import { forwardedHeaders } from './headers.ts'
 import type { InvokeRequest } from './interface.ts'
 import { OwnRoutes, reservedAppId } from './own-routes.ts'
+import { resolveId } from './resolve-id.ts'
 import { Targets } from './targets.ts'
 
 export class Caller {
@@ -24,7 +25,8 @@ export class Caller {
     this.#targets = new Targets({ ...options, maxFrameBytes })
   }
 
-  async invoke(id: string, request: InvokeRequest): Promise<InvocationResponse> {
+  async invoke(name: string, request: InvokeRequest): Promise<InvocationResponse> {
+    const id = resolveId(name, this.#runtime)
     const { appId, config } = this.#runtime
     const { timeoutMs = config.limits.appTimeoutMs, headers = {}, ...rest } = request
     const invocation = {
@@ -55,10 +57,11 @@ export class Caller {
 
   /** Relays a gRPC call of any kind. It resolves after `onResponse` has got the outcome. */
   async proxy(
-    id: string,
+    name: string,
     { path, headers, messages, timeoutMs, signal }: ProxiedCall,
     onResponse: (response: ProxyResponse) => unknown,
   ): Promise<void> {
+    const id = resolveId(name, this.#runtime)
     const head = { callerId: this.#runtime.appId, path, headers: forwardedHeaders(headers) }
     async function* listItems(): AsyncGenerator<ProxyHead | Uint8Array> {
       yield head
@@ -99,7 +102,7 @@ function explainFailure(error: unknown, id: string): unknown {
       ? ''
       : isAppId(id)
         ? '; check the app id, and that the application runs with an app port'
-        : '; an id with a dot or a colon names a contract, not an application'
+        : "; an id with a dot or a colon names a contract, unless it ends with this runtime's NAMESPACE"
   const message = `failed to invoke ${JSON.stringify(id.slice(0, 200))}: ${error.message}${advice}`
   const options = status < 500 ? { status, details } : { status: 500 }
   return new SetteeError(code, retryable, message, { ...options, cause: error })

@@ -7,7 +7,7 @@ import type { AppChannel } from '../application/channel.ts'
 import { badRequest, runtimeError } from '../errors.ts'
 import { daprCallbackService } from '../protocol/fields.ts'
 import type { GrpcOutcome, Invocation, InvocationResponse, ProxyResponse } from './contract.ts'
-import { forwardedHeaders, fromMetadata, toMetadata } from './headers.ts'
+import { forwardedHeaders, fromMetadata, toMetadata, withProtobufType } from './headers.ts'
 import { invokeRequest, invokeResponse } from './messages.ts'
 import { encodeTarget } from './paths.ts'
 import { toHttpStatus } from './statuses.ts'
@@ -21,13 +21,14 @@ export async function deliver(
   delivery: Delivery,
   timeoutMs: number,
 ): Promise<InvocationResponse> {
-  if (app.address.protocol === 'grpc') return callOnInvoke(app, delivery, timeoutMs)
+  if (app.address.protocol === 'grpc')
+    return app.concurrency.run(timeoutMs, () => callOnInvoke(app, delivery, timeoutMs))
   checkHttpRequest(delivery)
   const { method, path, query, headers, body } = delivery
   const response = await app.request({
     method,
     path: query === '' ? path : `${path}?${encodeTarget(query)}`,
-    headers,
+    headers: withProtobufType(headers, delivery.typeUrl),
     body,
     timeoutMs,
   })

@@ -43,6 +43,11 @@ export function toMetadata(headers: Headers): Headers {
   })
 }
 
+/** Over HTTP, only the content type can say that a body is a protobuf message. */
+export function withProtobufType(headers: Headers, typeUrl: string | undefined): Headers {
+  return typeUrl ? { ...headers, 'content-type': 'application/x-protobuf' } : headers
+}
+
 function mapNames(
   headers: AnyHeaders,
   rename: (name: string, value: string | string[]) => string | undefined,

@@ -2,12 +2,15 @@
 import { headerText } from '@settee/kit/internal'
 import type { ApiRequest, ApiResponse, HttpRoute } from '../api/http-route.ts'
 import type { Caller } from './caller.ts'
+import { withProtobufType } from './headers.ts'
 
 export function invocationRoutes(caller: Caller): readonly HttpRoute[] {
-  const handle = (request: ApiRequest): Promise<ApiResponse> => {
+  const handle = async (request: ApiRequest): Promise<ApiResponse> => {
     const { method, params, query, headers, body } = request
     const id = params['id'] ?? headerText(headers, 'dapr-app-id')
-    return caller.invoke(id, { method, path: `/${params['*'] ?? ''}`, query, headers, body })
+    const path = `/${params['*'] ?? ''}`
+    const response = await caller.invoke(id, { method, path, query, headers, body })
+    return { ...response, headers: withProtobufType(response.headers, response.typeUrl) }
   }
   const route = { methods: '*', errorCode: 'ERR_DIRECT_INVOKE', handle }
   return [

@@ -12,6 +12,7 @@ test('jobs', async (t) => {
   const calls: Received[] = []
   const { address } = await startHttpApp((received) => {
     calls.push(received)
+    if (received.path.includes('unknown')) return undefined
     return { status: received.path.includes('failing') ? 500 : 204 }
   })
   const { request, grpc } = await startRuntime('shop', { app: address })
@@ -101,6 +102,13 @@ test('jobs', async (t) => {
     }
   })
 
+  await t.test('a firing that gets 404 is done, and an unknown field is ignored', async () => {
+    const failurePolicy = { constant: { interval: '1ms' } }
+    assert.equal(await put('unknown', { dueTime: '0s', failurePolicy, note: 'x' }), 204)
+    await ended('unknown')
+    assert.equal(callsOf('unknown').length, 1)
+  })
+
   await t.test('bad jobs are refused', async () => {
     for (const job of [
       {},
@@ -110,7 +118,6 @@ test('jobs', async (t) => {
       { dueTime: '99999999999999999999h' },
       { dueTime: '2027-02-30T00:00:00Z' },
       { dueTime: '1h', ttl: '1m' },
-      { dueTime: '1h', repeat: 1 },
       { schedule: '@daily', repeats: 0 },
     ])
       assert.equal(await put('bad', job), 400, JSON.stringify(job))

@@ -3,6 +3,7 @@ import type { GrpcMethod } from '@settee/grpc/internal/server'
 import * as v from 'valibot'
 import { unary } from '../api/grpc-method.ts'
 import { jsonHeaders, noContent, type HttpRoute } from '../api/http-route.ts'
+import { createIgnorer, type Ignore } from '../api/request-metadata.ts'
 import type { BuildingBlock } from '../block.ts'
 import { badRequest } from '../errors.ts'
 import { daprService, empty } from '../protocol/fields.ts'
@@ -19,7 +20,7 @@ export function createJobsBlock(runtime: BlockHost): BuildingBlock {
     ['', 'Alpha1'].map((suffix) => [`${daprService}/${name}${suffix}`, method] as const),
   )
   return {
-    httpRoutes: jobRoutes(jobs),
+    httpRoutes: jobRoutes(jobs, createIgnorer(runtime.ctx.log.warn, 'the scheduler')),
     grpcMethods: Object.fromEntries(methods),
     open: () => jobs.open(),
     close: () => jobs.close(),
@@ -50,7 +51,7 @@ function jobMethods(jobs: Jobs): Record<string, GrpcMethod> {
   }
 }
 
-function jobRoutes(jobs: Jobs): readonly HttpRoute[] {
+function jobRoutes(jobs: Jobs, ignore: Ignore): readonly HttpRoute[] {
   const path = '/jobs/:name'
   return [
     {
@@ -58,7 +59,7 @@ function jobRoutes(jobs: Jobs): readonly HttpRoute[] {
       path,
       errorCode: 'DAPR_SCHEDULER_SCHEDULE_JOB',
       async handle({ params, body }) {
-        const { overwrite, ...job } = readJob(body)
+        const { overwrite, ...job } = readJob(body, ignore)
         await jobs.schedule({ name: params['name']!, ...job }, overwrite === true)
         return noContent
       },
@@ -95,13 +96,21 @@ const jobSchema = v.strictObject({
   ),
 })
 
-function readJob(body: Buffer): Omit<JobDefinition, 'name'> & { overwrite?: boolean | undefined } {
+function readJob(
+  body: Buffer,
+  ignore: Ignore,
+): Omit<JobDefinition, 'name'> & { overwrite?: boolean | undefined } {
   const fields = splitJsonObject(checkJson(body))
   if (fields === undefined) throw badRequest('the body must be a JSON object')
   if (fields.has('name'))
     throw badRequest('set the name in the URL only', 'DAPR_SCHEDULER_JOB_NAME')
   const json = fields.get('data')
   fields.delete('data')
+  for (const name of fields.keys()) {
+    if (Object.hasOwn(jobSchema.entries, toCamelCase(name))) continue
+    ignore('field', name)
+    fields.delete(name)
+  }
   const others = Array.from(fields, ([name, value]) => `${JSON.stringify(name)}:${value}`).join()
   // The JSON form of protobuf allows both spellings of a name, and null for an absent field.
   const input: unknown = JSON.parse(

@@ -2,7 +2,9 @@
 import { message, text } from '@settee/protobuf/internal/schema'
 import { unary } from '../api/grpc-method.ts'
 import { jsonResponse, readMetadata } from '../api/http-route.ts'
-import { refuseMetadata } from '../api/request-metadata.ts'
+import { createIgnorer, refuseMetadata, type Ignore } from '../api/request-metadata.ts'
+import { ComponentMap } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
 import { runtimeError } from '../errors.ts'
 import { apiMessage, daprService, layottoService, mapOf, stringMap } from '../protocol/fields.ts'
 import type { BlockHost } from '../block-host.ts'
@@ -18,14 +20,18 @@ const bulkResponse = apiMessage({ data: [1, mapOf(message({ secrets: [1, stringM
 type Metadata = Readonly<Record<string, string>>
 
 class Secrets {
-  readonly #stores = new Map<string, { secrets: SecretStore; isEnvironment: boolean }>()
+  readonly #stores: ComponentMap<{ secrets: SecretStore; isEnvironment: boolean }>
   readonly #scopes: readonly SecretScope[]
+  readonly #ignore: Ignore
 
   constructor({ config, ctx }: BlockHost) {
-    for (const component of config.components.filter(({ kind }) => kind === 'secretstores')) {
-      const secrets = openSecretStore(component, ctx.env)
-      this.#stores.set(component.name, { secrets, isEnvironment: component.type === 'local.env' })
-    }
+    const { warn } = ctx.log
+    const open = (component: Component) => ({
+      secrets: openSecretStore(component, ctx.env, warn),
+      isEnvironment: component.type === 'local.env',
+    })
+    this.#stores = new ComponentMap(config.components, 'secretstores', open, warn)
+    this.#ignore = createIgnorer(warn, 'a secret store')
     this.#scopes = readScopes(config.resources)
     for (const { storeName } of this.#scopes.filter((one) => !this.#stores.has(one.storeName)))
       ctx.log.warn(
@@ -56,11 +62,14 @@ class Secrets {
   }
 
   #find(storeName: string, metadata: Metadata) {
-    refuseMetadata(metadata, 'a secret store')
-    const store = this.#stores.get(storeName)
-    if (store !== undefined) return store
+    for (const [name, value] of Object.entries(metadata)) {
+      // The caller would take the current value for an older one.
+      if (/^version_/.test(name)) refuseMetadata({ [name]: value }, 'a secret store')
+      this.#ignore('metadata', name)
+    }
+    if (this.#stores.has(storeName)) return this.#stores.get(storeName, 'ERR_SECRET_GET', 500)
     const [status, daprCode, grpcStatus] =
-      this.#stores.size === 0
+      this.#stores.values.length === 0
         ? [500, 'ERR_SECRET_STORES_NOT_CONFIGURED', 'FAILED_PRECONDITION']
         : [401, 'ERR_SECRET_STORE_NOT_FOUND', 'INVALID_ARGUMENT']
     throw runtimeError(

@@ -24,9 +24,12 @@ const reservedVariables = /^(SETTEE_|DAPR_|APP_API_TOKEN$)/i
 export function openSecretStore(
   component: Component,
   env: Readonly<Record<string, string | undefined>>,
+  warn: (message: string) => void = () => {},
 ): SecretStore {
-  if (component.type === 'local.file') return readSecretsFile(component)
-  checkMetadataNames(component, ['prefix'])
+  const isFile = component.type === 'local.file'
+  const names = isFile ? ['secretsFile', 'nestedSeparator', 'multiValued'] : ['prefix']
+  checkMetadataNames(component, names, warn)
+  if (isFile) return readSecretsFile(component)
   const prefix = component.metadata.get('prefix') ?? ''
   const secrets = new Map<string, SecretValues>()
   for (const [variable, value] of Object.entries(env)) {
@@ -38,7 +41,6 @@ export function openSecretStore(
 }
 
 function readSecretsFile(component: Component): SecretStore {
-  checkMetadataNames(component, ['secretsFile', 'nestedSeparator', 'multiValued'])
   const { metadata } = component
   const refuse = (problem: string): never => {
     throw badOption(`${describeComponent(component)} cannot be opened: ${problem}`)

@@ -6,7 +6,7 @@ import { component, startEnvironment } from '../../test/support/runtime.ts'
 import { startStateClient } from '../../test/support/state-client.ts'
 import { testConformance } from '../../test/support/state-conformance.ts'
 import { daprService, layottoService } from '../protocol/fields.ts'
-import { readStoreOptions, refuseUnintendedSharing } from './components.ts'
+import { readStoreOptions, separateStores } from './components.ts'
 import * as messages from './messages.ts'
 
 const storeName = 'store'
@@ -110,13 +110,12 @@ test('the APIs of Dapr, Layotto and TypeScript', async (t) => {
     assert.equal(await client.next('order'), 9007199254740994n)
   })
 
-  await t.test('what would be ignored is refused by name', async () => {
+  await t.test('what is invalid is refused by name', async () => {
     const item = { key: 'k', value: 1 }
     const refusals = [
       ['state/other', [item], 'ERR_STATE_STORE_NOT_FOUND', /"other"/],
       ['state/store', item, 'ERR_MALFORMED_REQUEST', /array/],
       ['state/store', [{ value: 1 }], 'ERR_MALFORMED_REQUEST', /"key"/],
-      ['state/store', [{ ...item, ttl: 1 }], 'ERR_MALFORMED_REQUEST', /"ttl"/],
       [
         'state/store',
         [{ ...item, options: { concurrency: 'first' } }],
@@ -124,12 +123,6 @@ test('the APIs of Dapr, Layotto and TypeScript', async (t) => {
         /first-write/,
       ],
       ['state/store?metadata.outbox.projection=true', [item], 'ERR_MALFORMED_REQUEST', /outbox/],
-      [
-        'state/store/transaction',
-        { metadata: { ttlInSeconds: '1' } },
-        'ERR_MALFORMED_REQUEST',
-        /ttl/,
-      ],
       [
         'state/store/transaction',
         { operations: [{ operation: 'add' }] },
@@ -181,13 +174,17 @@ test("Dapr's metadata becomes the options of a store", () => {
 })
 
 test('two components share their keys in the control plane only if both say so', () => {
-  const check = (first: Record<string, string>, second: Record<string, string>) =>
-    refuseUnintendedSharing(
-      [component('a', 'state.in-memory', first), component('b', 'state.settee', second)],
+  const listPrefixes = (type: string, first: Record<string, string>, second = {}) =>
+    separateStores(
+      [component('a', type, first), component('b', 'state.settee', second)],
       'shop',
-    )
-  assert.throws(() => check({}, {}), /"a" and component "b" would share/)
-  assert.throws(() => check({}, { keyPrefix: 'shop' }), /would share/)
-  check({}, { keyPrefix: 'other' })
-  check({ keyPrefix: 'appid' }, { keyPrefix: 'appid' })
+      () => {},
+    ).map((one) => readStoreOptions(one, 'shop').keyPrefix)
+  const [settee, inMemory] = ['state.settee', 'state.in-memory']
+  assert.throws(() => listPrefixes(settee, {}), /"a" and component "b" would share/)
+  assert.throws(() => listPrefixes(settee, {}, { keyPrefix: 'shop' }), /would share/)
+  assert.deepEqual(listPrefixes(inMemory, {}), ['shop.a', 'shop'])
+  assert.deepEqual(listPrefixes(inMemory, {}, { keyPrefix: 'other' }), ['shop', 'other'])
+  const shared = { keyPrefix: 'appid' }
+  assert.deepEqual(listPrefixes(inMemory, shared, shared), ['shop', 'shop'])
 })

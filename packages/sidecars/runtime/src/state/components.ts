@@ -1,5 +1,5 @@
 /** Turns the metadata of a state, lock or sequencer component into the options of its store. */
-import { messageOf } from '@settee/kit/internal'
+import { messageOf, readVariable } from '@settee/kit/internal'
 import { decodePem } from '@settee/kit/internal/pem'
 import type { StoreOptions } from '@settee/state/internal'
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
@@ -69,7 +69,11 @@ export class Metadata {
 }
 
 /** @throws SETTEE_RUNTIME_BAD_OPTION. */
-export function readStoreOptions(component: Component, appId: string): StoreOptions {
+export function readStoreOptions(
+  component: Component,
+  appId: string,
+  warn: (message: string) => void = () => {},
+): StoreOptions {
   const metadata = new Metadata(component)
   const [names, read] = component.type.startsWith('postgres')
     ? [postgresNames, readPostgres]
@@ -78,15 +82,14 @@ export function readStoreOptions(component: Component, appId: string): StoreOpti
       : component.type === 'raft'
         ? ['url token timeout', readRaft]
         : ['', () => ({})]
-  checkMetadataNames(component, `${namesByKind[component.kind]} ${names}`.trim().split(/\s+/))
+  checkMetadataNames(component, `${namesByKind[component.kind]} ${names}`.trim().split(/\s+/), warn)
   return { ...read(metadata), keyPrefix: readKeyPrefix(metadata, appId) }
 }
 
 function readKeyPrefix(metadata: Metadata, appId: string): string {
   // Dapr also stores a literal prefix in lower case.
   const strategy = metadata.text('keyPrefix')?.toLowerCase() ?? 'appid'
-  if (strategy === 'namespace')
-    throw metadata.refuse('keyPrefix', `appid, name, none, or a prefix such as NAMESPACE.${appId}`)
+  if (strategy === 'namespace') return [readVariable('NAMESPACE'), appId].filter(Boolean).join('.')
   if (strategy === 'appid') return appId
   if (strategy === 'name') return metadata.component.name
   return strategy === 'none' ? '' : strategy
@@ -144,19 +147,41 @@ export function readRedis(metadata: Metadata): StoreOptions {
 
 /**
  * The name of a component is not part of its keys, so a rename hides no data. But Dapr gives each
- * `in-memory` component its own data, and two of them must not overwrite each other unnoticed.
+ * `in-memory` component its own data, so those that would share their keys get a prefix each.
+ * @throws SETTEE_RUNTIME_BAD_OPTION if components of the type `settee` would share them unnoticed.
  */
-export function refuseUnintendedSharing(components: readonly Component[], appId: string): void {
-  const seen = new Map<string, Component>()
-  for (const component of components) {
-    const { url, keyPrefix } = readStoreOptions(component, appId)
-    if (url !== undefined) continue
-    const other = seen.get(`${component.kind} ${keyPrefix}`)
-    seen.set(`${component.kind} ${keyPrefix}`, component)
-    if (other === undefined || [other, component].every((one) => one.metadata.has('keyprefix')))
-      continue
-    throw badOption(
-      `${describeComponent(other)} and ${describeComponent(component)} would share their keys in the control plane; give the newer one another keyPrefix, or set the same keyPrefix in both`,
+export function separateStores(
+  components: readonly Component[],
+  appId: string,
+  warn: (message: string) => void,
+): readonly Component[] {
+  const keysOf = (one: Component): string | undefined =>
+    /^(settee|in-memory)$/.test(one.type)
+      ? `${one.kind} ${readKeyPrefix(new Metadata(one), appId)}`
+      : undefined
+  const hasPrefix = ({ metadata }: Component): boolean => metadata.has('keyprefix')
+  const findRivals = (component: Component): readonly Component[] =>
+    components.filter(
+      (other) =>
+        other !== component &&
+        keysOf(other) !== undefined &&
+        keysOf(other) === keysOf(component) &&
+        !(hasPrefix(other) && hasPrefix(component)),
     )
-  }
+  const isMovable = (one: Component): boolean => one.type === 'in-memory' && !hasPrefix(one)
+  return components.map((component) => {
+    const rivals = findRivals(component)
+    if (rivals.length > 0 && isMovable(component)) {
+      const keyPrefix = `${appId}.${component.name}`.toLowerCase()
+      warn(
+        `${describeComponent(component)} gets the keyPrefix "${keyPrefix}", so that it does not share its keys with "${rivals[0]!.name}"; if it has earlier data, set keyPrefix to appid`,
+      )
+      return { ...component, metadata: new Map([...component.metadata, ['keyprefix', keyPrefix]]) }
+    }
+    const other = rivals.find((one) => !isMovable(one))
+    if (other === undefined) return component
+    throw badOption(
+      `${describeComponent(component)} and ${describeComponent(other)} would share their keys in the control plane; give the newer one another keyPrefix, or set the same keyPrefix in both`,
+    )
+  })
 }

@@ -1,22 +1,19 @@
 /** Reads the JSON objects in the bodies of the state and lock routes. */
+import type { Ignore } from '../api/request-metadata.ts'
 import { badRequest } from '../errors.ts'
 import { splitJsonArray, splitJsonObject } from '../protocol/json.ts'
 
-/** As in Dapr, names match in any case, and null counts as missing. Unknown names are refused. */
+/** As in Dapr, names match in any case, and null counts as missing. Unknown names are ignored. */
 export class Fields {
   readonly #texts = new Map<string, string>()
 
   /** @param json valid JSON. */
-  constructor(json: string | undefined, names: readonly string[]) {
+  constructor(json: string | undefined, names: readonly string[], ignore: Ignore) {
     for (const [sentName, text] of split(json, `an object with ${names.join(', ')}`)) {
       const plainName = sentName.replaceAll('_', '').toLowerCase()
       const name = names.find((one) => one.toLowerCase() === plainName)
-      if (name === undefined) {
-        throw badRequest(
-          `the field ${JSON.stringify(sentName.slice(0, 100))} is not supported; use ${names.join(', ')}`,
-        )
-      }
-      if (text !== 'null') this.#texts.set(name, text)
+      if (name === undefined) ignore('field', sentName)
+      else if (text !== 'null') this.#texts.set(name, text)
     }
   }
 

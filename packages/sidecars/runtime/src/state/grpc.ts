@@ -6,7 +6,7 @@ import { unary, withoutContext } from '../api/grpc-method.ts'
 import { daprService, empty, layottoService } from '../protocol/fields.ts'
 import type { LockService, SequenceService } from './locks.ts'
 import * as messages from './messages.ts'
-import { checkMetadata, describeExpiry, isUpsert, type StateService } from './service.ts'
+import { describeExpiry, isUpsert, type StateService } from './service.ts'
 import type { Entry, Write } from './interface.ts'
 
 type Methods = Readonly<Record<string, GrpcMethod>>
@@ -36,12 +36,12 @@ function methodsOf(service: string, state: StateService, noEtag: string): Method
   const methods: Methods = {
     GetState: withoutContext(
       unary(messages.keyRequest, messages.getResponse, async (request) => {
-        checkMetadata(request.metadata)
+        state.checkMetadata(request.metadata)
         return toFields(await state.get(request.storeName, request.key))
       }),
     ),
     GetBulkState: unary(messages.getManyRequest, messages.getManyResponse, async (request) => {
-      checkMetadata(request.metadata)
+      state.checkMetadata(request.metadata)
       const entries = await state.getMany(request.storeName, request.keys)
       return { items: request.keys.map((key, at) => ({ key, ...toFields(entries[at]) })) }
     }),
@@ -56,7 +56,7 @@ function methodsOf(service: string, state: StateService, noEtag: string): Method
       },
     ),
     ExecuteStateTransaction: unary(messages.transactionRequest, empty, async (request) => {
-      checkMetadata(request.metadata)
+      state.checkMetadata(request.metadata)
       const writes = request.operations.map((one) => toWrite(one.request, isUpsert(one.type)))
       await state.transact(request.storeName, writes)
       return {}
@@ -94,7 +94,7 @@ export function lockMethods(locks: LockService, sequences: SequenceService): Met
       messages.keyRequest,
       messages.nextIdResponse,
       (request) => {
-        checkMetadata(request.metadata)
+        for (const name in request.metadata) locks.ignore('metadata', name)
         return sequences.next(request.storeName, request.key)
       },
     ),

@@ -12,7 +12,7 @@ import { badRequest } from '../errors.ts'
 import { asJsonText, checkJson } from '../protocol/json.ts'
 import { Fields, readList, toText } from './fields.ts'
 import type { LockRequest, LockService, SequenceService } from './locks.ts'
-import { checkMetadata, describeExpiry, isUpsert, type StateService } from './service.ts'
+import { describeExpiry, isUpsert, type StateService } from './service.ts'
 import type { Entry, Write } from './interface.ts'
 
 export function stateRoutes(state: StateService): readonly HttpRoute[] {
@@ -37,7 +37,7 @@ export function stateRoutes(state: StateService): readonly HttpRoute[] {
 }
 
 async function get(state: StateService, store: string, request: ApiRequest): Promise<ApiResponse> {
-  checkMetadata(readMetadata(request))
+  state.checkMetadata(readMetadata(request))
   const entry = await state.get(store, request.params['key']!)
   if (entry === undefined) return noContent
   const expiry = { 'metadata.ttlExpireTime': describeExpiry(entry)?.ttlExpireTime }
@@ -53,8 +53,12 @@ async function getMany(
   store: string,
   request: ApiRequest,
 ): Promise<ApiResponse> {
-  const body = new Fields(checkJson(request.body), ['keys', 'parallelism', 'metadata'])
-  checkMetadata({ ...body.metadata(), ...readMetadata(request) })
+  const body = new Fields(
+    checkJson(request.body),
+    ['keys', 'parallelism', 'metadata'],
+    state.ignore,
+  )
+  state.checkMetadata({ ...body.metadata(), ...readMetadata(request) })
   const keys = readList('keys', body.json('keys')).map((json) => toText('keys', json))
   const entries = await state.getMany(store, keys)
   const items = keys.map((key, at) => writeItem(key, entries[at]))
@@ -74,7 +78,7 @@ async function save(state: StateService, store: string, request: ApiRequest): Pr
   const items = readList('the body', checkJson(request.body))
   await state.save(
     store,
-    items.map((json) => readWrite(json, true, metadata)),
+    items.map((json) => readWrite(state, json, true, metadata)),
   )
   return noContent
 }
@@ -95,20 +99,29 @@ async function transact(
   store: string,
   request: ApiRequest,
 ): Promise<ApiResponse> {
-  const body = new Fields(checkJson(request.body), ['operations', 'metadata'])
-  checkMetadata(body.metadata())
+  const body = new Fields(checkJson(request.body), ['operations', 'metadata'], state.ignore)
+  state.checkMetadata(body.metadata())
   const metadata = readMetadata(request)
   const writes = readList('operations', body.json('operations')).map((json) => {
-    const fields = new Fields(json, ['operation', 'request'])
-    return readWrite(fields.json('request'), isUpsert(fields.text('operation')), metadata)
+    const fields = new Fields(json, ['operation', 'request'], state.ignore)
+    return readWrite(state, fields.json('request'), isUpsert(fields.text('operation')), metadata)
   })
   await state.transact(store, writes)
   return noContent
 }
 
-function readWrite(json: string | undefined, hasValue: boolean, queryMetadata: object): Write {
-  const item = new Fields(json, ['key', 'value', 'etag', 'metadata', 'options', 'contentType'])
-  const options = new Fields(item.json('options'), ['concurrency', 'consistency'])
+function readWrite(
+  state: StateService,
+  json: string | undefined,
+  hasValue: boolean,
+  queryMetadata: object,
+): Write {
+  const item = new Fields(
+    json,
+    ['key', 'value', 'etag', 'metadata', 'options', 'contentType'],
+    state.ignore,
+  )
+  const options = new Fields(item.json('options'), ['concurrency', 'consistency'], state.ignore)
   const concurrency = options.text('concurrency')
   if (!/^(first-write|last-write|)$/.test(concurrency))
     throw badRequest('concurrency must be first-write or last-write')
@@ -135,7 +148,7 @@ export function lockRoutes(locks: LockService, sequences: SequenceService): read
     path,
     errorCode,
     async handle(request) {
-      const body = new Fields(checkJson(request.body), names)
+      const body = new Fields(checkJson(request.body), names, locks.ignore)
       const lock = {
         storeName: request.params['store']!,
         resourceId: body.text('resourceId'),

@@ -1,7 +1,9 @@
 /** Locks and sequences, for all protocols. */
 import { isSetteeError } from '@settee/kit/internal'
 import { locks, sequences, type Locks, type Sequences } from '@settee/state/internal'
+import { createIgnorer, type Ignore } from '../api/request-metadata.ts'
 import { ComponentMap } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
 import { badRequest } from '../errors.ts'
 import { asJsonText, splitJsonObject } from '../protocol/json.ts'
 import type { BlockHost } from '../block-host.ts'
@@ -27,14 +29,21 @@ interface LockStore {
 }
 
 export class LockService {
+  readonly ignore: Ignore
   readonly #stores: ComponentMap<LockStore>
 
-  constructor({ ctx, config, appId }: BlockHost) {
-    this.#stores = new ComponentMap(config.components, 'lock', (component) => ({
-      locks: locks(ctx, readStoreOptions(component, appId)),
-      waitInSeconds: new Metadata(component).integer('waitInSeconds', 0, maxSeconds) ?? 0,
-      renewsIfOwner: new Metadata(component).flag('renewIfOwner'),
-    }))
+  constructor({ ctx, appId }: BlockHost, components: readonly Component[]) {
+    this.ignore = createIgnorer(ctx.log.warn, 'a lock store or a sequencer')
+    this.#stores = new ComponentMap(
+      components,
+      'lock',
+      (component) => ({
+        locks: locks(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+        waitInSeconds: new Metadata(component).integer('waitInSeconds', 0, maxSeconds) ?? 0,
+        renewsIfOwner: new Metadata(component).flag('renewIfOwner'),
+      }),
+      ctx.log.warn,
+    )
   }
 
   /** A renewal keeps the holder's fencing token, and does not return it. */
@@ -86,11 +95,16 @@ function toMs(name: string, seconds: number, min: number): number {
 export class SequenceService {
   readonly #stores: ComponentMap<{ sequences: Sequences; bounds: ReadonlyMap<string, bigint> }>
 
-  constructor({ ctx, config, appId }: BlockHost) {
-    this.#stores = new ComponentMap(config.components, 'sequencer', (component) => ({
-      sequences: sequences(ctx, readStoreOptions(component, appId)),
-      bounds: readBounds(new Metadata(component)),
-    }))
+  constructor({ ctx, appId }: BlockHost, components: readonly Component[]) {
+    this.#stores = new ComponentMap(
+      components,
+      'sequencer',
+      (component) => ({
+        sequences: sequences(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+        bounds: readBounds(new Metadata(component)),
+      }),
+      ctx.log.warn,
+    )
   }
 
   /** Each number is greater than all earlier ones, which also satisfies Layotto's option WEAK. */

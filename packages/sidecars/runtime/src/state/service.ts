@@ -1,7 +1,9 @@
 /** Dapr's rules for state, on the stores of `@settee/state`. */
 import { currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
 import { byteStore, stateError, type StateOperation, type StateStore } from '@settee/state/internal'
+import { createIgnorer, refuseMetadata, type Ignore } from '../api/request-metadata.ts'
 import { ComponentMap } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
 import { badRequest } from '../errors.ts'
 import type { BlockHost } from '../block-host.ts'
 import { Metadata, readStoreOptions } from './components.ts'
@@ -13,26 +15,50 @@ interface Store {
 }
 
 export class StateService {
+  readonly ignore: Ignore
   readonly #stores: ComponentMap<Store>
 
-  constructor({ ctx, config, appId }: BlockHost) {
-    this.#stores = new ComponentMap(config.components, 'state', (component) => ({
-      bytes: byteStore(ctx, readStoreOptions(component, appId)),
-      defaultTtlSeconds: new Metadata(component).integer('ttlInSeconds', -1),
-    }))
+  constructor({ ctx, appId }: BlockHost, components: readonly Component[]) {
+    this.ignore = createIgnorer(ctx.log.warn, 'a state store')
+    this.#stores = new ComponentMap(
+      components,
+      'state',
+      (component) => ({
+        bytes: byteStore(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+        defaultTtlSeconds: new Metadata(component).integer('ttlInSeconds', -1),
+      }),
+      ctx.log.warn,
+    )
+  }
+
+  /** `contentType` and `partitionKey` are hints that SDKs send for other stores. */
+  checkMetadata(metadata: RequestMetadata, allowsTtl = false): void {
+    for (const name in metadata) {
+      if (name === 'contentType' || name === 'partitionKey') continue
+      if (name === 'ttlInSeconds' && allowsTtl) continue
+      // An item that is meant only for the outbox must not be stored.
+      if (name === 'outbox.projection') refuseMetadata({ [name]: '' }, 'this request')
+      this.ignore('metadata', name)
+    }
   }
 
   get(storeName: string, key: string): Promise<Entry | undefined> {
+    checkKey(storeName, key)
     return this.#find(storeName).bytes.get(key)
   }
 
   getMany(storeName: string, keys: readonly string[]): Promise<(Entry | undefined)[]> {
+    for (const key of keys) checkKey(storeName, key)
     return this.#find(storeName).bytes.getMany(keys)
   }
 
   /** Applies all writes in order, or none. */
   async transact(storeName: string, writes: readonly Write[]): Promise<void> {
     const store = this.#find(storeName)
+    for (const { key, metadata = {} } of writes) {
+      checkKey(storeName, key)
+      this.checkMetadata(metadata, true)
+    }
     if (currentContext().xid !== undefined) {
       throw badRequest(
         'a rollback cannot undo a write to a state store; send the request without the xid, or write in a TCC action',
@@ -77,7 +103,6 @@ function isMismatch(error: unknown): boolean {
 function toOperation(write: Write, store: Store): StateOperation<Uint8Array> {
   const { key, value, metadata = {} } = write
   const etag = write.etag || undefined
-  checkMetadata(metadata, true)
   if (value === undefined) return { kind: 'delete', key, etag }
   const ttlText = metadata['ttlInSeconds'] || String(store.defaultTtlSeconds ?? -1)
   if (!/^(-1|\d{1,10})$/.test(ttlText)) {
@@ -89,15 +114,18 @@ function toOperation(write: Write, store: Store): StateOperation<Uint8Array> {
   return { kind: 'set', key, value, etag, ttlMs, createOnly: write.isFirstWrite && !etag }
 }
 
-/** `contentType` and `partitionKey` are hints that SDKs send for other stores. */
-export function checkMetadata(metadata: RequestMetadata, allowsTtl = false): void {
-  for (const name in metadata) {
-    if (name === 'contentType' || name === 'partitionKey') continue
-    if (name === 'ttlInSeconds' && allowsTtl) continue
-    throw badRequest(
-      `the metadata ${JSON.stringify(name.slice(0, 100))} is not supported here; remove it. An item that is saved may have ttlInSeconds`,
-    )
+function checkKey(storeName: string, key: string): void {
+  if (!key.includes('||')) return
+  const field = key.slice(0, 200)
+  const details = {
+    daprReason: 'DAPR_STATE_ILLEGAL_KEY',
+    resourceType: 'state',
+    resourceName: storeName,
+    field,
   }
+  throw stateError('SETTEE_STATE_BAD_OPTION', `input key/keyPrefix '${field}' can't contain '||'`, {
+    details,
+  })
 }
 
 /** Returns the metadata of a response. */
