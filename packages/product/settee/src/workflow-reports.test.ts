@@ -18,7 +18,8 @@ const strayBranches: Record<string, (flow: Flow<unknown>) => Promise<unknown>> =
   },
   'in-catch': async (flow) => await flow.step('check', fail(refuse('no'))).catch(oops),
   'in-then': (flow) => flow.step('check', () => 1).then(oops),
-  'in-a-combinator': (flow) => Promise.all([flow.step('check', () => 1).then(oops)]),
+  'in-a-combinator': (flow) =>
+    Promise.all([flow.step('check', () => 1).then(oops), flow.sleep(day)]),
 }
 
 // temporalio/sdk-typescript#1039
