@@ -245,6 +245,7 @@ it('unread events, bugs, changed code and a version without workers are incident
   await Promise.all([test.app.stop(), test.advance(2000)])
   assert.match(await workflow('dismiss sloppy false'), /false +succeeded/)
   await workflow('erase sloppy false')
+  await assert.rejects(workflow('retry sloppy false --step any'), /has erased its history/)
   assert.equal((await test.show('sloppy false')).status, 'succeeded')
   await test.advance(75_000)
   assert.match((await incidents()).at(-1)!, /^unserved: .*"sloppy@1" \(1 open\)/)

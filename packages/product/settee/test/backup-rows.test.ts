@@ -14,6 +14,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import pg from 'pg'
+import { callCommand } from './support/call-command.ts'
 import { connect, download, startPlane, untilEvicted } from './support/evicted-work.ts'
 
 const dir = createTemporaryFolder(untilExit)
@@ -48,4 +49,14 @@ test('evicted work moves from a single server to PostgreSQL, and continues', asy
   const node = await startPlane(held, `--data=${at('node')}`, `--journal=${url}`)
   await (await connect(held, listenerAddressOf(node), count)).finish()
   await assert.rejects(download(node, at('never'), { archive: true }), /archive is in its database/)
+})
+
+test('a list says that the row of a workflow is missing', async () => {
+  await using held = new AsyncDisposableStack()
+  const plane = await startPlane(held)
+  await (await connect(held, listenerAddressOf(plane), 1)).start()
+  await untilEvicted(plane, 2)
+  await tablesOf(plane.context)!.query('write', 'DELETE FROM settee_row')
+  const list = (await callCommand(listenerAddressOf(plane), 'workflow list')).render()
+  assert.match(list, /unreadable +- +-\n+ +\* the row of firing \d+ in the table of waiting work/)
 })

@@ -27,6 +27,8 @@ export const en = {
 
   'transaction.unnamed': 'Unnamed transaction',
   'transaction.gone': 'There is no transaction {xid}',
+  'transaction.eraseEffect':
+    'Its reasons, error messages and statements are removed for good. The xid, name, business key, statuses and times remain. Copies remain in backups.',
   'transaction.goneHint':
     'It may be older than the archive, or in a gap of it, or the xid is mistyped.',
   'transaction.keyTimeline': 'Timeline of {key}',

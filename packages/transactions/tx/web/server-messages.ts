@@ -17,6 +17,7 @@ export const serverMessages = {
     '{name} {key} 的回滚卡在分支 {branchId}（{application} 的 {resourceId}）：{reason}。请重试或人工了结。',
   'incident.moreStuck': '另有 {count} 个事务卡在 {resourceId}。',
   'change.retry': '重试 {xid} 中失败的分支',
+  'change.erase': '擦除了 {xid} 的原因、错误和语句',
   'change.resolve': '人工了结 {xid} 的分支 {branchId}',
   'incident.orphan':
     '{application} 在 {resourceId} 中有 {count} 处变更失去了事务，请决定撤销或保留。',

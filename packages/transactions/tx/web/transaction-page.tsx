@@ -8,6 +8,7 @@ import {
   BackLink,
   CopyButton,
   EmptyState,
+  EraseButton,
   Facts,
   Label,
   linkTo,
@@ -98,6 +99,16 @@ function Head({ transaction }: { readonly transaction: TransactionDetail }): Rea
           <code className="breakable">{xid}</code>
           <CopyButton what="xid" text={xid} />
         </span>
+        {endedAt === null ? null : (
+          <span className="transaction-erase">
+            <EraseButton
+              api={tx}
+              request={{ xid }}
+              id={name || xid}
+              effect={t('transaction.eraseEffect')}
+            />
+          </span>
+        )}
       </div>
       <p className="outcome" role="status">
         {explainOutcome(transaction, now, t, format)}

@@ -29,6 +29,8 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
 
   'transaction.unnamed': '未命名事务',
   'transaction.gone': '没有事务 {xid}',
+  'transaction.eraseEffect':
+    '它的原因、错误信息和语句将被永久删除，xid、名称、业务键、状态和时间会保留。备份中仍有副本。',
   'transaction.goneHint': '它可能早于归档的范围、位于归档的缺口中，或 xid 输入有误。',
   'transaction.keyTimeline': '{key} 的时间线',
   'transaction.began': '开始',

@@ -46,6 +46,10 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.noUnusedEvents': { text: 'the workflow has no unused events' },
   'workflow.superseded': { text: 'this id has a later run' },
   'workflow.incomplete': { text: 'its history is no longer stored completely' },
+  'workflow.erased': { text: 'an operator has erased its history' },
+  'workflow.lostRow': {
+    text: 'the row of firing {firing} in the table of waiting work is missing or damaged; see the incidents',
+  },
   'workflow.needsStep': { text: 'it is not stuck at a step; choose the step to retry from' },
   'workflow.needsJudgement': {
     text: 'find out first whether the step has taken effect; then skip or retry "{key}" by its name',

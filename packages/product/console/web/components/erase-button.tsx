@@ -1,4 +1,4 @@
-/** The button that erases the data of an ended saga or workflow, or the label that it was erased. */
+/** The button that erases the data of ended work, or the label that it was erased. */
 import type { ReactNode } from 'react'
 import { useMessages } from '../messages/language.tsx'
 import { Label } from './label.tsx'
@@ -7,11 +7,13 @@ import { ReasonDialog, type ReasonDialogProps } from './reason-dialog.tsx'
 export function EraseButton(
   props: Pick<ReasonDialogProps, 'api' | 'request'> & {
     readonly id: string
-    readonly isErased: boolean | undefined
+    readonly isErased?: boolean | undefined
+    /** What is erased and what remains. Default: the text for sagas and workflows. */
+    readonly effect?: string
   },
 ): ReactNode {
   const { t } = useMessages()
-  const { api, request, id, isErased } = props
+  const { api, request, id, isErased, effect = t('archive.eraseEffect') } = props
   if (isErased) return <Label tone="calm">{t('archive.erased')}</Label>
   return (
     <ReasonDialog
@@ -21,7 +23,7 @@ export function EraseButton(
       action={t('archive.erase')}
       title={t('archive.eraseTitle', { id })}
     >
-      <p>{t('archive.eraseEffect')}</p>
+      <p>{effect}</p>
     </ReasonDialog>
   )
 }

@@ -40,6 +40,13 @@ test('a time range selects live or archived records, whose pages have all detail
   await rowOf('order-2').getByRole('link').first().click()
   await see(page, 'Archived')
   await see(page, 'sold out', 'transaction')
+  await page.getByRole('button', { name: 'Erase data' }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Your name').fill('ada')
+  await dialog.getByLabel('Reason').fill('request 1187')
+  await dialog.getByRole('button', { name: 'Erase data' }).click()
+  await see(page, '(erased)', 'transaction-erased')
+  assert.equal(await page.getByText('sold out').count(), 0)
 
   await page.goto(`${url}/#/sagas?minutes=60`)
   await see(page, 'None.')

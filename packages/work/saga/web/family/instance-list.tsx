@@ -117,7 +117,11 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       render: ({ status }) => <StatusLabel status={status} messages={messages} />,
     },
     { key: 'saga', title: t('definition'), isObvious: true, render: titleOf },
-    { key: 'at', title: t('startedAt'), render: ({ startedAt }) => format.time(startedAt, now) },
+    {
+      key: 'at',
+      title: t('startedAt'),
+      render: ({ startedAt }) => (startedAt === 0 ? null : format.time(startedAt, now)),
+    },
     {
       key: 'where',
       title: t('where'),

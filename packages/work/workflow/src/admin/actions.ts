@@ -5,7 +5,7 @@
 import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
 import { hasUnhandledEvents, sanitize, type Monitor } from '@settee/saga/internal/family'
 import { cancel, hasEnded, isOpen, requireLive } from '@settee/saga/internal/family-admin'
-import { hasSignal, isOver, type Firing } from '@settee/scheduler/internal/module'
+import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
 import { undoSuffix, type Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
@@ -82,6 +82,7 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const { writer, durables } = monitor.scheduler
   const found = await recordings.find(action)
   if (hasSignal(found, signalId)) return 'waiting'
+  if (isErased(found)) throw refusalError(messageCatalog.format('workflow.erased'))
   if (found.phase === 'dead' && step === '') {
     await writer.submit('retry', { job: found.job.name, firing: found.id })
     return monitor.hasActiveWorker(found.job) ? 'followed' : 'waiting'

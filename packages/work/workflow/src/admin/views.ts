@@ -38,7 +38,7 @@ export function viewOf(row: Row): WorkflowView {
   return {
     ...view,
     status: statusOf(row, summary),
-    why: problem?.sentence ?? (summary && row.key !== '' ? '' : unreadable),
+    why: problem?.sentence ?? describeUnreadable(row, summary),
     waits: open.map((operation) => waitOf(operation, problem?.key, row.phase === 'deferred')),
     awaitedEvents: summary?.awaitedEvents ?? [],
   }
@@ -47,6 +47,11 @@ export function viewOf(row: Row): WorkflowView {
 export function awaitsEvent({ firing, summary }: Row, event: string): boolean {
   if (firing !== undefined && (!isOpen(firing) || firing.stop !== '')) return false
   return readSummary(summary)?.awaitedEvents.includes(event) ?? false
+}
+
+function describeUnreadable({ id, key }: Row, summary?: Summary): string {
+  if (key === '') return messageCatalog.format('workflow.lostRow', { firing: String(id) })
+  return summary === undefined ? unreadable : ''
 }
 
 function statusOf({ phase, trouble, key, firing }: Row, summary?: Summary): WorkflowView['status'] {

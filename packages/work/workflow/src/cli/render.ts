@@ -19,13 +19,13 @@ export function renderWorkflows(items: readonly WorkflowView[]): string {
       workflow: ({ workflow, version }) => `${workflow}@${version}`,
       id: (one) => one.id,
       state: (one) => formatLabel(labels, 'status', one.status),
-      started: (one) => formatInstant(one.startedAt),
+      started: ({ startedAt }) => (startedAt === 0 ? '' : formatInstant(startedAt)),
       step: ({ waits }) => waits.map(({ step }) => describeStep(step)).join(', '),
     },
     uncut: ['workflow', 'id', 'state'],
     optional: ['started'],
     empty: 'No workflows.',
-    footnote: ({ id, why }) => why && `${id}: ${why}`,
+    footnote: ({ id, why }) => (id && why ? `${id}: ${why}` : why),
   })
 }
 
