@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
+import { createCertificate } from '@settee/wire/internal/secure'
 import { component, startEnvironment, type Received } from '../../test/support/runtime.ts'
 import { daprService } from '../protocol/fields.ts'
 import { bindingRequest, bindingResponse } from './messages.ts'
@@ -110,5 +114,26 @@ test('the HTTP binding', async (t) => {
       [invoke('post', {}, 'bank', { 'tx-xid': '127.0.0.1:8091:1' }), /a rollback cannot undo/],
     ] as const)
       assert.match(await (await response).text(), expected)
+  })
+
+  await t.test('the server is verified, and gets the certificate of the client', async () => {
+    const issuer = createCertificate('authority', { isAuthority: true })
+    const { cert, key } = createCertificate('127.0.0.1', { issuer })
+    const client = createCertificate('shop', { issuer })
+    const options = { cert, key, ca: issuer.cert, requestCert: true }
+    const server = createServer(options, (_request, response) => response.end('ok'))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    t.after(() => server.close().closeAllConnections())
+    const secureUrl = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const trust = { MTLSRootCA: issuer.cert }
+    const identity = { MTLSClientCert: client.cert, MTLSClientKey: client.key }
+    const components = [{ ...trust, ...identity }, trust, identity].map((metadata, at) =>
+      component(`tls${at}`, 'bindings.http', { url: secureUrl, ...metadata }),
+    )
+    const secure = await startRuntime('secure', { components })
+    const responses = await Promise.all(
+      components.map(({ name }) => secure.request('POST', `/v1.0/bindings/${name}`, { operation: 'get' })),
+    )
+    assert.deepEqual(responses.map(({ status }) => status), [200, 500, 500])
   })
 })
