@@ -1,6 +1,6 @@
 /** The metadata that all types of bindings have. */
 import type { Logger } from '@settee/kit/internal'
-import { describeComponent } from '../config/components.ts'
+import { checkMetadataNames } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 
 /** A binding without the metadata `direction` has both. */
@@ -9,10 +9,7 @@ export function hasDirection({ metadata }: Component, direction: 'input' | 'outp
   return directions.split(',').some((one) => one.trim().toLowerCase() === direction)
 }
 
-/** @param names separated by white space. */
-export function warnOfUnknownMetadata(log: Logger, component: Component, names: string): void {
-  const known = `direction route ${names}`.toLowerCase().split(/\s+/)
-  const unknown = [...component.metadata.keys()].filter((name) => !known.includes(name))
-  if (unknown.length > 0)
-    log.warn(`the metadata ${unknown.join(', ')} of ${describeComponent(component)} has no effect`)
+/** @param names separated by white space. @throws SETTEE_RUNTIME_BAD_OPTION. */
+export function checkBindingMetadata(log: Logger, component: Component, names: string): void {
+  checkMetadataNames(component, `direction route ${names}`.split(/\s+/), log.warn)
 }

@@ -6,7 +6,7 @@ import { downPauseMs, type AppChannel } from '../application/channel.ts'
 import type { BlockHost } from '../block-host.ts'
 import { describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
-import { hasDirection, warnOfUnknownMetadata } from './component.ts'
+import { checkBindingMetadata, hasDirection } from './component.ts'
 import { readCronJob, toJobName, type CronJob } from './cron-job.ts'
 import { CronRegistration } from './cron-registration.ts'
 import { deliverEvent, isSubscribed, type FollowUp, type Input } from './input.ts'
@@ -37,7 +37,7 @@ export class CronBindings {
     if (runtime.app === undefined) return
     for (const component of components) {
       if (component.type !== 'cron' || !hasDirection(component, 'input')) continue
-      warnOfUnknownMetadata(runtime.ctx.log, component, 'schedule replicas')
+      checkBindingMetadata(runtime.ctx.log, component, 'schedule replicas')
       this.#jobs.set(component, readCronJob(component))
     }
   }

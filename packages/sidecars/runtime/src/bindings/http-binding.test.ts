@@ -30,7 +30,10 @@ test('the HTTP binding', async (t) => {
     components: [
       component('bank', 'bindings.http', { url, maxResponseBodySize: '1Ki', ...token }),
       component('hasty', 'bindings.http', { url, responseTimeout: '20ms' }),
-      { ...component('bus', 'unusable.bindings.kafka'), problem: 'bindings.kafka is not supported' },
+      {
+        ...component('bus', 'unusable.bindings.kafka'),
+        problem: 'bindings.kafka is not supported',
+      },
       component('broken', 'bindings.http', { url: 'ftp://127.0.0.1' }),
       component('inbound', 'bindings.http', { url, direction: 'input' }),
     ],
@@ -132,8 +135,13 @@ test('the HTTP binding', async (t) => {
     )
     const secure = await startRuntime('secure', { components })
     const responses = await Promise.all(
-      components.map(({ name }) => secure.request('POST', `/v1.0/bindings/${name}`, { operation: 'get' })),
+      components.map(({ name }) =>
+        secure.request('POST', `/v1.0/bindings/${name}`, { operation: 'get' }),
+      ),
     )
-    assert.deepEqual(responses.map(({ status }) => status), [200, 500, 500])
+    assert.deepEqual(
+      responses.map(({ status }) => status),
+      [200, 500, 500],
+    )
   })
 })

@@ -5,7 +5,7 @@ import { describeComponent, describeUnusable } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import type { Policy } from '../resiliency/policy.ts'
 import { Metadata } from '../state/components.ts'
-import { hasDirection, warnOfUnknownMetadata } from './component.ts'
+import { checkBindingMetadata, hasDirection } from './component.ts'
 import { HttpBinding, httpMetadataNames } from './http-binding.ts'
 import { bindingFailure } from './output.ts'
 import type { BindingRequest, BindingResponse, OutputBinding } from './output.ts'
@@ -31,7 +31,9 @@ export class Outputs {
         this.#bindings.set(component.name, { binding: this.#create(component), policy })
       } catch (error) {
         this.#problems.set(component.name, messageOf(error))
-        runtime.ctx.log.warn(describeUnusable(`${describeComponent(component)}: ${messageOf(error)}`))
+        runtime.ctx.log.warn(
+          describeUnusable(`${describeComponent(component)}: ${messageOf(error)}`),
+        )
       }
     }
   }
@@ -67,10 +69,10 @@ export class Outputs {
     const { ctx, config } = this.#runtime
     const metadata = new Metadata(component)
     if (component.type === 'http') {
-      warnOfUnknownMetadata(ctx.log, component, httpMetadataNames)
+      checkBindingMetadata(ctx.log, component, httpMetadataNames)
       return new HttpBinding(metadata, ctx.clock)
     }
-    warnOfUnknownMetadata(ctx.log, component, postgresMetadataNames)
+    checkBindingMetadata(ctx.log, component, postgresMetadataNames)
     return new PostgresBinding(metadata, ctx.clock, config.limits.maxBodyBytes)
   }
 }

@@ -4,7 +4,7 @@ import { headerText } from '@settee/kit/internal'
 import type { ApiResponse, HttpRoute } from '../api/http-route.ts'
 import type { BlockHost } from '../block-host.ts'
 import type { BuildingBlock } from '../block.ts'
-import { ComponentMap } from '../config/components.ts'
+import { checkMetadataNames, ComponentMap } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { badRequest } from '../errors.ts'
 import { daprService } from '../protocol/fields.ts'
@@ -12,7 +12,7 @@ import { isTruthy } from '../protocol/truthy.ts'
 import { Metadata } from '../state/components.ts'
 import type { Chunks } from './chunk-reader.ts'
 import { decrypt, encrypt, type EncryptOptions } from './format.ts'
-import { readKey } from './keys.ts'
+import { readKey, type FindKey } from './keys.ts'
 import { cryptoResponse, decryptRequest, encryptRequest } from './messages.ts'
 
 type Transform<Options> = (
@@ -30,8 +30,8 @@ interface StreamRequest<Options> {
   readonly payload: { readonly data: Uint8Array; readonly sequence: number } | undefined
 }
 
-export function createCryptoBlock({ config }: BlockHost): BuildingBlock {
-  const service = createService(config.components)
+export function createCryptoBlock(runtime: BlockHost): BuildingBlock {
+  const service = createService(runtime)
   return {
     httpRoutes: createRoutes(service),
     grpcMethods: {
@@ -41,14 +41,17 @@ export function createCryptoBlock({ config }: BlockHost): BuildingBlock {
   }
 }
 
-function createService(components: readonly Component[]): Service {
-  const providers = new ComponentMap(components, 'crypto', (component) => {
+function createService({ config, ctx }: BlockHost): Service {
+  const createProvider = (component: Component): { findKey: FindKey; allowsEmpty: boolean } => {
+    const source = component.type === 'dapr.jwks' ? 'jwks' : 'path'
+    checkMetadataNames(component, [source, 'allowEmpty'], ctx.log.warn)
     const metadata = new Metadata(component)
     return {
-      findKey: (name: string) => readKey(component, name),
+      findKey: (name) => readKey(component, name),
       allowsEmpty: metadata.text('allowEmpty') === undefined || metadata.flag('allowEmpty'),
     }
-  })
+  }
+  const providers = new ComponentMap(config.components, 'crypto', createProvider, ctx.log.warn)
   const notFound = 'ERR_CRYPTO_PROVIDER_NOT_FOUND'
   return {
     encrypt(input, options) {
