@@ -107,7 +107,8 @@ test('messages and jobs', { concurrency: true }, async (t) => {
         )
       }
       assert.equal(await second.next(2), 'now 1')
-      await until(async () => (await readGroup(url, 's2', 'streamer'))?.deadCount === 1)
+      await until(async () => (await readGroup(url, 's2', 'streamer'))?.leasedCount === 0)
+      assert.equal((await readGroup(url, 's2', 'streamer'))?.deadCount, 0)
       assert.equal(await (await open('s1')).next(0), 'b 2')
     },
 
@@ -179,22 +180,26 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       assert.ok(await readGroup(url, 'filed', 'slow%2E2'))
     },
 
-    async 'a subscription that cannot be honoured is refused at the start'() {
+    async 'a subscription that cannot be honoured is skipped, and the others work'() {
       const { address: app } = await startInbox()
       const components = [component(pubsubName, 'pubsub.settee', { protectedTopics: 'secret' })]
-      for (const [spec, message] of [
-        [{ bulkSubscribe: { enabled: true } }, /bulkSubscribe is not supported/],
-        [{ routes: { rules: [{ match: 'size(event.id) > 1' }] } }, /not supported at size/],
-        [{ deadletter: 'x' }, /invalid at deadletter/],
-        [{ metadata: { routingKey: 'x' } }, /metadata "routingKey"/],
-        [{ topic: 'secret' }, /does not allow/],
-        [{ topic: 'a/#' }, /wildcards/],
-        [{ pubsubname: 'none' }, /"none" is not found/],
-        [{ route: '' }, /no route/],
-      ] as const) {
-        const resources = [resource({ topic: 't', route: '/t', ...spec })]
-        await assert.rejects(startRuntime('bad', { app, components, resources }), message)
-      }
+      const resources = [
+        { routes: { rules: [{ match: 'size(event.id) > 1' }] } },
+        { topic: 'secret' },
+        { pubsubname: 'none' },
+        { route: '' },
+        { metadata: { concurrency: 'many' } },
+        { topic: 'kept', deadletter: 'x', metadata: { routingKey: 'x' } },
+      ].map((spec) => resource({ topic: 't', route: '/t', ...spec }))
+      const { runtime } = await startRuntime(
+        'bad',
+        { app, components, resources },
+        { argv: ['--log.level=off'] },
+      )
+      assert.deepEqual(
+        runtime.status().subscriptions!.map((one) => one.topic),
+        ['kept'],
+      )
     },
 
     async 'a commit and a job that have no runtime take effect when the next one starts'() {

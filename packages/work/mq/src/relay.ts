@@ -7,6 +7,7 @@ import { planOf, type ConsumeOptions } from './client/consume.ts'
 import { Consumer, type Handler } from './client/consumer.ts'
 import { chooseGroupAtStart } from './client/former-group.ts'
 import { FrameEngine } from './client/frame-engine.ts'
+import { withHoldOptions, type HoldOptions } from './client/held-group.ts'
 import { linkOf } from './client/link.ts'
 import { decodeBody } from './client/decode-body.ts'
 import { topic } from './client/topic.ts'
@@ -32,6 +33,31 @@ export function transfersOf(ctx: AppContext): Transfers {
   )
 }
 
+/** Whether the topic has a message with this id; false if the queue cannot tell. */
+export async function hasMessage(ctx: AppContext, topicName: string, id: string): Promise<boolean> {
+  return (await linkOf(ctx).engine.hasId?.(topicName, id)) ?? false
+}
+
+/**
+ * Returns a function that lists the topics with the prefix that this process may consume. Each call
+ * but the first waits a few seconds for a change.
+ * @throws SETTEE_MQ_UNSUPPORTED if the process uses RocketMQ.
+ */
+export function createTopicLister(
+  ctx: AppContext,
+  prefix: string,
+): (signal: AbortSignal) => Promise<readonly string[]> {
+  const { engine } = linkOf(ctx)
+  if (!(engine instanceof FrameEngine))
+    throw mqError('SETTEE_MQ_UNSUPPORTED', 'wildcards need the embedded queue; name each topic')
+  let lastDigest = ''
+  return async (signal) => {
+    const { names, digest } = await engine.listTopics(prefix, lastDigest, signal)
+    lastDigest = digest
+    return names
+  }
+}
+
 export interface RelayedBody {
   /** Decompressed, but not decoded. */
   readonly bytes: Uint8Array
@@ -44,6 +70,8 @@ export interface RelayOptions extends ConsumeOptions {
   readonly group: string
   /** Used in place of `group` if only this group exists. */
   readonly formerGroup?: string
+  /** For a new group that the queue holds, because it suspects a rename. */
+  readonly hold?: HoldOptions
 }
 
 /**
@@ -53,7 +81,7 @@ export interface RelayOptions extends ConsumeOptions {
 export function createRelay(
   ctx: AppContext,
   topicName: string,
-  { formerGroup, ...options }: RelayOptions,
+  { formerGroup, hold, ...options }: RelayOptions,
   handler: Handler<RelayedBody>,
   onReceiveError?: (error: unknown) => void,
 ): Relay {
@@ -66,8 +94,9 @@ export function createRelay(
   })
   const plan = planOf(options)
   const link = { ...linkOf(ctx), decode, onReceiveError }
+  const engine = hold ? withHoldOptions(link.engine, hold, ctx.log) : link.engine
   const create = (name: string): Relay =>
-    new Consumer(ctx, link, source, { ...plan, group: name }, handler)
+    new Consumer(ctx, { ...link, engine }, source, { ...plan, group: name }, handler)
   if (formerGroup === undefined) return create(group)
   const names = { topic: topicName, group, formerGroup }
   return chooseGroupAtStart(ctx, link.engine, names, { create, onError: onReceiveError })

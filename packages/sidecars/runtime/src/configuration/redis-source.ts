@@ -22,18 +22,15 @@ export class RedisSource implements Source {
   readonly #ctx: AppContext
   readonly #component: Component
   readonly #policy: Policy
-  #connection: RedisConnection | undefined
+  readonly #connection: RedisConnection
   #reader: Promise<RedisClient> | undefined
 
   constructor({ ctx, resiliency }: BlockHost, component: Component) {
     this.#ctx = ctx
     this.#component = component
     this.#policy = resiliency.forComponent(component.name, 'Configuration', 'Outbound')
-    try {
-      this.#findConnection()
-    } catch (error) {
-      ctx.log.warn(`requests to ${describeComponent(component)} will fail: ${messageOf(error)}`)
-    }
+    const { url, timeoutMs = 10_000, redis } = readRedis(new Metadata(component))
+    this.#connection = new RedisConnection(url!, timeoutMs, redis?.tls, ctx.log)
   }
 
   async get({ keys }: Query): Promise<Items> {
@@ -47,7 +44,7 @@ export class RedisSource implements Source {
     const server = {
       description: describeComponent(this.#component),
       channelPrefix: `__keyspace@${database}__:`,
-      connect: () => this.#findConnection().connectSeparately(),
+      connect: () => this.#connection.connectSeparately(),
       read: (some: readonly string[]) => this.#read(some),
       enableEvents: () => this.#enableEvents(),
     }
@@ -57,7 +54,7 @@ export class RedisSource implements Source {
   }
 
   async close(): Promise<void> {
-    await this.#connection?.close()
+    await this.#connection.close()
     await this.#reader?.then((client) => client.disconnect()).catch(() => {})
   }
 
@@ -92,7 +89,7 @@ export class RedisSource implements Source {
   }
 
   async #use<Result>(work: (client: RedisClient) => Promise<Result>): Promise<Result> {
-    const reader = (this.#reader ??= this.#findConnection().connectSeparately())
+    const reader = (this.#reader ??= this.#connection.connectSeparately())
     let client: RedisClient | undefined
     try {
       client = await reader
@@ -105,11 +102,6 @@ export class RedisSource implements Source {
     // Redis has closed the connection while it was idle.
     if (this.#reader === reader) this.#reader = undefined
     return this.#use(work)
-  }
-
-  #findConnection(): RedisConnection {
-    const { url, timeoutMs = 10_000, redis } = readRedis(new Metadata(this.#component))
-    return (this.#connection ??= new RedisConnection(url!, timeoutMs, redis?.tls, this.#ctx.log))
   }
 
   async #explain<Result>(work: Promise<Result>): Promise<Result> {

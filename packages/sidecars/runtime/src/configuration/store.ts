@@ -21,11 +21,16 @@ export class ConfigurationStore {
   constructor(runtime: BlockHost) {
     const settings = new SettingsSource(runtime.ctx)
     this.#ctx = runtime.ctx
-    this.#sources = new ComponentMap<Source>(runtime.config.components, 'configuration', (one) => {
-      if (one.type === 'redis') return new RedisSource(runtime, one)
-      checkMetadataNames(one, [])
-      return settings
-    })
+    this.#sources = new ComponentMap<Source>(
+      runtime.config.components,
+      'configuration',
+      (one) => {
+        if (one.type === 'redis') return new RedisSource(runtime, one)
+        checkMetadataNames(one, [], runtime.ctx.log.warn)
+        return settings
+      },
+      runtime.ctx.log.warn,
+    )
   }
 
   /** Omits the keys that have no value. */

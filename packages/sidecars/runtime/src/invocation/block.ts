@@ -16,7 +16,8 @@ export function createInvocationBlock(runtime: BlockHost): InvocationBlock {
     invoke: (id, request) => caller.invoke(id, request),
     intercept: (interceptor) => void receiver.interceptors.push(interceptor),
     serve: (id) => receiver.serve(id),
-    reservePath: (path) => receiver.reserved.add(path),
+    reservePath: (path, method) =>
+      (method ? receiver.reservedForPost : receiver.reserved).add(path),
     addOwnRoutes: (routes) => caller.ownRoutes.add(routes),
     findRunningCallee: (xid) => caller.findRunningCallee(xid),
     // The other blocks must have reserved their routes before the first invocation arrives.

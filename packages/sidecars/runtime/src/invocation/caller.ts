@@ -1,8 +1,9 @@
-/** Makes the invocations of the runtime's application. Nothing here repeats a call. */
+/** Makes the invocations of the runtime's application. Only a `Resiliency` policy repeats a call. */
 import { currentContext, isSetteeError, longestTimerMs, SetteeError } from '@settee/kit/internal'
 import { clientOptionsOf } from '@settee/rpc/internal/application'
 import { badRequest } from '../errors.ts'
 import type { BlockHost } from '../block-host.ts'
+import { invokeWithPolicy, proxyWithPolicy } from '../resiliency/invocations.ts'
 import { callContract } from './contract-call.ts'
 import { contractOf, frameBytesFor, isAppId } from './contract.ts'
 import type { InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
@@ -23,6 +24,31 @@ export class Caller {
     const maxFrameBytes = frameBytesFor(runtime.config.limits.maxBodyBytes, options.maxFrameBytes)
     this.#runtime = runtime
     this.#targets = new Targets({ ...options, maxFrameBytes })
+  }
+
+  /** For the application's own requests. The other blocks have their own retries. */
+  invokeForApp(id: string, request: InvokeRequest): Promise<InvocationResponse> {
+    const policy = this.#runtime.resiliency.forApp(resolveId(id, this.#runtime), request.path)
+    if (policy.isEmpty || id === reservedAppId) return this.invoke(id, request)
+    return invokeWithPolicy(policy, (timeoutMs) =>
+      this.invoke(id, { ...request, timeoutMs: timeoutMs ?? request.timeoutMs }),
+    )
+  }
+
+  /** As in Dapr, the header `dapr-stream` exempts a call from the policy. */
+  proxyForApp(
+    id: string,
+    call: ProxiedCall,
+    onResponse: (response: ProxyResponse) => unknown,
+  ): Promise<void> {
+    const policy = this.#runtime.resiliency.forApp(resolveId(id, this.#runtime), call.path)
+    if (policy.isEmpty || call.headers['dapr-stream'] === 'true')
+      return this.proxy(id, call, onResponse)
+    const attempt: Parameters<typeof proxyWithPolicy>[2] = (messages, forward, timeout) => {
+      const signal = timeout ? AbortSignal.any([call.signal, timeout]) : call.signal
+      return this.proxy(id, { ...call, messages, signal }, forward)
+    }
+    return proxyWithPolicy(policy, call.messages, attempt, onResponse)
   }
 
   async invoke(name: string, request: InvokeRequest): Promise<InvocationResponse> {

@@ -15,7 +15,7 @@ export function invocationMethods(caller: Caller): Readonly<Record<string, GrpcM
   const invoke = unary(invokeServiceRequest, invokeResponse, async ({ id, message }, call) => {
     const { verb, querystring } = message.httpExtension
     const [path = '', ...query] = message.method.split('?')
-    const response = await caller.invoke(id, {
+    const response = await caller.invokeForApp(id, {
       method: verb === 'UNSPECIFIED' ? '' : verb,
       path,
       query: [query.join('?'), querystring].filter((part) => part !== '').join('&'),
@@ -44,7 +44,7 @@ export function findProxy(caller: Caller, path: string, call: GrpcCall): GrpcMet
         message: 'no status has arrived',
         trailers: {},
       }
-      await caller.proxy(
+      await caller.proxyForApp(
         id,
         { path, headers, messages: stream, timeoutMs, signal },
         async (item) => {

@@ -32,8 +32,11 @@ export interface InvocationBlock extends BuildingBlock {
   intercept(interceptor: Interceptor): void
   /** Registers a further id, which an interceptor must serve. It may be the app id itself. */
   serve(id: string): void
-  /** Refuses invocations of a route that only the runtime may call; `/a/*` covers all below `/a`. */
-  reservePath(path: string): void
+  /**
+   * Refuses invocations of a route that only the runtime may call; `/a/*` covers all below `/a`.
+   * @param method leaves the path's other methods to the application.
+   */
+  reservePath(path: string, method?: 'POST'): void
   /** Lets the application reach these routes of its own runtime by invoking the id `settee`. */
   addOwnRoutes(routes: readonly HttpRoute[]): void
   /** Returns the id of an invocation with this xid that has not returned yet, if there is one. */

@@ -2,6 +2,7 @@
 import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import { badRequest, runtimeError } from '../errors.ts'
+import type { Invocation } from './contract.ts'
 
 /** Longer paths are refused, which also limits the work of decoding them repeatedly. */
 const maxPathLength = 8192
@@ -27,6 +28,17 @@ function readSegments(path: string): readonly string[] {
     .split(/[/\\]/)
     .map((segment) => segment.replace(/;.*/s, '').trim())
     .filter((segment) => segment !== '')
+}
+
+/** Also true if a framework could turn the request into a POST, or a handler take it for an event. */
+export function mayActAsPost(request: Partial<Invocation>): boolean {
+  const { method = '', query = '', headers = {}, body } = request
+  if (/^(?:POST|)$/i.test(method) || new URLSearchParams(query).has('_method')) return true
+  if (/^(?:GET|HEAD|OPTIONS)$/i.test(method) && body?.length) return true
+  return (
+    Object.keys(headers).some((name) => /^x[-_](?:http[-_])?method/i.test(name)) ||
+    /cloudevents/i.test(String(headers['content-type']))
+  )
 }
 
 export class ReservedPaths {

@@ -11,13 +11,14 @@ import { deliver, relay } from './delivery.ts'
 import { forwardedHeaders } from './headers.ts'
 import type { IncomingInvocation, Interceptor } from './interface.ts'
 import { reservedAppId } from './own-routes.ts'
-import { normalizePath, ReservedPaths } from './paths.ts'
+import { mayActAsPost, normalizePath, ReservedPaths } from './paths.ts'
 
 /** The services through which Dapr and Layotto deliver messages and jobs. */
 const callbackService = /^\/(dapr|spec)\.proto\./i
 
 export class Receiver {
   readonly reserved: ReservedPaths = new ReservedPaths()
+  readonly reservedForPost: ReservedPaths = new ReservedPaths()
   readonly interceptors: Interceptor[] = []
   readonly #runtime: BlockHost
   readonly #server: RpcServer
@@ -66,6 +67,8 @@ export class Receiver {
   #admit<Request extends ProxyHead>(request: Request, calleeId: string) {
     const path = normalizePath(request.path)
     if (calleeId === this.#runtime.appId) this.reserved.check(path, calleeId)
+    if (calleeId === this.#runtime.appId && mayActAsPost(request))
+      this.reservedForPost.check(path, calleeId)
     const { caller } = currentContext()
     const headers = {
       ...forwardedHeaders(request.headers),

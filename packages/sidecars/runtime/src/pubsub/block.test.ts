@@ -69,7 +69,7 @@ test('publish and subscribe over HTTP', async (t) => {
 
   await t.test('data is wrapped in a CloudEvent, and stays as it is', async () => {
     const query =
-      'metadata.cloudevent.type=paid&metadata.region=eu&metadata.Host=x&metadata.tx-xid='
+      'metadata.cloudevent.type=paid&metadata.region=eu&metadata.Host=x&metadata.tx-xid=&metadata.cloudevent.datacontenttype=a/b&metadata.ttlInSeconds=0'
     await publish(`pubsub/a.b/c?${query}`, '{"id":9007199254740993,"sum":1.10}')
     const [{ body, headers, event }] = await take('/a.b/c')
     assert.match(body.toString(), /"data":\{"id":9007199254740993,"sum":1\.10\}/)
@@ -84,6 +84,7 @@ test('publish and subscribe over HTTP', async (t) => {
     assert.partialDeepStrictEqual(headers, {
       ...asEvent,
       region: 'eu',
+      pubsubname: 'pubsub',
       host: `127.0.0.1:${address.port}`,
       'settee-attempt': '1',
       'settee-idempotency-key': `a%2Eb%2Fc/shop/${String(event['id'])}`,
@@ -151,17 +152,22 @@ test('publish and subscribe over HTTP', async (t) => {
     assert.deepEqual(numbers, [0, 1, 2, 3, 3, 3, 4, 5, 6, 7, 8, 9])
   })
 
-  await t.test('DROP, 404 and an event without a route become dead letters', async () => {
-    for (const reply of [{ body: { status: 'DROP' } }, { status: 404 }, { body: 'OK' }])
-      await publish('pubsub/outcomes', { replies: [reply] })
-    await publish('pubsub/outcomes', { replies: [{ body: { status: 'ok' } }] })
-    await take('/outcomes', 5)
-    for (const data of ['{"id":9007199254740992}', '{}', '{"id":9007199254740993}'])
-      await publish('pubsub/routed', data)
-    assert.match((await take('/big'))[0]!.body.toString(), /9007199254740993/)
-    for (const name of ['outcomes', 'routed'])
-      await until(async () => (await readGroup(url, name, 'shop'))?.deadCount === 2)
-  })
+  await t.test(
+    '404 and a missing field make dead letters, but DROP and no match do not',
+    async () => {
+      for (const reply of [{ body: { status: 'DROP' } }, { status: 404 }, { body: 'OK' }])
+        await publish('pubsub/outcomes', { replies: [reply] })
+      await publish('pubsub/outcomes', { replies: [{ body: { status: 'ok' } }] })
+      await take('/outcomes', 5)
+      for (const data of ['{"id":9007199254740992}', '{}', '{"id":9007199254740993}'])
+        await publish('pubsub/routed', data)
+      assert.match((await take('/big'))[0]!.body.toString(), /9007199254740993/)
+      for (const name of ['outcomes', 'routed']) {
+        await until(async () => (await readGroup(url, name, 'shop'))?.leasedCount === 0)
+        assert.equal((await readGroup(url, name, 'shop'))?.deadCount, 1)
+      }
+    },
+  )
 
   await t.test(
     'the dead-letter topic gets what has failed, was dropped or has expired',
@@ -218,8 +224,7 @@ test('publish and subscribe over HTTP', async (t) => {
       ['none/t', 1, 404, 'ERR_PUBSUB_NOT_FOUND'],
       ['scoped/other', 1, 403, 'ERR_PUBSUB_FORBIDDEN'],
       ['pubsub/t?metadata.rawPayload=maybe', 1, 400, 'ERR_PUBSUB_REQUEST_METADATA'],
-      ['pubsub/t?metadata.ttlInSeconds=-1', 1, 400, 'ERR_PUBSUB_REQUEST_METADATA'],
-      ['pubsub/t?metadata.cloudevent.time=x', 1, 400, 'ERR_PUBSUB_REQUEST_METADATA'],
+      ['pubsub/t?metadata.ttlInSeconds=soon', 1, 400, 'ERR_PUBSUB_REQUEST_METADATA'],
       ['pubsub/t?metadata.tx-xid=None', 1, 400, 'ERR_MALFORMED_REQUEST'],
       [`pubsub/${'t'.repeat(200)}`, 1, 400, 'ERR_PUBSUB_PUBLISH_MESSAGE'],
       ['bulk/pubsub/t', [entry, entry], 400, 'ERR_PUBSUB_EVENTS_SER'],

@@ -23,6 +23,7 @@ export function createPubsubBlock(runtime: BlockHost): PubsubBlock {
     runtime.config.components,
     'pubsub',
     (component) => new PubsubComponent(component, runtime),
+    runtime.ctx.log.warn,
   )
   warnOfSharedTopics(components.values, runtime.ctx.log.warn)
   const publisher = new Publisher(runtime, components)
@@ -54,6 +55,7 @@ export function createPubsubBlock(runtime: BlockHost): PubsubBlock {
       [`${delayQueueService}/PublishDelayMessage`]: publishLater,
     },
     publish: (publication) => publisher.publish(publication),
+    findQueueTopic: (pubsubName, topic) => publisher.findQueueTopic(pubsubName, topic),
     open: () => subscriptions.open(),
     close: () => subscriptions.close(),
     stop: () => subscriptions.close(),

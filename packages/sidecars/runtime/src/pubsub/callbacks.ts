@@ -1,19 +1,24 @@
 /** Asks the application for its subscriptions and sends it events, over HTTP or gRPC. */
-import { statusOf } from '@settee/grpc/internal'
+import { statuses, statusOf } from '@settee/grpc/internal'
 import { messageOf } from '@settee/kit/internal'
-import type { AppChannel } from '../application/channel.ts'
+import type { AppChannel, AppRequest } from '../application/channel.ts'
 import { daprCallbackService, layottoCallbackService } from '../protocol/fields.ts'
 import { asJsonText, checkJson } from '../protocol/json.ts'
-import { parseForStruct } from '../protocol/json-value.ts'
-import { cloudEventType, formatEvent, textOf } from './cloud-event.ts'
-import { daprEvent, eventResponse, layottoEvent, subscriptionList } from './messages.ts'
-import type { Delivery, Verdict } from './subscriber.ts'
+import { readAnyCase } from './any-case.ts'
+import { BulkRequest } from './bulk-format.ts'
+import { cloudEventType, formatEvent, jsonType } from './cloud-event.ts'
+import { toVerdict, type Deliver, type Delivery, type Verdict } from './delivery.ts'
+import { encodeEvent, type Dialect } from './grpc-event.ts'
+import { eventResponse, subscriptionList } from './messages.ts'
+import type { Subscription } from './subscription.ts'
 
-export type Dialect = 'dapr' | 'layotto'
+type Limit = { readonly timeoutMs?: number }
 
 const services = { dapr: daprCallbackService, layotto: layottoCallbackService }
-const statuses = ['SUCCESS', 'RETRY', 'DROP'] as const
-const ownFields = ['id', 'source', 'type', 'specversion', 'datacontenttype']
+const bulkMethods = [
+  `${daprCallbackService}/OnBulkTopicEvent`,
+  `${daprCallbackService}Alpha/OnBulkTopicEventAlpha1`,
+]
 /** A publisher must not control how the request is framed, authenticated or traced. */
 const reservedHeader =
   /^(?:(?:content|grpc|dapr|proxy|x-forwarded)-.*|.*-bin|host|connection|keep-alive|transfer-encoding|te|trailer|upgrade|expect|http2-settings|authorization|cookie)$/
@@ -22,6 +27,7 @@ export class Callbacks {
   readonly #app: AppChannel
   /** The service that has last responded. */
   #dialect: Dialect = 'dapr'
+  #bulkMethod = bulkMethods[0]!
 
   constructor(app: AppChannel) {
     this.#app = app
@@ -46,53 +52,106 @@ export class Callbacks {
     return []
   }
 
-  readonly deliver = async (delivery: Delivery): Promise<Verdict> => {
-    try {
-      if (this.#app.address.protocol === 'http') return await this.#post(delivery)
-      const encode = (dialect: Dialect): Buffer => encodeEvent(dialect, delivery)
-      const response = await this.#call('OnTopicEvent', encode, toHeaders(delivery.metadata))
-      if (response !== undefined) return toVerdict(eventResponse.decode(response).status)
-      return { status: 'DROP', reason: 'the application does not implement OnTopicEvent' }
-    } catch (error) {
-      return { status: this.#app.isUnreachable(error) ? 'DOWN' : 'RETRY', reason: messageOf(error) }
+  deliverFor({ bulk, isRaw }: Subscription): Deliver {
+    return async (deliveries, { timeoutMs }) => {
+      const limit = timeoutMs === undefined ? {} : { timeoutMs }
+      const outcome = await (
+        bulk ? this.#sendBulk(deliveries, isRaw, limit) : this.#sendOne(deliveries[0]!, limit)
+      ).catch((error: unknown) => this.#describeFailure(error))
+      return Array.isArray(outcome) ? outcome : deliveries.map(() => outcome)
     }
   }
 
-  async #post({ event, path, metadata }: Delivery): Promise<Verdict> {
+  async #sendOne(delivery: Delivery, limit: Limit): Promise<Verdict> {
+    const { event, path, metadata } = delivery
+    if (this.#app.address.protocol === 'http') {
+      const headers = { ...toHeaders(metadata), 'content-type': cloudEventType }
+      const body = await this.#post(path, { headers, body: formatEvent(event), ...limit })
+      if (!Buffer.isBuffer(body)) return body
+      const word = readAnyCase(JSON.parse(asJsonText(body) ?? '{}'), 'status')
+      // As in Dapr, any response without a status text is a success, and an unknown text is a failure.
+      return toVerdict(typeof word === 'string' && word ? word : 'SUCCESS')
+    }
+    const encode = (dialect: Dialect): Buffer => encodeEvent(dialect, delivery)
+    const options = { metadata: toHeaders(metadata), ...limit }
+    const response = await this.#call('OnTopicEvent', encode, options)
+    if (response !== undefined) return toVerdict(eventResponse.decode(response).status)
+    return { status: 'UNDELIVERABLE', reason: 'the application does not implement OnTopicEvent' }
+  }
+
+  /** Resolves with one verdict if it applies to all entries. */
+  async #sendBulk(
+    deliveries: readonly Delivery[],
+    isRaw: boolean,
+    limit: Limit,
+  ): Promise<Verdict | Verdict[]> {
+    const request = new BulkRequest(deliveries, isRaw)
+    const { path, metadata } = deliveries[0]!
+    const shared = toHeaders({ pubsubname: metadata['pubsubname']! })
+    if (this.#app.address.protocol === 'http') {
+      const headers = { ...shared, 'content-type': jsonType }
+      const body = await this.#post(path, { headers, body: request.toJson(), ...limit })
+      return Buffer.isBuffer(body) ? request.readJson(body) : body
+    }
+    const bytes = request.toProtobuf()
+    for (const method of new Set([this.#bulkMethod, ...bulkMethods])) {
+      const response = await this.#callIfKnown(method, bytes, { metadata: shared, ...limit })
+      if (response === undefined) continue
+      this.#bulkMethod = method
+      return request.readProtobuf(response)
+    }
+    const reason = 'the application does not implement OnBulkTopicEvent'
+    return { status: 'UNDELIVERABLE', reason }
+  }
+
+  /** Resolves with the body if the status is 2xx. */
+  async #post(
+    path: string,
+    request: Omit<AppRequest, 'method' | 'path'>,
+  ): Promise<Buffer | Verdict> {
     const { status, body } = await this.#app.request({
+      ...request,
       method: 'POST',
-      path: path.replace(/^\/?/, '/').replaceAll(/[^!-~]+/g, encodeURIComponent),
-      headers: { ...toHeaders(metadata), 'content-type': cloudEventType },
-      body: formatEvent(event),
+      path: path.replace(/^\/?/, '/').replaceAll(/[^!-~]+|#/g, encodeURIComponent),
     })
+    if (status >= 200 && status <= 299) return body
     const reason = `the application has responded to POST ${path} with the status ${status}`
-    if (status < 200 || status > 299) return { status: status === 404 ? 'DROP' : 'RETRY', reason }
-    const fields = Object.entries(JSON.parse(asJsonText(body) ?? '{}') ?? {})
-    const [, word] = fields.find(([name]) => name.toLowerCase() === 'status') ?? []
-    // As in Dapr, any response without a status text is a success, and an unknown text is a failure.
-    return toVerdict(typeof word === 'string' && word ? statuses.indexOf(word as 'DROP') : 0)
+    return { status: status === 404 ? 'UNDELIVERABLE' : 'RETRY', reason, failedStatus: status }
+  }
+
+  #describeFailure(error: unknown): Verdict {
+    const reason = messageOf(error)
+    if (this.#app.isUnreachable(error)) return { status: 'DOWN', reason }
+    const name = statusOf(error)
+    const isCutOff = name === undefined || name === 'UNAVAILABLE' || name === 'CANCELLED'
+    return {
+      status: 'RETRY',
+      reason,
+      isCutOff,
+      ...(name && { failedStatus: statuses.indexOf(name) }),
+    }
   }
 
   /** Resolves with undefined if neither Dapr's nor Layotto's service has the method. */
-  async #call(method: string, encode: (dialect: Dialect) => Buffer, metadata = {}) {
+  async #call(method: string, encode: (dialect: Dialect) => Buffer, options = {}) {
     for (const dialect of new Set([this.#dialect, 'dapr', 'layotto'] as const)) {
-      try {
-        const path = `${services[dialect]}/${method}`
-        const response = await this.#app.call(path, encode(dialect), { metadata })
-        this.#dialect = dialect
-        return response
-      } catch (error) {
-        if (statusOf(error) !== 'UNIMPLEMENTED') throw error
-      }
+      const path = `${services[dialect]}/${method}`
+      const response = await this.#callIfKnown(path, encode(dialect), options)
+      if (response === undefined) continue
+      this.#dialect = dialect
+      return response
     }
     return undefined
   }
-}
 
-export function toVerdict(statusNumber: number): Verdict {
-  const status = statuses[statusNumber]
-  const reason = `the application has responded with ${status ?? 'an unknown status'}`
-  return { status: status ?? 'RETRY', reason }
+  async #callIfKnown(...call: Parameters<AppChannel['call']>): Promise<Buffer | undefined> {
+    try {
+      return await this.#app.call(...call)
+    } catch (error) {
+      if (statusOf(error) === 'UNIMPLEMENTED') return undefined
+      throw error
+    }
+  }
 }
 
 /** Leaves out what cannot be a header. */
@@ -103,21 +162,4 @@ function toHeaders(metadata: Delivery['metadata']): Record<string, string> {
       .filter(([name]) => /^[\w.-]+$/.test(name) && !reservedHeader.test(name))
       .filter(([, value]) => /^[ -~]*$/.test(value)),
   )
-}
-
-export function encodeEvent(dialect: Dialect, { event, path, metadata }: Delivery): Buffer {
-  const [id, source, type, specVersion, contentType] = ownFields.map((name) => textOf(event, name))
-  const target = { topic: textOf(event, 'topic'), pubsubName: textOf(event, 'pubsubname') }
-  const shared = { id, source, type, specVersion, contentType, ...target, data: event.data }
-  if (dialect === 'layotto') return layottoEvent.encode({ ...shared, metadata })
-  const extensions = Array.from(event.attributes)
-    .filter(([name]) => !ownFields.includes(name))
-    .map(([name, json]) => [name, parseForStruct(json)])
-  // A stream has no headers for each event.
-  const fields = {
-    ...Object.fromEntries(extensions),
-    setteeidempotencykey: metadata['settee-idempotency-key'],
-    setteeattempt: metadata['settee-attempt'],
-  }
-  return daprEvent.encode({ ...shared, path, extensions: { fields } })
 }

@@ -1,5 +1,6 @@
 /** A pubsub component: which topics the application may use, and their names in the queue. */
 import { hash } from 'node:crypto'
+import { unescape } from 'node:querystring'
 import { toQueueName } from '@settee/access/internal'
 import type { BlockHost } from '../block-host.ts'
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
@@ -43,7 +44,7 @@ export class PubsubComponent {
     this.topicPrefix =
       component.metadata.get('topicprefix') ?? (this.isRedis ? `${nameRedis(component)}|` : '')
     if (this.isRedis) ctx.log.warn(describeRedis(component, this.topicPrefix))
-    else checkMetadataNames(component, ownNames)
+    else checkMetadataNames(component, ownNames, ctx.log.warn)
     this.inbound = resiliency.forComponent(component.name, 'Pubsub', 'Inbound')
     this.outbound = resiliency.forComponent(component.name, 'Pubsub', 'Outbound')
     const split = (name: string, separator: string): string[] =>
@@ -66,6 +67,17 @@ export class PubsubComponent {
 
   queueNameOf(topic: string): string {
     return toQueueName(this.topicPrefix + topic)
+  }
+
+  /** The reverse of {@link queueNameOf}. Returns undefined for a name that it never gives. */
+  topicOf(queueName: string): string | undefined {
+    const topic = unescape(queueName).slice(this.topicPrefix.length)
+    return this.queueNameOf(topic) === queueName ? topic : undefined
+  }
+
+  /** A protected topic must be named in the scope. */
+  allowsThroughWildcard(topic: string): boolean {
+    return !this.#protectedTopics.includes(topic) || this.#scopes.subscribe.includes(topic)
   }
 
   /** @throws SETTEE_RUNTIME_FORBIDDEN. */

@@ -1,9 +1,9 @@
 /** Delivers the events of a streaming subscription, and matches them with their responses. */
 import type { GrpcStream } from '@settee/grpc/internal'
-import { encodeEvent, toVerdict, type Dialect } from './callbacks.ts'
 import { textOf } from './cloud-event.ts'
+import { toVerdict, type Deliver, type Delivery, type Verdict } from './delivery.ts'
+import { encodeEvent, type Dialect } from './grpc-event.ts'
 import { streamRequest, streamResponse } from './messages.ts'
-import type { Delivery, Verdict } from './subscriber.ts'
 
 const closed: Verdict = { status: 'DOWN', reason: 'the stream has ended' }
 
@@ -19,8 +19,15 @@ export class EventStream {
     this.#dialect = dialect
   }
 
-  readonly deliver = async (delivery: Delivery): Promise<Verdict> => {
-    const { event, signal } = delivery
+  readonly deliver: Deliver = async ([delivery], limit) => {
+    const { signal } = delivery!
+    return [
+      await this.#send(delivery!, limit.signal ? AbortSignal.any([signal, limit.signal]) : signal),
+    ]
+  }
+
+  async #send(delivery: Delivery, signal: AbortSignal): Promise<Verdict> {
+    const { event } = delivery
     const id = textOf(event, 'id')
     // Publishers choose the ids, so two events may have the same one.
     while (this.#pending.has(id)) await this.#pending.get(id)!.promise.catch(() => {})

@@ -17,4 +17,9 @@ export interface PubsubBlock extends BuildingBlock {
    * message goes out when that transaction commits.
    */
   publish(publication: Publication): Promise<string>
+  /**
+   * Returns the name of a topic in the queue.
+   * @throws SETTEE_RUNTIME_NO_COMPONENT, SETTEE_RUNTIME_FORBIDDEN if the application cannot publish to it.
+   */
+  findQueueTopic(pubsubName: string, topic: string): string
 }

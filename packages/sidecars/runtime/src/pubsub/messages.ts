@@ -48,7 +48,10 @@ const subscription = message({
   metadata: [3, stringMap],
   routes: [5, message({ rules: [1, repeated(rule)], default: [2, text] })],
   deadLetterTopic: [6, text],
-  bulkSubscribe: [7, message({ enabled: [1, flag] })],
+  bulkSubscribe: [
+    7,
+    message({ enabled: [1, flag], maxMessagesCount: [2, int], maxAwaitDurationMs: [3, int] }),
+  ],
 })
 
 export const subscriptionList = apiMessage({ subscriptions: [1, repeated(subscription)] })
@@ -70,6 +73,38 @@ export const layottoEvent = apiMessage({ ...eventFields, metadata: [10, stringMa
 
 /** The status is an index into `SUCCESS`, `RETRY`, `DROP`. */
 export const eventResponse = apiMessage({ status: [1, int] })
+
+const bulkEvent = message({
+  id: [1, text],
+  source: [2, text],
+  type: [3, text],
+  specVersion: [4, text],
+  contentType: [5, text],
+  data: [6, bytes],
+  extensions: [7, struct],
+})
+
+const bulkEventEntry = message({
+  entryId: [1, text],
+  data: [2, optional(bytes)],
+  cloudEvent: [3, optional(bulkEvent)],
+  contentType: [4, text],
+  metadata: [5, stringMap],
+})
+
+export const bulkEventRequest = apiMessage({
+  id: [1, text],
+  entries: [2, repeated(bulkEventEntry)],
+  metadata: [3, stringMap],
+  topic: [4, text],
+  pubsubName: [5, text],
+  type: [6, text],
+  path: [7, text],
+})
+
+export const bulkEventResponse = apiMessage({
+  statuses: [1, repeated(message({ entryId: [1, text], status: [2, int] }))],
+})
 
 const streamStart = message({ ...target, metadata: [3, stringMap], deadLetterTopic: [4, text] })
 

@@ -1,13 +1,14 @@
 /** Publishes events to the queue, for every protocol. */
-import { hash } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { callWithContext, currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
 import { producer, type Producer, type SendOptions, type Topic } from '@settee/mq/internal'
-import { isValid } from '@settee/mq/internal/relay'
+import { hasMessage, isValid } from '@settee/mq/internal/relay'
 import { readXid } from '../api/context.ts'
 import type { ComponentMap } from '../config/components.ts'
 import { badRequest, runtimeError } from '../errors.ts'
 import { readDurationMs, readInstant } from '../protocol/times.ts'
 import type { BlockHost } from '../block-host.ts'
+import type { Policy } from '../resiliency/policy.ts'
 import { cloudEventType, isEventProperty, mediaTypeOf, parseEvent } from './cloud-event.ts'
 import { setText, storeEvent, toBuffer, type CloudEvent } from './cloud-event.ts'
 import type { PubsubComponent } from './component.ts'
@@ -26,6 +27,7 @@ export interface FailedEntry {
 }
 
 interface Draft {
+  readonly policy: Policy
   readonly topic: Topic<Uint8Array>
   readonly body: Uint8Array
   readonly options: { -readonly [Name in keyof SendOptions]: SendOptions[Name] }
@@ -36,10 +38,13 @@ const optionPattern =
   /^(?:rawpayload|ttlinseconds|partitionkey|deliverafter|deliverat|messageid|tx[-_]xid)$/
 const overridePattern = /^cloudevent\.(id|source|type|subject|traceid|traceparent|tracestate)$/
 
+const maxWarningCount = 100
+
 export class Publisher {
   readonly #runtime: BlockHost
   readonly #components: ComponentMap<PubsubComponent>
   readonly #producer: Producer
+  readonly #ignoredNames = new Set<string>()
 
   /** Creates the producer at once, because it sends what was committed while no runtime ran. */
   constructor(runtime: BlockHost, components: ComponentMap<PubsubComponent>) {
@@ -92,7 +97,20 @@ export class Publisher {
     )
   }
 
-  /** Sends a received event to a dead-letter topic. The queue stores it once for each `key`. */
+  /** Returns the name in the queue of a topic to which the application may publish. */
+  findQueueTopic(pubsubName: string, topic: string): string {
+    return this.#findComponent(pubsubName, topic).queueNameOf(topic)
+  }
+
+  /** Returns false if the queue cannot tell. */
+  hasForwarded(topic: string, key: string): Promise<boolean> {
+    return hasMessage(this.#runtime.ctx, topic, hash('sha1', key))
+  }
+
+  /**
+   * Sends a received event to a dead-letter topic. The queue stores it once for each `key`.
+   * @param topic its name in the queue.
+   */
   async forward(topic: string, event: CloudEvent, metadata: Metadata, key: string): Promise<void> {
     const properties = { ...metadata }
     const attributes = new Map(event.attributes)
@@ -102,11 +120,25 @@ export class Publisher {
     await this.#producer.send(topicOf(topic), body, { properties, id: hash('sha1', key) })
   }
 
-  #prepare({ pubsubName, topic, data, contentType, metadata = {} }: Publication): Draft {
+  #findComponent(pubsubName: string, topic: string): PubsubComponent {
     const component = this.#components.get(pubsubName, 'ERR_PUBSUB_NOT_FOUND', 404)
     if (topic === '') throw badRequest('the topic is empty', 'ERR_TOPIC_NAME_EMPTY')
     component.checkAccess('publish', topic)
-    const { given, overrides, properties } = sortMetadata(metadata)
+    return component
+  }
+
+  #warnOfIgnored(name: string): void {
+    if (this.#ignoredNames.has(name) || this.#ignoredNames.size >= maxWarningCount) return
+    this.#ignoredNames.add(name)
+    this.#runtime.ctx.log.warn(
+      `the metadata ${JSON.stringify(name.slice(0, 100))} of a published event has no effect; publish a whole CloudEvent to set that attribute`,
+    )
+  }
+
+  #prepare({ pubsubName, topic, data, contentType, metadata = {} }: Publication): Draft {
+    const component = this.#findComponent(pubsubName, topic)
+    const { given, overrides, properties, ignored } = sortMetadata(metadata)
+    for (const name of ignored) this.#warnOfIgnored(name)
     const isRaw = readFlag('rawPayload', given['rawpayload'])
     const isEvent = !isRaw && mediaTypeOf(contentType ?? '') === cloudEventType
     const event = isEvent ? parseEvent(data) : { attributes: new Map(), data: toBuffer(data) }
@@ -115,14 +147,14 @@ export class Publisher {
     // As in Dapr, the overrides do not apply to the application's own event.
     if (!isRaw && !isEvent) for (const [name, value] of overrides) setText(event, name, value)
     if (!isRaw && !event.attributes.has('source')) setText(event, 'source', this.#runtime.appId)
-    const ttl = given['ttlinseconds']
-    if (ttl !== undefined) {
-      if (!/^[1-9]\d{0,9}$/.test(ttl)) throw badMetadata('ttlInSeconds must be a positive integer')
-      const expiration = new Date(this.#runtime.ctx.clock.now() + Number(ttl) * 1000)
+    const ttlMs = Math.min(readTtlMs(given['ttlinseconds']), 1e13)
+    if (ttlMs > 0) {
+      const expiration = new Date(this.#runtime.ctx.clock.now() + ttlMs)
       setText(event, 'expiration', expiration.toISOString())
     }
     const body = storeEvent(event, properties)
     return {
+      policy: component.outbound,
       topic: topicOf(component.queueNameOf(topic)),
       body,
       options: toOptions(given, properties),
@@ -130,7 +162,14 @@ export class Publisher {
     }
   }
 
-  async #send({ topic, body, options, xid }: Draft): Promise<string> {
+  #send(draft: Draft): Promise<string> {
+    const { policy, options, xid = currentContext().xid } = draft
+    // With the same id in each attempt, the queue stores the message once.
+    if (policy.retry !== undefined && xid === undefined) options.id ??= randomUUID()
+    return policy.run(() => this.#sendOnce(draft), { isRepeatable: () => xid === undefined })
+  }
+
+  async #sendOnce({ topic, body, options, xid }: Draft): Promise<string> {
     const context = currentContext()
     if (xid !== undefined && (context.xid ?? xid) !== xid)
       throw badMetadata(`the header has the xid ${context.xid}, but the metadata has ${xid}`)
@@ -162,6 +201,7 @@ function sortMetadata(metadata: Metadata) {
   const given: Record<string, string> = {}
   const overrides: [name: string, value: string][] = []
   const properties = Object.create(null) as Record<string, string>
+  const ignored: string[] = []
   for (const [name, value] of Object.entries(metadata)) {
     const key = name.toLowerCase()
     const attribute = overridePattern.exec(key)?.[1]
@@ -169,15 +209,28 @@ function sortMetadata(metadata: Metadata) {
     if (optionPattern.test(key)) given[key] = value
     else if (attribute !== undefined) overrides.push([attribute, value])
     else if (!key.startsWith('cloudevent.') && !isEventProperty(key)) properties[name] = value
-    else throw badMetadata(`the metadata "${name}" cannot be set; publish a whole CloudEvent`)
+    else ignored.push(name)
   }
-  return { given, overrides, properties }
+  return { given, overrides, properties, ignored }
+}
+
+/** As in Dapr, it is a number of seconds or a duration. Zero or less means no expiry. */
+function readTtlMs(text = '0'): number {
+  if (/^-?\d{1,10}$/.test(text)) return Number(text) * 1000
+  if (/^[\d.]{1,6}[a-z]/.test(text)) return readDurationMs('ttlInSeconds', text)
+  throw badMetadata('ttlInSeconds must be a whole number of seconds, or a duration such as 5m')
+}
+
+/** An empty key means none. */
+export function toOrderKey(partitionKey: string): string {
+  const fits = partitionKey === '' || isValid('orderKey', partitionKey)
+  return fits ? partitionKey : hash('sha1', partitionKey)
 }
 
 function toOptions(given: Metadata, properties: Metadata): Draft['options'] {
   const { partitionkey: key, deliverafter: delay, deliverat: time, messageid: id } = given
   const options: Draft['options'] = { properties }
-  if (key !== undefined) options.orderKey = isValid('orderKey', key) ? key : hash('sha1', key)
+  if (key !== undefined) options.orderKey = toOrderKey(key)
   if (delay !== undefined) options.delayMs = readDurationMs('deliverAfter', delay)
   if (time !== undefined) options.deliverAt = new Date(readInstant('deliverAt', time))
   if (id !== undefined) options.id = id

@@ -5,13 +5,15 @@ import type { SubscriptionStatus } from '../block.ts'
 import type { ComponentMap } from '../config/components.ts'
 import { badOption, badRequest, runtimeError } from '../errors.ts'
 import type { BlockHost } from '../block-host.ts'
-import { Callbacks, type Dialect } from './callbacks.ts'
+import { Callbacks } from './callbacks.ts'
 import type { PubsubComponent } from './component.ts'
+import type { Deliver } from './delivery.ts'
 import { EventStream } from './event-stream.ts'
+import type { Dialect } from './grpc-event.ts'
 import { streamRequest, streamResponse } from './messages.ts'
 import type { Publisher } from './publisher.ts'
-import { Subscriber, type Deliver } from './subscriber.ts'
 import { readSubscription, type SubscriptionSource } from './subscription.ts'
+import { TopicFollower } from './topic-follower.ts'
 
 const listBackoff = { minMs: 200, maxMs: 5000 }
 
@@ -20,13 +22,12 @@ export class Subscriptions {
   readonly #components: ComponentMap<PubsubComponent>
   readonly #publisher: Publisher
   readonly #callbacks: Callbacks | undefined
-  readonly #declared: Subscriber[] = []
-  readonly #running = new Set<Subscriber>()
+  readonly #declared: TopicFollower[] = []
+  readonly #running = new Set<TopicFollower>()
   readonly #closing = new AbortController()
   /** Each ends one stream. */
   readonly #streamEnds = new Set<() => void>()
 
-  /** @throws SETTEE_RUNTIME_BAD_OPTION for a `Subscription` resource. */
   constructor(runtime: BlockHost, components: ComponentMap<PubsubComponent>, publisher: Publisher) {
     this.#runtime = runtime
     this.#components = components
@@ -36,9 +37,11 @@ export class Subscriptions {
       if (kind !== 'Subscription') continue
       const origin = `"${name}" in ${path}`
       if (!/^dapr\.io\/v[12]alpha1$/.test(apiVersion))
-        throw badOption(`subscription ${origin} needs the apiVersion dapr.io/v2alpha1 or v1alpha1`)
+        runtime.ctx.log.error(
+          `subscription ${origin} is skipped; it needs the apiVersion dapr.io/v2alpha1 or v1alpha1`,
+        )
       // Files without scopes are often shared with applications that only publish.
-      if (runtime.app === undefined)
+      else if (runtime.app === undefined)
         runtime.ctx.log.warn(`subscription ${origin} is not started, because --app-port is not set`)
       else this.#addTo(this.#declared, spec, 'DECLARATIVE', `(${origin})`)
     }
@@ -54,7 +57,6 @@ export class Subscriptions {
   /**
    * Keeps asking until the application's list can be read. Until then the runtime is not ready and
    * accepts no invocations, because it does not know which routes to reserve.
-   * @throws SETTEE_RUNTIME_BAD_OPTION for a subscription in the list.
    */
   async open(): Promise<void> {
     const callbacks = this.#callbacks
@@ -71,13 +73,13 @@ export class Subscriptions {
     // Only the stop ends the attempts.
     const list = await retry(() => callbacks.listSubscriptions(log.warn), options).catch(() => [])
     if (signal.aborted) return
-    this.#startListed(list)
     this.#startDeclared()
+    this.#startListed(list)
   }
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await Promise.all(Array.from(this.#running, (subscriber) => this.#stop(subscriber)))
+    await Promise.all(Array.from(this.#running, (follower) => this.#stop(follower)))
     for (const end of this.#streamEnds) end()
   }
 
@@ -89,22 +91,22 @@ export class Subscriptions {
     if (initial === undefined) throw badRequest('the first message must be the initial request')
     const events = new EventStream(stream, dialect)
     const source = { type: 'STREAMING', origin: 'of a stream', mayLackRoute: true } as const
-    const subscriber = this.#create(initial, source, events.deliver)
-    const rival = findRival([...this.#declared, ...this.#running], subscriber)
-    if (rival !== undefined && rival.subscription.type !== 'STREAMING') throw duplicate(subscriber)
+    const follower = this.#create(initial, source, events.deliver)
+    const rival = findRival([...this.#declared, ...this.#running], follower)
+    if (rival !== undefined && rival.subscription.type !== 'STREAMING') throw duplicate(follower)
     const { promise: closed, resolve: end } = Promise.withResolvers<void>()
     let denial: Error | undefined
     if (!this.#closing.signal.aborted) {
       this.#streamEnds.add(end)
       void stream.send(streamResponse.encode({ initial: {} }))
-      subscriber.onDenied = (error) => {
+      follower.onDenied = (error) => {
         denial = error
         end()
       }
-      this.#start(subscriber)
+      this.#start(follower)
       await Promise.race([events.readResponses(requests), closed]).finally(() => {
         this.#streamEnds.delete(end)
-        return this.#stop(subscriber)
+        return this.#stop(follower)
       })
     }
     if (denial !== undefined) throw denial
@@ -118,53 +120,87 @@ export class Subscriptions {
   }
 
   #startListed(list: readonly unknown[]): void {
-    const listed: Subscriber[] = []
+    const listed: TopicFollower[] = []
     for (const input of list) this.#addTo(listed, input, 'PROGRAMMATIC', 'of the application')
-    for (const subscriber of listed) {
-      const message = `a file replaces the application's subscription to "${subscriber.subscription.topic}"`
-      if (findRival(this.#declared, subscriber)) this.#runtime.ctx.log.warn(message)
-      else this.#start(subscriber)
+    for (const follower of listed) {
+      const message = `a file replaces the application's subscription to "${follower.subscription.topic}"`
+      if (findRival(this.#declared, follower)) this.#runtime.ctx.log.warn(message)
+      else this.#start(follower)
     }
   }
 
+  /** A subscription that cannot be served is skipped, so that the others work. */
   #addTo(
-    list: Subscriber[],
+    list: TopicFollower[],
     input: unknown,
     type: SubscriptionStatus['type'],
     origin: string,
   ): void {
-    const mayLackRoute = this.#runtime.app!.address.protocol === 'grpc'
-    const subscriber = this.#create(input, { type, origin, mayLackRoute }, this.#callbacks!.deliver)
-    if (findRival(list, subscriber)) throw duplicate(subscriber)
-    list.push(subscriber)
+    const { app, ctx } = this.#runtime
+    let follower: TopicFollower
+    try {
+      follower = this.#create(input, {
+        type,
+        origin,
+        mayLackRoute: app!.address.protocol === 'grpc',
+      })
+    } catch (error) {
+      return ctx.log.error(`a subscription is skipped, and gets no events: ${messageOf(error)}`)
+    }
+    const rival = findRival(list, follower)
+    if (rival === undefined) return void list.push(follower)
+    // As in Dapr, the first file applies, but the last entry of the application's list.
+    const isReplaced = type === 'PROGRAMMATIC'
+    if (isReplaced) list[list.indexOf(rival)] = follower
+    ctx.log.warn(
+      `only the ${isReplaced ? 'last' : 'first'} one applies: ${duplicate(follower).message}`,
+    )
   }
 
-  #create(input: unknown, source: SubscriptionSource, deliver: Deliver): Subscriber {
-    const subscription = readSubscription(input, source, this.#components, this.#runtime.appId)
-    return new Subscriber(this.#runtime, this.#publisher, subscription, deliver)
+  #create(input: unknown, source: SubscriptionSource, deliver?: Deliver): TopicFollower {
+    const subscription = readSubscription(input, source, this.#components, this.#runtime)
+    const host = { runtime: this.#runtime, publisher: this.#publisher, isTaken: this.#isTaken }
+    return new TopicFollower(
+      host,
+      subscription,
+      deliver ?? this.#callbacks!.deliverFor(subscription),
+    )
   }
 
-  #start(subscriber: Subscriber): void {
+  /** A subscription that names a topic comes before all wildcards, and an earlier wildcard next. */
+  readonly #isTaken = (follower: TopicFollower, topic: string): boolean => {
+    const { component, options } = follower.subscription
+    const group = [...this.#running].filter(
+      ({ subscription: one }) =>
+        one.component.topicPrefix === component.topicPrefix && one.options.group === options.group,
+    )
+    const isNamed = group.some(({ subscription: one }) => !one.wildcard && one.topic === topic)
+    // Streams with the same wildcard share its events, as those with the same topic do.
+    const first = group.find((one) => one.covers(topic))
+    return isNamed || first?.subscription.topic !== follower.subscription.topic
+  }
+
+  #start(follower: TopicFollower): void {
     if (this.#closing.signal.aborted) return
     const { app, blocks } = this.#runtime
     // Another application could otherwise forge a message by invoking its route.
-    for (const { path } of app?.address.protocol === 'http' ? subscriber.subscription.rules : [])
-      if (path !== '') blocks.invocation.reservePath(path)
-    this.#running.add(subscriber)
-    subscriber.relay.start()
+    for (const { path } of app?.address.protocol === 'http' ? follower.subscription.rules : [])
+      if (path !== '') blocks.invocation.reservePath(path, 'POST')
+    this.#running.add(follower)
+    follower.start()
   }
 
-  async #stop(subscriber: Subscriber): Promise<void> {
-    if (!this.#running.delete(subscriber)) return
-    await subscriber.relay.stop(this.#runtime.config.limits.drainTimeoutMs)
+  async #stop(follower: TopicFollower): Promise<void> {
+    if (!this.#running.delete(follower)) return
+    await follower.stop()
   }
 }
 
-/** Finds a subscriber that would take a part of the same messages. */
+/** Finds a follower that would take a part of the same messages. */
 function findRival(
-  list: readonly Subscriber[],
-  { subscription }: Subscriber,
-): Subscriber | undefined {
+  list: readonly TopicFollower[],
+  { subscription }: TopicFollower,
+): TopicFollower | undefined {
   const { topic, options, component } = subscription
   return list.find(
     ({ subscription: other }) =>
@@ -173,7 +209,7 @@ function findRival(
   )
 }
 
-function duplicate({ subscription: { topic, options } }: Subscriber): Error {
+function duplicate({ subscription: { topic, options } }: TopicFollower): Error {
   return badOption(
     `group "${options.group}" subscribes to topic "${topic}" twice; use routing rules in one subscription, or another consumerID`,
   )

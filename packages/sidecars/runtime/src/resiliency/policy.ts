@@ -26,6 +26,8 @@ export interface RunOptions<Result> {
   readonly failedStatusOf?: (result: Result) => number | undefined
   /** If it returns false, only a failure that has certainly had no effect is retried. */
   readonly isRepeatable?: () => boolean
+  /** If it returns false, no failure is retried. */
+  readonly mayRetry?: () => boolean
 }
 
 type Operation<Result> = (attempt: Attempt) => Promise<Result>
@@ -45,12 +47,14 @@ class FailedResult extends Error {
 export class Policy {
   readonly timeoutMs: number | undefined
   readonly retry: RetrySpec | undefined
+  readonly isEmpty: boolean
   readonly #ctx: AppContext
   readonly #parts: PolicyParts
 
   constructor(ctx: AppContext, parts: PolicyParts) {
     this.timeoutMs = parts.timeoutMs
     this.retry = parts.retry
+    this.isEmpty = (parts.timeoutMs ?? parts.retry ?? parts.breaker) === undefined
     this.#ctx = ctx
     this.#parts = parts
   }
@@ -88,7 +92,7 @@ export class Policy {
   async #runWithRetries<Result>(
     operation: Operation<Result>,
     { backoff, maxAttempts, maxElapsedMs, matches }: RetrySpec,
-    { failedStatusOf, isRepeatable }: RunOptions<Result>,
+    { failedStatusOf, isRepeatable, mayRetry }: RunOptions<Result>,
   ): Promise<Result> {
     const { clock, random, log } = this.#ctx
     const signal = this.#parts.findSignal()
@@ -102,6 +106,7 @@ export class Policy {
     const shouldRetry = (error: unknown, failureCount: number): boolean => {
       lastError = error
       if (isCallersFault(error) || isSetteeError(error, 'SETTEE_RUNTIME_CIRCUIT_OPEN')) return false
+      if (mayRetry?.() === false) return false
       if (error instanceof FailedResult && !matches(error.status)) return false
       if (isRepeatable?.() === false && !(isSetteeError(error) && error.retryable)) return false
       if (failureCount === 1)

@@ -26,7 +26,9 @@ export function createStateBlock(runtime: BlockHost): StateBlock {
     grpcMethods: { ...stateMethods(state), ...lockMethods(locks, sequences) },
     async start() {
       for (const component of stores) void checkDatabase(runtime, component)
+      state.outbox.start()
     },
+    stop: () => state.outbox.stop(),
     get: async (storeName, key) => state.get(storeName, key),
     set: (storeName, key, value, options) => state.save(storeName, [{ ...options, key, value }]),
     delete: (storeName, key, options) =>

@@ -8,7 +8,8 @@ import { badOption } from '../errors.ts'
 import { readDurationMs } from '../protocol/times.ts'
 
 const namesByKind: Readonly<Record<string, string>> = {
-  state: 'keyPrefix ttlInSeconds actorStateStore',
+  state:
+    'keyPrefix ttlInSeconds actorStateStore outboxPublishPubsub outboxPublishTopic outboxPubsub outboxDiscardWhenMissingState',
   lock: 'keyPrefix waitInSeconds renewIfOwner',
   sequencer: 'keyPrefix biggerThan',
 }

@@ -106,7 +106,7 @@ async function transact(
     const fields = new Fields(json, ['operation', 'request'], state.ignore)
     return readWrite(state, fields.json('request'), isUpsert(fields.text('operation')), metadata)
   })
-  await state.transact(store, writes)
+  await state.transact(store, writes, 'json')
   return noContent
 }
 
@@ -127,13 +127,14 @@ function readWrite(
     throw badRequest('concurrency must be first-write or last-write')
   if (!/^(strong|eventual|)$/.test(options.text('consistency')))
     throw badRequest('consistency must be strong or eventual')
+  const contentType = item.text('contentType')
   if (item.text('key') === '') throw badRequest('"key" is a required field')
   return {
     key: item.text('key'),
     value: hasValue ? Buffer.from(item.json('value') ?? 'null') : undefined,
     etag: item.text('etag'),
     isFirstWrite: concurrency === 'first-write',
-    metadata: { ...item.metadata(), ...queryMetadata },
+    metadata: { ...(contentType && { contentType }), ...item.metadata(), ...queryMetadata },
   }
 }
 

@@ -7,6 +7,7 @@ import type { Component } from '../config/model.ts'
 import { badRequest } from '../errors.ts'
 import { asJsonText, splitJsonObject } from '../protocol/json.ts'
 import type { BlockHost } from '../block-host.ts'
+import type { Policy } from '../resiliency/policy.ts'
 import { Metadata, readStoreOptions } from './components.ts'
 
 export interface LockRequest {
@@ -22,8 +23,12 @@ const statusNumbers = { released: 0, renewed: 0, 'not-locked': 1, 'other-owner':
 /** The longest timer, about 24 days. */
 const maxSeconds = 2_147_483
 
+/** A retry would get another answer than an attempt that has taken effect. */
+const onlyAfterRefusal = { isRepeatable: () => false }
+
 interface LockStore {
   readonly locks: Locks
+  readonly policy: Policy
   readonly waitInSeconds: number
   readonly renewsIfOwner: boolean
 }
@@ -32,13 +37,14 @@ export class LockService {
   readonly ignore: Ignore
   readonly #stores: ComponentMap<LockStore>
 
-  constructor({ ctx, appId }: BlockHost, components: readonly Component[]) {
+  constructor({ ctx, appId, resiliency }: BlockHost, components: readonly Component[]) {
     this.ignore = createIgnorer(ctx.log.warn, 'a lock store or a sequencer')
     this.#stores = new ComponentMap(
       components,
       'lock',
       (component) => ({
         locks: locks(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+        policy: resiliency.forComponent(component.name, 'Lock', 'Outbound'),
         waitInSeconds: new Metadata(component).integer('waitInSeconds', 0, maxSeconds) ?? 0,
         renewsIfOwner: new Metadata(component).flag('renewIfOwner'),
       }),
@@ -56,16 +62,20 @@ export class LockService {
     const leaseMs = toMs('expiryInSeconds', request.expiryInSeconds, 1)
     const waitMs = toMs('waitInSeconds', waitInSeconds ?? store.waitInSeconds, 0)
     if (store.renewsIfOwner && (await this.renew(request)) === 0) return { success: true }
-    const { signal } = caller
-    try {
-      const options = { owner: request.lockOwner, leaseMs, waitMs, signal }
-      const { token } = await store.locks.acquire(request.resourceId, options)
-      return { success: true, fencingToken: String(token) }
-    } catch (error) {
-      const isHeld = isSetteeError(error) && error.code === 'SETTEE_STATE_LOCK_TIMEOUT'
-      if (isHeld || (signal.aborted && error === signal.reason)) return { success: false }
-      throw error
-    }
+    return store.policy.run(async (attempt) => {
+      const signal = attempt.signal
+        ? AbortSignal.any([caller.signal, attempt.signal])
+        : caller.signal
+      try {
+        const options = { owner: request.lockOwner, leaseMs, waitMs, signal }
+        const { token } = await store.locks.acquire(request.resourceId, options)
+        return { success: true, fencingToken: String(token) }
+      } catch (error) {
+        const isHeld = isSetteeError(error) && error.code === 'SETTEE_STATE_LOCK_TIMEOUT'
+        if (isHeld || (signal.aborted && error === signal.reason)) return { success: false }
+        throw error
+      }
+    }, onlyAfterRefusal)
   }
 
   async renew(request: LockRequest): Promise<number> {
@@ -76,7 +86,9 @@ export class LockService {
 
   async unlock(request: LockRequest): Promise<number> {
     const { resourceId, lockOwner } = request
-    return statusNumbers[await this.#find(request).locks.release(resourceId, lockOwner)]
+    const store = this.#find(request)
+    const release = () => store.locks.release(resourceId, lockOwner)
+    return statusNumbers[await store.policy.run(release, onlyAfterRefusal)]
   }
 
   #find({ storeName, resourceId, lockOwner }: LockRequest): LockStore {

@@ -1,30 +1,39 @@
 /** Dapr's rules for state, on the stores of `@settee/state`. */
 import { currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
-import { byteStore, stateError, type StateOperation, type StateStore } from '@settee/state/internal'
+import { byteStore, stateError, type StateOperation } from '@settee/state/internal'
 import { createIgnorer, refuseMetadata, type Ignore } from '../api/request-metadata.ts'
 import { ComponentMap } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { badRequest } from '../errors.ts'
 import type { BlockHost } from '../block-host.ts'
+import { splitProjections, type OutboxEvent } from '../outbox/events.ts'
+import { Outbox } from '../outbox/outbox.ts'
+import { withPolicy, type ResilientStore } from '../resiliency/state.ts'
 import { Metadata, readStoreOptions } from './components.ts'
 import type { Entry, RequestMetadata, Write } from './interface.ts'
 
 interface Store {
-  readonly bytes: StateStore<Uint8Array>
+  readonly bytes: ResilientStore
   readonly defaultTtlSeconds: number | undefined
 }
 
 export class StateService {
   readonly ignore: Ignore
+  readonly outbox: Outbox
   readonly #stores: ComponentMap<Store>
 
-  constructor({ ctx, appId }: BlockHost, components: readonly Component[]) {
+  constructor(runtime: BlockHost, components: readonly Component[]) {
+    const { ctx, appId, resiliency } = runtime
+    this.outbox = new Outbox(runtime, (name) => this.#find(name).bytes)
     this.ignore = createIgnorer(ctx.log.warn, 'a state store')
     this.#stores = new ComponentMap(
       components,
       'state',
       (component) => ({
-        bytes: byteStore(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+        bytes: withPolicy(
+          byteStore(ctx, readStoreOptions(component, appId, ctx.log.warn)),
+          resiliency.forComponent(component.name, 'Statestore', 'Outbound'),
+        ),
         defaultTtlSeconds: new Metadata(component).integer('ttlInSeconds', -1),
       }),
       ctx.log.warn,
@@ -52,8 +61,30 @@ export class StateService {
     return this.#find(storeName).bytes.getMany(keys)
   }
 
-  /** Applies all writes in order, or none. */
-  async transact(storeName: string, writes: readonly Write[]): Promise<void> {
+  /**
+   * Applies all writes in order, or none, and publishes them if the store has an outbox.
+   * @param valueForm `json` if the values are the JSON text of an HTTP request.
+   */
+  async transact(
+    storeName: string,
+    all: readonly Write[],
+    valueForm: 'json' | 'bytes' = 'bytes',
+  ): Promise<void> {
+    if (!this.outbox.isEnabled(storeName)) return this.#write(storeName, all)
+    const { writes, events } = splitProjections(all, valueForm)
+    // The other metadata describes the event.
+    const stored = writes.map((write) => ({
+      ...write,
+      metadata: { ttlInSeconds: write.metadata?.['ttlInSeconds'] ?? '' },
+    }))
+    await this.#write(storeName, stored, events)
+  }
+
+  async #write(
+    storeName: string,
+    writes: readonly Write[],
+    events: readonly OutboxEvent[] = [],
+  ): Promise<void> {
     const store = this.#find(storeName)
     for (const { key, metadata = {} } of writes) {
       checkKey(storeName, key)
@@ -64,19 +95,21 @@ export class StateService {
         'a rollback cannot undo a write to a state store; send the request without the xid, or write in a TCC action',
       )
     }
-    await store.bytes.transaction(writes.map((write) => toOperation(write, store)))
+    const operations = writes.map((write) => toOperation(write, store))
+    if (events.length === 0) await store.bytes.transaction(operations)
+    else await this.outbox.commit(storeName, operations, events)
   }
 
   /** As in Dapr, a write whose condition fails does not prevent the others. */
   async save(storeName: string, writes: readonly Write[]): Promise<void> {
     try {
-      return await this.transact(storeName, writes)
+      return await this.#write(storeName, writes)
     } catch (error) {
       if (writes.length === 1 || !isMismatch(error)) throw error
     }
     const refusedKeys: string[] = []
     for (const write of writes) {
-      await this.transact(storeName, [write]).catch((error: unknown) => {
+      await this.#write(storeName, [write]).catch((error: unknown) => {
         if (isMismatch(error)) return refusedKeys.push(write.key)
         throw stateError(
           'SETTEE_STATE_OUTCOME_UNKNOWN',

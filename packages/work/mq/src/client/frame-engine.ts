@@ -4,13 +4,21 @@ import { isSetteeError, type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
 import { mqError } from '../errors.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
-import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
+import type {
+  Delivery,
+  Engine,
+  Outcome,
+  ReceiveRequest,
+  Stored,
+  TopicList,
+} from '../protocol/engine.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import { deadLetterTopicOf, type Envelope } from '../protocol/message.ts'
 import type { ExportBatch, ExportRequest, ImportRequest } from '../protocol/transfer.ts'
 
 /** Time limit of `hasId`, so that a transaction does not depend on the queue being available. */
 const hasIdLimitMs = 1000
+const topicWaitMs = 5000
 
 export class FrameEngine implements Engine {
   readonly renewEveryMs = 1000
@@ -46,6 +54,21 @@ export class FrameEngine implements Engine {
 
   hasGroup(topic: string, group: string): Promise<boolean> {
     return this.#caller.call(exchanges.hasGroup, { topic, group })
+  }
+
+  async skipHold(topic: string, group: string): Promise<void> {
+    await this.#caller.call(exchanges.skipHold, { topic, group })
+  }
+
+  /** Waits while the list has this digest. An abort ends the wait. */
+  async listTopics(prefix: string, digest: string, signal: AbortSignal): Promise<TopicList> {
+    const waitMs = topicWaitMs
+    signal.addEventListener('abort', this.#interrupt)
+    try {
+      return await this.#caller.poll(exchanges.listTopics, { prefix, digest, waitMs }, waitMs)
+    } finally {
+      signal.removeEventListener('abort', this.#interrupt)
+    }
   }
 
   recall(topic: string, recallHandle: string): Promise<boolean> {

@@ -74,6 +74,12 @@ export interface ReceiveRequest {
   readonly waitMs: number
 }
 
+export interface TopicList {
+  readonly names: readonly string[]
+  /** Changes when the names change. */
+  readonly digest: string
+}
+
 export interface Delivery {
   readonly message: Envelope
   readonly offset: number

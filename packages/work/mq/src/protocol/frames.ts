@@ -12,6 +12,7 @@ import { maxReceiveCount, type Stored } from './engine.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
 import { exportBatch, exportRequest, importRequest } from './transfer.ts'
 
+const maxListedTopics = 1_000_000
 const emptyStruct = struct({})
 const subscription = { topic: text, group: text }
 const delivery = struct({
@@ -69,6 +70,17 @@ export const exchanges = {
   import: exchange('import', importRequest, position),
   /** Releases up to 0.2.0 reject this request. */
   hasGroup: exchange('hasGroup', struct(subscription), flag),
+  /** Creates a group that is on hold. Releases up to 0.2.0 reject this request. */
+  skipHold: exchange('skipHold', struct(subscription), emptyStruct),
+  /**
+   * Lists the topics with the prefix that the client may consume. It waits while the list has the
+   * given digest. Releases up to 0.2.0 reject this request.
+   */
+  listTopics: exchange(
+    'listTopics',
+    struct({ prefix: text, digest: text, waitMs: uint }),
+    struct({ names: list(text, maxListedTopics), digest: text }),
+  ),
 }
 
 export const protocol = defineProtocol({

@@ -12,6 +12,7 @@ import { checkEnvelope, type Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
 import { importKeyOf, importMessages } from './importer.ts'
 import { TopicAccess } from './topic-access.ts'
+import { listTopics } from './topic-list.ts'
 
 /** How long a disconnected client has to reconnect and renew its leases. */
 const graceMs = 5000
@@ -69,6 +70,14 @@ class ClientSession implements Visit<typeof exchanges> {
       this.#access.require('consume', topic)
       return this.#broker.state.subscriptionOf(topic, group) !== undefined
     },
+    skipHold: async ({ topic, group }) => {
+      const broker = this.#broker
+      this.#access.requireSubscription(topic, group)
+      if (broker.newGroups.waiting().some((one) => one.topic === topic && one.group === group))
+        broker.appendSubscription(topic, group, {}, false)
+      return {}
+    },
+    listTopics: (request) => listTopics(this.#broker, this.#access, request, this.#waitSignal),
     recall: ({ topic, recallHandle }) => {
       this.#access.require('send', topic)
       return this.#broker.recall(topic, recallHandle)
@@ -138,12 +147,8 @@ class ClientSession implements Visit<typeof exchanges> {
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const broker = this.#broker
     this.#access.requireSubscription(request.topic, request.group)
-    if (this.#interruption === undefined) {
-      this.#interruption = new AbortController()
-      setMaxListeners(maxCallsAtOnce, this.#interruption.signal)
-    }
     const receiver = { consumer: this.#client, graceMs }
-    const deliveries = await broker.receive(request, receiver, this.#interruption.signal)
+    const deliveries = await broker.receive(request, receiver, this.#waitSignal)
     const { isOpen, isCongested, backlogBytes } = this.#connection
     if (isOpen && !(isCongested && backlogBytes > maxUnreadBytes)) return deliveries
     const { topic, group } = request
@@ -151,6 +156,14 @@ class ClientSession implements Visit<typeof exchanges> {
       deliveries.map(({ receipt }) => broker.settle(topic, group, receipt, release)),
     )
     return []
+  }
+
+  get #waitSignal(): AbortSignal {
+    if (this.#interruption === undefined) {
+      this.#interruption = new AbortController()
+      setMaxListeners(maxCallsAtOnce, this.#interruption.signal)
+    }
+    return this.#interruption.signal
   }
 
   #interrupt(): void {
