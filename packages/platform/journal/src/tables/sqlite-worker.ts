@@ -114,4 +114,7 @@ port.on('message', (request: SqliteRequest) => {
   } catch (error) {
     port.postMessage(describeFailure(error))
   }
+  // This thread allocates so little that V8 would collect these buffers only after tens of MB.
+  for (const value of request.values)
+    if (value instanceof Uint8Array) (value.buffer as ArrayBuffer).transfer(0)
 })

@@ -12,6 +12,7 @@ import { formatTable, print, usageError } from '@settee/boot/internal/cli'
 import { environmentName, readVariable, parseConfig, type ConfigSchema } from '@settee/kit/internal'
 import { createControlPlane, version } from '@settee/server/internal'
 import { readDevFlags } from '../dev/flags.ts'
+import { limitHeapGrowth } from './heap-growth.ts'
 
 const devDataDir = '.settee'
 const manifestPath = 'package.json'
@@ -36,6 +37,7 @@ const durable = defineModule({
 })
 
 export async function runServer(argv: readonly string[]): Promise<void> {
+  limitHeapGrowth()
   // `--only` decides which settings exist, so it is read before them.
   const index = argv.findIndex((argument) => /^--only(=|$)/.test(argument))
   if (index < 0) return runUntilStopped(createControlPlane().use(durable), argv, announce)

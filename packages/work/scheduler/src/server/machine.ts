@@ -22,7 +22,8 @@ const maxBytesWithoutThread = 48 * 2 ** 20
  */
 function consistsOfStubs({ stubs, firings, jobs, history, sizeBytes, long }: State): boolean {
   if (stubs.size < minStubsWithoutThread) return false
-  if (sizeBytes + (long?.sizeBytes ?? 0) > maxBytesWithoutThread) return false
+  const maxBytes = maxBytesWithoutThread + stubs.size * stubBytes
+  if (sizeBytes + (long?.sizeBytes ?? 0) > maxBytes) return false
   const endedCount = history.values().reduce((sum, { length }) => sum + length, 0)
   return firings.size + jobs.size + endedCount <= maxItemsWithoutThread
 }

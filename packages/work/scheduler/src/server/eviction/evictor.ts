@@ -42,7 +42,7 @@ interface Draft {
   readonly written: readonly RowRef[]
 }
 
-const maxBatchCount = 250
+const maxBatchCount = 500
 const maxBatchBytes = 2 ** 21
 
 export class Evictor {
