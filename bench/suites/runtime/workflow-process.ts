@@ -22,7 +22,8 @@ await runtime.start()
 const client = new DaprWorkflowClient()
 let workflowCount = 0
 const start = fromAsync(async () => {
-  const input = workflowCount++
+  // The SDK does not send an input of 0.
+  const input = ++workflowCount
   const id = await client.scheduleNewWorkflow('three', input)
   const state = await client.waitForWorkflowCompletion(id, true, 60)
   assert.equal(state?.serializedOutput, String(input + 3))

@@ -14,7 +14,7 @@ import { apiMessage } from '../protocol/fields.ts'
 
 /** In the order of their numbers. */
 // prettier-ignore
-export const statusNames = [
+const statusNames = [
   'RUNNING', 'COMPLETED', 'CONTINUED_AS_NEW', 'FAILED', 'CANCELED', 'TERMINATED', 'PENDING', 'SUSPENDED', 'STALLED',
 ] as const
 export type StatusName = (typeof statusNames)[number]

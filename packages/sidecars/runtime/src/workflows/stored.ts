@@ -58,7 +58,7 @@ export interface DaprSummary extends Summary {
 }
 
 /** What a cancellation has in addition, if it is Dapr's termination. @format */
-export interface Termination {
+interface Termination {
   readonly keepsChildren?: boolean
   /** Only the child of this operation obeys, because another workflow may have taken its id. */
   readonly parentTag?: string

@@ -1,6 +1,6 @@
 /** What `@settee/runtime` needs to run Dapr workflows in the formats of this package. */
 export { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
-export type { Begin, DaprEntry, Entry, EntryData, EntryOf, Signal } from '../core/entries.ts'
+export type { Begin, Entry, EntryData, EntryOf, Signal } from '../core/entries.ts'
 export { History } from '../core/history.ts'
 export type { Operation } from '../core/operation.ts'
 export { decodeResult, decodeSummary, encodeResult, encodeSummary } from '../core/summary.ts'

@@ -10,7 +10,7 @@
  */
 import { reusingPrefix } from '@settee/scheduler/internal/long-history'
 
-export const daprPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
+const daprPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
 
 export interface DaprText<Head> {
   readonly head: Head
