@@ -20,6 +20,6 @@ rm built.tar
 ln -s packages/product/settee/dist/kubernetes kubernetes
 npm ci --workspace settee --omit=dev --omit=optional --omit=peer --ignore-scripts \
   --prefer-offline --no-audit --no-fund
-# The drivers of the state stores are optional peer dependencies, so check that npm has installed them.
+# `pg` is an optional peer dependency, so check that npm has installed the drivers of the state stores.
 (cd packages/data/state && node -e "import('pg'); import('ioredis')")
 chmod -R a+rX .

@@ -112,10 +112,7 @@ export class RedisConnection {
   }
 
   async #connect(isForState = true): Promise<Redis> {
-    const driver = await import('ioredis').catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error
-      throw badOption('the Redis driver "ioredis" is not installed; run npm install ioredis')
-    })
+    const driver = await import('ioredis')
     if (this.#isClosed) throw unavailable(this.server, 'the store has been closed')
     const client = new driver.Redis(this.#options as object)
     const connecting = this.#client

@@ -22,6 +22,9 @@ const chromiumArguments = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync',
+  '--no-proxy-server',
+  // The name of a web page that points to its visitor's machine.
+  '--host-resolver-rules=MAP page.example 127.0.0.1',
 ]
 
 export const wide = { width: 1440, height: 900 }
