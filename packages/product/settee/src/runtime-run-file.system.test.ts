@@ -79,3 +79,15 @@ test('a run that is killed leaves nothing', options, async (t) => {
   all.child.kill('SIGKILL')
   await until(hasEnded)
 })
+
+test('a command that cannot start stops the others, and is named', options, async (t) => {
+  const { start, hasEnded } = await createProject(
+    t,
+    `- { appID: first, appDirPath: app, command: [sleep, 600] }
+- { appID: second, appDirPath: app, command: [no-such-program] }`,
+  )
+  const all = start('run', '-f', '.')
+  assert.equal((await all.ended).code, 1, all.output)
+  assert.match(all.output, /"second" has exited with 127.*no program has this name/s)
+  await until(hasEnded)
+})

@@ -19,6 +19,7 @@ export class ChildApplication {
   readonly #watchdog: ChildProcess | undefined
   readonly #clock: Clock
   readonly #log: Logger
+  #hasGroupEnded = false
 
   constructor(
     [file, ...args]: readonly string[],
@@ -39,6 +40,11 @@ export class ChildApplication {
       })
     })
     if (child.pid === undefined) return
+    // The runtime may keep running, and the id of an empty group can be given to another program.
+    child.on('exit', () => {
+      this.#hasGroupEnded = !this.#signal(0)
+      if (this.#hasGroupEnded) this.#watchdog?.kill('SIGKILL')
+    })
     this.#watchdog = spawn('/bin/sh', ['-c', watchdogScript, String(child.pid)], {
       stdio: ['pipe', 'ignore', 'ignore'],
       env: { PATH: env['PATH'] },
@@ -76,7 +82,7 @@ export class ChildApplication {
   #signal(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.#child
     try {
-      return pid !== undefined && process.kill(-pid, signal)
+      return pid !== undefined && !this.#hasGroupEnded && process.kill(-pid, signal)
     } catch {
       return false
     }

@@ -9,6 +9,8 @@ import type { LogDestination, RunFileApp } from './read.ts'
 
 /** A longer line is written in pieces. */
 const maxLineLength = 65_536
+/** A line without a line break is written after this time. */
+const partialLineMs = 250
 const recentLineCount = 10
 
 export function logFolderOf({ folder }: RunFileApp): string {
@@ -52,16 +54,20 @@ export class Log {
   /** Writes the lines of `source`, and resolves when it closes. */
   copy(source: Readable, prefix = ''): Promise<void> {
     let partialLine = ''
+    let timer: NodeJS.Timeout | undefined
+    const flush = (): void => {
+      if (partialLine !== '') this.write([prefix + partialLine])
+      partialLine = ''
+    }
     source.setEncoding('utf8').on('data', (text: string) => {
       const lines = (partialLine + text).split(/\r?\n/)
       partialLine = lines.at(-1)!.length > maxLineLength ? '' : lines.pop()!
       this.write(lines.map((line) => prefix + line))
+      clearTimeout(timer)
+      if (partialLine !== '') timer = setTimeout(flush, partialLineMs)
     })
     return new Promise((resolve) => {
-      source.on('error', () => {})
-      source.on('close', () =>
-        resolve(this.write(partialLine === '' ? [] : [prefix + partialLine])),
-      )
+      source.on('error', () => {}).on('close', () => resolve(flush()))
     })
   }
 
