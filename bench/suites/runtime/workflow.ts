@@ -35,7 +35,12 @@ export async function measureWorkflow(setup: Setup): Promise<void> {
     },
     {
       label: { system: "settee's own workflow", version, ours: false },
-      measure: (load: Load) => own.application.ask<Figures>('measure', 0, load),
+      async measure(load: Load): Promise<Figures> {
+        const all = await own.application.ask<Figures>('measure', 0, load)
+        // A report compares only the metrics that both systems have.
+        const { roundTripsPerOp: _roundTrips, flushesPerOp: _flushes, ...figures } = all
+        return figures
+      },
     },
   ]
   for (const { measure } of options.quick ? [] : contestants) await measure(warmUp)
