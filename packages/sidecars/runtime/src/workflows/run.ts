@@ -41,13 +41,13 @@ export async function runAttempt(options: RunOptions, attempt: Attempt): Promise
     instance.load(entries, signals)
   } catch (error) {
     if (!isSetteeError(error, 'SETTEE_FORMAT_NEWER')) throw error
-    const trouble = encodeProblem({ key: '', kind: 'format', sentence: error.message })
+    const problem = encodeProblem({ key: '', kind: 'format', sentence: error.message })
     return {
       from: entries.length,
       entries: [],
       seen: signals.length,
       wakeAt: channel.now + stallPauseMs,
-      trouble,
+      trouble: problem,
     }
   }
   return new Run(options, channel, instance).run()
@@ -59,7 +59,7 @@ class Run {
   readonly #instance: Instance
   readonly #turns: Turns
   readonly #activities: Activities
-  #savedTrouble = ''
+  #savedProblem = ''
   #hasNews = false
   #wake: (() => void) | undefined
 
@@ -138,7 +138,7 @@ class Run {
     await this.#waitForNews(Math.min(leftMs(), shortWaitMs))
     if (!this.#hasNews && leftMs() > 0) {
       if (!instance.unsaved.isEmpty) await this.#save()
-      else if (encodeProblem(this.#problem) !== this.#savedTrouble) await this.#append(emptyBatch)
+      else if (encodeProblem(this.#problem) !== this.#savedProblem) await this.#append(emptyBatch)
       channel.listen(instance.signals.length, this.#notify)
       await this.#waitForNews(Math.min(leftMs(), maxWaitMs))
     }
@@ -177,7 +177,7 @@ class Run {
   async #append(batch: Batch, problem = this.#problem): Promise<void> {
     const checkpoint = this.#buildCheckpoint(batch, problem)
     const signals = await this.#channel.append(checkpoint, () => {})
-    this.#savedTrouble = checkpoint.trouble
+    this.#savedProblem = checkpoint.trouble
     this.#instance.addSignals(signals)
     this.#hasNews ||= signals.length > 0
   }

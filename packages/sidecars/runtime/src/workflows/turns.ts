@@ -63,8 +63,8 @@ export class Turns {
     const turn = this.#running
     if (turn?.response === undefined) {
       if (turn !== undefined && this.#channel.now >= this.dueAt) {
-        const sentence = `the application has not answered a turn within ${this.#options.turnTimeoutMs} ms; check its worker`
-        this.#pause('bug', sentence)
+        const message = `the application has not answered a turn within ${this.#options.turnTimeoutMs} ms; check its worker`
+        this.#pause('bug', message)
       }
       return false
     }
@@ -101,8 +101,8 @@ export class Turns {
     }
     // A larger message would end the stream, and with it the work of all other workflows.
     if (sizeOf(past) + sizeOf(inbox) + overheadBytes.item > maxMessageBytes) {
-      const sentence = `the history exceeds ${maxMessageBytes} bytes; raise --max-body-size and the message limit of the SDK, or terminate the workflow`
-      return this.#pause('full', sentence)
+      const message = `the history exceeds ${maxMessageBytes} bytes; raise --max-body-size and the message limit of the SDK, or terminate the workflow`
+      return this.#pause('full', message)
     }
     const newEvents = [encodeEvent({ workflowStarted: {} }, turn.at), ...inbox]
     const item: WorkItem = {
@@ -126,9 +126,9 @@ export class Turns {
     this.#running = undefined
   }
 
-  #pause(kind: Problem['kind'], sentence: string): void {
+  #pause(kind: Problem['kind'], message: string): void {
     this.withdraw()
-    this.problem = { key: '', kind, sentence }
+    this.problem = { key: '', kind, sentence: message }
     this.#notBefore = this.#channel.now + stallPauseMs
   }
 }
