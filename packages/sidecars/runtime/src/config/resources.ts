@@ -59,7 +59,7 @@ export function readResources(
   const files = [...new Set(listings.flat())].filter(
     (path) => configPath === undefined || resolve(path) !== resolve(configPath),
   )
-  const contents = files.map((path) => readFile(path, warn))
+  const contents = files.map((path) => readContent(path, warn))
   const documents = contents.flatMap((content) => content.documents)
   const own = documents.filter((one) => one.appliesTo(appId, readVariable('NAMESPACE', env)))
   refuseDuplicates(own)
@@ -99,7 +99,7 @@ function listFiles(path: string, warn: ResourceOptions['warn']): readonly string
 }
 
 /** Skips what is meant for other programs, such as a Deployment of Kubernetes. */
-function readFile(path: string, warn: ResourceOptions['warn']): FileContent {
+function readContent(path: string, warn: ResourceOptions['warn']): FileContent {
   const kinds = ['Component', ...blockKinds]
   let files: readonly DataFile[]
   try {

@@ -140,7 +140,7 @@ function translateValue(flag: Flag): readonly Flag[] {
   if (value === '-1' && /port$|concurrency$/.test(key)) return []
   switch (key) {
     case 'max-body-size':
-      return [[key, value.replace(/(?<=\d[KMG]i)$/, 'B')]]
+      return [[key, value.endsWith('i') ? `${value}B` : value]]
     case 'dapr-http-max-request-size':
       return [['max-body-size', `${value}MiB`]]
     case 'dapr-graceful-shutdown-seconds':

@@ -64,7 +64,7 @@ class Secrets {
   #find(storeName: string, metadata: Metadata) {
     for (const [name, value] of Object.entries(metadata)) {
       // The caller would take the current value for an older one.
-      if (/^version_/.test(name)) refuseMetadata({ [name]: value }, 'a secret store')
+      if (name.startsWith('version_')) refuseMetadata({ [name]: value }, 'a secret store')
       this.#ignore('metadata', name)
     }
     if (this.#stores.has(storeName)) return this.#stores.get(storeName, 'ERR_SECRET_GET', 500)
