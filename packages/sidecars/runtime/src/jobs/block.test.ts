@@ -154,6 +154,7 @@ test('jobs', async (t) => {
       jobs.map(({ name, dueTime }) => [name, dueTime]),
       [['b', '1h']],
     )
+    assert.deepEqual(jobs[0]!.failurePolicy?.constant, { intervalMs: 1000, maxRetries: 3 })
     const value = { typeUrl: valueTypeUrl, value: Buffer.from('\x1a\x02hi') }
     const job = { name: 'value', dueTime: '0s', data: value }
     await grpc.unary(`${daprService}/ScheduleJob`, scheduleRequest.encode({ job }))

@@ -28,6 +28,11 @@ const maxAttempts = 1_000_000
 const defaultRetries = { intervalMs: 1000, maxRetries: 3 }
 const weekdays = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat']
 
+/** Reads a stored job. As in Dapr, one without a failure policy shows the default. */
+export function parseJob(payload: string): JobDefinition {
+  return { failurePolicy: { constant: defaultRetries }, ...(JSON.parse(payload) as JobDefinition) }
+}
+
 /** Returns `APP:NAME`. If the scheduler would refuse that, a hash keeps different names different. */
 export function toSchedulerName(appId: string, name: string): string {
   if (name === '' || name.length > maxNameLength)

@@ -8,7 +8,7 @@ import { downPauseMs, type AppChannel } from '../application/channel.ts'
 import { badRequest, runtimeError } from '../errors.ts'
 import { daprCallbackService } from '../protocol/fields.ts'
 import type { BlockHost } from '../block-host.ts'
-import { toSchedulerName, translateJob, type JobDefinition } from './definition.ts'
+import { parseJob, toSchedulerName, translateJob, type JobDefinition } from './definition.ts'
 import { jobEvent, toAny, toBody } from './messages.ts'
 
 /** The name by which stored jobs find the runtime's worker. @format */
@@ -65,7 +65,7 @@ export class Jobs {
 
   async get(name: string): Promise<JobDefinition> {
     const payload = await this.#link.getJob(this.#nameOf(name))
-    if (payload !== '') return JSON.parse(payload) as JobDefinition
+    if (payload !== '') return parseJob(payload)
     throw runtimeError('SETTEE_RUNTIME_NOT_FOUND', `job not found: ${JSON.stringify(name)}`)
   }
 
@@ -82,7 +82,7 @@ export class Jobs {
     const jobs: JobDefinition[] = []
     for (let after = 0; ;) {
       const { payloads, next } = await this.#link.listJobs(this.#runtime.appId, after)
-      for (const payload of payloads) jobs.push(JSON.parse(payload) as JobDefinition)
+      for (const payload of payloads) jobs.push(parseJob(payload))
       if (next === 0) return jobs.filter((job) => !('cronBinding' in job))
       after = next
     }
