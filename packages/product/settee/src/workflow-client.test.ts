@@ -90,7 +90,7 @@ it('gives the error of a failed workflow as the cause', async () => {
       code: 'SETTEE_WORKFLOW_FAILED',
       details: { id: 'a', verdict: 'compensated' },
     }
-    assert.partialDeepStrictEqual({ ...error }, expected)
+    assert.partialDeepStrictEqual(Object.fromEntries(Object.entries(error)), expected)
     return (error.cause as Error).message === 'not for sale'
   })
   assert.deepEqual(t.did, ['release a'])

@@ -4,7 +4,7 @@
 import { refuseNewerMarker } from '@settee/kit/internal'
 import type { Graph, Outline } from './core/graph.ts'
 
-export const jobPrefix = 'saga:'
+const jobPrefix = 'saga:'
 
 export function jobNameOf({ name, version }: Pick<Graph, 'name' | 'version'>): string {
   return `${jobPrefix}${name}@${version}`

@@ -8,8 +8,8 @@ import {
 } from 'node:crypto'
 import { realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
-import { isSetteeError, readBytesFile, readTextFile } from '@settee/kit/internal'
-import { decodePem } from '@settee/kit/internal/pem'
+import { isSetteeError, parseExactJson, readBytesFile, readTextFile } from '@settee/kit/internal'
+import { decodePem, parsePrivateKey } from '@settee/kit/internal/pem'
 import { describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { cryptoFailure } from './failure.ts'
@@ -63,7 +63,7 @@ function readFromFolder({ metadata }: Component, name: string, label: string): O
   const extension = extname(name).toLowerCase()
   if (extension === '.pem' || text.startsWith('-----')) return parsePem(decodePem(bytes, label))
   if (extension === '.json' || (text.startsWith('{') && !aesKeyLengths.includes(bytes.length)))
-    return parseJwk(JSON.parse(readTextFile(path)) as JsonWebKey)
+    return parseJwk(parseExactJson(readTextFile(path), label) as JsonWebKey)
   const digits = text.replaceAll(/[\r\n]/g, '')
   const isBase64 = /^(?:[A-Za-z\d+/]+|[\w-]+)=*$/.test(digits)
   return { value: createSecretKey(isBase64 ? Buffer.from(digits, 'base64') : bytes) }
@@ -76,14 +76,14 @@ function readFromSet({ metadata }: Component, name: string, label: string): Omit
   const inline = [source, Buffer.from(source, 'base64').toString()].find((text) =>
     /^\s*\{\s*"/.test(text),
   )
-  const { keys } = JSON.parse(inline ?? readTextFile(source)) as { keys: JsonWebKey[] }
+  const { keys } = parseExactJson(inline ?? readTextFile(source), label) as { keys: JsonWebKey[] }
   const jwk = keys.find((one) => one.kid === name)
   if (jwk === undefined) throw cryptoFailure(`${label} does not exist`)
   return parseJwk(jwk)
 }
 
 function parsePem(pem: string): Omit<Key, 'label'> {
-  return { value: pem.includes('PRIVATE KEY-----') ? createPrivateKey(pem) : createPublicKey(pem) }
+  return { value: pem.includes('PRIVATE KEY-----') ? parsePrivateKey(pem) : createPublicKey(pem) }
 }
 
 function parseJwk(jwk: JsonWebKey): Omit<Key, 'label'> {

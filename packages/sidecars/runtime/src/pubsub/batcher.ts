@@ -9,7 +9,10 @@ export interface BulkOptions {
 }
 
 interface Batch {
-  readonly entries: { readonly delivery: Delivery; resolve(verdict: Promise<Verdict>): void }[]
+  readonly entries: {
+    readonly delivery: Delivery
+    readonly resolve: (verdict: Promise<Verdict>) => void
+  }[]
   sizeBytes: number
   timer: Timer
 }

@@ -6,7 +6,7 @@ const wildcardPattern = /((?:^|[/.])#$|\*$|(?<=^|[/.])[+*](?=$|[/.]))/
 export interface Wildcard {
   /** The text with which every matching topic begins. */
   readonly prefix: string
-  matches(topic: string): boolean
+  readonly matches: (topic: string) => boolean
 }
 
 /** Returns undefined for a topic without wildcards, such as `c++`. */

@@ -29,7 +29,7 @@ const maxWaitMs = 60_000
 const fullPauseMs = 2000
 /** Up to this length, the last entries go with the attempt's outcome, which cannot be repeated. */
 const maxFinalLength = 16_384
-const emptyBatch: Batch = { entries: [], effects: [], isLarge: false }
+const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
 
 /** Returns the checkpoint that suspends or ends the firing. */
 export async function runAttempt(options: RunOptions, attempt: Attempt): Promise<LongCheckpoint> {

@@ -10,7 +10,7 @@ import {
   workItem,
 } from '../../src/workflows/messages.ts'
 
-export const taskHub = '/TaskHubSidecarService'
+const taskHub = '/TaskHubSidecarService'
 
 type TurnAnswer = Draft<typeof turnResponse>
 type Action = NonNullable<TurnAnswer['actions']>[number]

@@ -28,7 +28,7 @@ const trailingFlag: Field<boolean | undefined> = {
   write: (writer, value) => flag.write(writer, value === true),
   read: (reader) => (reader as ByteReader).remaining > 0 && flag.read(reader),
 }
-export const stored: Field<Stored> = struct<Stored>({
+const stored: Field<Stored> = struct<Stored>({
   offset: uint,
   recallHandle: text,
   isDuplicate: trailingFlag,

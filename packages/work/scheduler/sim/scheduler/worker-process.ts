@@ -39,7 +39,7 @@ export class WorkerProcess {
   }
 
   /** Adds the job of a saga or workflow. Whatever its steps do, a run fails only when it is stopped. */
-  addDurable(name: string, runner: (run: Run<unknown>) => Promise<void>): void {
+  addDurable(name: string, runner: (run: Run<unknown>) => unknown): void {
     this.worker.add(
       { name, concurrency: 4, options: durableOptions, payload: '' },
       { name },

@@ -99,7 +99,9 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
     if (refusal !== '')
       throw refusalError(refusal ?? messageCatalog.format('workflow.notRetryable', { key }))
   }
-  const signal = { order: 'retry', key, ...(retrying.includes(key) && { isRepeat: true }) } as const
+  // After a pivot, the step that blocks a workflow may have ended. Its retry is a rewind.
+  const isRepeat = retrying.includes(key) && history.open.has(history.find(key)!)
+  const signal = { order: 'retry', key, ...(isRepeat && { isRepeat }) } as const
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
   const missed = await findMissedReplies(recordings, found)
@@ -140,7 +142,7 @@ export async function dismiss(action: Action): Promise<Outcome> {
   return 'followed'
 }
 
-export function findLive({ monitor, workflow, id }: Action): Promise<Firing> {
+function findLive({ monitor, workflow, id }: Action): Promise<Firing> {
   return requireLive(monitor, workflow, id)
 }
 

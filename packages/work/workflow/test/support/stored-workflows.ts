@@ -8,7 +8,7 @@ import { refuse } from '@settee/saga/internal'
 import { defineWorkflow, workflowEvent } from '../../src/client/define.ts'
 import type { Workflow } from '../../src/client/workflow-types.ts'
 
-export const amount = workflowEvent<bigint>('amount')
+const amount = workflowEvent<bigint>('amount')
 const never = workflowEvent('never')
 const compensate = (): void => {}
 
