@@ -15,6 +15,9 @@ export const messageCatalog = defineMessageCatalog({
     text: '"{key}" began earlier and has been undone; retry from an earlier step',
   },
   'workflow.daprNoRewind': { text: 'a Dapr workflow cannot run again from a step that has ended' },
+  'workflow.daprRetry': {
+    text: 'in a Dapr workflow, only an activity that has run for an hour without a result can be retried',
+  },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },
   'workflow.compensationOpen': { text: 'the compensation of step "{key}" has not ended' },

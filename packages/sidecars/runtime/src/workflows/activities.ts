@@ -15,6 +15,7 @@ export class Activities {
   readonly results: (readonly [Operation, ActivityResponse])[] = []
   /** The activities that no worker has got yet. */
   readonly unsent = new Set<Operation>()
+  hasStarted = false
   readonly #running = new Map<Operation, { readonly item: WorkItem; readonly sinceMs: number }>()
   readonly #host: { readonly items: WorkItems; readonly clock: Clock }
   readonly #instance: Instance
@@ -72,6 +73,7 @@ export class Activities {
         this.#remove(operation)
       },
     }
+    this.hasStarted = true
     this.unsent.add(operation)
     this.#running.set(operation, { item, sinceMs: this.#host.clock.monotonic() })
     this.#host.items.offer(item)

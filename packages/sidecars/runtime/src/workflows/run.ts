@@ -219,10 +219,10 @@ class Run {
   }
 
   #buildCheckpoint(
-    { entries, effects, isLarge }: Batch,
+    { entries, effects, needsRoom }: Batch,
     problem: Problem | undefined,
   ): LongCheckpoint {
-    const { unsaved, signals } = this.#instance
+    const { history, unsaved, signals } = this.#instance
     const isStalled = ['mismatch', 'full'].includes(this.#turns.problem?.kind ?? '')
     const summary = unsaved.isLastBatch
       ? encodeSummary(summarize(this.#instance, isStalled), maxSummaryLength)
@@ -230,7 +230,9 @@ class Run {
     // prettier-ignore
     return {
       from: unsaved.savedCount, entries, effects, seen: signals.length, wakeAt: 0,
-      trouble: encodeProblem(problem), summary, usesReserve: !isLarge,
+      trouble: encodeProblem(problem), summary, followsWork: this.#activities.hasStarted,
+      // The end of a workflow frees its memory, so its result must not wait for others to end.
+      usesReserve: !needsRoom || history.close !== undefined,
     }
   }
 }

@@ -90,14 +90,15 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const { history } = await recordings.read(found)
   const retrying = isOpen(found) ? findRetryingSteps(found) : []
   if (step === '' && retrying.length === 0)
-    throw refusalError(messageCatalog.format('workflow.needsStep'))
+    throw refusalError(
+      messageCatalog.format(history.isDapr ? 'workflow.daprRetry' : 'workflow.needsStep'),
+    )
   const key = step === '' ? retrying[0]! : resolveKey(history, step)
   if (step === '' && needsJudgement(history, key))
     throw refusalError(messageCatalog.format('workflow.needsJudgement', { key }))
   if (!retrying.includes(key)) {
     const refusal = findRetryRefusals(found, history).get(key)
-    if (refusal !== '')
-      throw refusalError(refusal ?? messageCatalog.format('workflow.notRetryable', { key }))
+    if (refusal !== '') throw refusalError(refusal ?? explainNoRetry(history, key))
   }
   // After a pivot, the step that blocks a workflow may have ended. Its retry is a rewind.
   const isRepeat = retrying.includes(key) && history.open.has(history.find(key)!)
@@ -111,6 +112,11 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
     .reopen(found, { signalId, text }, missed.replies)
     .catch(throwAsRefusal)
   return awaitProcessing(action, reopened, text, history.entryCount)
+}
+
+function explainNoRetry(history: History, key: string): string {
+  if (history.isDapr) return messageCatalog.format('workflow.daprRetry')
+  return messageCatalog.format('workflow.notRetryable', { key })
 }
 
 /** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */
