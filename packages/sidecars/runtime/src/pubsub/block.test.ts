@@ -125,7 +125,9 @@ test('publish and subscribe over HTTP', async (t) => {
     assert.equal((await take('/raw'))[0]!.event['data_base64'], 'YWJj')
     await publish('pubsub/raw', 'abc', asText)
     const [{ event }] = await take('/raw')
-    assert.equal(JSON.parse(atob(event['data_base64'] as string)).data, 'abc')
+    const inner = JSON.parse(atob(event['data_base64'] as string))
+    assert.equal(inner.data, 'abc')
+    assert.deepEqual(Object.keys(inner), Object.keys(inner).toSorted())
   })
 
   await t.test('TypeScript and a Dapr application understand each other', async () => {

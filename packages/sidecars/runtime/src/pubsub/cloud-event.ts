@@ -81,6 +81,15 @@ export function parseEvent(bytes: Uint8Array): CloudEvent {
 
 /** Writes an event as one JSON object. */
 export function formatEvent(event: CloudEvent): string {
+  return `{${formatFields(event).join(',')}}`
+}
+
+/** The bytes that Dapr gives to its broker, in which the fields are sorted by name. */
+export function toBrokerBytes(event: CloudEvent): Buffer {
+  return Buffer.from(`{${formatFields(event).toSorted().join(',')}}`)
+}
+
+function formatFields(event: CloudEvent): string[] {
   const { attributes, data, form = findForm(event) } = event
   const fields = Array.from(attributes, ([name, json]) => `${JSON.stringify(name)}:${json}`)
   const json = form === 'json' ? asJsonText(data) : undefined
@@ -88,7 +97,7 @@ export function formatEvent(event: CloudEvent): string {
   else if (form === 'base64' || !isUtf8(data))
     fields.push(`"data_base64":"${data.toString('base64')}"`)
   else if (form !== 'none') fields.push(`"data":${JSON.stringify(data.toString())}`)
-  return `{${fields.join(',')}}`
+  return fields
 }
 
 function findForm(event: CloudEvent): DataForm {

@@ -13,7 +13,14 @@ import { asJsonText, splitJsonObject } from '../protocol/json.ts'
 import type { BlockHost } from '../block-host.ts'
 import { Batcher } from './batcher.ts'
 import { binaryType, formatEvent, isEventProperty, jsonType, loadEvent } from './cloud-event.ts'
-import { parseEvent, setText, textOf, toBuffer, type CloudEvent } from './cloud-event.ts'
+import {
+  parseEvent,
+  setText,
+  textOf,
+  toBrokerBytes,
+  toBuffer,
+  type CloudEvent,
+} from './cloud-event.ts'
 import type { Deliver, Delivery, Verdict } from './delivery.ts'
 import { parseExactly } from './match.ts'
 import type { Publisher } from './publisher.ts'
@@ -188,7 +195,7 @@ export class Subscriber {
     const event = complete({ ...stored, attributes: new Map(stored.attributes) }, route)
     if (!isRaw) return { stored, event }
     // As in Dapr, a raw subscription gets everything that the publisher has sent, as bytes.
-    const data = isWrapped ? Buffer.from(formatEvent(event)) : stored.data
+    const data = isWrapped ? toBrokerBytes(event) : stored.data
     const attributes = { ...defaults, ...route, datacontenttype: binaryType }
     return { stored, event: complete({ attributes: new Map(), data }, attributes) }
   }
