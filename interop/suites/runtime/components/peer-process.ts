@@ -38,8 +38,10 @@ await pubsub.subscribe('bus', 'home/+/temperature', record('wildcard'))
 await pubsub.subscribe('bus', 'saved', record('outbox'))
 await pubsub.subscribeWithOptions('bus', 'failing', {
   callback: async () => (++attemptCount, 'RETRY'),
-  deadLetterCallback: () => record('attempts')(attemptCount),
+  deadLetterTopic: 'failed',
 })
+// The SDK does not subscribe its deadLetterCallback to any topic.
+await pubsub.subscribe('bus', 'failed', () => record('attempts')(attemptCount))
 await server.start()
 
 await answerLines<Request>({
