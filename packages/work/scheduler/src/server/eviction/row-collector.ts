@@ -24,6 +24,8 @@ const stepIntervalMs = 1000
 const maxKnownKeys = 200_000
 /** A write that has failed may still arrive. It is searched for after this share of the pause. */
 const retryShare = 1 / 36
+/** The pause between two pages of a search, as a share of the pause between two searches. */
+const pageShare = 1 / 7200
 
 export class RowCollector {
   readonly #ports: CollectorPorts
@@ -38,6 +40,7 @@ export class RowCollector {
   readonly #ended = new Map<number, readonly RowKey[]>()
   #cursor: RowKey | undefined
   #nextScanMs = 0
+  #nextPageMs = 0
   #nextStepMs = 0
   #isBusy = false
 
@@ -80,7 +83,8 @@ export class RowCollector {
     this.#isBusy = true
     try {
       if (this.#undecided.length > 0) await this.#check(this.#undecided.splice(0))
-      if (this.#cursor !== undefined || host.steadyMs >= this.#nextScanMs) await this.#scan()
+      const dueMs = this.#cursor === undefined ? this.#nextScanMs : this.#nextPageMs
+      if (host.steadyMs >= dueMs) await this.#scan()
       this.#releaseEnded()
       const keys = this.#unused
       this.#unused = []
@@ -127,6 +131,8 @@ export class RowCollector {
     const keys = await failures.watch('remove', store.scan(this.#cursor, keysPerScan))
     if (this.#cursor === undefined) this.#nextScanMs = host.steadyMs + tuning.scanPauseMs
     if (keys.length > 0) await this.#check(keys)
+    // A search that finds nothing is slow, so that an idle control plane stays idle.
+    this.#nextPageMs = this.#unused.length > 0 ? 0 : host.steadyMs + pageShare * tuning.scanPauseMs
     this.#cursor = keys.length < keysPerScan ? undefined : keys.at(-1)
   }
 
