@@ -16,6 +16,14 @@ const chineseSummaries = {
   'setting.job.max-open':
     '等待或运行中的触发数量上限，单个任务最多占四分之一；每次触发都占用内存。',
   'setting.job.max-open-size': '等待或运行中的触发的载荷总大小上限，单个任务最多占四分之一。',
+  'setting.job.evict-after':
+    '等待中的 Saga、工作流或延迟任务空闲多久之后从内存移入表中；内存紧张时会更早。0 表示全部载回内存。不适用于 Raft 日志。',
+  'setting.job.max-evicted':
+    '在表中等待的触发数量上限；每个约占 60 字节内存，快照期间约 100 字节。',
+  'setting.job.max-history-size':
+    '内存中未结束工作流的历史总大小上限。达到四分之三时拒绝启动；清理操作可以再多用四分之一。',
+  'setting.job.max-remembered':
+    '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新的任务、Saga 和工作流。',
   'setting.log.level':
     '最低日志级别：debug、info、warn、error 或 off；可按模块设置，如 info,tx=debug。',
   'setting.mq.retention': '消息的保留时长；仍有消费组未处理完的消息不会删除。',
@@ -24,6 +32,8 @@ const chineseSummaries = {
   'setting.mq.min-free': '磁盘剩余空间低于此值时队列拒收消息；至少保留 64MiB。',
   'setting.mq.max-topics': '主题数量上限；订阅数量上限为其两倍。',
   'setting.mq.max-delayed': '延迟消息数量上限；每条都占用内存。',
+  'setting.mq.max-remembered':
+    '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新消息。',
   'setting.mq.scrub-rate': '每个节点检查文件是否损坏的速度（字节/秒）；0 表示关闭。',
   'setting.registry.hold': '节点失联后，其上的提供者改到其他节点注册的时限。',
   'setting.registry.protect-percent': '端点同时消失的比例达到此值时保留原列表；0 表示从不保留。',

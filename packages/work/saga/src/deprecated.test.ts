@@ -7,7 +7,7 @@ import { createOffer } from './admin/actions.ts'
 import type { ActionResult, Ordered } from './api.ts'
 import { checkSaga, defineSaga } from './index.ts'
 import { messageCatalog } from './message-catalog.ts'
-import { measureSagas } from './metrics.ts'
+import { sagaMetrics } from './metrics.ts'
 
 it('using accepts a plain function in place of fromContext', () => {
   const saga = defineSaga('it').using((ctx) => ctx.identity.name)
@@ -26,7 +26,11 @@ it('a finding has both sentence and message, and an offer has both order and act
 it('settee_saga_troubled has the value of settee_saga_blocked', () => {
   const values = new Map<string, number>()
   const gauge = (name: string, _options: unknown, read: () => number) => values.set(name, read())
-  measureSagas({ gauge } as unknown as Meter, { open: () => 5, dead: () => 1, blocked: () => 2 })
+  sagaMetrics.measure({ gauge } as unknown as Meter, {
+    open: () => 5,
+    dead: () => 1,
+    blocked: () => 2,
+  })
   assert.deepEqual([values.get('settee_saga_troubled'), values.get('settee_saga_blocked')], [2, 2])
 })
 

@@ -63,7 +63,7 @@ function readFromFolder({ metadata }: Component, name: string, label: string): O
   const extension = extname(name).toLowerCase()
   if (extension === '.pem' || text.startsWith('-----')) return parsePem(decodePem(bytes, label))
   if (extension === '.json' || (text.startsWith('{') && !aesKeyLengths.includes(bytes.length)))
-    return parseJwk(parseExactJson(readTextFile(path), label) as JsonWebKey)
+    return parseJwk(parseKeyJson(readTextFile(path)) as JsonWebKey)
   const digits = text.replaceAll(/[\r\n]/g, '')
   const isBase64 = /^(?:[A-Za-z\d+/]+|[\w-]+)=*$/.test(digits)
   return { value: createSecretKey(isBase64 ? Buffer.from(digits, 'base64') : bytes) }
@@ -76,10 +76,19 @@ function readFromSet({ metadata }: Component, name: string, label: string): Omit
   const inline = [source, Buffer.from(source, 'base64').toString()].find((text) =>
     /^\s*\{\s*"/.test(text),
   )
-  const { keys } = parseExactJson(inline ?? readTextFile(source), label) as { keys: JsonWebKey[] }
+  const { keys } = parseKeyJson(inline ?? readTextFile(source)) as { keys: JsonWebKey[] }
   const jwk = keys.find((one) => one.kid === name)
   if (jwk === undefined) throw cryptoFailure(`${label} does not exist`)
   return parseJwk(jwk)
+}
+
+/** Drops the parser's message, which could quote the key. */
+function parseKeyJson(text: string): unknown {
+  try {
+    return parseExactJson(text, 'the key')
+  } catch {
+    throw new SyntaxError('the key is not valid JSON')
+  }
 }
 
 function parsePem(pem: string): Omit<Key, 'label'> {
