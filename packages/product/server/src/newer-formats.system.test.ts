@@ -105,7 +105,11 @@ for (const [stream, record] of [
 }
 
 test('the version byte of the snapshot of the scheduler', async () => {
-  assert.match(await refusalOfStream('job', 'snapshot', Buffer.of(1)), bothVersions)
+  const refusal = await refusalOfStream('job', 'snapshot', Buffer.of(3))
+  assert.match(
+    refusal,
+    /it has format version 4, and this release reads up to version 3; run the newer/,
+  )
 })
 
 test('a stream that this release does not know', async () => {

@@ -54,7 +54,7 @@ const emptyBody = new Uint8Array(0)
 
 export async function* takeOnline(
   ctx: AppContext,
-  options: OnlineOptions,
+  options: OnlineOptions = {},
 ): AsyncGenerator<Uint8Array> {
   await using resources = new AsyncDisposableStack()
   const [{ dataDir }, at] = [ctx, ctx.clock.now()]

@@ -92,10 +92,11 @@ test('PostgreSQL', async (t) => {
         `CREATE TABLE state (key text PRIMARY KEY, value jsonb, isbinary boolean, expiredate timestamptz);
        INSERT INTO state VALUES ('shop||json', '{"n": 1}', false), ('shop||bytes', '"WzJd"', true)`,
       )
-      await assert.rejects(
-        startStateClient(environment, 'shop', 'postgresql', { connectionString: url }),
-        /component "store" cannot be used: .* state.postgresql v1/,
-      )
+      const client = await startStateClient(environment, 'shop', 'postgresql', {
+        connectionString: url,
+      })
+      await assert.rejects(client.get('json'), /state.postgresql v1/)
+      assert.equal(await client.save({ key: 'json', value: 2 }), 500)
       const store = stateStore(ctx, { url, postgres: { table: 'state_v2' } })
       assert.equal(await store.get('json'), undefined)
       await admin.query(sqlOfGuide('INSERT INTO state_v2'))
