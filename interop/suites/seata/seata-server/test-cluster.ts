@@ -36,7 +36,8 @@ export interface ServerCluster {
 export async function openServerCluster(servers: TestDatabases): Promise<ServerCluster> {
   const server = await startSeataServer()
   const tap = await openTap(() => server.address)
-  const tx = createTx({ applicationId: 'settee', address: tap.address })
+  // A commit must outlast a restart of the JVM, which can take over a minute on a busy machine.
+  const tx = createTx({ applicationId: 'settee', address: tap.address, endTimeoutMs: 110_000 })
   const other = createTx({ applicationId: 'settee-other', address: tap.address })
   const stop = async (): Promise<void> => {
     await Promise.all([tx.close(), other.close()])
