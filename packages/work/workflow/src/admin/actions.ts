@@ -88,21 +88,7 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
     return monitor.hasActiveWorker(found.job) ? 'followed' : 'waiting'
   }
   const { history } = await recordings.read(found)
-  const retrying = isOpen(found) ? findRetryingSteps(found) : []
-  if (step === '' && retrying.length === 0)
-    throw refusalError(
-      messageCatalog.format(history.isDapr ? 'workflow.daprRetry' : 'workflow.needsStep'),
-    )
-  const key = step === '' ? retrying[0]! : resolveKey(history, step)
-  if (step === '' && needsJudgement(history, key))
-    throw refusalError(messageCatalog.format('workflow.needsJudgement', { key }))
-  if (!retrying.includes(key)) {
-    const refusal = findRetryRefusals(found, history).get(key)
-    if (refusal !== '') throw refusalError(refusal ?? explainNoRetry(history, key))
-  }
-  // After a pivot, the step that blocks a workflow may have ended. Its retry is a rewind.
-  const isRepeat = retrying.includes(key) && history.open.has(history.find(key)!)
-  const signal = { order: 'retry', key, ...(isRepeat && { isRepeat }) } as const
+  const signal = planRetry(found, history, step)
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
   const missed = await findMissedReplies(recordings, found)
@@ -117,6 +103,25 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
 function explainNoRetry(history: History, key: string): string {
   if (history.isDapr) return messageCatalog.format('workflow.daprRetry')
   return messageCatalog.format('workflow.notRetryable', { key })
+}
+
+/** Returns the signal for the worker, or throws why the step cannot be retried. */
+function planRetry(found: Firing, history: History, step: string): Request {
+  const retrying = isOpen(found) ? findRetryingSteps(found) : []
+  if (step === '' && retrying.length === 0)
+    throw refusalError(
+      messageCatalog.format(history.isDapr ? 'workflow.daprRetry' : 'workflow.needsStep'),
+    )
+  const key = step === '' ? retrying[0]! : resolveKey(history, step)
+  if (step === '' && needsJudgement(history, key))
+    throw refusalError(messageCatalog.format('workflow.needsJudgement', { key }))
+  if (!retrying.includes(key)) {
+    const refusal = findRetryRefusals(found, history).get(key)
+    if (refusal !== '') throw refusalError(refusal ?? explainNoRetry(history, key))
+  }
+  // After a pivot, the step that blocks a workflow may have ended. Its retry is a rewind.
+  const isRepeat = retrying.includes(key) && history.open.has(history.find(key)!)
+  return { order: 'retry', key, ...(isRepeat && { isRepeat }) }
 }
 
 /** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */
