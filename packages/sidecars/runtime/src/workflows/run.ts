@@ -9,7 +9,12 @@
 import { isSetteeError, sleep } from '@settee/kit/internal'
 import { never, type Attempt } from '@settee/scheduler/internal/durable'
 import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
-import { encodeResult, encodeSummary, HistoryChannel } from '@settee/workflow/internal/dapr'
+import {
+  emptyBatch,
+  encodeResult,
+  encodeSummary,
+  HistoryChannel,
+} from '@settee/workflow/internal/dapr'
 import type { Batch, ChannelOptions, Problem } from '@settee/workflow/internal/dapr'
 import { Activities } from './activities.ts'
 import { admitInputs, findNextTimerAt, recordResult } from './inputs.ts'
@@ -29,7 +34,6 @@ const maxWaitMs = 60_000
 const fullPauseMs = 2000
 /** Up to this length, the last entries go with the attempt's outcome, which cannot be repeated. */
 const maxFinalLength = 16_384
-const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
 
 /** Returns the checkpoint that suspends or ends the firing. */
 export async function runAttempt(options: RunOptions, attempt: Attempt): Promise<LongCheckpoint> {

@@ -19,7 +19,7 @@ import type { HistoryChannel } from './history-channel.ts'
 import type { Instance } from './instance.ts'
 import { cancelledError } from './settlement.ts'
 import type { Arrival, StepCalls } from './step-calls.ts'
-import { largeLength, type Batch } from './unsaved.ts'
+import { emptyBatch, largeLength, type Batch } from './unsaved.ts'
 
 export interface RunOptions {
   readonly clock: Clock
@@ -33,7 +33,6 @@ const entriesPerFaultPause = 5000
 const fullPauseMs = 2000
 /** A value of this length is stored even in a full history, so that the workflow can clean up. */
 const smallLength = 256
-const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
 
 export class Run {
   readonly #options: RunOptions

@@ -11,6 +11,8 @@ export interface Batch {
   readonly needsRoom: boolean
 }
 
+export const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
+
 /** A larger value is stored in a request of its own, so that a refusal can fail its step. */
 export const largeLength = 16_384
 const maxBatchLength = 2 ** 18
