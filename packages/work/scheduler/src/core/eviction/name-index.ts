@@ -9,7 +9,7 @@ import type { NameHash, StubOf, StubPage } from './stub-page.ts'
 const shardMask = 255
 const minSlotCount = 4
 
-export function hashName(name: string): NameHash {
+export function hashCallName(name: string): NameHash {
   return [hash32(name, 11), hash32(name, 12), hash32(name, 13)]
 }
 

@@ -1,5 +1,5 @@
 /** The part of the state that describes evicted firings. */
-import { hashName, NameIndex } from './name-index.ts'
+import { hashCallName, NameIndex } from './name-index.ts'
 import type { StubOf } from './stub-page.ts'
 import { StubTable } from './stub-table.ts'
 
@@ -41,11 +41,11 @@ export class Stubs<Job extends { readonly name: string }> {
 
   /** Finds the stub of a durable firing by its `callName`. */
   find(name: string): StubOf<Job> | undefined {
-    return this.size === 0 ? undefined : this.#names.find(hashName(name))
+    return this.size === 0 ? undefined : this.#names.find(hashCallName(name))
   }
 
   add(stub: StubOf<Job>, name: string): void {
-    this.tableOf(stub.job).add(stub, hashName(name))
+    this.tableOf(stub.job).add(stub, hashCallName(name))
     this.size++
   }
 
