@@ -1,5 +1,6 @@
 /** The options of a file journal, and their validation. */
 import {
+  durationOrZeroRange,
   numberOption,
   processLogger,
   sizeRange,
@@ -12,6 +13,7 @@ import {
 import { batchHeaderBytes, recordHeaderBytes } from './batch-format.ts'
 import { badOption } from './errors.ts'
 import { nodeFiles, type JournalFiles } from './files.ts'
+import { defaultLingerMs } from './linger.ts'
 import { markedSize, sectorBytes } from './sector-marks.ts'
 import { segmentHeaderBytes } from './segment-header.ts'
 
@@ -29,6 +31,8 @@ export interface FileJournalOptions {
   readonly maxQueuedBytes?: number
   /** Limit of a snapshot. Default 1 GiB, at most 4 GiB. */
   readonly maxSnapshotBytes?: number
+  /** How long a record with `linger` waits for a flush. Default 50, and 0 under a manual clock. */
+  readonly lingerMs?: number
   /**
    * Receives problems that do not prevent opening, such as a damaged file that was not needed.
    * Default: a process warning.
@@ -70,6 +74,13 @@ export function resolveOptions(options: FileJournalOptions): Required<FileJourna
     maxRecordBytes,
     maxQueuedBytes: readSizeOption('maxQueuedBytes', 16 * 2 ** 20, batchRange),
     maxSnapshotBytes: readSizeOption('maxSnapshotBytes', 2 ** 30, sizeRange),
+    lingerMs: numberOption(
+      'lingerMs',
+      options.lingerMs,
+      defaultLingerMs(clock),
+      durationOrZeroRange,
+      badOption,
+    ),
     onWarning: options.onWarning ?? processLogger.warn,
     files,
     clock,

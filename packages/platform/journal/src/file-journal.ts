@@ -7,7 +7,8 @@
  * The flush starts at the end of the event loop turn in which the first record arrived, so that all
  * records of that turn share it. A batch belongs to one segment. The next segment is created in the
  * background when half of the current one is used. If that fails for lack of space, the journal is
- * `full`: ordinary records are refused, and those with `reserve` use the remaining space.
+ * `full`: ordinary records are refused, and those with `reserve` use the remaining space. A record
+ * with `linger` joins the batch, but starts no flush.
  *
  * A failed write or flush is final, because the kernel may have dropped the pages and would report
  * success the next time. The journal is then `failed`, and a restart recovers what is really on the
@@ -28,6 +29,7 @@ import { isOutOfDescriptors, isNoSpace, writeFully } from './files.ts'
 import type { AppendOptions, Journal, JournalOwner, JournalState, JournalStats } from './journal.ts'
 import { soleLeader } from './journal-group.ts'
 import { migrateInPlace } from './legacy/in-place.ts'
+import { Linger } from './linger.ts'
 import { describeOpenError } from './open-error.ts'
 import { recoverLog, type RecoveredLog, type SegmentRetainer } from './recovery.ts'
 import { segmentHeaderBytes } from './segment-header.ts'
@@ -62,6 +64,7 @@ export function createFileJournal(options: FileJournalOptions): Journal {
 }
 
 export class FileJournal implements Journal {
+  readonly allowsEarly: boolean = true
   /** An optional callback for metrics. */
   onFlush: OnFlush | undefined
   /** Must be set before the journal is opened. */
@@ -83,6 +86,9 @@ export class FileJournal implements Journal {
   #flushedEnd!: { tail: LogTail; end: number }
   #lastIndex = 0
   #durableIndex = 0
+  /** Flushes continue until this record is durable. Later records linger. */
+  #forcedIndex = 0
+  readonly #linger: Linger
 
   /**
    * The batches that wait for a flush, excluding the batch that is being flushed. Only the last
@@ -103,6 +109,7 @@ export class FileJournal implements Journal {
 
   constructor(options: Required<FileJournalOptions>) {
     this.#options = options
+    this.#linger = new Linger(options.clock, options.lingerMs, () => this.expedite())
   }
 
   async open(owner: JournalOwner): Promise<void> {
@@ -138,8 +145,16 @@ export class FileJournal implements Journal {
     this.#queuedBytes += batch.length - lengthBefore
     this.#bytesSinceSnapshot += recordHeaderBytes + record.length
     if (this.#tailAt * 2 > batch.tail.sizeBytes) this.#supply!.prepare()
-    if (!this.#isFlushing) this.#scheduleFlush()
+    const mayLinger =
+      options?.linger === true && this.#queuedBytes * 2 < this.#options.maxQueuedBytes
+    if (!mayLinger || !this.#linger.admit(record.length)) this.expedite()
     return batch.lastIndex
+  }
+
+  expedite(): void {
+    this.#linger.reset()
+    this.#forcedIndex = this.#lastIndex
+    if (!this.#isFlushing && this.#batches.length > 0) this.#scheduleFlush()
   }
 
   saveSnapshot(index: number, bytes: Uint8Array): Promise<void> {
@@ -311,7 +326,7 @@ export class FileJournal implements Journal {
       this.#spareBatch = batch
       this.#owner!.onDurable(this.#durableIndex)
     }
-    if (this.#batches.length > 0) {
+    if (this.#batches.length > 0 && this.#forcedIndex > this.#durableIndex) {
       this.#scheduleFlush()
     } else {
       this.#isFlushing = false
@@ -327,6 +342,7 @@ export class FileJournal implements Journal {
       // The batch may have grown during the waits above, but must not grow after this point.
       this.#batches.shift()
       if (batch === this.#openBatch) this.#openBatch = undefined
+      if (batch.lastIndex === this.#lastIndex) this.#linger.reset()
       await writeFully(file, batch.seal(), batch.at)
       await file.sync()
       this.#flushedEnd.end = batch.at + batch.length
@@ -346,6 +362,7 @@ export class FileJournal implements Journal {
 
   #fail(cause: unknown): void {
     this.#batches.clear()
+    this.#linger.stop()
     this.#openBatch = undefined
     // Closing the journal while records wait for a new segment is not a failure, because those
     // records were never acknowledged.
@@ -417,6 +434,8 @@ export class FileJournal implements Journal {
   async #close(): Promise<void> {
     const wasFull = this.#state === 'full'
     if (this.#state !== 'failed') this.#state = 'closed'
+    this.expedite()
+    this.#linger.stop()
     if (wasFull) await this.#supply!.stop()
     if (this.#isFlushing) await new Promise<void>((resolve) => (this.#onIdle = resolve))
     await this.#pendingSnapshot?.catch(() => undefined)

@@ -32,6 +32,7 @@ export {
   type MemoryJournalOptions,
 } from './memory-journal.ts'
 export { createMemoryJournalGroup, type MemoryJournalGroup } from './memory-journal-group.ts'
+export { defaultLingerMs, Linger } from './linger.ts'
 export { measureFlushes } from './metrics.ts'
 export { parseSegmentName } from './segment.ts'
 export { parseSnapshotName } from './snapshot-file.ts'
@@ -39,6 +40,7 @@ export { loadMachine, runBeside } from './snapshot-thread.ts'
 export {
   createReplica,
   type Done,
+  type ProposeOptions,
   type Replica,
   type ReplicaObserver,
   type ReplicaOptions,

@@ -63,6 +63,11 @@ export interface JournalOwner {
     snapshot(): Uint8Array
   }
   /**
+   * Whether the state contains records that are not durable. A journal must not take a snapshot of
+   * it then: it turns {@link Journal.allowsEarly} off, and waits for a flush.
+   */
+  readonly isAhead?: boolean
+  /**
    * Called while opening, at most once and before any record, with the newest valid snapshot. The
    * snapshot covers the records 1 to `index`.
    */
@@ -102,6 +107,12 @@ export interface JournalOwner {
 export interface AppendOptions {
   /** Whether the record may use the space that is left when the disk is full. Default false. */
   readonly reserve?: boolean
+  /**
+   * The record starts no flush. It becomes durable with the next record of any stream that does, at
+   * {@link Journal.expedite}, at the close, or after about 50 ms. The order of the log is unchanged.
+   * A journal without `expedite` ignores this option. Default false.
+   */
+  readonly linger?: boolean
 }
 
 export interface Journal {
@@ -115,6 +126,13 @@ export interface Journal {
    * _BUSY, _RECORD_TOO_LARGE, _NOT_LEADER, _FAILED or _CLOSED; then nothing was appended.
    */
   append(record: Uint8Array, options?: AppendOptions): number
+  /** Starts a flush of the records that linger, if there are any. */
+  expedite?(): void
+  /**
+   * Whether the owner may at present apply records before they are durable. A journal that has this
+   * member also has `expedite`, and respects {@link JournalOwner.isAhead}.
+   */
+  readonly allowsEarly?: boolean
   /**
    * Saves the state after record `index`, which must be durable, then drops the records up to it.
    * Rejects with SETTEE_JOURNAL_SNAPSHOT_FAILED; then the previous snapshot is still in force.

@@ -87,6 +87,9 @@ export class LogStream implements Journal {
   /** Positions of the records that are not durable. */
   readonly #inFlight = new Queue<number>()
   #onFlushed: (() => void) | undefined
+  /** Snapshots from memory that wait until the owner's state is durable. */
+  readonly #stateWaiters: (() => void)[] = []
+  #waitingSnapshotCount = 0
 
   #snapshotIndex = 0
   #snapshotBytes = 0
@@ -109,6 +112,10 @@ export class LogStream implements Journal {
 
   get snapshotIndex(): number {
     return this.#snapshotIndex
+  }
+
+  get allowsEarly(): boolean {
+    return this.#waitingSnapshotCount === 0
   }
 
   /** Whether the stream has state but was not opened. */
@@ -154,6 +161,10 @@ export class LogStream implements Journal {
     this.#inFlight.push(position)
     this.#addIndexEntry(position, record.length)
     return this.#lastIndex
+  }
+
+  expedite(): void {
+    if (this.#inFlight.length > 0) this.#shared.log.expedite()
   }
 
   saveSnapshot(index: number, bytes: Uint8Array): Promise<void> {
@@ -202,7 +213,13 @@ export class LogStream implements Journal {
 
   /** Saves the owner's current state, which has all durable records applied. */
   async snapshotFromMemory(): Promise<void> {
-    while (this.#pendingSnapshot !== undefined) await this.#pendingSnapshot.catch(() => undefined)
+    this.#waitingSnapshotCount++
+    try {
+      await this.#waitUntilOwnerIsDurable()
+      while (this.#pendingSnapshot !== undefined) await this.#pendingSnapshot.catch(() => undefined)
+    } finally {
+      this.#waitingSnapshotCount--
+    }
     const machine = this.#phase === 'open' ? this.#owner?.machine : undefined
     if (machine === undefined || this.#durableIndex === 0) return
     await this.saveSnapshot(this.#durableIndex, machine.snapshot())
@@ -278,9 +295,23 @@ export class LogStream implements Journal {
     const { log, failure } = this.#shared
     const isDone = this.#inFlight.length === 0 || failure !== undefined || log.isStuck
     if (isDone) this.#onFlushed?.()
+    if (this.#stateWaiters.length > 0) for (const wake of this.#stateWaiters.splice(0)) wake()
   }
 
   // ---- private --------------------------------------------------------------------------------
+
+  async #waitUntilOwnerIsDurable(): Promise<void> {
+    const shared = this.#shared
+    while (this.#owner?.isAhead === true) {
+      if (shared.failure !== undefined) throw shared.failure
+      if (shared.log.isStuck) {
+        const message = `the state of "${this.name}" has records that wait for disk space`
+        throw journalError('SETTEE_JOURNAL_SNAPSHOT_FAILED', message)
+      }
+      this.expedite()
+      await new Promise<void>((resolve) => this.#stateWaiters.push(resolve))
+    }
+  }
 
   async #recover(owner: JournalOwner): Promise<void> {
     const { dir, files } = this.#shared.options
@@ -394,6 +425,7 @@ export class LogStream implements Journal {
     this.#phase = 'closed'
     if (!wasOpen) return
     this.#buildAbort.abort()
+    this.expedite()
     await new Promise<void>((resolve) => {
       this.#onFlushed = resolve
       this.checkFlushed()

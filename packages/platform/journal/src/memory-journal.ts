@@ -3,7 +3,14 @@
  * one. A test can flush it manually, make it fail or fill up, and drop its unflushed tail as in a
  * power loss.
  */
-import { assert, numberOption, sizeRange } from '@settee/kit/internal'
+import {
+  assert,
+  durationOrZeroRange,
+  numberOption,
+  sizeRange,
+  systemClock,
+  type Clock,
+} from '@settee/kit/internal'
 import type { StreamCut } from './cut.ts'
 import { badOption, journalError } from './errors.ts'
 import { soleLeader } from './journal-group.ts'
@@ -15,6 +22,7 @@ import type {
   JournalStats,
   Leader,
 } from './journal.ts'
+import { Linger } from './linger.ts'
 
 export interface MemoryJournalOptions {
   /**
@@ -23,6 +31,12 @@ export interface MemoryJournalOptions {
   readonly flush?: 'auto' | 'manual'
   /** Limit of one record. Default 8 MiB. */
   readonly maxRecordBytes?: number
+  /**
+   * How long a record with the option `linger` delays the automatic flush. Default 0, so that a test
+   * with a manual clock never waits for it.
+   */
+  readonly lingerMs?: number
+  readonly clock?: Clock
 }
 
 export interface MemoryJournal extends Journal {
@@ -53,7 +67,9 @@ export function createMemoryJournal(options: MemoryJournalOptions = {}): MemoryJ
 }
 
 export class InMemoryJournal implements MemoryJournal {
+  readonly allowsEarly: boolean = true
   readonly #isManual: boolean
+  readonly #linger: Linger
   readonly #maxRecordBytes: number
   #state: JournalState = 'closed'
   #owner: JournalOwner | undefined
@@ -67,7 +83,9 @@ export class InMemoryJournal implements MemoryJournal {
   #isFlushScheduled = false
 
   constructor(options: MemoryJournalOptions) {
-    const { flush, maxRecordBytes } = options
+    const { flush, maxRecordBytes, clock = systemClock } = options
+    const lingerMs = numberOption('lingerMs', options.lingerMs, 0, durationOrZeroRange, badOption)
+    this.#linger = new Linger(clock, lingerMs, () => this.expedite())
     this.#isManual = flush === 'manual'
     this.#maxRecordBytes = numberOption(
       'maxRecordBytes',
@@ -108,14 +126,18 @@ export class InMemoryJournal implements MemoryJournal {
     }
     this.#records.push(new Uint8Array(record))
     this.#bytesSinceSnapshot += record.length
-    if (!this.#isManual && !this.#isFlushScheduled) {
-      this.#isFlushScheduled = true
-      queueMicrotask(() => this.flush())
-    }
+    if (options?.linger !== true || !this.#linger.admit(record.length)) this.expedite()
     return this.#lastIndex
   }
 
+  expedite(): void {
+    if (this.#isManual || this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
+    queueMicrotask(() => this.flush())
+  }
+
   flush(): void {
+    this.#linger.stop()
     this.#isFlushScheduled = false
     const isUsable = this.#state === 'open' || this.#state === 'full'
     if (!isUsable || this.#durableIndex === this.#lastIndex) return
@@ -178,6 +200,7 @@ export class InMemoryJournal implements MemoryJournal {
   }
 
   #loseUnflushed(): void {
+    this.#linger.stop()
     this.#records.length = this.#durableIndex - this.#snapshotIndex
   }
 

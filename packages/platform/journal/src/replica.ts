@@ -4,7 +4,8 @@
  *   propose ─▶ encode ─▶ journal.append ─▶ … durable … ─▶ apply, in index order ─▶ done
  *   start   ─▶ restore the snapshot ─▶ decode and apply every record after it
  *
- * Nothing is applied before it is durable, so whatever `done` reports survives a crash. After a
+ * Unless a command is proposed as `early`, it is durable before it is applied, so whatever `done`
+ * reports survives a crash. After a
  * restart, the state includes all acknowledged commands and possibly a few later ones. The original
  * command object is applied without decoding; `verifyCodec` checks that decoding would give the
  * same command.
@@ -71,13 +72,44 @@ export interface StateMachine<Command, Result> {
 /** Stores data that is derived from the applied commands, such as an archive. No method rejects. */
 export interface ReplicaObserver {
   /** Called before the replay. `appliedIndex` returns the index of the last applied record. */
-  open(appliedIndex: () => number): Promise<void>
+  open(appliedIndex: () => number, log?: DurableLog): Promise<void>
+  /**
+   * Called when the records up to `index` have become durable, before the remaining ones among them
+   * are applied. What was derived from an early command must not be stored before this call.
+   */
+  onDurable?(index: number): void
   /** Called when a snapshot has replaced the state. */
   onRestored(): void
   /** Called before a snapshot, after which the earlier commands are not replayed again. */
   flush(): Promise<void>
   /** Called after the last command has been applied. */
   close(): Promise<void>
+}
+
+/** How far a replica's log is durable. */
+export interface DurableLog {
+  /** The last durable record. While a durable record is applied, it is at least that record. */
+  readonly durableIndex: number
+  /** See {@link Replica.whenDurable}. */
+  whenDurable(done: (error?: SetteeError) => void): void
+}
+
+export interface ProposeOptions extends AppendOptions {
+  /**
+   * Applies the command and calls `done` as soon as all earlier commands are applied, without
+   * waiting for its flush. That is never within `propose`. Default false.
+   *
+   * The state is then ahead of the log, and a crash may undo the command. Snapshots, backups,
+   * observers and followers see only durable commands. The caller must guard everything else: send
+   * whatever depends on the state only after {@link Replica.whenDurable}. A later command that is
+   * not early is applied only when both are durable, so its own result needs no such wait.
+   *
+   * If the flush fails or the process loses the lead, `done` is not called again. `whenDurable` then
+   * reports the error for ever, and this replica never leads or follows again.
+   *
+   * While the journal does not allow early commands, this option and `linger` are both ignored.
+   */
+  readonly early?: boolean
 }
 
 /** Called once, with either `error` or `result`. */
@@ -142,9 +174,20 @@ export interface Replica<Command, Result> extends Service {
    * SETTEE_JOURNAL_FULL, _BUSY, _RECORD_TOO_LARGE and _CLOSED are reported immediately. _FAILED and
    * _NOT_LEADER may come later, and then the command may or may not have been stored.
    */
-  propose(command: Command, done: Done<Result>, options?: AppendOptions): void
+  propose(command: Command, done: Done<Result>, options?: ProposeOptions): void
   /** {@link Replica.propose} as a promise. */
-  proposeAsync(command: Command, options?: AppendOptions): Promise<Result>
+  proposeAsync(command: Command, options?: ProposeOptions): Promise<Result>
+  /**
+   * Calls `done` when all commands that are applied now are durable: immediately if they already
+   * are, and otherwise in the order of the calls. Read the state first, then wait, then respond,
+   * because further early commands may be applied during the wait. An error means that the commands
+   * may or may not have been stored. Every replica of {@link createReplica} has this method.
+   *
+   * @param options with `linger`, the wait does not start a flush of the commands that linger.
+   */
+  whenDurable?(done: (error?: SetteeError) => void, options?: Pick<AppendOptions, 'linger'>): void
+  /** Whether the state contains early commands that are not durable. */
+  readonly isAhead?: boolean
   stats(): ReplicaStats
   /** Begins a snapshot now, unless one is being saved or has just failed. */
   requestSnapshot?(): void
@@ -179,6 +222,12 @@ interface PendingCommand<Command, Result> {
   readonly index: number
   readonly command: Command
   readonly done: Done<Result>
+  readonly isEarly: boolean
+}
+
+interface DurableWaiter {
+  readonly index: number
+  readonly done: (error?: SetteeError) => void
 }
 
 /** The delay after a failed snapshot, typically on a full disk. */
@@ -209,6 +258,13 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   readonly #observers: ReplicaObserver[] = []
   #failure: SetteeError | undefined
   #appliedIndex = 0
+  #durableIndex = 0
+  readonly #durableWaiters = new Queue<DurableWaiter>()
+  /** Why the early commands in the state will never be reported durable. */
+  #abandonment: SetteeError | undefined
+  #isApplyScheduled = false
+  /** Early commands wait for their flush, because a snapshot needs a durable state. */
+  #isEarlyPaused = false
   #isSavingSnapshot = false
   #snapshotCount = 0
   #snapshotError: SetteeError | undefined
@@ -249,6 +305,14 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     return state === 'closed' ? 'stopped' : state
   }
 
+  get durableIndex(): number {
+    return this.#durableIndex
+  }
+
+  get isAhead(): boolean {
+    return this.#appliedIndex > this.#durableIndex
+  }
+
   observe(observer: ReplicaObserver): void {
     this.#observers.push(observer)
   }
@@ -257,7 +321,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     assert(this.#phase === 'stopped', 'a replica can be started only once')
     this.#phase = 'starting'
     try {
-      for (const observer of this.#observers) await observer.open(() => this.#appliedIndex)
+      for (const observer of this.#observers) await observer.open(() => this.#appliedIndex, this)
       await this.#journal.open(this)
     } catch (error) {
       this.#phase = 'stopped'
@@ -269,7 +333,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     this.#isSnapshotOverdue = bytesSinceSnapshot >= overdueFactor * this.#snapshotIntervalBytes
   }
 
-  propose(command: Command, done: Done<Result>, options?: AppendOptions): void {
+  propose(command: Command, done: Done<Result>, options?: ProposeOptions): void {
     if (this.#phase !== 'running' || this.#failure !== undefined) {
       done(
         this.#failure ?? journalError('SETTEE_JOURNAL_CLOSED', 'the replica is not running'),
@@ -278,9 +342,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
       return
     }
     if (this.#pending.length >= this.#maxPending) {
+      this.#journal.expedite?.()
       done(this.#busyError(), undefined)
       return
     }
+    const isEarly = options?.early === true
     let index: number
     try {
       index = this.#journal.append(this.#encode(command), options)
@@ -290,10 +356,23 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
       done(error, undefined)
       return
     }
-    this.#pending.push({ index, command, done })
+    this.#pending.push({ index, command, done, isEarly })
+    if (!isEarly) return
+    if (!this.#mayApplyEarly) this.#journal.expedite?.()
+    else if (this.#pending.length === 1 && !this.#isApplyScheduled) {
+      this.#isApplyScheduled = true
+      queueMicrotask(this.#applyScheduled)
+    }
   }
 
-  proposeAsync(command: Command, options?: AppendOptions): Promise<Result> {
+  whenDurable(done: (error?: SetteeError) => void, options?: Pick<AppendOptions, 'linger'>): void {
+    if (!this.isAhead) return done()
+    if (this.#abandonment !== undefined) return done(this.#abandonment)
+    this.#durableWaiters.push({ index: this.#appliedIndex, done })
+    if (options?.linger !== true) this.#journal.expedite?.()
+  }
+
+  proposeAsync(command: Command, options?: ProposeOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       const done: Done<Result> = (error, result) => {
         if (error === undefined) resolve(result as Result)
@@ -329,17 +408,21 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
 
   /** Called by the journal. */
   onSnapshot(index: number, bytes: Uint8Array): void {
+    if (this.isAhead) throw this.#failAsAhead()
     try {
       this.#machine.restore(bytes)
     } catch (cause) {
       refuseUnreadable(`the snapshot at ${index}`, bytes, cause)
     }
     this.#appliedIndex = index
+    this.#durableIndex = index
     for (const observer of this.#observers) observer.onRestored()
   }
 
   /** Called by the journal. */
   onRecord(index: number, bytes: Uint8Array): void {
+    if (this.isAhead) throw this.#failAsAhead()
+    this.#durableIndex = index
     this.#reader.load(bytes)
     let command: Command
     try {
@@ -364,12 +447,13 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
 
   /** Called by the journal. */
   onDurable(index: number): void {
-    for (;;) {
-      const next = this.#pending.peek()
-      if (next === undefined || next.index > index || this.#failure !== undefined) break
-      this.#pending.shift()
-      this.#applyAndNotify(next)
+    if (this.#abandonment !== undefined) return
+    this.#durableIndex = index
+    for (const observer of this.#observers) observer.onDurable?.(index)
+    while ((this.#durableWaiters.peek()?.index ?? Infinity) <= index) {
+      invokeDone(this.#durableWaiters.shift()!.done, undefined, undefined)
     }
+    this.#applyPending()
     this.#snapshotIfDue()
   }
 
@@ -388,6 +472,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
 
   /** Called by the journal. */
   onLead(epoch: number): void {
+    if (this.isAhead) return void this.#failAsAhead()
     this.#phase = 'running'
     this.#options.onLead?.(epoch)
   }
@@ -420,6 +505,37 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     return bytes
   }
 
+  get #mayApplyEarly(): boolean {
+    return this.#journal.allowsEarly === true && !this.#isEarlyPaused
+  }
+
+  readonly #applyScheduled = (): void => {
+    this.#isApplyScheduled = false
+    this.#applyPending()
+  }
+
+  /** Applies the commands that are durable, and the early ones that directly follow them. */
+  #applyPending(): void {
+    for (;;) {
+      const next = this.#pending.peek()
+      if (next === undefined || this.#failure !== undefined) return
+      if (next.index > this.#durableIndex && !(next.isEarly && this.#mayApplyEarly)) return
+      this.#pending.shift()
+      this.#applyAndNotify(next)
+    }
+  }
+
+  /** The state cannot be taken back to the log, so only a new replica can continue. */
+  #failAsAhead(): SetteeError {
+    const error = journalError(
+      'SETTEE_JOURNAL_FAILED',
+      `the lead was lost after record ${this.#appliedIndex} had been applied, but only records up ` +
+        `to ${this.#durableIndex} were durable; restart the process to recover`,
+    )
+    this.onFailed(error)
+    return error
+  }
+
   #applyAndNotify({ index, command, done }: PendingCommand<Command, Result>): void {
     let result: Result
     try {
@@ -440,6 +556,10 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   }
 
   #refuseAllPending(error: SetteeError): void {
+    if (this.isAhead) this.#abandonment ??= error
+    while (this.#durableWaiters.length > 0) {
+      invokeDone(this.#durableWaiters.shift()!.done, error, undefined)
+    }
     for (let next = this.#pending.shift(); next !== undefined; next = this.#pending.shift()) {
       invokeDone(next.done, error, undefined)
     }
@@ -464,12 +584,15 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   /** Never rejects. A failed snapshot only costs disk space, and is retried after a delay. */
   async #saveSnapshot(): Promise<void> {
     try {
-      if (this.#observers.length > 0) {
-        await this.#callObservers('flush')
-        if (this.#phase !== 'running' || this.#failure !== undefined) return
-        // The snapshot also covers the commands that were applied during that flush.
-        void this.#callObservers('flush')
+      if (this.#observers.length > 0) await this.#callObservers('flush')
+      if (this.isAhead) {
+        this.#isEarlyPaused = true
+        await new Promise((resolve) => this.whenDurable(resolve))
+        this.#isEarlyPaused = false
       }
+      if (this.#phase !== 'running' || this.#failure !== undefined || this.isAhead) return
+      // The snapshot also covers the commands that were applied during these waits.
+      if (this.#observers.length > 0) void this.#callObservers('flush')
       await this.#takeSnapshot()
       this.#snapshotCount++
       this.#workerFailures = 0

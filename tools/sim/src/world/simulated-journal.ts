@@ -1,11 +1,14 @@
 /**
  * A simulated disk that survives restarts of its process, and the journal on it. Appended records
  * become durable when a flush ends. A crash keeps all durable records and a random number of the
- * later ones; a torn record counts as missing, because its checksum fails. Snapshots are atomic.
+ * ones in the flush that is running; a torn record counts as missing, because its checksum fails.
+ * Records whose flush has not begun, such as those that linger, are lost. Snapshots are atomic.
  */
 import { assert } from '@settee/kit'
 import {
+  defaultLingerMs,
   journalError,
+  Linger,
   type AppendOptions,
   type Journal,
   type JournalOwner,
@@ -65,10 +68,16 @@ export class SimulatedDisk {
 }
 
 class SimulatedJournal implements Journal {
+  readonly allowsEarly = true
   readonly #disk: SimulatedDisk
+  readonly #linger: Linger
   #owner: JournalOwner | undefined
   #state: 'open' | 'failed' | 'closed' = 'closed'
   #durableIndex: number
+  /** The last record that was handed to the disk. */
+  #writtenIndex: number
+  /** Flushes continue until this record is durable. */
+  #forcedIndex = 0
   #bytesSinceSnapshot = 0
   #flushCount = 0
   #isFlushing = false
@@ -76,6 +85,11 @@ class SimulatedJournal implements Journal {
   constructor(disk: SimulatedDisk) {
     this.#disk = disk
     this.#durableIndex = disk.records.length
+    this.#writtenIndex = disk.records.length
+    const { queue } = disk
+    const now = (): number => queue.nowMs
+    const clock = { now, monotonic: now, after: queue.after.bind(queue) }
+    this.#linger = new Linger(clock, defaultLingerMs(clock), () => this.expedite())
   }
 
   open(owner: JournalOwner): Promise<void> {
@@ -105,8 +119,15 @@ class SimulatedJournal implements Journal {
     const { records } = this.#disk
     records.push(new Uint8Array(record))
     this.#bytesSinceSnapshot += record.length
+    const index = records.length
+    if (options?.linger !== true || !this.#linger.admit(record.length)) this.expedite()
+    return index
+  }
+
+  expedite(): void {
+    this.#linger.reset()
+    this.#forcedIndex = this.#disk.records.length
     this.#flush()
-    return records.length
   }
 
   saveSnapshot(index: number, bytes: Uint8Array): Promise<void> {
@@ -150,7 +171,7 @@ class SimulatedJournal implements Journal {
   crash(): number {
     this.#state = 'closed'
     const { records, chance } = this.#disk
-    const survivors = chance.integer(0, records.length - this.#durableIndex)
+    const survivors = chance.integer(0, this.#writtenIndex - this.#durableIndex)
     records.length = this.#durableIndex + survivors
     return survivors
   }
@@ -158,9 +179,12 @@ class SimulatedJournal implements Journal {
   /** One flush at a time; what is appended meanwhile is the next batch. */
   #flush(): void {
     if (this.#isFlushing || this.#state !== 'open') return
+    if (this.#forcedIndex <= this.#durableIndex) return
     const disk = this.#disk
     this.#isFlushing = true
     const index = disk.records.length
+    this.#writtenIndex = index
+    this.#linger.reset()
     disk.onFlush()
     disk.queue.after(disk.flushMs(), () => {
       this.#isFlushing = false
@@ -174,7 +198,7 @@ class SimulatedJournal implements Journal {
       this.#durableIndex = index
       this.#flushCount++
       this.#owner?.onDurable(index)
-      if (disk.records.length > this.#durableIndex) this.#flush()
+      this.#flush()
     })
   }
 }

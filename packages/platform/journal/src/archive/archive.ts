@@ -6,7 +6,8 @@
  * The archive is derived from the journal, and no command waits for it. Each block stores the
  * journal index that it has reached. After a crash, the replay adds the records again, and the
  * archive skips those that it has. If the replay begins after that index, the archive takes the
- * records that the snapshot still has, and notes a gap for the others.
+ * records that the snapshot still has, and notes a gap for the others. A record that an early command
+ * has ended is held back until that command is durable.
  *
  * With the option `table`, new records go to the database instead; see table/table-archive.ts.
  */
@@ -14,13 +15,14 @@ import {
   checkOptionNames,
   messageOf,
   numberOptions,
+  Queue,
   systemClock,
   type Clock,
   type Timer,
 } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { nodeFiles, type JournalFiles } from '../files.ts'
-import type { ReplicaObserver } from '../replica.ts'
+import type { DurableLog, ReplicaObserver } from '../replica.ts'
 import type { BlockHead } from './block-file.ts'
 import { BlockStore, findGaps, type Block, type Problem } from './block-store.ts'
 import { applyErasures, FileEraser, type Erasure, type Erasures } from './erasure.ts'
@@ -117,6 +119,9 @@ export class Archive<Item> implements ReplicaObserver {
   /** How far the files reached at the start. */
   #stored = { index: 0, maxEndedAt: 0 }
   #appliedIndex = (): number => 0
+  #log: DurableLog | undefined
+  /** The records of commands that are not durable yet. */
+  readonly #ahead = new Queue<{ readonly item: Item; readonly index: number }>()
   #timer: Timer | undefined
 
   /** @throws SETTEE_JOURNAL_BAD_OPTION. */
@@ -147,7 +152,9 @@ export class Archive<Item> implements ReplicaObserver {
 
   /** Returns the records that are not stored yet, so that what they refer to must still be kept. */
   unwritten(): readonly Item[] {
-    return this.#table?.unwritten() ?? this.#batch
+    const durable = this.#table?.unwritten() ?? this.#batch
+    if (this.#ahead.length === 0) return durable
+    return [...durable, ...Array.from(this.#ahead, ({ item }) => item)]
   }
 
   /** One problem for each file that was found to be unreadable. */
@@ -155,7 +162,8 @@ export class Archive<Item> implements ReplicaObserver {
     return this.#store.blocks.flatMap(({ problem }) => problem ?? [])
   }
 
-  async open(appliedIndex: () => number): Promise<void> {
+  async open(appliedIndex: () => number, log?: DurableLog): Promise<void> {
+    this.#log = log
     this.#appliedIndex = appliedIndex
     this.#stored = (await this.#store.open()) ?? this.#stored
     await this.#eraser.open()
@@ -172,6 +180,18 @@ export class Archive<Item> implements ReplicaObserver {
   /** Call this while the command is applied. The record must not change afterwards. */
   add(item: Item): void {
     const index = this.#appliedIndex() + 1
+    if (index > (this.#log?.durableIndex ?? Infinity)) this.#ahead.push({ item, index })
+    else this.#addDurable(item, index)
+  }
+
+  onDurable(durableIndex: number): void {
+    while ((this.#ahead.peek()?.index ?? Infinity) <= durableIndex) {
+      const { item, index } = this.#ahead.shift()!
+      this.#addDurable(item, index)
+    }
+  }
+
+  #addDurable(item: Item, index: number): void {
     if (this.#table !== undefined) return this.#table.add(item, index)
     // The time is compared too, because an operator may have put an older journal in place, whose
     // indexes are then used again.
@@ -180,7 +200,10 @@ export class Archive<Item> implements ReplicaObserver {
     this.#enqueue(item, index)
   }
 
-  /** Call this while the command is applied. The state must list the erasure from then on. */
+  /**
+   * Call this while the command is applied, which must not be early. The state must list the erasure
+   * from then on.
+   */
   erase(erasure: Erasure): void {
     this.#eraser.add([erasure], false)
     this.#table?.erase([erasure])
@@ -237,6 +260,7 @@ export class Archive<Item> implements ReplicaObserver {
 
   /** Returns one page of the matching records. It does not reject; see `unreadable`. */
   async search(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
+    if (this.#ahead.length > 0) await this.#waitForLog()
     const page = await (this.#table?.search(query) ?? this.#searchFiles(query))
     // The stored copies are rewritten a little later than the command is applied.
     const [{ codec }, erasures] = [this.#options, this.#erasures()]
@@ -244,6 +268,7 @@ export class Archive<Item> implements ReplicaObserver {
   }
 
   async status(): Promise<ArchiveStatus> {
+    if (this.#ahead.length > 0) await this.#waitForLog()
     if (this.#table !== undefined) {
       const status = await this.#table.status()
       return { ...status, gaps: status.gaps.slice(-maxGaps) }
@@ -265,6 +290,11 @@ export class Archive<Item> implements ReplicaObserver {
         ? findGaps(blocks, now).slice(-maxGaps)
         : [{ from: 0, to: heads[0]?.minEndedAt ?? now, kind: 'unreadable' }],
     }
+  }
+
+  /** Waits for the records that are held back, because the state may no longer have them. */
+  #waitForLog(): Promise<void> {
+    return this.#waitAtMost(maxFlushMs, new Promise((resolve) => this.#log!.whenDurable(resolve)))
   }
 
   async #searchFiles(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {

@@ -46,6 +46,8 @@ export class Checkpoints {
   failure: string | undefined
   /** The first batch of each recent leader, up to the last batch that was counted. */
   terms: readonly Position[] = []
+  /** A checkpoint is due, but waits until a state that it takes from memory is durable. */
+  needsDurableState = false
   readonly #options: CheckpointOptions
   readonly #stopController = new AbortController()
   #currentText = ''
@@ -94,12 +96,16 @@ export class Checkpoints {
   /** To be called right after the streams have applied a batch. */
   takeIfDue(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
     const { clock, checkpointBytes } = this.#options
+    this.needsDurableState = false
     if (this.#grownBytes < Math.max(checkpointBytes, this.#stateBytes)) return
     const isBusy =
       this.#work !== undefined || (member.nextCheckpoint ?? member.checkpoint) !== this.#currentText
     if (isBusy || clock.monotonic() < this.#retryAtMs) return
     try {
-      this.#takeCheckpoint(member, epoch, streams)
+      this.needsDurableState = streams
+        .values()
+        .some(({ owner }) => owner?.isAhead && !(this.#buildInWorker && owner.machine!.source))
+      if (!this.needsDurableState) this.#takeCheckpoint(member, epoch, streams)
     } catch (error) {
       this.#onFailure(error)
     }
@@ -111,6 +117,10 @@ export class Checkpoints {
     await this.#work
   }
 
+  get #buildInWorker(): CheckpointOptions['buildInWorker'] {
+    return this.#failureCount < maxWorkerFailures ? this.#options.buildInWorker : undefined
+  }
+
   #takeCheckpoint(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
     const [baseCheckpoint, publish, { number, sum }] = [
       this.#current,
@@ -119,8 +129,7 @@ export class Checkpoints {
     ]
     const { terms } = this
     this.#coveredBytes = this.#grownBytes
-    const buildInWorker =
-      this.#failureCount < maxWorkerFailures ? this.#options.buildInWorker : undefined
+    const buildInWorker = this.#buildInWorker
     const snapshots = baseCheckpoint.snapshots.filter(
       ({ stream, index }) => streams.get(stream)!.durableIndex === index,
     )

@@ -14,6 +14,8 @@ export interface PendingBatch {
   readonly waiters: ConfirmCallback[]
   /** When the batch was sent, in monotonic ms. No record is added afterwards. */
   sentAtMs: number | undefined
+  /** Whether the batch is sent without delay. Otherwise all its records linger. */
+  isForced: boolean
 }
 
 /** The size limit of a batch. A larger record gets a batch of its own. */
@@ -42,12 +44,30 @@ export class Outbox {
     counts.set(stream, (counts.get(stream) ?? 0) + 1)
   }
 
+  /** Makes all queued records due. */
+  force(): void {
+    const last = this.batches.at(-1)
+    if (last !== undefined) last.isForced = true
+  }
+
+  /** Returns the batch to send next, unless it lingers. */
+  findDue(): PendingBatch | undefined {
+    const [first] = this.batches
+    return this.batches.length > 1 || first?.isForced ? first : undefined
+  }
+
   /** Returns the last batch if it is unsent and has room; otherwise starts a new batch. */
   next(sizeBytes: number): PendingBatch {
     const last = this.batches.at(-1)
     const isOpen = last !== undefined && last.sentAtMs === undefined
     if (isOpen && last.writer.length + sizeBytes <= maxBatchBytes) return last
-    const pending = { writer: beginBatch(), counts: new Map(), waiters: [], sentAtMs: undefined }
+    const pending: PendingBatch = {
+      writer: beginBatch(),
+      counts: new Map(),
+      waiters: [],
+      sentAtMs: undefined,
+      isForced: false,
+    }
     this.batches.push(pending)
     return pending
   }

@@ -3,7 +3,13 @@
  *
  *     start ─► streams open ─► join ─► following ─► open ─► closed, failed
  */
-import { checkStreamName, journalError, measureFlushes } from '@settee/journal/internal'
+import {
+  checkStreamName,
+  defaultLingerMs,
+  journalError,
+  Linger,
+  measureFlushes,
+} from '@settee/journal/internal'
 import type { JournalCut, JournalGroup, JournalState, Leader } from '@settee/journal/internal'
 import { isSetteeError, type Meter, type SetteeError } from '@settee/kit/internal'
 import { contradictsWatermark, decodeCheckpoint, readSnapshot } from '../../core/checkpoint.ts'
@@ -55,6 +61,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   readonly #options: SharedJournalOptions
   readonly #streams = new Map<string, Stream>()
   readonly #outbox = new Outbox()
+  readonly #linger: Linger
   #engine!: Engine
   #durablePosition: DurablePosition = { history: -1, number: 0, sum: 0 }
   #member: Member | undefined
@@ -69,6 +76,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   constructor(options: SharedJournalOptions) {
     this.#options = options
     this.checkpoints = new Checkpoints(options)
+    this.#linger = new Linger(options.clock, defaultLingerMs(options.clock), () => this.expedite())
   }
 
   /** The number of the last batch that was applied. */
@@ -80,6 +88,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
   get isCurrent(): boolean {
     return this.state === 'open' && this.#member!.isCurrent
+  }
+
+  get allowsEarly(): boolean {
+    return this.databaseProblem === undefined && !this.checkpoints.needsDurableState
   }
 
   measure(meter: Meter): void {
@@ -161,7 +173,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   async stop(): Promise<void> {
     this.#isStopping = true
     if (this.#member !== undefined) this.#member.isLeaving = true
-    this.#wake()
+    this.expedite()
     await this.#waitAtMostOneLease(this.#running)
     this.#close()
     await Promise.all([this.#running, this.checkpoints.stop()])
@@ -180,10 +192,16 @@ export class SharedJournal implements JournalGroup, StreamLog {
 
   // ---- for the streams ------------------------------------------------------------------------
 
-  append(stream: Stream, record: Uint8Array): void {
+  append(stream: Stream, record: Uint8Array, mayLinger: boolean): void {
     const writeError = this.#findWriteError()
     if (writeError !== undefined) throw writeError
     this.#outbox.add(stream, record)
+    if (!mayLinger || !this.#linger.admit(record.length)) this.expedite()
+  }
+
+  expedite(): void {
+    this.#linger.reset()
+    this.#outbox.force()
     this.#wake()
   }
 
@@ -191,12 +209,13 @@ export class SharedJournal implements JournalGroup, StreamLog {
     const writeError = this.#findWriteError()
     if (writeError !== undefined) return done(writeError)
     this.#outbox.next(0).waiters.push(done)
-    this.#wake()
+    this.expedite()
   }
 
   async drain(): Promise<void> {
     this.#isStopping = true
     if (this.epoch === 0 && this.#member !== undefined) this.#member.isLeaving = true
+    this.expedite()
     const last = this.#outbox.batches.at(-1)
     // The streams close one after the other. If each waited for a database that takes no batches,
     // a stop would take one lease period per stream.
@@ -254,9 +273,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
 
   #seal(position: Position): Batch | undefined {
-    const [pending] = this.#outbox.batches
+    const pending = this.#outbox.findDue()
     this.#hasNewWork = false
     if (pending === undefined) return undefined
+    if (this.#outbox.batches.length === 1) this.#linger.reset()
     pending.sentAtMs = this.#options.clock.monotonic()
     if (this.flushCount === 0) openTerm(pending.writer, this.#options.id)
     return nextBatch(position, pending.writer.bytes())
@@ -283,7 +303,9 @@ export class SharedJournal implements JournalGroup, StreamLog {
     this.flushCount++
     this.#onFlush?.({ length: bytes.length, firstIndex: 1, lastIndex: recordCount }, durationMs)
     for (const done of waiters) done()
-    if (!this.#isStopping) this.checkpoints.takeIfDue(this.#member!, this.epoch, this.#streams)
+    if (this.#isStopping) return
+    this.checkpoints.takeIfDue(this.#member!, this.epoch, this.#streams)
+    if (this.checkpoints.needsDurableState) this.expedite()
   }
 
   #advanceWatermark({ number, sum }: Position, history: number): void {
@@ -326,6 +348,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
     this.leader = undefined
     if (this.#member !== undefined) this.#member.isLeaving = true
     this.#engine.close()
+    this.#linger.stop()
     this.#wake()
     this.#joined?.reject(notLeader())
     const waiters = this.#outbox.batches.splice(0).flatMap((pending) => pending.waiters)

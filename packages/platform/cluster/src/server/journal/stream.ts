@@ -1,6 +1,12 @@
 /** One state machine's view of the shared journal. */
 import { journalError } from '@settee/journal/internal'
-import type { Journal, JournalOwner, JournalState, JournalStats } from '@settee/journal/internal'
+import type {
+  AppendOptions,
+  Journal,
+  JournalOwner,
+  JournalState,
+  JournalStats,
+} from '@settee/journal/internal'
 import { isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { newerRelease, unknownStream } from '../../errors.ts'
 
@@ -12,7 +18,9 @@ export interface StreamLog {
   readonly sizeBytes: number
   readonly flushCount: number
   readonly isCurrent: boolean
-  append(stream: Stream, record: Uint8Array): void
+  readonly allowsEarly: boolean
+  append(stream: Stream, record: Uint8Array, mayLinger: boolean): void
+  expedite(): void
   confirm(done: ConfirmCallback): void
   /**
    * Called when the process stops. Resolves when the queued records are written, or after one
@@ -44,10 +52,18 @@ export class Stream implements Journal {
     this.#wasOpened = true
   }
 
-  append(record: Uint8Array): number {
+  append(record: Uint8Array, options?: AppendOptions): number {
     if (this.owner === undefined) throw journalError('SETTEE_JOURNAL_CLOSED', 'not open')
-    this.#log.append(this, record)
+    this.#log.append(this, record, options?.linger === true)
     return ++this.lastIndex
+  }
+
+  expedite(): void {
+    if (this.lastIndex > this.durableIndex) this.#log.expedite()
+  }
+
+  get allowsEarly(): boolean {
+    return this.#log.allowsEarly
   }
 
   saveSnapshot(): Promise<void> {
