@@ -75,6 +75,7 @@ export function testOrm(name: string, openers: Openers): void {
       servers = await startDatabases()
       coordinator = createTxServer({
         port: 0,
+        phaseTwo: { cleanUpPeriodMs: 0 },
         journal: createMemoryJournal(),
         onFailed: (error) => {
           throw error

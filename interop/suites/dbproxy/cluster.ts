@@ -54,6 +54,7 @@ export async function startCluster(dialect: DialectName): Promise<Cluster> {
   )
   const coordinator = createTxServer({
     port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
     journal: createMemoryJournal(),
     onFailed: assert.ifError,
   })

@@ -87,6 +87,7 @@ async function runSuite(
   const temporary = await mkdtemp(join(tmpdir(), 'settee-drivers-'))
   const coordinator = createTxServer({
     port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
     journal: createMemoryJournal(),
     onFailed: (error) => report.note(`coordinator: ${error.message}`),
   })

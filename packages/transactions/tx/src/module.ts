@@ -7,6 +7,7 @@ import {
 } from '@settee/boot/internal/archive'
 import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import { txApi } from './api.ts'
+import { defaultCleanUpPeriodMs } from './core/commit-batch.ts'
 import { convertLegacyLog } from './core/legacy-log.ts'
 import { transactionCodec } from './admin/archive-codec.ts'
 import { transactionLayout } from './admin/archive-layout.ts'
@@ -67,6 +68,12 @@ export const tx: Module = defineModule({
       default: 300_000,
       summary: 'Time after which a branch whose commit or rollback keeps failing is an incident.',
     },
+    'clean-up-period': {
+      type: 'durationMs',
+      default: defaultCleanUpPeriodMs,
+      summary:
+        'Longest delay before the undo logs of committed transactions are deleted in one batch; 0 means no delay.',
+    },
     'undo-log-days': {
       type: 'integer',
       default: 7,
@@ -100,6 +107,7 @@ export const tx: Module = defineModule({
       maxBeginsPerApplication: settings['max-begins-each'],
       maxRemembered: settings['max-remembered'],
       limits: { maxFinishedTransactions: settings['history'] },
+      phaseTwo: { cleanUpPeriodMs: settings['clean-up-period'] },
       undoLogSaveDays: settings['undo-log-days'],
       onFailed: fail,
       log,

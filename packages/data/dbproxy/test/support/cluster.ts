@@ -62,7 +62,12 @@ export async function startTestCluster(
   }
 
   const journal = createMemoryJournal()
-  const coordinator = createTxServer({ port: 0, journal, onFailed: assert.ifError })
+  const coordinator = createTxServer({
+    port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
+    journal,
+    onFailed: assert.ifError,
+  })
   await coordinator.start()
   stack.defer(() => coordinator.stop())
   const tx = createTx({ applicationId: 'test-cluster', address: coordinator.address })

@@ -70,7 +70,9 @@ export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvir
   const stop = (): Promise<void> =>
     time ? time.advanceDuring(stopApps()).finally(stopTracking) : stopApps()
   try {
-    const controlPlane = await start(createControlPlane(), { argv: controlPlaneFlags })
+    // A test that waits for the deletion of an undo log need not advance its clock.
+    const argv = [...controlPlaneFlags, '--tx.clean-up-period=0']
+    const controlPlane = await start(createControlPlane(), { argv })
     time?.stopJumpsAt(() => listWakeTimes(controlPlane.context))
     const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
     return {

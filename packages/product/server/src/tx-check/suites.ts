@@ -97,7 +97,13 @@ async function withMode(
   mode: Mode,
   work: (connection: Omit<TrialContext, 'tables'>, resource: Resource) => Promise<void>,
 ): Promise<void> {
-  const server = createTxServer({ port: 0, journal: createMemoryJournal(), onFailed: ignore, log })
+  const server = createTxServer({
+    port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
+    journal: createMemoryJournal(),
+    onFailed: ignore,
+    log,
+  })
   await server.start()
   const tx = createTx({ applicationId: 'check', address: server.address, log })
   let resource: Resource | undefined

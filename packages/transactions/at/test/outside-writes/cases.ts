@@ -38,6 +38,7 @@ async function openBank(open: Open, settings: AtSettings) {
   const stack = new AsyncDisposableStack()
   const coordinator = createTxServer({
     port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
     journal: createMemoryJournal(),
     onFailed: assert.ifError,
   })

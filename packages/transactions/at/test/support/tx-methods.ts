@@ -21,7 +21,12 @@ export async function assertRollsBack(
   t.mock.method(process, 'emitWarning', () => {})
   await using stack = new AsyncDisposableStack()
   const journal = createMemoryJournal()
-  const coordinator = createTxServer({ port: 0, journal, onFailed: assert.ifError })
+  const coordinator = createTxServer({
+    port: 0,
+    phaseTwo: { cleanUpPeriodMs: 0 },
+    journal,
+    onFailed: assert.ifError,
+  })
   await stack.adopt(coordinator, (one) => one.stop()).start()
   const tx = createTx({ applicationId: 'shop', address: coordinator.address })
   const handle = stack.adopt(await open(tx), (one) => one.end().then(() => {}))

@@ -127,6 +127,11 @@ export class BranchQueue {
     this.#waitingJobs.clear()
     this.#waitingRetries.clear()
     this.#timer?.cancel()
+    await this.finishRunning()
+  }
+
+  /** Resolves when the branches that are running now have been answered. */
+  async finishRunning(): Promise<void> {
     await Promise.all(this.#unfinishedRuns)
   }
 

@@ -24,6 +24,7 @@ import {
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
+import { leavingSoon } from '../protocol/global-end.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
 import {
   BranchType,
@@ -70,6 +71,8 @@ const limitTable = {
 } as const
 
 const maxReportAttempts = 5
+/** The longest wait for the coordinator's batched commits before closing, in ms. */
+const leaveTimeoutMs = 1000
 /** The backoff between attempts if the coordinator does not wait for locks itself. */
 const lockBackoff = { minMs: 10, maxMs: 200 }
 
@@ -79,6 +82,7 @@ export class ResourceManager implements BranchPort {
   readonly #limits: Readonly<Record<keyof typeof limitTable, number>>
   readonly #queues = new Map<string, BranchQueue>()
   readonly #stopWatching: (() => void)[] = []
+  #lastAtXid: string | undefined
 
   /** @throws SETTEE_TX_BAD_OPTION. */
   constructor(link: CoordinatorLink, options: ResourceManagerOptions) {
@@ -120,6 +124,7 @@ export class ResourceManager implements BranchPort {
   async registerBranch(registration: BranchRegistration): Promise<Long> {
     if (registration.xid === lockOnlyXid) return this.#awaitLockable(registration)
     checkOutsideCallersTry(registration)
+    if (registration.branchType === BranchType.AT) this.#lastAtXid = registration.xid
     const { clock } = this.#link
     const deadlineMs = clock.monotonic() + Math.min(registration.lockWaitMs, remainingMs(clock))
     try {
@@ -251,14 +256,27 @@ export class ResourceManager implements BranchPort {
     }
   }
 
-  async #queryStatus(xid: string): Promise<GlobalStatus> {
-    const request = { type: MessageType.GlobalStatus, xid, extraData: '' } as const
-    const { requestTimeoutMs } = this.#limits
-    const response = await this.#link.call<typeof MessageType.GlobalStatus>(
-      request,
-      requestTimeoutMs,
-    )
+  async #queryStatus(
+    xid: string,
+    extraData = '',
+    timeoutMs = this.#limits.requestTimeoutMs,
+  ): Promise<GlobalStatus> {
+    const request = { type: MessageType.GlobalStatus, xid, extraData } as const
+    const response = await this.#link.call<typeof MessageType.GlobalStatus>(request, timeoutMs)
     return response.globalStatus
+  }
+
+  /**
+   * Asks for the AT commits that the coordinator holds back for a batch, and runs them. Otherwise
+   * their undo logs would stay until a process of the application connects again.
+   */
+  async finishCleanUp(): Promise<void> {
+    if (this.#lastAtXid === undefined || !this.#link.isReady) return
+    // After a failure, the coordinator sends the commits to the next process.
+    await this.#queryStatus(this.#lastAtXid, leavingSoon, leaveTimeoutMs).catch(() => {})
+    for (const queue of this.#queues.values()) {
+      if (queue.resource.branchType === BranchType.AT) await queue.finishRunning()
+    }
   }
 
   /** Waits for the branches that are ending, then closes the resources. */

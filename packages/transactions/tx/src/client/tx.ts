@@ -383,6 +383,7 @@ class SeataTx extends DeprecatedTx implements Tx {
     while (this.#runningWork.size > 0) await Promise.allSettled(this.#runningWork)
     this.#stopFollowingToken?.()
     this.#managerLink.close()
+    await this.#resources.finishCleanUp()
     this.#resourceLink.close()
     await this.#resources.close()
   }

@@ -25,7 +25,7 @@ function start(options: Partial<PhaseTwoOptions> = {}): {
 }
 
 describe('phase two under load', () => {
-  /** Returns the scenario after a tenth of a second with `count` commits. */
+  /** Returns the scenario after a second with `count` commits. */
   function startAfter(count: number) {
     const started = start()
     const { scenario, calls, pass } = started
@@ -36,18 +36,27 @@ describe('phase two under load', () => {
       return calls().length
     }
     for (let i = 0; i < count; i++) assert.equal(end('commit'), 1)
-    scenario.now += 100
+    scenario.now += 1000
     return { ...started, end }
   }
 
-  it('batches the AT commits of a tenth of a second', () => {
-    const { scenario, driver, calls, end } = startAfter(4)
-    assert.equal(end('commit'), 0)
-    scenario.now += 99
-    assert.equal(end('commit'), 0)
-    assert.equal(driver.nextDueAt, ++scenario.now)
-    assert.equal(calls().length, 2)
+  it('batches the AT commits of a second', () => {
+    const { scenario, driver, calls, end } = startAfter(2)
+    for (let i = 0; i < 5; i++) {
+      assert.equal(end('commit'), 0)
+      scenario.now += 200
+    }
+    assert.equal(driver.nextDueAt, scenario.now)
+    assert.equal(calls().length, 5)
     assert.equal(driver.nextDueAt, Infinity)
+  })
+
+  it('sends the batch when commits pause, and the rest of that second without delay', () => {
+    const { scenario, driver, calls, end } = startAfter(2)
+    assert.equal(end('commit'), 0)
+    assert.equal(driver.nextDueAt, (scenario.now += 250))
+    assert.equal(calls().length, 1)
+    assert.equal(end('commit'), 1)
   })
 
   it('sends a full batch immediately', () => {
@@ -63,9 +72,9 @@ describe('phase two under load', () => {
   })
 
   it('delays nothing under low load, or after the load has dropped', () => {
-    assert.equal(startAfter(3).end('commit'), 1)
+    assert.equal(startAfter(1).end('commit'), 1)
     const { scenario, end } = startAfter(4)
-    scenario.now += 100
+    scenario.now += 1000
     assert.equal(end('commit'), 1)
   })
 

@@ -19,6 +19,7 @@ import {
   backoffOption,
   checkOptionNames,
   countRange,
+  durationOrZeroRange,
   numberOption,
   type BackoffOptions,
   type OptionNames,
@@ -28,7 +29,7 @@ import { encodeRepair } from '../protocol/repair.ts'
 import { BranchStatus, BranchType, GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { BranchOptions } from './application-data.ts'
 import type { BranchOutcome } from './commands.ts'
-import { CommitBatch } from './commit-batch.ts'
+import { CommitBatch, defaultCleanUpPeriodMs } from './commit-batch.ts'
 import { CommitOrder } from './commit-order.ts'
 import { pendingWork } from './coordinator.ts'
 import { DueIndex } from './due-index.ts'
@@ -75,12 +76,18 @@ export interface PhaseTwoOptions extends CircuitBreakerOptions {
    * 25,000.
    */
   readonly maxUnconfirmedPerLane?: number
+  /**
+   * The longest delay before the undo logs of a committed transaction are deleted together with
+   * others, in ms; 0 means no delay. Default 1,000.
+   */
+  readonly cleanUpPeriodMs?: number
 }
 
 const optionNames: OptionNames<PhaseTwoOptions> = {
   retry: true,
   maxCallsInFlight: true,
   maxUnconfirmedPerLane: true,
+  cleanUpPeriodMs: true,
   maxCallsInFlightPerResource: true,
   failureThreshold: true,
   probe: true,
@@ -120,7 +127,7 @@ export class PhaseTwo {
   readonly #breakers: CircuitBreakers<Attempt>
   readonly #retries = new DueIndex<Attempt>()
   readonly #timeouts = new DueIndex<string>()
-  readonly #commitBatch = new CommitBatch()
+  readonly #commitBatch: CommitBatch
   /** Branches whose next attempt bypasses an open breaker. */
   readonly #bypassingBranches = new WeakSet<Branch>()
   readonly #suspendedXids = new Set<string>()
@@ -137,6 +144,15 @@ export class PhaseTwo {
         options.maxUnconfirmedPerLane,
         25_000,
         countRange,
+        badOption,
+      ),
+    )
+    this.#commitBatch = new CommitBatch(
+      numberOption(
+        'phaseTwo.cleanUpPeriodMs',
+        options.cleanUpPeriodMs,
+        defaultCleanUpPeriodMs,
+        durationOrZeroRange,
         badOption,
       ),
     )
@@ -232,6 +248,11 @@ export class PhaseTwo {
       for (const attempt of breaker.attempts) attempt.skipsBackoff ||= attempt.isInFlight
       for (const attempt of this.#breakers.onConnected(breaker, now)) this.#admit(attempt)
     }
+  }
+
+  /** Makes the batched AT commits due now. It is optional only because this type is released. */
+  releaseBatch?(): void {
+    this.#commitBatch.release()
   }
 
   /** An operator's retry: the branches of `xid` wait neither for their delay nor for a breaker. */

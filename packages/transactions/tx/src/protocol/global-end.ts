@@ -30,6 +30,13 @@ export const ownerOnly = 'settee:owner-only'
  */
 export const searchArchive = 'settee:archive'
 
+/**
+ * As the extraData of a status request, it announces that the resource manager will disconnect. The
+ * coordinator sends its batched AT commits before the response. Seata's coordinator and earlier
+ * releases ignore it.
+ */
+export const leavingSoon = 'settee:leaving'
+
 type EndType =
   | typeof MessageType.GlobalCommit
   | typeof MessageType.GlobalRollback

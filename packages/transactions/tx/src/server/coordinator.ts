@@ -366,6 +366,12 @@ export class CoordinatorShell implements Service {
     this.#runDueWork()
   }
 
+  /** Sends the batched AT commits now, because a resource manager is about to disconnect. */
+  releaseBatch(): void {
+    this.#phaseTwo.releaseBatch?.()
+    this.#runDueWork()
+  }
+
   /** See {@link IdSequence.hasSkipped}. */
   hasSkipped(instant: number): boolean {
     return this.#isLeading && this.#ids.hasSkipped(instant)

@@ -40,6 +40,7 @@ import {
   type UnregisterRMRequest,
 } from '../protocol/index.ts'
 import {
+  leavingSoon,
   ownerOnly,
   searchArchive,
   type GlobalCommitRequest,
@@ -250,6 +251,7 @@ export class Session implements Channel {
   }
 
   #sendStatus(message: GlobalStatusRequest | GlobalReportRequest, respond: Respond): void {
+    if (message.extraData === leavingSoon) this.#shell.releaseBatch()
     const reply = this.#statusReply(message, respond)
     this.#afterLeadershipCheck(message, respond, () => {
       const status = this.#shell.statusOf(message.xid)
