@@ -29,6 +29,7 @@ import type { Chance } from '@settee/sim/chance'
 import type { SimulatedConnection } from '@settee/sim/network'
 import { SimulatedDisk } from '@settee/sim/simulated-journal'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
+import { LostEnds } from './lost-ends.ts'
 import { dumpState, replayRecords } from './replay.ts'
 import { RequestWatch, type OpenRequest } from './request-watch.ts'
 import type { ClientEnd, DialledConnection, ServerEnd } from './simulated-link.ts'
@@ -57,12 +58,16 @@ export class CoordinatorNode {
   readonly process: SimulatedProcess
   readonly disk: SimulatedDisk
   readonly requestWatch: RequestWatch
+  readonly lostEnds: LostEnds
+  /** Called once, when the state is next ahead of the log. */
+  onAhead: (() => void) | undefined
   readonly #world: World
   readonly #chance: Chance
   readonly #limits: CoordinatorOptions
   #incarnation: Incarnation | undefined
   #seenVersion = -1
   #observations = 0
+  #checkedSnapshotIndex = 0
   #lastPort = 40_000
   restartCount = 0
   /** Registrations that were refused to end a deadlock. */
@@ -81,6 +86,7 @@ export class CoordinatorNode {
     this.#chance = options.chance
     this.process = new SimulatedProcess('coordinator', world.queue)
     this.requestWatch = new RequestWatch(world.queue, world.monitor)
+    this.lostEnds = new LostEnds(world.monitor)
     this.disk = new SimulatedDisk(world.queue, options.chance, { isSlow: options.isDiskSlow })
   }
 
@@ -130,6 +136,7 @@ export class CoordinatorNode {
         mine.isReady = true
         this.#seenVersion = shell.version
         trace.add('', `coordinator is up with ${shell.state.transactions.size} transactions`)
+        this.lostEnds.onRestart(shell.state, shell.stats().appliedIndex)
         monitor.observeRestart(shell.state)
         this.checkReplay()
       },
@@ -162,6 +169,13 @@ export class CoordinatorNode {
       return
     this.#seenVersion = incarnation.shell.version
     this.#world.monitor.observe(incarnation.shell.state)
+    const { appliedIndex, journal } = incarnation.shell.stats()
+    this.lostEnds.observe(incarnation.shell.state, appliedIndex)
+    if (appliedIndex > journal.durableIndex) {
+      this.onAhead?.()
+      this.onAhead = undefined
+    }
+    if (journal.snapshotIndex > this.#checkedSnapshotIndex) this.#checkSnapshot()
     if (this.#observations++ % 4 === 0) this.#world.monitor.checkLocks(incarnation.shell.state)
   }
 
@@ -199,6 +213,15 @@ export class CoordinatorNode {
     const rest = records.slice(snapshotIndex, appliedIndex)
     const restored = dumpState(this.#replay(rest, snapshot))
     monitor.check(live === restored, 'a snapshot holds the state', differenceOf(live, restored))
+  }
+
+  #checkSnapshot(): void {
+    const { records, snapshot, snapshotIndex } = this.disk
+    this.#checkedSnapshotIndex = snapshotIndex
+    const stored = dumpState(this.#replay([], snapshot))
+    const logged = dumpState(this.#replay(records.slice(0, snapshotIndex)))
+    const invariant = 'a snapshot holds only durable records'
+    this.#world.monitor.check(stored === logged, invariant, differenceOf(stored, logged))
   }
 
   #replay(records: readonly Uint8Array[], snapshot?: Uint8Array): CoordinatorState {
@@ -322,11 +345,13 @@ export class CoordinatorNode {
     const session = incarnation?.channels.find(call)
     const { trace, core, queue } = this.#world
     trace.add(call.xid, `-> ${call.resourceId}: ${call.direction} branch ${call.branchId}`)
+    this.lostEnds.onCall(call)
     const traced = (outcome: BranchOutcome): void => {
       const { branchId, status, error } = outcome
       trace.add(call.xid, `<- branch ${branchId}: status ${status} ${error}`)
       const isOk =
         status === BranchStatus.PhaseTwo_Committed || status === BranchStatus.PhaseTwo_Rollbacked
+      if (isOk) this.lostEnds.onSuccess(call)
       if (isOk) incarnation?.endedAtMs.set(call.resourceId, queue.nowMs)
       else incarnation?.endedAtMs.delete(call.resourceId)
       done(outcome)

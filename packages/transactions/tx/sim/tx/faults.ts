@@ -18,8 +18,11 @@ const hourMs = 3_600_000
 
 /** The action for each kind of fault; null for faults that are active all the time. */
 const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
-  coordinatorCrash(_world, { coordinator }, chance) {
-    coordinator.crash(downMs(chance))
+  coordinatorCrash({ queue }, { coordinator }, chance) {
+    const crash = (): void => coordinator.crash(downMs(chance))
+    // Random timing alone rarely hits the time in which a record lingers.
+    if (chance.happens(0.5)) crash()
+    else coordinator.onAhead = () => void queue.after(chance.between(0, 10), crash)
   },
   crashInFlush(_world, { coordinator }, chance) {
     const { disk } = coordinator
@@ -105,6 +108,7 @@ function calm(world: World, { coordinator, databases }: Parts): void {
   coordinator.disk.faults = { isSlow: false }
   coordinator.disk.isFailing = false
   coordinator.disk.onFlush = () => {}
+  coordinator.onAhead = undefined
   for (const database of databases) {
     database.hangsUntilMs = 0
     database.undoFailsUntilMs = 0

@@ -43,6 +43,7 @@ export interface Counts {
   vetoes: number
   tccConfirmed: number
   tccBarred: number
+  lostEnds: number
   xaCommitted: number
   xaBarred: number
   resolved: number
@@ -170,6 +171,7 @@ class Simulation {
       vetoes: this.world.monitor.vetoed.size,
       tccConfirmed: countRecords('confirmed'),
       tccBarred: countRecords('barred'),
+      lostEnds: this.#coordinator.lostEnds.count,
       xaCommitted: countRecords('committed'),
       xaBarred: countRecords('rolled back'),
       resolved: this.#operator.resolvedCount,

@@ -3,6 +3,7 @@
  * own: it records its actions in a reservation, which the monitor checks.
  */
 import { barrier } from '../../src/barrier/barrier.ts'
+import { defineBranch } from '../../src/client/function-branch.ts'
 import type { ResourceHost } from '../../src/client/resource.ts'
 import { tcc, type TccStep } from '../../src/client/tcc.ts'
 import type { LocalTransaction, ReservationStatus } from './database.ts'
@@ -36,7 +37,14 @@ export function addTccResource(resources: ResourceHost, place: Place): RunLeg {
       cancel: ({ delta }, step) => book(step, 'cancelled', -Math.min(delta, 0)),
     },
   )
-  return (_, delta) => act({ delta })
+  const announce = defineBranch(
+    { resources },
+    { name: `news-${place.database.name}`, confirm() {} },
+  )
+  return async (_, delta) => {
+    await act({ delta })
+    if (delta > 0) await announce({}, { orderKey: 'credits' })
+  }
 }
 
 /** The statements of the barrier, as READ COMMITTED has them. */

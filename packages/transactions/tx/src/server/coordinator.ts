@@ -5,7 +5,7 @@
  *     request ─► command ─► journal ─► apply ─► response
  *                                        └► effects ─► phase two calls, woken waiters, timers
  *
- * Every acknowledged change is durable. When the disk is full, new work is refused, but running
+ * Every acknowledged change is durable, except the end of a committed branch (early-ends.ts). When the disk is full, new work is refused, but running
  * transactions can still end. After a failed flush, everything is refused and `onFailed` is called.
  */
 import {
@@ -26,6 +26,7 @@ import {
 import {
   createReplica,
   type Journal,
+  type ProposeOptions,
   type Replica,
   type ReplicaStats,
 } from '@settee/journal/internal'
@@ -57,6 +58,7 @@ import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
+import { chooseEndOptions } from './early-ends.ts'
 import { notExecuted } from './failures.ts'
 import { OperatorActions } from './operator-actions.ts'
 import { SettleWaiters, type Reply } from './settle-waiters.ts'
@@ -111,6 +113,9 @@ const limitTable = {
 const journalBusyPauseMs = 100
 /** Error texts are truncated, so this many outcomes always fit into one journal record. */
 const maxOutcomesPerCommand = 1000
+/** Only transactions that have begun may use the space that is left on a full disk. */
+const newWork: ProposeOptions = { reserve: false }
+const runningWork: ProposeOptions = { reserve: true }
 
 export class CoordinatorShell implements Service {
   readonly name = 'tx'
@@ -171,7 +176,8 @@ export class CoordinatorShell implements Service {
     this.#phaseTwo = new PhaseTwo(this.#machine.state, options.phaseTwo)
     const ports = {
       now: () => this.#now(),
-      propose: (command: RegisterBranchCommand, done: Reply) => this.#propose(command, done, false),
+      propose: (command: RegisterBranchCommand, done: Reply) =>
+        this.#propose(command, done, newWork),
       onWait: () => this.#runDueWork(),
     }
     this.#registrar = new Registrar(this.#machine.state, ports, options.lockQueue)
@@ -273,7 +279,7 @@ export class CoordinatorShell implements Service {
       reply(result, error, xid)
     }
     if (refusal !== null) return done(undefined, refused(refusal))
-    this.#propose(command, done, false)
+    this.#propose(command, done, newWork)
   }
 
   /**
@@ -425,7 +431,7 @@ export class CoordinatorShell implements Service {
     this.#options.onFailed(error)
   }
 
-  #propose(command: Command, reply: Reply, reserve = true): void {
+  #propose(command: Command, reply: Reply, options = runningWork): void {
     if (!this.#isLeading) return reply(notLeading(), undefined)
     this.#replica.propose(
       command,
@@ -441,7 +447,7 @@ export class CoordinatorShell implements Service {
           reply(error, undefined)
         }
       },
-      { reserve },
+      options,
     )
   }
 
@@ -523,14 +529,16 @@ export class CoordinatorShell implements Service {
     if (this.#outcomes.length > 0) queueMicrotask(this.#proposeOutcomes)
     if (!this.#isRunning) return
     const command = { kind: 'branchesEnded', outcomes, now: this.#now() } as const
-    this.#propose(postponePresumedEnds(this.state, command, this.#startedAt), (error) => {
+    const done: Reply = (error) => {
       // The journal is busy or full. The core still counts the calls as in flight, so propose the
       // outcomes again.
       if (error?.retryable !== true) return
       this.#clock.after(journalBusyPauseMs, () => {
         for (const outcome of outcomes) this.#onOutcome(outcome)
       })
-    })
+    }
+    const options = chooseEndOptions(this.state, outcomes)
+    this.#propose(postponePresumedEnds(this.state, command, this.#startedAt), done, options)
   }
 
   #replyWhenSettled(

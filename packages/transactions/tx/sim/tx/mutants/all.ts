@@ -1,5 +1,6 @@
 /** All deliberate bugs. */
 import { clientMutants } from './client-mutants.ts'
+import { earlyMutants } from './early-mutants.ts'
 import { journalMutants } from './journal-mutants.ts'
 import { lockMutants } from './lock-mutants.ts'
 import { modeMutants } from './mode-mutants.ts'
@@ -9,6 +10,7 @@ import { phaseTwoMutants } from './phase-two-mutants.ts'
 export const mutants: readonly Mutant[] = [
   ...lockMutants,
   ...journalMutants,
+  ...earlyMutants,
   ...phaseTwoMutants,
   ...clientMutants,
   ...modeMutants,

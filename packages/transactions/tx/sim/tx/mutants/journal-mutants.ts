@@ -8,8 +8,8 @@ export const journalMutants: readonly Mutant[] = [
     patches: [
       {
         path: 'packages/platform/journal/src/replica.ts',
-        from: `    this.#pending.push({ index, command, done })`,
-        to: `    this.#applyAndNotify({ index, command, done })`,
+        from: `    const isEarly = options?.early === true`,
+        to: `    const isEarly = true`,
       },
     ],
     caughtBy: ['nothing durable is lost', 'a decision is final', 'acknowledged changes are kept'],
@@ -28,6 +28,7 @@ export const journalMutants: readonly Mutant[] = [
     caughtBy: [
       'acknowledged changes are kept',
       'replay gives the same state',
+      'a snapshot holds only durable records',
       'a decision is final',
       'nothing durable is lost',
     ],
@@ -42,7 +43,11 @@ export const journalMutants: readonly Mutant[] = [
         to: `{ ...transaction, ending: null, branches: branches.length }`,
       },
     ],
-    caughtBy: ['a snapshot holds the state', 'replay gives the same state'],
+    caughtBy: [
+      'a snapshot holds the state',
+      'a snapshot holds only durable records',
+      'replay gives the same state',
+    ],
   },
   {
     name: 'snapshot-misses-the-locks',
@@ -54,7 +59,11 @@ export const journalMutants: readonly Mutant[] = [
         to: ``,
       },
     ],
-    caughtBy: ['a snapshot holds the state', 'replay gives the same state'],
+    caughtBy: [
+      'a snapshot holds the state',
+      'a snapshot holds only durable records',
+      'replay gives the same state',
+    ],
   },
   {
     name: 'record-misses-the-reason',
@@ -66,7 +75,11 @@ export const journalMutants: readonly Mutant[] = [
         to: `{ kind: 'rollback', xid, reason: readText(reader).slice(0, 3), now }`,
       },
     ],
-    caughtBy: ['replay gives the same state', 'a snapshot holds the state'],
+    caughtBy: [
+      'replay gives the same state',
+      'a snapshot holds the state',
+      'a snapshot holds only durable records',
+    ],
   },
 
   {

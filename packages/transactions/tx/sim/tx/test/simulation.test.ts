@@ -39,6 +39,7 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
     vetoes: 5,
     tccConfirmed: 50,
     tccBarred: 10,
+    lostEnds: 10,
     xaCommitted: 50,
     xaBarred: 10,
     resolved: 20,
