@@ -228,6 +228,12 @@ export interface ModuleInstance<Offered extends Methods = Methods>
    * streams then read the response again. Without it, they read it once a second.
    */
   readonly version?: number
+  /**
+   * For a module whose state can be ahead of its log. Returns a promise for the time at which the
+   * current state is durable, or undefined if it already is. Responses of the API and entries of
+   * the timeline wait for it.
+   */
+  whenDurable?(): Promise<unknown> | undefined
   /** The addresses on which the listeners accept connections. */
   readonly listeners?: readonly Omit<ListenerInfo, 'name'>[]
   /** Provides `ctx.meter` to the modules that are added after this one. */

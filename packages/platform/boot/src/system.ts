@@ -12,6 +12,7 @@ import {
   type TimelineEvent,
 } from './api.ts'
 import type { AppOptions } from './app-types.ts'
+import { readDurably } from './durable-reads.ts'
 import { bootError } from './errors.ts'
 import { measureProcess } from './metrics.ts'
 import { defineModule, type AppContext, type Module, type RunningModule } from './module.ts'
@@ -202,12 +203,18 @@ async function timelineOf(
  */
 async function readTimeline(
   { clock }: AppContext,
-  { module: { name }, instance, leaderProxy }: RunningModule,
+  running: RunningModule,
   key: string,
 ): Promise<readonly TimelineEvent[]> {
+  const {
+    module: { name },
+    instance,
+    leaderProxy,
+  } = running
   try {
     if (leaderProxy && instance.timeline) throw new Error('it is starting on a new leader')
-    return (await instance.timeline?.(key)) ?? []
+    if (instance.timeline === undefined) return []
+    return (await readDurably(running, clock, () => instance.timeline!(key))) ?? []
   } catch (error) {
     const message = `the events of module "${name}" could not be read`
     const why = messageOf(error)

@@ -17,6 +17,7 @@ import type { Authentication } from '@settee/wire/internal'
 import { Hono, type Context } from 'hono'
 import { systemApi } from '../api.ts'
 import type { ChangeStart } from '../changes.ts'
+import { readDurably } from '../durable-reads.ts'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
 import { checkRole, type Caller } from '../login.ts'
@@ -298,7 +299,9 @@ function createServe(
     }
     if (record === undefined) {
       const caller = client?.authentication?.caller
-      return handler(request, caller === undefined ? readOnlyCall : { ...readOnlyCall, caller })
+      const call = caller === undefined ? readOnlyCall : { ...readOnlyCall, caller }
+      if (instance.whenDurable === undefined) return handler(request, call)
+      return readDurably(running, ctx.clock, () => handler(request, call))
     }
     const change = {
       ...record,

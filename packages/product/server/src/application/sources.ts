@@ -2,7 +2,7 @@
  * Reads the admin APIs of the other modules inside the control plane. A module that cannot be read
  * is recorded, so that a response never presents its data as absent.
  */
-import type { AppContext, Shown } from '@settee/boot/internal'
+import { readDurably, type AppContext, type Shown } from '@settee/boot/internal'
 import { configApi } from '@settee/config/internal/api'
 import { connectedInstancesOf, type ConnectedInstance } from '@settee/config/internal/module'
 import { guardApi } from '@settee/guard/internal/api'
@@ -62,7 +62,8 @@ export class Sources {
       const { requestSchema } = apis[module][name] as AnyMethod
       const handler = instance.handlers![name] as (request: unknown, call: object) => Promise<never>
       const call = { by: '', why: '', describe() {} }
-      return await handler(v.parse(requestSchema as v.GenericSchema, request), call)
+      const fields = v.parse(requestSchema as v.GenericSchema, request)
+      return await readDurably(running, this.#ctx.clock, () => handler(fields, call))
     } catch (error) {
       this.#problems.set(module, messageOf(error))
       return null
