@@ -415,6 +415,7 @@ function createAdminApi(
     (await import('./admin/handlers.ts')).createHandlers(broker, monitor, replicated?.(), damage)
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
+    whenDurable: () => (broker.store.hasLingeringRecords ? broker.store.durable() : undefined),
     incidents: () => [
       ...(replicated?.().incidents() ?? []),
       ...(damage?.incidents() ?? []).map((one) => ({ ...one, page: pageOf() })),

@@ -15,6 +15,8 @@ export class Consumer {
   readonly #group: GroupModel
   /** Every delivery to any consumer of any group: the source of invalid receipts. */
   readonly #seen: Delivery[]
+  /** Whether its acknowledgements linger, like those of Settee's own client. */
+  readonly #isPipelined: boolean
   #connection = new AbortController()
 
   constructor(world: World, machine: Machine, group: GroupModel, seen: Delivery[]) {
@@ -22,6 +24,7 @@ export class Consumer {
     this.#machine = machine
     this.#group = group
     this.#seen = seen
+    this.#isPipelined = world.chance.happens(0.7)
   }
 
   /** Never ends. */
@@ -83,7 +86,7 @@ export class Consumer {
     const { topic, name } = this.#group
     const onAnswer = this.#group.onSettle(offset, receipt, outcome)
     const answer = await this.#machine.call((broker) =>
-      broker.settle(topic.name, name, receipt, outcome),
+      broker.settle(topic.name, name, receipt, outcome, this.#isPipelined),
     )
     onAnswer(answer)
     return answer.kind === 'done' || answer.kind === 'lost'

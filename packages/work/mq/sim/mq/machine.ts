@@ -170,8 +170,9 @@ export class Machine {
     const append = store.append.bind(store)
     const withPage = store.withPage.bind(store)
     const report = retention.report.bind(retention)
-    store.append = (kind, content) => {
-      const place = append(kind, content)
+    store.append = (kind, content, mayLinger) => {
+      const place = append(kind, content, mayLinger)
+      if (mayLinger) this.#onLingering()
       world.count('how' in content ? String(content.how) : kind)
       return place
     }
@@ -190,6 +191,22 @@ export class Machine {
       )
       world.count(what === 'nothing is delivered' ? 'reserves used up' : 'failed jobs')
     }
+  }
+
+  /** Random timing alone rarely hits the time in which an acknowledgement lingers. */
+  #onLingering(): void {
+    const world = this.#world
+    world.count('lingering acknowledgements')
+    if (!world.strikes('kills', 0.03)) return
+    this.process.clock.after(world.chance.between(0, 50), () => {
+      const store = this.broker?.store
+      if (!store?.hasLingeringRecords) return
+      world.count('kills while one lingers')
+      // The dead broker still hears of aborted receives. A flush that never ends keeps it off the disk.
+      this.files.cutPowerAfter(0)
+      store.journal.expedite!()
+      this.crash('kill')
+    })
   }
 
   #faultOf(operation: DiskOperation, file: string): Error | number | undefined {

@@ -8,6 +8,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'added-tag-is-filtered': ['server/tag-rollouts', 'unionOf([policy.tags, tags])', 'policy.tags'],
   'removed-tag-is-dropped': ['server/tag-rollouts', 'rollout.narrowAt = subscription.topic.end', 'rollout.narrowAt = 0'],
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
+  'lingering-ack-is-answered': ['server/broker', 'await this.store.durable(mayLinger)', 'if (!mayLinger) await this.store.durable()'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
 }
 

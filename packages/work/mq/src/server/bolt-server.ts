@@ -101,7 +101,7 @@ class ClientSession implements Visit<typeof exchanges> {
     interrupt: async () => this.#interrupt(),
     settle: (one) => {
       this.#access.requireLease(this.#client, one.topic, one.group, one.receipt)
-      return this.#broker.settle(one.topic, one.group, one.receipt, one)
+      return this.#broker.settle(one.topic, one.group, one.receipt, one, true)
     },
   }
 

@@ -182,13 +182,22 @@ export class Broker extends DeprecatedBrokerMembers {
   /**
    * Records an outcome; the receipt does not change. Throws SETTEE_MQ_LEASE_LOST, _BAD_OPTION,
    * _FULL, _UNCONFIRMED.
+   * @param isPipelined whether the consumer receives further messages before this call returns. An
+   *   acknowledgement then waits for the next flush instead of starting one.
    */
-  async settle(topic: string, group: string, receipt: string, outcome: Outcome): Promise<void> {
+  async settle(
+    topic: string,
+    group: string,
+    receipt: string,
+    outcome: Outcome,
+    isPipelined = false,
+  ): Promise<void> {
     checkRange('afterMs', outcome.afterMs, 0, maxLeaseOrDelayMs)
     const subscription = this.state.subscriptionOf(topic, group)
     if (subscription === undefined) throw leaseLost(topic, group)
-    this.#dispatcher.settle(subscription, receipt, outcome)
-    await this.store.durable()
+    const mayLinger = isPipelined && outcome.kind === 'ack'
+    this.#dispatcher.settle(subscription, receipt, outcome, mayLinger)
+    await this.store.durable(mayLinger)
   }
 
   /**

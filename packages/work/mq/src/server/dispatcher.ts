@@ -219,7 +219,12 @@ export class Dispatcher {
   }
 
   /** @throws SETTEE_MQ_LEASE_LOST. */
-  settle(subscription: Subscription, receipt: string, { kind, afterMs, reason }: Outcome): void {
+  settle(
+    subscription: Subscription,
+    receipt: string,
+    { kind, afterMs, reason }: Outcome,
+    mayLinger = false,
+  ): void {
     const { id } = subscription
     const task = subscription.holderOf(receipt, kind === 'ack')
     if (task === undefined) return
@@ -231,13 +236,14 @@ export class Dispatcher {
     // Copy the string through a buffer, because a slice would keep the whole original string in
     // memory.
     const truncatedReason = reason && Buffer.from(reason.slice(0, maxReasonLength)).toString()
-    this.#store.append('settled', {
+    const settled = {
       id,
       offset,
       kind: isAttemptExempt ? 'release' : kind,
       afterMs,
       reason: truncatedReason,
-    })
+    }
+    this.#store.append('settled', settled, mayLinger)
     this.#wake(subscription)
     if (!this.#isolator.isActive) return
     for (const other of this.#isolator.waitingSubscriptions) this.#wake(other)

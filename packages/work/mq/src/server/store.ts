@@ -1,7 +1,8 @@
 /**
  * The state and its log. A record changes the state as soon as it is appended, but no client gets a
  * response until the record is durable. A message and its first lease therefore share one flush,
- * and no client has seen anything that a crash undoes.
+ * and no client has seen anything that a crash undoes. An acknowledgement may linger, and then
+ * usually shares the flush of the next message or lease.
  */
 import {
   journalError,
@@ -39,6 +40,7 @@ interface Waiter extends PromiseWithResolvers<void> {
 }
 
 const withReserve = { reserve: true }
+const lingering = { reserve: true, linger: true }
 /**
  * How much of the reserved space `copy` records may use, as a fraction of a segment. When the disk
  * becomes full, half a segment is still reserved.
@@ -67,6 +69,7 @@ export class Store {
    */
   #lastCopyIndex = 0
   #lastPageIndex = 0
+  #lastLingeringIndex = 0
   /** Bytes copied on a full disk since a segment was last dropped. */
   #reserveCopyBytes = 0
   #appendedBytes = 0
@@ -92,6 +95,10 @@ export class Store {
 
   get unflushedBytes(): number {
     return this.#appendedBytes - this.#durableBytes
+  }
+
+  get hasLingeringRecords(): boolean {
+    return this.#lastLingeringIndex > this.#durableIndex
   }
 
   /** The size of the retained segments. */
@@ -138,9 +145,14 @@ export class Store {
 
   /**
    * Appends a record and applies it.
+   * @param mayLinger true starts no flush; only for an acknowledgement.
    * @throws SETTEE_MQ_FULL, or the journal's error; the state is then unchanged.
    */
-  append<Kind extends RecordKind>(kind: Kind, content: Content<Kind>): RecordPlace {
+  append<Kind extends RecordKind>(
+    kind: Kind,
+    content: Content<Kind>,
+    mayLinger = false,
+  ): RecordPlace {
     if (this.#failure !== undefined) throw this.#failure
     const record = { kind, at: Math.floor(this.clock.now()), steadyMs: this.steadyMs, content }
     const writer = this.#writer
@@ -148,12 +160,13 @@ export class Store {
     encodeRecord(writer, record)
     try {
       const options = this.#mayUseReserve(kind, writer.length) ? withReserve : undefined
-      this.#lastIndex = this.journal.append(writer.bytes(), options)
+      this.#lastIndex = this.journal.append(writer.bytes(), mayLinger ? lingering : options)
     } catch (cause) {
       if (isSetteeError(cause, 'SETTEE_JOURNAL_CLOSED')) throw stopping()
       if (!isSetteeError(cause, 'SETTEE_JOURNAL_FULL')) throw cause
       throw mqError('SETTEE_MQ_FULL', cause.message, { cause })
     }
+    if (mayLinger) this.#lastLingeringIndex = this.#lastIndex
     if (kind === 'page') this.#lastPageIndex = this.#lastIndex
     if (kind === 'copy') this.#lastCopyIndex = this.#lastIndex
     try {
@@ -164,10 +177,14 @@ export class Store {
     }
   }
 
-  /** Resolves when everything in the current state is on disk. */
-  durable(): Promise<void> {
+  /**
+   * Resolves when everything in the current state is on disk.
+   * @param mayLinger true starts no flush for the records that linger.
+   */
+  durable(mayLinger = false): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
     if (this.#durableIndex === this.#lastIndex) return Promise.resolve()
+    if (!mayLinger && this.hasLingeringRecords) this.journal.expedite?.()
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const appendedBytes = this.#appendedBytes
     this.#waiters.push({ promise, resolve, reject, index: this.#lastIndex, appendedBytes })
