@@ -18,6 +18,8 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'checkpoint-outlives-doubt': ['core/member', 'this.nextCheckpoint = undefined', '', 'the checkpoint is complete'],
   'drops-no-batches': ['core/checkpoint', 'first < number', 'false', 'the log is bounded'],
   'stop-waits': ['server/journal/shared-journal', 'Promise.race([work, promise])', 'work', 'a stop ends'],
+  'checkpoint-is-ahead': ['server/journal/checkpoints', 'if (!this.needsDurableState) this', 'this', 'followers show only what is durable'],
+  'lingers-for-ever': ['server/journal/shared-journal', '() => this.expedite())', '() => {})', 'every call is answered'],
   'forgets-waiters': ['server/journal/shared-journal', 'done(notLeader())', 'void done', 'every call is answered'],
 }
 

@@ -1,5 +1,10 @@
 /** One run of a control plane: the real journal and replicas, started and stopped as boot does. */
-import { createReplica, type Replica, type StateMachine } from '@settee/journal/internal'
+import {
+  createReplica,
+  type ProposeOptions,
+  type Replica,
+  type StateMachine,
+} from '@settee/journal/internal'
 import { isSetteeError, messageOf, processLogger, sleep, type Clock } from '@settee/kit'
 import { Freezer } from '@settee/sim/freezer'
 import type { Engine } from '../../src/core/engine.ts'
@@ -78,14 +83,24 @@ export class Node {
     return this.phase === 'running' && !this.freezer.isFrozen
   }
 
-  propose(stream: number, command: number): void {
-    this.openCount++
-    this.#replicas[stream]!.propose(command, (error, hash) => {
+  propose(stream: number, command: number, options: ProposeOptions = {}): void {
+    const replica = this.#replicas[stream]!
+    const answer = (error: Error | undefined, hash: number | undefined): void => {
       this.openCount--
       if (error !== undefined) return
       this.hasAcknowledged = true
       this.host.auditor.onAcknowledged(this, hash!)
-    })
+    }
+    const onApplied = (error: Error | undefined, hash: number | undefined): void => {
+      if (error !== undefined || options.early !== true) return answer(error, hash)
+      if (replica.isAhead) this.host.world.count('commands applied early')
+      replica.whenDurable!((laterError) => {
+        if (laterError !== undefined) this.host.world.count('early commands abandoned')
+        answer(laterError, hash)
+      }, options)
+    }
+    this.openCount++
+    replica.propose(command, onApplied, options)
   }
 
   confirm(): void {

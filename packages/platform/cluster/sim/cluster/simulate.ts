@@ -110,7 +110,9 @@ class Life {
       if (nowMs < this.#idleUntilMs || !node.isAwake || !node.isLeading) continue
       if (chance.happens(0.2)) node.confirm()
       while (chance.happens(0.6)) {
-        node.propose(chance.happens(0.02) ? 2 : chance.pick([0, 0, 1]), ++this.#commandCount)
+        const stream = chance.happens(0.02) ? 2 : chance.pick([0, 0, 1])
+        const options = { linger: chance.happens(0.4), early: chance.happens(0.5) }
+        node.propose(stream, ++this.#commandCount, options)
       }
     }
   }

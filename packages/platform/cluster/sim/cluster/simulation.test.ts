@@ -9,7 +9,12 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
     assert.equal(explanation, '', `npm run sim -- cluster --seed ${seed}\n${explanation}`)
     met.push(...Object.keys(counts))
   }
-  const hard = ['epochs taken in doubt', 'takeovers from a live leader', 'losses accepted']
+  const hard = [
+    'epochs taken in doubt',
+    'takeovers from a live leader',
+    'losses accepted',
+    'early commands abandoned',
+  ]
   assert.deepEqual(
     hard.filter((name) => !met.includes(name)),
     [],
