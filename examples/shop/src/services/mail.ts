@@ -2,7 +2,7 @@
 import { consume, createApp, fromContext } from 'settee'
 import { orders } from '../contracts.ts'
 
-const mail = createApp({ name: 'mail' }).use(
+export const mail = createApp({ name: 'mail' }).use(
   consume(
     orders,
     fromContext(
