@@ -27,6 +27,7 @@ import {
 } from './plan.ts'
 import { runWithDryRun } from './dry-run.ts'
 import { matchesFields, type Table } from './table-meta.ts'
+import { withShortVersion } from './table-version.ts'
 import type { Run, TouchedRow, TouchedTable } from './touched.ts'
 import {
   assignsKey,
@@ -92,6 +93,7 @@ export function relationsOf(plan: ChangePlan): readonly Relation[] {
 }
 
 const cachedReferenceOf = memoize(referenceOf)
+const cachedShortTextOf = memoize((plan: WritePlan) => withShortVersion(plan.text))
 
 /** Runs a statement on a missing table, so that the server reports its own error. */
 async function runOnMissingTable(
@@ -134,9 +136,10 @@ interface WriteContext {
 function prepareWrite(
   environment: AtEnvironment,
   client: PgSession,
-  { plan, query }: WriteContext,
+  { plan, query, table: expectedTable }: WriteContext,
 ): () => Promise<Run> {
   const check = (table: Table): void => checkUndoable(table, plan)
+  const text = expectedTable.shortVersion === undefined ? plan.text : cachedShortTextOf(plan)
   return async () => {
     const beforeImage =
       plan.pin === undefined
@@ -144,7 +147,7 @@ function prepareWrite(
         : await readBefore(environment, client, { plan, pin: plan.pin, query, check })
     const ctids = beforeImage?.rows.map((row) => row.at(-1))
     const values = ctids === undefined ? query.values : [...(query.values ?? []), ctids]
-    const { result, images } = await runWithImages(client, { ...query, values }, plan.text)
+    const { result, images } = await runWithImages(client, { ...query, values }, text)
     const image = images[0]!
     checkRowCount(environment, image.rows.length, plan.verb)
     const half = image.fields.length / 2
@@ -235,7 +238,8 @@ async function tableOf(
 ): Promise<Table> {
   const oid = fields[0]?.tableID ?? 0
   const cachedTable = await environment.tables.byOid(client, oid)
-  const isCurrent = version === undefined || version === cachedTable.version
+  const isCurrent =
+    version === undefined || version === cachedTable.version || version === cachedTable.shortVersion
   if (isCurrent && matchesFields(cachedTable, fields)) {
     check(cachedTable)
     return cachedTable

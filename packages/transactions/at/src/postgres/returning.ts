@@ -13,7 +13,7 @@
 import { quoteIdentifier } from '@settee/drivers/internal/postgres'
 import type { RangeVar, ReturningClause, SqlText } from '@settee/sql/internal/postgres'
 import { aliasOf, referenceOf, relationOf, type ImageForm } from './plan.ts'
-import { versionSql } from './table-meta.ts'
+import { versionSql } from './table-version.ts'
 
 /** Name of the column that separates the user's columns from the image. */
 export const markerName = 'settee:image'

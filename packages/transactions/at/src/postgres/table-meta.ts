@@ -14,6 +14,7 @@ import {
 } from '@settee/drivers/internal/postgres'
 import type { Clock } from '@settee/kit/internal'
 import { jdbcTypeOf } from './column-values.ts'
+import { shortVersionOf, versionSql } from './table-version.ts'
 import { postgresUndoLogDdl, type UndoTable } from './undo-table.ts'
 
 export interface Column {
@@ -68,6 +69,8 @@ export interface Table {
    * {@link versionSql}.
    */
   readonly version: string
+  /** The version in the cheaper form that tables without triggers and foreign keys have. */
+  readonly shortVersion: string | undefined
 }
 
 export interface TableCache {
@@ -152,6 +155,7 @@ interface CatalogEntry {
   readonly kind: string
   readonly persistence: string
   readonly version: string
+  readonly mayHaveTriggers: boolean
   readonly hasRowSecurity: boolean
   readonly inherits: boolean
   readonly triggers: readonly string[]
@@ -174,30 +178,12 @@ interface CatalogEntry {
   readonly references: readonly number[]
 }
 
-/**
- * SQL for a version string that changes when the table changes in a way that its column names and
- * types do not show. Every image carries this string, so that stale cached metadata is detected. A
- * new foreign key of another table appears as an internal trigger.
- *
- * The server plans this with every statement, so it has no aggregate, and lists the triggers in the
- * order of their unique index.
- * @param oid the table's oid, as SQL.
- */
-export function versionSql(oid: string): string {
-  return (
-    '(SELECT pg_catalog.concat(v.xmin, pg_catalog.row_security_active(v.oid), ' +
-    "pg_catalog.current_setting('session_replication_role'), " +
-    "ARRAY(SELECT pg_catalog.concat(g.oid, '-', g.xmin) " +
-    'FROM pg_catalog.pg_trigger g WHERE g.tgrelid = v.oid ORDER BY g.tgname)) ' +
-    `FROM pg_catalog.pg_class v WHERE v.oid = ${oid})`
-  )
-}
-
 const catalogSql = (where: string): string => `
 SELECT pg_catalog.json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'kind', c.relkind,
   'persistence', c.relpersistence,
   'version', ${versionSql('c.oid')},
+  'mayHaveTriggers', c.relhastriggers,
   'hasRowSecurity', pg_catalog.row_security_active(c.oid),
   'inherits', EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE c.oid IN (inhparent, inhrelid)),
   'triggers', ARRAY(SELECT tgname FROM pg_catalog.pg_trigger
@@ -290,6 +276,7 @@ function describeTable(entry: CatalogEntry, missingUndoLog: string | undefined):
     references: entry.references,
     refusal: refusalOf(entry, missingUndoLog) ?? refusalOfKey(entry, primaryKey),
     version: entry.version,
+    shortVersion: entry.mayHaveTriggers ? undefined : shortVersionOf(entry.version),
   }
 }
 
