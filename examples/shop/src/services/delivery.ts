@@ -34,9 +34,10 @@ export const delivery = defineSaga('deliver')
       const once = barrier(openDatabase(ctx))
       return {
         scan: (step: Step<unknown>, scan: string, courier: string | null = null) =>
-          once(step, (local) =>
-            local.query('INSERT INTO parcel_scans VALUES ($1, $2, $3)', [step.id, scan, courier]),
-          ),
+          once(step, {
+            sql: 'INSERT INTO parcel_scans VALUES ($1, $2, $3)',
+            values: [step.id, scan, courier],
+          }),
       }
     }),
   )

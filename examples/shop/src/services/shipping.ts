@@ -32,14 +32,10 @@ export const shipping = createApp({ name: 'shipping' })
         const once = barrier(openDatabase(ctx))
         const { start } = sagas(ctx)
         return async ({ orderId, userId, sellerId, amount }, message) => {
-          await once(message, (local) =>
-            local.query('INSERT INTO shipments VALUES ($1, $2, $3, $4, NULL)', [
-              orderId,
-              userId,
-              sellerId,
-              amount,
-            ]),
-          )
+          await once(message, {
+            sql: 'INSERT INTO shipments VALUES ($1, $2, $3, $4, NULL)',
+            values: [orderId, userId, sellerId, amount],
+          })
           // Starting a saga is idempotent per id.
           await start(delivery, undefined, { id: orderId })
           await printLabel(message.signal)

@@ -193,6 +193,10 @@ export class PgConnection implements InternalQueryHost {
       return runOutside(() => connect.apply(client, bound))
     })
     override(client, 'end', (...args: unknown[]) => end.apply(client, bindCallbacks(args)))
+    const getStatus = client.getTransactionStatus?.bind(client)
+    // The server may not have received the BEGIN of an open transaction yet.
+    const getOwnStatus = () => (this.#mode?.isOpen && getStatus!() === 'I' ? 'T' : getStatus!())
+    if (getStatus !== undefined) override(client, 'getTransactionStatus', getOwnStatus)
   }
 
   /** The client's original password option, for opening another connection. */
@@ -390,6 +394,7 @@ export class PgConnection implements InternalQueryHost {
       this.#cleanupRollback = undefined
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
+    if (query.refusalToIntercept !== undefined) throw query.refusalToIntercept
     if (!(query instanceof this.#Query)) {
       await mode.checkReads(query.text ?? query.cursor?.text, xid)
       return undefined

@@ -14,6 +14,8 @@ export interface DriverQuery extends EventEmitter {
   readonly binary?: boolean
   /** The cursor from which a QueryStream reads. */
   readonly cursor?: { readonly text?: unknown }
+  /** Set on a query that sends more than its text. It fails with this error instead of being analysed. */
+  readonly refusalToIntercept?: Error
   callback?: (error: unknown, result?: unknown) => void
   /** Sends the query. Returns an error if it is invalid. */
   submit(connection: DriverConnection): unknown
@@ -69,6 +71,7 @@ export interface DriverClient extends EventEmitter {
   activeQuery?: DriverQuery | null
   readonly _queryQueue?: DriverQuery[]
   readonly queryQueue?: DriverQuery[]
+  getTransactionStatus?(): string | null
   /** Sends the next queries, if the connection is ready. */
   _pulseQueryQueue(): void
 }

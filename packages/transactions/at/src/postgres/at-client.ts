@@ -20,6 +20,7 @@ import {
   type PgResult,
 } from '@settee/drivers/internal/postgres'
 import { isSetteeError } from '@settee/kit/internal'
+import { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import { prepareChange } from './images.ts'
@@ -57,7 +58,7 @@ export interface HandleOptions {
 
 export class AtClient {
   readonly #environment: AtEnvironment
-  readonly #session: PgClient
+  readonly #session: DeferredBeginSession
   #local: LocalTransaction | undefined
 
   /** The global lock conflict of the last local transaction; undefined if it had none. */
@@ -68,7 +69,7 @@ export class AtClient {
   /** @param session runs internal statements on the connection, bypassing the interception. */
   constructor(environment: AtEnvironment, session: PgClient) {
     this.#environment = environment
-    this.#session = session
+    this.#session = new DeferredBeginSession(session)
   }
 
   /** Tracing and metrics of the database; undefined if both are off. */
@@ -97,7 +98,7 @@ export class AtClient {
     try {
       return await plan
     } catch (error) {
-      if (isParseError(error)) await this.#session.parse?.(text)
+      if (isParseError(error)) await this.#session.parse(text)
       throw error
     }
   }
@@ -150,6 +151,7 @@ export class AtClient {
   async #checkPass(plan: PassPlan, xid: string | undefined): Promise<void> {
     if (this.#local !== undefined) await this.#checkLocal(this.#local, xid)
     await this.#environment.functions.check(this.#session, plan.calls)
+    await this.#session.sendBegin()
   }
 
   /** Throws unless a statement may run in the open local transaction. */
@@ -190,13 +192,12 @@ export class AtClient {
     xid: string,
   ): Promise<PgResult> {
     if (plan.kind === 'PASS') await this.#environment.functions.check(this.#session, plan.calls)
-    if (plan.kind === 'BEGIN') await this.#checkNoOpenTransaction(xid)
-    const result = await this.#session.query(query)
-    if (plan.kind === 'BEGIN') {
-      this.#local = new LocalTransaction(xid)
-      this.conflict = undefined
-      this.failure = undefined
-    }
+    if (plan.kind !== 'BEGIN') return this.#session.query(query)
+    await this.#checkNoOpenTransaction(xid)
+    const result = await this.#session.begin(query)
+    this.#local = new LocalTransaction(xid)
+    this.conflict = undefined
+    this.failure = undefined
     return result
   }
 
@@ -205,7 +206,7 @@ export class AtClient {
    * would mix with the changes of the branch.
    */
   async #checkNoOpenTransaction(xid: string): Promise<void> {
-    if (this.#session.getTransactionStatus?.() === 'I') return
+    if (this.#session.getTransactionStatus() === 'I') return
     const status = await transactionStatus(this.#session)
     if (status === 'T' || status === 'E') throw otherTransaction(undefined, xid)
   }

@@ -5,27 +5,25 @@ import {
   type PgClient,
   type PgQuery,
   type PgResult,
-  type PgSession,
 } from '@settee/drivers/internal/postgres'
 import { messageOf } from '@settee/kit/internal'
 import { waitForGlobalLocks, changesOf, commitBranch, type LocalCompletion } from '../branch.ts'
 import { LocalTransaction } from '../local-transaction.ts'
 import { packUndoLog } from '../undo/compression.ts'
+import type { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
 import { prepareChange } from './images.ts'
 import type { ChangePlan } from './plan.ts'
-import { begin, queryAfter } from './pipeline.ts'
 
 /** Runs one statement as a separate branch. */
 export async function runStatementAsBranch(
   environment: AtEnvironment,
-  client: PgClient,
+  client: DeferredBeginSession,
   work: { readonly xid: string; readonly plan: ChangePlan; readonly query: PgQuery },
 ): Promise<Outcome<PgResult>> {
   const local = new LocalTransaction(work.xid)
-  const lazyClient = new LazyBeginClient(client)
-  const change = await prepareChange(environment, lazyClient, work.plan, work.query)
-  lazyClient.beginWithNext()
+  const change = await prepareChange(environment, client, work.plan, work.query)
+  client.beginWithNext()
   let result: PgResult
   try {
     const changeResult = await change()
@@ -44,26 +42,6 @@ export async function runStatementAsBranch(
   }
   const outcome = await commitLocal(environment, client, local, 0)
   return 'conflict' in outcome ? outcome : { result }
-}
-
-/** A client that sends BEGIN in the same round trip as its first statement. */
-class LazyBeginClient implements PgSession {
-  readonly #client: PgClient
-  #isBeginPending = false
-
-  constructor(client: PgClient) {
-    this.#client = client
-  }
-
-  beginWithNext(): void {
-    this.#isBeginPending = true
-  }
-
-  query(query: PgQuery): Promise<PgResult> {
-    if (!this.#isBeginPending) return this.#client.query(query)
-    this.#isBeginPending = false
-    return queryAfter(this.#client, begin, query)
-  }
 }
 
 /** Whether the statement has NOWAIT. */

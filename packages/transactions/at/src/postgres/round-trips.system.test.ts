@@ -44,6 +44,55 @@ describe('round trips of a statement of its own, when its table is known', () =>
     assert.deepEqual(await tripsOf(fixture, log, upsert), ['BEGIN, INSERT', undo])
   })
 
+  test('an explicit BEGIN goes with the next change, and a rollback undoes that', async () => {
+    const log: string[] = []
+    const { coordinator, pool, plain } = await createFixture(server, schema, {
+      wrap: (one) => recording(one, log),
+    })
+    const client = (await pool.connect()) as pg.PoolClient
+    const tripsOfAll = async (...statements: string[]): Promise<string[]> => {
+      log.length = 0
+      const { xid } = await coordinator.run(async () => {
+        for (const sql of statements) await client.query(sql, sql === update ? [1] : [])
+      })
+      const trips = [...log]
+      await coordinator.rollback(xid)
+      assert.deepEqual((await plain.query('SELECT v FROM t')).rows, [{ v: 1 }])
+      return trips
+    }
+    await tripsOfAll(update)
+    assert.deepEqual(await tripsOfAll('BEGIN', update, 'COMMIT'), ['BEGIN, UPDATE', undo])
+    assert.deepEqual(await tripsOfAll('begin;', update, 'ROLLBACK'), ['BEGIN, UPDATE', 'ROLLBACK'])
+    assert.deepEqual(await tripsOfAll('BEGIN', 'COMMIT'), ['BEGIN, COMMIT'])
+    assert.deepEqual(await tripsOfAll('BEGIN', 'SELECT 1', 'COMMIT'), ['BEGIN', 'SELECT', 'COMMIT'])
+    assert.deepEqual(await tripsOfAll('BEGIN READ ONLY', 'COMMIT'), ['BEGIN', 'COMMIT'])
+    await coordinator.run(async () => {
+      assert.equal((await client.query('BEGIN')).command, 'BEGIN')
+      assert.equal(client.getTransactionStatus(), 'T')
+      await client.query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE')
+      const { rows } = await client.query('SHOW transaction_isolation')
+      assert.deepEqual(rows, [{ transaction_isolation: 'serializable' }])
+      await client.query('COMMIT')
+    })
+    client.release()
+  })
+
+  test('only a table that has triggers or foreign keys has its triggers listed', async () => {
+    const texts: string[] = []
+    const withChild = `${schema}; CREATE TABLE u (id int PRIMARY KEY REFERENCES t)`
+    for (const [tables, isListed] of [
+      [schema, false],
+      [withChild, true],
+    ] as const) {
+      const wrap = (pool: pg.Pool) => watchWire(pool, { onTrip: (sent) => texts.push(...sent) })
+      const sent = await tripsOf(await createFixture(server, tables, { wrap }), texts, update)
+      assert.deepEqual(
+        sent.map((text) => text.includes('pg_trigger')),
+        [false, isListed, false, false],
+      )
+    }
+  })
+
   test('before: the rows of an UPDATE are read first', async () => {
     const log: string[] = []
     const wrap = (pool: pg.Pool): pg.Pool => asOlderServer(recording(pool, log))

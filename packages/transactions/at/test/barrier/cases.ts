@@ -42,7 +42,40 @@ export function counting({ query }: Pick<TestSetup<unknown>, 'query'>) {
 
 export function testBarrier<Connection>(tx: Tx, setup: TestSetup<Connection>): void {
   testKeys(setup)
+  testStatements(setup)
   testBranches(tx, setup)
+}
+
+function testStatements<Connection>(setup: TestSetup<Connection>): void {
+  const { once, run } = setup
+  const counts = counting(setup)
+  const add = (db: Connection) => run(db, addOne)
+
+  counts('one statement runs once, and shares its record with a function', 3, async () => {
+    const statement = { sql: addOne }
+    const results = await Promise.all([1, 2, 3].map(() => once('k', statement)))
+    assert.deepEqual(results.filter(Boolean), [true])
+    assert.deepEqual([await once('k', add), await once('other', add)], [false, true])
+    assert.deepEqual(
+      [await once('other', statement), await once('k', 'pay', statement)],
+      [false, true],
+    )
+  })
+
+  counts('one statement that fails leaves no record', 1, async () => {
+    await assert.rejects(
+      once('k', { sql: 'INSERT INTO counter VALUES (1, 0)' }),
+      /duplicate|unique/i,
+    )
+    await assert.rejects(once('k', { sql: 'UPDATE missing SET n = 1' }), /missing/)
+    await assert.rejects(once('k', { text: addOne } as never), { code: 'SETTEE_TX_BAD_OPTION' })
+    assert.equal(await once('k', { sql: addOne }), true)
+  })
+
+  counts('one statement is refused after its compensation', 0, async () => {
+    assert.equal(await once({ idempotencyKey: 'back', undoes: 'k' }, { sql: addOne }), false)
+    await assert.rejects(once('k', { sql: addOne }), { code: 'SETTEE_TX_BARRIER_REFUSED' })
+  })
 }
 
 function testKeys<Connection>(setup: TestSetup<Connection>): void {

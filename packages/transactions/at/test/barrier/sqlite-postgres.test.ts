@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { DatabaseSync } from 'node:sqlite'
 import { after, suite, test } from 'node:test'
 import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
@@ -6,6 +7,7 @@ import { at as atSqlite } from '@settee/at/sqlite'
 import { barrier, postgresBarrierDdl } from '@settee/tx'
 import postgres from 'postgres'
 import { startTestPostgres } from '@settee/test-support/postgres'
+import { watchWire } from '../support/postgres/wire.ts'
 import { addOne, counting, schema, startTx, testBarrier } from './cases.ts'
 
 const server = await startTestPostgres()
@@ -102,6 +104,64 @@ for (const [name, once] of [
     })
   })
 }
+
+suite('one statement on pg', () => {
+  const counts = counting(onPostgres)
+  const add = (value: unknown) => ({
+    sql: 'UPDATE counter SET n = n + length($1::text) WHERE id = 1',
+    values: [value],
+  })
+
+  counts('it takes one round trip, and its values are encoded by the driver', 7, async () => {
+    const trips: string[] = []
+    const onTrip = (texts: readonly string[]) =>
+      trips.push(texts.map((one) => one.slice(0, 6)).join())
+    const once = barrier(watchWire(server.openPool('shipping'), { onTrip }))
+    assert.equal(await once('k', add({ a: 1 })), true)
+    assert.deepEqual(trips, ['INSERT,UPDATE'])
+    assert.equal(await once('k', add('again')), false)
+  })
+
+  counts('a value that cannot be encoded commits no record', 2, async () => {
+    const circular: { self?: object } = {}
+    circular.self = circular
+    for (const [key, pool] of [
+      ['plain', plain],
+      ['wrapped', wrapped],
+    ] as const) {
+      await assert.rejects(barrier(pool)(key, add(circular)), /circular/)
+      assert.equal(await barrier(pool)(key, add('x')), true)
+    }
+  })
+
+  counts('an error at the commit removes the record', 1, async () => {
+    await plain.query('CREATE TABLE late (id int UNIQUE INITIALLY DEFERRED)')
+    const once = barrier(plain)
+    await assert.rejects(once('k', { sql: 'INSERT INTO late VALUES (1), (1)' }), { code: '23505' })
+    assert.equal(await once('k', add('x')), true)
+  })
+
+  counts('a statement that ends the transaction is refused', 0, () =>
+    assert.rejects(barrier(plain)('k', { sql: 'ROLLBACK' }), /has ended its transaction/),
+  )
+
+  counts('it respects global locks if its pool does, and still runs once', 1, async () => {
+    const options = { respectGlobalLocks: true, lockWaitMs: 0, resourceId: 'respecting' }
+    const pool = atPostgres(tx, server.openPool('shipping'), options)
+    const [once, outside] = [barrier(pool), AsyncLocalStorage.snapshot()]
+    await tx.run({ name: 'holder' }, async () => {
+      await pool.query('UPDATE counter SET n = 0 WHERE id = 1')
+      const refused = outside(() => once('k', add('x')))
+      await assert.rejects(refused, { code: 'SETTEE_TX_LOCK_CONFLICT' })
+    })
+    assert.deepEqual([await once('k', add('x')), await once('k', add('x'))], [true, false])
+  })
+
+  test('without the table it does not run, and the error has the DDL', () =>
+    assert.rejects(barrier(server.openPool('postgres'))('k', { sql: 'SELECT 1 / 0' }), {
+      code: 'SETTEE_TX_BARRIER_MISSING',
+    }))
+})
 
 suite('transactions of the application', () => {
   type Run = Parameters<typeof wrapped.transaction<void>>[0]

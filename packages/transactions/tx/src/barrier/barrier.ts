@@ -4,7 +4,13 @@
  */
 import { currentContext, currentWork, type WorkAttempt } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
-import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
+import {
+  databaseOf,
+  type BarrierDatabase,
+  type ConnectionOf,
+  type Driver,
+  type SqlStatement,
+} from './drivers.ts'
 import { BarrierCallTracker } from './call-tracker.ts'
 import { redisStore, type RedisDriver, type RedisScript } from './redis.ts'
 import { didRunWork, type FenceKey, type BarrierCall, type Store } from './rule.ts'
@@ -54,7 +60,7 @@ type StepKey = Exclude<BarrierKey, string> & { readonly attempt: number; readonl
 type WorkflowStepKey = StepKey & { readonly returnsBarrierResult: true }
 
 /** Created by {@link barrier}. */
-export interface Barrier<Connection, Work = (connection: Connection) => unknown> {
+export interface Barrier<Connection, Work = ((connection: Connection) => unknown) | SqlStatement> {
   /** In a step of a workflow, a barrier on SQL does the same as {@link Barrier.result}. */
   <Result>(
     step: WorkflowStepKey,
@@ -69,7 +75,8 @@ export interface Barrier<Connection, Work = (connection: Connection) => unknown>
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
    * Only the changes that `work` makes through its connection happen once, and `work` must not end
    * the transaction. It is safe to call again after any error, including a connection lost at
-   * COMMIT.
+   * COMMIT. In a SQL database, `work` can also be one statement, `{ sql, values }`, which on `pg`
+   * needs one round trip instead of three.
    *
    * @returns whether this call did the work.
    * @throws the errors of `work` and the driver; SETTEE_TX_BARRIER_MISSING, with the DDL;
@@ -170,7 +177,9 @@ export function barrier(input: object): object {
 
   const result = (step: BarrierKey, ...rest: Arguments) => passWithResult(store, pass, step, rest)
   const once = (key: BarrierKey, ...rest: Arguments): Promise<unknown> =>
-    (Object(key) as Partial<WorkflowStepKey>).returnsBarrierResult && store.results
+    (Object(key) as Partial<WorkflowStepKey>).returnsBarrierResult &&
+    store.results &&
+    typeof rest.at(-1) !== 'object'
       ? result(key, ...rest)
       : pass(key, ...rest)
 

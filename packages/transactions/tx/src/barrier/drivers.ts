@@ -4,6 +4,7 @@
  */
 import { systemClock, tolerateLostConnections, type SetteeError } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
+import type * as PgPipeline from './pg-pipeline.ts'
 import { dialects, hasCode, isTableMissing, type Dialect } from './table.ts'
 
 /**
@@ -28,6 +29,13 @@ export interface BarrierDatabase<Connection> {
   rowsOf(connection: Connection, sql: string): unknown
 }
 
+/** The work of a barrier as one statement, with the placeholders of its driver. */
+export interface SqlStatement {
+  readonly sql: string
+  readonly values?: readonly unknown[] | undefined
+}
+
+export const statementShortcut: unique symbol = Symbol.for('settee.barrier.statementShortcut')
 export const shortcut: unique symbol = Symbol.for('settee.barrier.shortcut')
 
 /** A database with the optimisations of a known driver. */
@@ -37,6 +45,8 @@ export interface DriverDatabase<Connection> extends BarrierDatabase<Connection> 
    * nothing was done.
    */
   [shortcut]?(claim: string, work: (connection: Connection) => unknown): Promise<boolean>
+  /** The same in one round trip, with a `claim` that fails on a duplicate. */
+  [statementShortcut]?(claim: string, statement: SqlStatement): Promise<boolean>
 }
 
 /** SQLSTATE codes of PostgreSQL. */
@@ -78,6 +88,11 @@ interface MysqlConnection {
   destroy(): void
 }
 
+interface StatementConnection {
+  query(sql: string, values: unknown[]): unknown
+  prepare(sql: string): { run(...values: unknown[]): unknown }
+}
+
 interface SqliteDatabase {
   readonly isTransaction: boolean
   exec(sql: string): void
@@ -114,6 +129,21 @@ export function databaseOf(driver: object): DriverDatabase<unknown> {
   )
 }
 
+/** Returns the work that runs `statement` on a connection of any supported driver. */
+export function workOf(statement: SqlStatement): (connection: unknown) => unknown {
+  const { sql, values = [] } = Object(statement) as SqlStatement
+  if (typeof sql !== 'string' || !Array.isArray(values))
+    throw badOption(
+      'the work of a barrier must be a function, or { sql, values } with a string and an array',
+    )
+  return (connection) => {
+    const db = connection as Partial<StatementConnection>
+    if (db.query !== undefined) return db.query(sql, [...values])
+    if (db.prepare !== undefined) return db.prepare(sql).run(...values)
+    throw badOption('{ sql, values } needs a connection with query(sql, values); pass a function')
+  }
+}
+
 export function rolledBack(cause?: unknown): SetteeError {
   return txError(
     'SETTEE_TX_BARRIER_ROLLED_BACK',
@@ -129,6 +159,7 @@ async function queryPgRows(client: PgClient, sql: string): Promise<unknown> {
 
 function adaptPg(pool: { connect(): Promise<PgClient> }): DriverDatabase<PgClient> {
   tolerateLostConnections(pool)
+  let pipeline: Promise<typeof PgPipeline> | undefined
   async function withClient<Result>(run: (client: PgClient) => Promise<Result>): Promise<Result> {
     const client = await pool.connect()
     let isBroken = false
@@ -155,6 +186,10 @@ function adaptPg(pool: { connect(): Promise<PgClient> }): DriverDatabase<PgClien
         if ((await client.query('COMMIT')).command !== 'COMMIT') throw rolledBack()
       }),
     [shortcut]: (claim, work) => withClient((client) => claimAndWork(client, claim, work)),
+    async [statementShortcut](claim, statement) {
+      const { claimAndRun } = await (pipeline ??= import('./pg-pipeline.ts'))
+      return withClient((client) => claimAndRun(client, claim, statement))
+    },
   }
 }
 

@@ -10,6 +10,9 @@ import {
   inFailedTransaction,
   rolledBack,
   shortcut,
+  statementShortcut,
+  workOf,
+  type SqlStatement,
   type BarrierDatabase,
   type DriverDatabase,
 } from './drivers.ts'
@@ -19,6 +22,7 @@ import {
   barrierDdl,
   barrierRow,
   buildClaimSql,
+  buildStrictClaimSql,
   deleteOld,
   hasCode,
   isTableMissing,
@@ -30,7 +34,7 @@ const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
 
 export function sqlStore(
   database: DriverDatabase<unknown>,
-): Store<(connection: unknown) => unknown> {
+): Store<((connection: unknown) => unknown) | SqlStatement> {
   async function transact<Result>(run: (connection: unknown) => Promise<Result>): Promise<Result> {
     let outcome: { readonly result: Result } | undefined
     await database.transaction(async (connection) => {
@@ -44,11 +48,16 @@ export function sqlStore(
 
   return {
     canFence: true,
-    async pass(barrierCall, work) {
+    async pass(barrierCall, given) {
       const { phase, fence } = barrierCall
+      const work = typeof given === 'function' ? given : workOf(given)
       // Under tx.globalLock a pool of `at` must analyse each statement separately, so the
       // multi-statement shortcut is not used.
       const mayUseShortcut = fence === undefined && branchXid() === undefined
+      if (mayUseShortcut && phase === 'do' && typeof given !== 'function') {
+        const claim = buildStrictClaimSql(database.dialect, barrierCall)
+        if ((await database[statementShortcut]?.(claim, given)) === true) return 'none'
+      }
       if (
         mayUseShortcut &&
         (await database[shortcut]?.(buildClaimSql(database.dialect, barrierCall), work)) === true

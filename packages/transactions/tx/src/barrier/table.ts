@@ -105,9 +105,9 @@ function buildWrites(dialect: Dialect, { key, name, phase }: BarrierCall) {
   const attempt = randomUUID()
   const nameForState = (state: State): string =>
     sanitizeName(`${prefixOf(state)} ${labelOf(key, name)}`)
-  const insert = (): string =>
+  const insert = (onConflict = onConflictIgnore): string =>
     'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
-    `VALUES ('${id}', '${nameForState(first)}', '${attempt}', ${ago(0)}) ${onConflictIgnore}`
+    `VALUES ('${id}', '${nameForState(first)}', '${attempt}', ${ago(0)}) ${onConflict}`
   const update = (): string =>
     `UPDATE settee_barrier SET name = '${nameForState(to)}', attempt = '${attempt}' ` +
     `WHERE id = '${id}' AND name = '${nameForState(from)}'`
@@ -121,6 +121,11 @@ function buildWrites(dialect: Dialect, { key, name, phase }: BarrierCall) {
 export function buildClaimSql(dialect: Dialect, barrierCall: BarrierCall): string {
   const { insert, update } = buildWrites(dialect, barrierCall)
   return transitions[barrierCall.phase].from === 'none' ? insert() : update()
+}
+
+/** The record of a first `do`. It fails if the key has any record. */
+export function buildStrictClaimSql(dialect: Dialect, barrierCall: BarrierCall): string {
+  return buildWrites(dialect, barrierCall).insert('')
 }
 
 export function barrierRow(sql: Statements, barrierCall: BarrierCall): Row {

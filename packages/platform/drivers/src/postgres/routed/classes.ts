@@ -58,7 +58,7 @@ export function extendClient(Base: ClientClass, router: Router): ClientClass {
       this[routedKey].pulse()
     }
 
-    getTransactionStatus(): string {
+    override getTransactionStatus(): string {
       return this[routedKey].session.status
     }
 

@@ -1,0 +1,105 @@
+/**
+ * Runs the claim of a barrier and one statement in a single round trip of `pg`. PostgreSQL treats
+ * everything before a Sync as one transaction, and skips the statement if the claim fails.
+ *
+ *     → Parse Bind Execute (the claim)  Parse Bind Describe Execute (the statement)  Sync
+ */
+import type { SqlStatement } from './drivers.ts'
+
+interface PgConnection {
+  readonly stream: { cork?(): void; uncork(): void; destroy(): void }
+  parse(message: { text: string; name: string }): void
+  bind(message: object): void
+  execute(message: object): void
+}
+
+interface PgQuery {
+  callback: (error: unknown) => void
+  /** Read by AT mode, which fails the query with it if it would have to analyse the statement. */
+  refusalToIntercept?: Error
+  requiresPreparation(): boolean
+  submit(connection: PgConnection): unknown
+  handleCommandComplete(...args: unknown[]): void
+  handleError(error: unknown, connection: unknown): void
+}
+
+/** The members of a JavaScript Client of pg 8. Other clients, such as a sharded one, lack them. */
+interface PgClient {
+  readonly connection?: Partial<PgConnection>
+  readonly pipeline?: boolean
+  readonly constructor: { readonly Query?: new (config: object) => PgQuery }
+  query(query: PgQuery): unknown
+}
+
+/** These cannot end the transaction, or leave it open. */
+const pipelinedVerbs = /^\s*(?:INSERT|UPDATE|DELETE|MERGE|WITH|SELECT)\b/i
+const intercepted = new Error('AT mode must see this statement by itself')
+
+/**
+ * @param claim fails if the work must not run.
+ * @returns false if nothing has changed, and the caller must use a transaction instead.
+ */
+export async function claimAndRun(
+  anyClient: object,
+  claim: string,
+  { sql, values = [] }: SqlStatement,
+): Promise<boolean> {
+  const client = anyClient as PgClient
+  const { Query } = client.constructor
+  const canPipeline = client.connection?.stream?.cork !== undefined && client.pipeline !== true
+  if (Query === undefined || !canPipeline || !pipelinedVerbs.test(sql)) return false
+  const query = new Query({ text: sql, values, queryMode: 'extended' })
+  if (!query.requiresPreparation()) return false
+  query.refusalToIntercept = intercepted
+  const progress = sendClaimFirst(query, claim)
+  try {
+    await new Promise<void>((resolve, reject) => {
+      query.callback = (error) => (error ? reject(error as Error) : resolve())
+      client.query(query)
+    })
+    return true
+  } catch (error) {
+    const isClaimRefused = !progress.isClaimed && isOrdinaryServerError(error)
+    if (error === intercepted || isClaimRefused) return false
+    throw error
+  }
+}
+
+function sendClaimFirst(query: PgQuery, claim: string): { readonly isClaimed: boolean } {
+  const progress = { isClaimed: false }
+  const submit = query.submit.bind(query)
+  const handleError = query.handleError.bind(query)
+  const handleCommandComplete = query.handleCommandComplete.bind(query)
+  let hasFailed = false
+  query.handleError = (error, connection) => {
+    hasFailed = true
+    handleError(error, connection)
+  }
+  query.handleCommandComplete = (...args) => {
+    if (progress.isClaimed) handleCommandComplete(...args)
+    progress.isClaimed = true
+  }
+  query.submit = (connection) => {
+    const { stream } = connection
+    let isComplete = false
+    stream.cork!()
+    try {
+      connection.parse({ text: claim, name: '' })
+      connection.bind({})
+      connection.execute({})
+      const error = submit(connection)
+      isComplete = !error && !hasFailed
+      return error
+    } finally {
+      // If the driver cannot encode a value, it sends only a Sync, which would commit the claim.
+      if (isComplete) stream.uncork()
+      else stream.destroy()
+    }
+  }
+  return progress
+}
+
+/** A duplicate key or a missing table. The connection is still usable. */
+function isOrdinaryServerError(error: unknown): boolean {
+  return ['23505', '42P01'].includes((error as { code?: string }).code ?? '')
+}
