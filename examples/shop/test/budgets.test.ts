@@ -29,11 +29,11 @@ import { StepCounter, type Operation, type Steps } from './support/step-counter.
 const budgets = {
   'an empty transaction':       { flushes:  2, roundTrips:  2, statements:  0 },
   'two AT branches':            { flushes:  4, roundTrips:  8, statements:  8 },
-  'a job':                      { flushes:  3, roundTrips:  3, statements:  0 },
-  'a saga of three steps':      { flushes:  6, roundTrips:  7, statements:  0 },
-  'a workflow of three steps':  { flushes:  6, roundTrips:  7, statements:  0 },
+  'a job':                      { flushes:  1, roundTrips:  3, statements:  0 },
+  'a saga of three steps':      { flushes:  4, roundTrips:  4, statements:  0 },
+  'a workflow of three steps':  { flushes:  4, roundTrips:  4, statements:  0 },
   'a message in a transaction': { flushes:  4, roundTrips:  7, statements:  0 },
-  'a purchase':                 { flushes: 18, roundTrips: 51, statements: 34 },
+  'a purchase':                 { flushes: 13, roundTrips: 41, statements: 22 },
 } satisfies Record<string, Steps>
 
 const stack = new AsyncDisposableStack()

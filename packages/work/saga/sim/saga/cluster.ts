@@ -92,7 +92,11 @@ export class TestCluster {
     }
     this.checkers.set(id, checker)
     auditor.calls.set(id, { call, isRefused: false, hasFired: false })
-    for (let code; (code = await codeOf(this.#link.enqueue(call))) !== ''; await world.pause(2000))
+    const start = () =>
+      world.chance.happens(0.7)
+        ? world.chance.pick(this.processes).start(call)
+        : this.#link.enqueue(call)
+    for (let code; (code = await codeOf(start())) !== ''; await world.pause(2000))
       if (code === 'SETTEE_JOB_FULL' && world.isCalm && !auditor.calls.get(id)!.hasFired) return
     const waits = saga.leaves.filter(({ kind }) => kind === 'wait')
     const events = waits.map(({ event, name }) =>

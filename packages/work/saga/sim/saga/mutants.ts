@@ -9,6 +9,10 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'listed-error-not-refused': ['saga/src/core/step-failure', 'isRefusal(thrown, refusesOn))', 'isRefusal(thrown, []))'],
   'cancel-passes-pivot': ['saga/src/core/engine', 'pass.engineInput.sagaLog.finalKey(true)', 'undefined'],
   'late-event-dropped': ['saga/src/core/events', 'events.length === 0', 'true'],
+  'step-before-grant': ['saga/src/client/attempt-channel', 'const at = await this.#attempt.eager!.propose(checkpoint)', 'void this.#attempt.eager!.propose(checkpoint); const at = this.now'],
+  'declined-start-goes-on': ['saga/src/client/attempt-channel', 'this.#attempt.stopReason !== undefined) return false', 'this.#attempt.stopReason !== undefined) return true'],
+  'retry-gets-no-grant': ['scheduler/src/server/eager-starts', " || verdict === 'duplicate'", ''],
+  'poll-restarts-eager-run': ['scheduler/src/client/eager-run', 'if (isOwn) this', 'if (false) this'],
   'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
 }
 

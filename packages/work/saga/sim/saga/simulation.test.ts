@@ -17,6 +17,8 @@ it(`sagas complete or are fully compensated under faults, for ${seeds.length} se
     'turns by cancellation',
     'problems reported',
     'attempts lost',
+    'eager starts granted',
+    'eager starts declined',
     'errors of the kind final',
     'errors of the kind refusal',
   ])

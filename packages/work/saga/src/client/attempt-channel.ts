@@ -1,6 +1,6 @@
 /** The requests of one attempt to the control plane, and the time that their responses give. */
 import { backoffMs, isSetteeError, sleep, type Clock, type Random } from '@settee/kit/internal'
-import type { Attempt } from '@settee/scheduler/internal/durable'
+import type { Attempt, Checkpoint } from '@settee/scheduler/internal/durable'
 
 const requestBackoff = { minMs: 100, maxMs: 2000 }
 
@@ -27,6 +27,24 @@ export class AttemptChannel {
    */
   get now(): number {
     return this.confirmedAt + Math.floor(this.#sources.clock.monotonic() - this.#requestSentMs)
+  }
+
+  /** Whether the attempt runs ahead of its enqueue, so that it must {@link propose} before it saves. */
+  get isAhead(): boolean {
+    return this.#attempt.eager?.isAssigned === false
+  }
+
+  /**
+   * Sends the first checkpoint with the enqueue. Returns true if it is durable and there is no
+   * signal. Otherwise the caller saves it with {@link request}, which throws if the attempt was declined.
+   */
+  async propose(checkpoint: Checkpoint): Promise<boolean> {
+    const requestSentMs = this.#sources.clock.monotonic()
+    const at = await this.#attempt.eager!.propose(checkpoint)
+    if (at === undefined || this.#attempt.stopReason !== undefined) return false
+    this.confirmedAt = at
+    this.#requestSentMs = requestSentMs
+    return true
   }
 
   /**

@@ -99,10 +99,15 @@ export function orchestrate(
     { ...jobLimits, ...options, payload: packOutline(graph) },
     fromContext(create),
   )
-  const start = async ({ log }: AppContext): Promise<void> => {
-    const [{ checkSaga }] = await Promise.all([import('../core/check.ts'), loadRunner()])
+  const start = async (ctx: AppContext): Promise<void> => {
+    const [{ checkSaga }, { allowEagerStarts }] = await Promise.all([
+      import('../core/check.ts'),
+      import('@settee/scheduler/internal/eager'),
+      loadRunner(),
+    ])
+    allowEagerStarts(ctx, jobNameOf(graph))
     for (const { message, rule, position } of checkSaga(graph))
-      log.warn(message, { saga: graph.name, rule, position })
+      ctx.log.warn(message, { saga: graph.name, rule, position })
   }
   return {
     ...job,

@@ -56,6 +56,7 @@ export class SagaRunner {
   readonly #options: RunnerOptions
   readonly #attempt: Attempt
   readonly #channel: AttemptChannel
+  readonly #release: RunnerOptions['release']
   readonly #input: unknown
   readonly #sagaLog: SagaLog
   readonly #notes: SagaNotes
@@ -92,7 +93,10 @@ export class SagaRunner {
     this.#channel = new AttemptChannel(options, attempt, at)
     this.#addSignals(signals)
     const { release } = options
-    if (release) release.startedAt ??= at - Math.ceil(attempt.startMs - release.startedMs)
+    // An attempt that runs ahead has only an estimate of the time, which must not outlast it.
+    this.#release = release && this.#channel.isAhead ? { ...release } : release
+    if (this.#release)
+      this.#release.startedAt ??= at - Math.ceil(attempt.startMs - this.#release.startedMs)
   }
 
   async run(): Promise<void> {
@@ -224,10 +228,15 @@ export class SagaRunner {
   }
 
   async #save(checkpoint: Checkpoint): Promise<readonly StoredSignal[]> {
-    const { signals } = await this.#channel.request(
-      (token) => this.#options.api.save(token, checkpoint),
-      () => this.#endTimedOutSteps(),
-    )
+    const channel = this.#channel
+    const { signals } =
+      channel.isAhead && (await channel.propose(checkpoint))
+        ? { signals: [] }
+        : await channel.request(
+            (token) => this.#options.api.save(token, checkpoint),
+            () => this.#endTimedOutSteps(),
+          )
+    this.#attempt.eager?.savedEntries.push(...checkpoint.entries)
     this.#savedCount += checkpoint.entries.length
     this.#savedLength += lengthOfEntries(checkpoint.entries)
     this.#notes.onSaved(this.#savedCount)
@@ -302,7 +311,7 @@ export class SagaRunner {
   }
 
   readonly #decideUnrecorded = (call: Call, hasCommitted: boolean) => {
-    const { release } = this.#options
+    const release = this.#release
     return decideUnrecorded(
       this.#sagaLog,
       call,

@@ -1,5 +1,5 @@
 /** One term of a real scheduler, with its connections to the journal, the table and the archive. */
-import { journalError, type Done } from '@settee/journal/internal'
+import { journalError, type AppendOptions, type Done } from '@settee/journal/internal'
 import { MemoryRowStore, type RowKey, type RowStore } from '@settee/journal/internal/tables'
 import { processLogger, silentMeter, type Clock } from '@settee/kit'
 import { ByteWriter } from '@settee/wire/internal'
@@ -31,6 +31,7 @@ interface Proposal {
 }
 
 const log = { ...processLogger, info() {}, warn() {}, error() {} }
+const lingerMs = 50
 const forever = new Promise<never>(() => {})
 
 export class Leader {
@@ -42,6 +43,7 @@ export class Leader {
   readonly #unarchived = new Set<Firing>()
   #machine!: Machine
   #proposals: Proposal[] = []
+  #isFlushing = false
   #fullUntilMs = 0
   #awayUntilMs = 0
 
@@ -86,7 +88,11 @@ export class Leader {
       done(journalError('SETTEE_JOURNAL_NOT_LEADER', 'another node leads'), undefined)
   }
 
-  readonly #propose = (record: JournalRecord, done: Proposal['done']): void => {
+  readonly #propose = (
+    record: JournalRecord,
+    done: Proposal['done'],
+    options?: AppendOptions,
+  ): void => {
     const { world } = this.#around
     if (this.status === 'dead') return
     if (this.status === 'deposed')
@@ -96,12 +102,22 @@ export class Leader {
       return done(journalError('SETTEE_JOURNAL_FULL', 'the disk is full'), undefined)
     const writer = new ByteWriter()
     this.#machine.encode(record, writer)
-    if (this.#proposals.push({ record, bytes: new Uint8Array(writer.bytes()), done }) > 1) return
+    this.#proposals.push({ record, bytes: new Uint8Array(writer.bytes()), done })
+    if (options?.linger !== true) return this.#scheduleFlush()
+    world.count('lingering records')
+    world.queue.after(lingerMs, () => this.#scheduleFlush())
+  }
+
+  #scheduleFlush(): void {
+    const { world } = this.#around
+    if (this.#isFlushing || this.#proposals.length === 0) return
+    this.#isFlushing = true
     const maxMs = world.strikes('slow journals', 0.1) ? 900 : 20
     world.queue.after(world.chance.between(0, maxMs), () => this.#flush())
   }
 
   #flush(): void {
+    this.#isFlushing = false
     const { world, storage, checker, mayFail } = this.#around
     if (this.status === 'leading') mayFail()
     if (this.status !== 'leading') return

@@ -4,7 +4,7 @@ import { simulateSeed } from './simulate.ts'
 
 it('eviction keeps its invariants under faults', async () => {
   // The seeds must actually reach these situations, or the test proves nothing.
-  const unmet = new Set(['evict commands', 'wake commands', 'append commands'])
+  const unmet = new Set(['evict commands', 'wake commands', 'append commands', 'lingering records'])
   for (let seed = 1; seed <= 2; seed++) {
     const { explanation, counts } = await simulateSeed(seed)
     assert.equal(explanation, '', `npm run sim -- scheduler-eviction --seed ${seed}`)

@@ -35,6 +35,8 @@ export class AttemptModel {
   readonly #records = new Map<Run, RunRecord>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
+  /** The tokens of the runs that were reserved before the journal had created them. */
+  readonly reserved = new Set<number>()
 
   constructor(world: World) {
     this.#world = world
@@ -116,7 +118,11 @@ export class AttemptModel {
   }
 
   /** Called when a handler starts. */
-  onBegun({ fencingToken, job, attempt: number }: Handled<unknown>): Attempt {
+  onBegun({
+    fencingToken,
+    job,
+    attempt: number,
+  }: Pick<Handled, 'fencingToken' | 'job' | 'attempt'>): Attempt {
     const attempt = this.attempts.get(fencingToken)!
     const isFirst = attempt.truth === 'released' && attempt.ending !== 'released'
     this.#world.check(isFirst, 'an attempt starts only once', job)

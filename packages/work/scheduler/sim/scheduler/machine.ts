@@ -166,6 +166,26 @@ export class Machine {
     Object.assign(scheduler.writer, { decide: judged })
     world.trace.add('', 'the scheduler starts')
     scheduler.start()
+    this.#judgeReservations(incarnation)
+  }
+
+  #judgeReservations({ scheduler: { dispatcher }, places }: Incarnation): void {
+    const [reserve, withdraw] = [
+      dispatcher.reserve.bind(dispatcher),
+      dispatcher.withdraw.bind(dispatcher),
+    ]
+    dispatcher.reserve = (run, starter) => {
+      const start = reserve(run, starter)
+      if (start === undefined) return undefined
+      this.auditor.attempts.reserved.add(start.token)
+      places.onReserved(start, run)
+      return start
+    }
+    dispatcher.withdraw = (token) => {
+      this.auditor.attempts.reserved.delete(token)
+      places.onWithdrawn(token)
+      withdraw(token)
+    }
   }
 
   async #restore(replica: Replica<JournalRecord, readonly number[]>): Promise<void> {
@@ -192,6 +212,7 @@ export class Machine {
     journal.append = (record, options) => {
       const index = append(record, options)
       this.#writtenMs[index] = this.#world.nowMs
+      if (options?.linger) this.#world.count('lingering records')
       return index
     }
     const apply = (journalRecord: JournalRecord, index: number) => {

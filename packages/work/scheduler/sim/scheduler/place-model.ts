@@ -56,10 +56,23 @@ export class PlaceModel {
     seen.takesRuns = false
   }
 
-  onStart({ run: id, token, worker }: Content<'start'>): void {
+  /** @param standIn has the values of the run, which the state does not have yet. */
+  onReserved(start: Content<'start'>, standIn: Run): void {
+    for (const other of this.#state.leases.open.values()) {
+      const isOvertaken = this.#waits(other) && this.#obstacleOf(other, start.worker) === ''
+      this.#world.check(!isOvertaken, 'a new run overtakes no older one', other.firing.job.name)
+    }
+    this.onStart(start, standIn)
+  }
+
+  onWithdrawn(token: number): void {
+    this.#places.delete(token)
+  }
+
+  onStart({ run: id, token, worker }: Content<'start'>, standIn?: Run): void {
     const world = this.#world
     const { open } = this.#state.leases
-    const run = open.get(id)!
+    const run = standIn ?? open.get(id)!
     const { name } = run.firing.job
     // Runs that were cancelled before their start was applied.
     for (const [one, place] of this.#places)
@@ -106,8 +119,9 @@ export class PlaceModel {
   }
 
   /** Returns whether the attempt's worker may be declared dead. */
-  onEnd({ token, ending, pauseMs }: Content<'end'>): boolean {
-    const { run, worker } = this.#places.get(token)!
+  onEnd({ run: id, token, ending, pauseMs }: Content<'end'>): boolean {
+    const { run: placed, worker } = this.#places.get(token)!
+    const run = this.#state.leases.open.get(id) ?? placed
     const { name, policy } = run.firing.job
     const fullMs = Math.min(policy.backoff.minMs * 2 ** (run.attempt - 1), policy.backoff.maxMs)
     this.#world.check(

@@ -6,6 +6,7 @@
 import { isSetteeError, type Clock, type SetteeError } from '@settee/kit'
 import type { SimulatedConnection } from '@settee/sim/network'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
+import { allRights } from '../../src/core/roster.ts'
 import { jobError } from '../../src/errors.ts'
 import { outcomeKinds } from '../../src/protocol/worker-api.ts'
 import type {
@@ -18,6 +19,7 @@ import type {
   Report,
 } from '../../src/protocol/worker-api.ts'
 import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
+import type { EagerApi } from '../../src/protocol/eager.ts'
 import type { LongHistoryApi } from '../../src/protocol/long-api.ts'
 import { Freezer } from '@settee/sim/freezer'
 import type { Incarnation, Machine } from './machine.ts'
@@ -46,6 +48,9 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
   readonly process: SimulatedProcess
   /** The timers of a process wait while it is frozen. */
   readonly clock: Clock
+  /** Rejects when the process has ended, whose calls then never settle. */
+  readonly closed: Promise<never>
+  readonly #onClosed: (error: Error) => void
   readonly #world: World
   readonly #machine: Machine
   readonly #id: string
@@ -63,6 +68,10 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
     this.process = new SimulatedProcess(id, world.queue)
     this.#freezer = new Freezer(this.process.clock)
     this.clock = this.#freezer.clock
+    const { promise, reject } = Promise.withResolvers<never>()
+    promise.catch(() => {})
+    this.closed = promise
+    this.#onClosed = reject
     this.#connect()
   }
 
@@ -115,6 +124,29 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
     return this.#call(({ scheduler }) => scheduler.durables.signal(signal))
   }
 
+  readonly eager: EagerApi = {
+    time: () =>
+      this.#call(({ scheduler }) => scheduler.eagerStarts.apiOf(this.#id, allRights).time()),
+    start: (request) =>
+      this.#call(async ({ scheduler }) => {
+        const world = this.#world
+        if (world.strikes('broken connections', 0.3)) this.cut(0)
+        else if (world.strikes('partitions', 0.1)) this.cut(world.chance.integer(5000, 7500))
+        const response = await scheduler.eagerStarts.apiOf(this.#id, allRights).start(request)
+        const { grant } = response
+        world.count(grant ? 'eager starts granted' : 'eager starts declined')
+        const isHeld = !grant || this.#machine.auditor.attempts.isHeld(this.#id, grant.token)
+        world.check(isHeld, 'an assignment is durable before it is sent', request.call.job)
+        return response
+      }),
+    finish: (report) =>
+      this.#call(async ({ scheduler }) => {
+        const receipt = await scheduler.eagerStarts.apiOf(this.#id, allRights).finish(report)
+        this.#machine.auditor.attempts.onReported(report.outcomes, receipt.late)
+        return receipt
+      }),
+  }
+
   readonly launch: LongHistoryApi['launch'] = (call, signal) =>
     this.#call(({ scheduler }) => scheduler.longHistories.launch(call, signal))
 
@@ -139,6 +171,7 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
   /** Called when the client's process ends. */
   async close(): Promise<void> {
     this.process.kill()
+    this.#onClosed(unconfirmed)
     this.cut(0)
   }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { simulateSeed } from './simulate.ts'
 
-const seedCount = 12
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 25]
 
-it(`the scheduler keeps its invariants under faults, for ${seedCount} seeds`, async () => {
+it(`the scheduler keeps its invariants under faults, for ${seeds.length} seeds`, async () => {
   // The seeds must actually reach these situations, or the test proves nothing.
   const unmet = new Set([
     'snapshots',
@@ -12,12 +12,14 @@ it(`the scheduler keeps its invariants under faults, for ${seedCount} seeds`, as
     'attempts lost',
     'firings missed',
     'firings replaced',
+    'lingering records',
+    'runs started with their trigger',
     'splits',
     'steps',
     'suspects apart',
     'times missed by a change',
   ])
-  for (let seed = 1; seed <= seedCount; seed++) {
+  for (const seed of seeds) {
     const { explanation, counts } = await simulateSeed(seed)
     assert.ok(explanation === '', `npm run sim -- scheduler --seed ${seed}: ${explanation}`)
     for (const name in counts) unmet.delete(name)

@@ -1,7 +1,12 @@
 /** A process with the real worker, and the faults that are injected into it. */
 import { openGuard, silentMeter, silentTracer, type SetteeError } from '@settee/kit'
-import type { Run } from '../../src/client/run.ts'
+import { EagerStarts } from '../../src/client/eager-starts.ts'
+import { HandledRun, type Attempt, type Run } from '../../src/client/run.ts'
 import { Worker, type WorkerContext } from '../../src/client/worker.ts'
+import { callName } from '../../src/core/memory.ts'
+import { hasSameEntries } from '../../src/protocol/eager.ts'
+import { hasLongHistory } from '../../src/protocol/long-history.ts'
+import type { Call, EnqueueVerdict } from '../../src/protocol/worker-api.ts'
 import type { Machine } from './machine.ts'
 import { SimulatedLink } from './simulated-link.ts'
 import type { World } from './world.ts'
@@ -20,6 +25,7 @@ export class WorkerProcess {
   readonly worker: Worker
   readonly #world: World
   readonly #machine: Machine
+  #eagerStarts: EagerStarts | undefined
 
   constructor(world: World, machine: Machine, host: number) {
     const { chance, log } = world
@@ -44,15 +50,46 @@ export class WorkerProcess {
       { name, concurrency: 4, options: durableOptions, payload: '' },
       { name },
       (run) => {
-        const attempt = this.#machine.auditor.attempts.onBegun(run)
-        attempt.truth = 'succeeded'
-        run.signal.addEventListener('abort', () => {
-          attempt.truth =
-            (run.signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'
-        })
+        const attempt = HandledRun.attemptOf(run)
+        if (!attempt.eager?.defer(() => this.#onBegun(attempt))) this.#onBegun(attempt)
         return runner(run)
       },
     )
+    this.#eagerStarts ??= new EagerStarts(this.worker, this.link.eager, this.link.clock)
+    this.#eagerStarts.allow(name)
+  }
+
+  /** Starts a saga or workflow, which this process runs if the scheduler agrees. */
+  async start(call: Call): Promise<EnqueueVerdict> {
+    const { link } = this
+    const enqueue = () => (hasLongHistory(call.job) ? link.launch(call) : link.enqueue(call))
+    const verdict = await Promise.race([this.#eagerStarts!.start(call, enqueue), link.closed])
+    void this.#eagerStarts!.waitForEnd(call.job, call.id)?.then((end) => {
+      if (end === undefined) return
+      const firing = this.#machine.auditor.state.durables.get(callName(call.job, call.id))!
+      const { entries, result } = firing.memory!
+      const isSame =
+        result === undefined ? hasSameEntries(entries, end.entries) : result === end.result
+      this.#world.check(
+        firing.phase === 'succeeded' && isSame,
+        'a local result is durable',
+        call.id,
+      )
+      this.#world.count('local results')
+    })
+    return verdict
+  }
+
+  #onBegun({ start, signal, eager }: Attempt): void {
+    const { token: fencingToken, job, scheduledAt, startedAt, history, memory } = start
+    const hasCheckpoint = startedAt === scheduledAt && (history ?? memory)!.entries.length > 0
+    const isRestarted = eager === undefined && start.attempt === 1 && hasCheckpoint
+    this.#world.check(!isRestarted, 'a lost grant does not interrupt the first step', job)
+    const attempt = this.#machine.auditor.attempts.onBegun({ ...start, fencingToken })
+    attempt.truth = 'succeeded'
+    signal.addEventListener('abort', () => {
+      attempt.truth = (signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'
+    })
   }
 
   async stop(): Promise<void> {

@@ -49,6 +49,7 @@ async function openListener(
     durables: undefined as never,
     longHistories: undefined as never,
     managedJobs: undefined as never,
+    eagerStarts: undefined as never,
     workerApiOf: (worker) => ({
       join: noting([worker]),
       poll: noting(assignments),

@@ -1,5 +1,5 @@
 /** The client of Settee's scheduler, over Bolt frames. */
-import { Caller, type CallerOptions } from '@settee/bolt/internal'
+import type { CallerOptions } from '@settee/bolt/internal'
 import { pollWaitMs } from '../protocol/worker-api.ts'
 import type {
   Call,
@@ -19,6 +19,7 @@ import {
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
+import { JobCaller } from './job-caller.ts'
 import type { LongLink } from './long-link.ts'
 
 /** The names of jobs with a long history, whose texts can be too large for the usual requests. */
@@ -26,15 +27,15 @@ const longJob = /^workflow:.*@/
 
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
-  readonly #caller: Caller
+  readonly #caller: JobCaller
   #longLink: Promise<LongLink> | undefined
 
   constructor(options: CallerOptions) {
-    this.#caller = new Caller(protocol, options)
+    this.#caller = new JobCaller(protocol, options)
   }
 
   /** The connection, which `LongLink` shares. */
-  get caller(): Caller {
+  get caller(): JobCaller {
     return this.#caller
   }
 
@@ -55,7 +56,9 @@ export class FrameLink implements Link {
 
   enqueue(call: Call): Promise<EnqueueVerdict> {
     // For flow control, the length in characters is a good enough estimate of the size in bytes.
-    return this.#caller.bulk(exchanges.enqueue, call, call.payload.length + call.trace.length)
+    const send = () =>
+      this.#caller.bulk(exchanges.enqueue, call, call.payload.length + call.trace.length)
+    return this.#caller.eagerStarts?.start(call, send) ?? send()
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
@@ -72,7 +75,10 @@ export class FrameLink implements Link {
     return this.#caller.bulk(exchanges.signal, signal, signal.text.length)
   }
 
-  watch(job: string, id: string): Promise<WatchResult> {
+  async watch(job: string, id: string): Promise<WatchResult> {
+    const ending = this.#caller.eagerStarts?.waitForEnd(job, id)
+    const end = ending && (await ending)
+    if (end !== undefined) return { hasEnded: true, entries: end.entries }
     return this.#caller.poll(exchanges.watch, { job, id }, watchWaitMs)
   }
 

@@ -1,6 +1,5 @@
 /** The client of long histories. Only a process that uses workflows loads it. */
 import { randomUUID } from 'node:crypto'
-import type { Caller } from '@settee/bolt/internal'
 import { isSetteeError } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
@@ -11,6 +10,7 @@ import { stagedRef } from '../protocol/long-history.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint } from '../protocol/long-history.ts'
 import type { LongReceipt } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { JobCaller } from './job-caller.ts'
 
 type Signal = Pick<SignalCall, 'signalId' | 'text'>
 
@@ -20,16 +20,19 @@ const maxUrgentBytes = 2 ** 15
 const readCostBytes = 2 ** 18
 
 export class LongLink implements LongHistoryApi {
-  readonly #caller: Caller
+  readonly #caller: JobCaller
 
-  constructor(caller: Caller) {
+  constructor(caller: JobCaller) {
     this.#caller = caller
   }
 
   async launch(call: Call, signal?: Signal): Promise<EnqueueVerdict> {
     const sizeBytes = measureBytes([call, signal])
     if (signal !== undefined && sizeBytes > maxEncodedBytes) return this.#launchStaged(call, signal)
-    return this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes).catch(explain)
+    const send = () =>
+      this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes).catch(explain)
+    const { eagerStarts } = this.#caller
+    return signal === undefined && eagerStarts ? eagerStarts.start(call, send) : send()
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
@@ -57,7 +60,10 @@ export class LongLink implements LongHistoryApi {
     return omitsLargeSignal ? this.read(token, Number.MAX_SAFE_INTEGER, seen) : receipt
   }
 
-  outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
+  async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {
+    const ending = this.#caller.eagerStarts?.waitForEnd(job, id)
+    const end = ending && (await ending)
+    if (end !== undefined) return { isTerminated: false, result: end.result }
     return this.#caller.poll(longExchanges.outcome, { job, id }, watchWaitMs).catch(explain)
   }
 

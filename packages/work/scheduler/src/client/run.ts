@@ -15,6 +15,9 @@ import {
   stoppingReason,
   type Line,
   type Note,
+  type Outcome,
+  type Report,
+  type ReportReceipt,
   type Start,
   type Stop,
 } from '../protocol/worker-api.ts'
@@ -68,6 +71,30 @@ export type Handler<Payload = void> = (run: Run<Payload>) => unknown
 /** Thrown by a handler that could not begin its work. The attempt is then not counted. */
 export class NotAttemptedError extends Error {}
 
+/** An attempt that began before the scheduler had assigned it; see eager-starts.ts. */
+export interface EagerRun {
+  readonly isAssigned: boolean
+  /** Whether a caller in this process waits for the end of the firing. */
+  readonly isAwaited: boolean
+  /** The runner of a saga adds the entries that it has saved, from which that caller reads the result. */
+  readonly savedEntries: string[]
+  bind(attempt: Attempt): void
+  /** Returns the handler's result, without the failure of an attempt that was never assigned. */
+  supervise(result: unknown): unknown
+  /**
+   * Sends the enqueue with the attempt's first checkpoint. Resolves with the scheduler's time if the
+   * attempt can go on without saving again. Stops the attempt if it is not assigned.
+   */
+  propose(checkpoint: LongCheckpoint): Promise<number | undefined>
+  /** Keeps an action until the attempt is assigned. Returns false if it already is. */
+  defer(action: () => void): boolean
+  /** Called when the handler has ended. Returns whether there is an outcome to report. */
+  onReturned(kind: Outcome['kind']): boolean
+  finish(report: Report): Promise<ReportReceipt>
+  /** Ends the wait of the caller, who asks the scheduler unless the firing `hasEnded`. */
+  endWait(hasEnded: boolean): void
+}
+
 export type AttemptContext = Pick<AppContext, 'clock' | 'log' | 'tracer'>
 
 const stopMessages = {
@@ -85,7 +112,9 @@ const stopMessages = {
 const maxUnsentLines = 200
 
 export class Attempt {
-  readonly start: Start
+  /** It is replaced when an eager run is assigned. */
+  start: Start
+  eager?: EagerRun
   readonly context: RequestContext
   readonly startMs: number
   stopReason: SetteeError | undefined
@@ -120,11 +149,13 @@ export class Attempt {
 
   stop(why: Stop['why'] | 'closed'): void {
     this.stopReason ??= jobError('SETTEE_JOB_STOPPED', stopMessages[why], { details: { why } })
+    this.eager?.endWait(false)
     const abort = (): void => (this.#controller ??= new AbortController()).abort(this.stopReason)
     runRequest(this.context, abort, undefined, undefined)
   }
 
   writeLog(level: 'info' | 'warn', message: unknown, fields?: LogFields): void {
+    if (this.eager?.defer(() => this.writeLog(level, message, fields))) return
     const { clock, log } = this.#ctx
     const { job, shard, attempt } = this.start
     log[level](message, { job, shard, attempt, ...fields })

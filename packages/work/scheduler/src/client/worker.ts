@@ -1,5 +1,5 @@
 /**
- * The worker's side of protocol/worker-api.ts. One loop polls for assignments, and another loop
+ * The worker's side of protocol/worker-api.ts. One loop polls for assignments, and reporter.ts
  * reports outcomes. Handlers keep running while the scheduler is down, and their outcomes are
  * reported when the scheduler is available again.
  */
@@ -17,10 +17,8 @@ import { defaultPolicy, type JobOptions } from '../core/options.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { measureHandler } from '../metrics.ts'
-import { lengthOfEntries } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import {
-  batchLength,
   maxConcurrency,
   maxHeld,
   maxReasonLength,
@@ -30,14 +28,14 @@ import {
 import type {
   WorkerApi,
   HeldRuns,
-  Note,
   Offer,
   Assignments,
   Outcome,
   Start,
 } from '../protocol/worker-api.ts'
 import { decodePayload, encodePayload, validatePayload, type Job } from './job.ts'
-import { Attempt, HandledRun, NotAttemptedError, type Handler } from './run.ts'
+import { Reporter } from './reporter.ts'
+import { Attempt, HandledRun, NotAttemptedError, type EagerRun, type Handler } from './run.ts'
 
 export type WorkerContext = Pick<
   AppContext,
@@ -56,6 +54,15 @@ interface RegisteredHandler {
   readonly maxWaitMs: number
 }
 
+/** What a worker needs from eager-starts.ts, which only sagas and workflows load. */
+export interface EagerHooks {
+  /** The number of requests that may still bring an attempt. */
+  readonly openCount: number
+  /** Called with each response to a poll, before its runs are accepted. */
+  onAssignments(starts: readonly Start[]): void
+  close(): void
+}
+
 const backoff = { minMs: 50, maxMs: 1000 }
 /** How often logs and progress are sent, in one batch. */
 const noteIntervalMs = 250
@@ -66,13 +73,9 @@ const noteIntervalMs = 250
 const shortTimeoutMs = 2000
 const maxAgeErrorMs = 1000
 const minWaitMs = 250
-/**
- * The maximum number of notes (log and progress updates) in one report, and also the maximum number
- * of outcomes.
- */
-const maxReportItems = 1024
 
 export class Worker {
+  eagerHooks?: EagerHooks
   readonly #ctx: WorkerContext
   readonly #api: WorkerApi
   readonly #concurrency: number
@@ -83,6 +86,7 @@ export class Worker {
   readonly #outcomes = new Map<number, Outcome>()
   readonly #waiters = new Set<() => void>()
   readonly #handlerQueue: HandlerQueue<Attempt>
+  readonly #reporter: Reporter
   #lastPollMs = 0
   #phase: 'new' | 'running' | 'draining' | 'stopped' = 'new'
   /** Incrementing this ends the current polling loop. */
@@ -94,7 +98,6 @@ export class Worker {
    */
   #isAgeStale = false
   #hasNewHandlers = false
-  #isReporting = false
   #noteTimer: Timer | undefined
   #lastWarning: string | undefined
 
@@ -105,6 +108,18 @@ export class Worker {
     this.#concurrency = concurrency
     this.#startedMs = clock.monotonic()
     this.#handlerQueue = new HandlerQueue({ clock, start: this.#startHandler, flush: this.#flush })
+    this.#reporter = new Reporter({
+      api,
+      log,
+      attempts: this.#attempts,
+      outcomes: this.#outcomes,
+      isStopped: () => this.#phase === 'stopped',
+      onAcknowledged: () => {
+        this.#lastWarning = undefined
+        this.#wake()
+      },
+      backOff: (error, failures) => this.#backOff(error, failures),
+    })
   }
 
   get isDraining(): boolean {
@@ -125,7 +140,7 @@ export class Worker {
         if (attempt.stopReason !== undefined) throw attempt.stopReason
         const run = new HandledRun(attempt, payload as Payload)
         attempt.hasBegun = true
-        return handler(run)
+        return attempt.eager === undefined ? handler(run) : attempt.eager.supervise(handler(run))
       },
     )
     const { timeoutMs = defaultPolicy.timeoutMs } = JSON.parse(offer.options || '{}') as JobOptions
@@ -134,6 +149,34 @@ export class Worker {
     this.#handlersByName.set(offer.name, { offer, job, handle, seconds, maxWaitMs })
     this.#hasNewHandlers = true
     if (this.#phase === 'running') this.#restartPolling()
+  }
+
+  /** Whether the scheduler is likely to give this worker another run. */
+  get hasRoom(): boolean {
+    const isReady = this.#phase === 'running' && this.#hasJoined && !this.#hasNewHandlers
+    return isReady && this.#attempts.size - this.#outcomes.size < this.#concurrency
+  }
+
+  /** Calls the handler of a run that the scheduler has not assigned yet. */
+  runAhead(start: Start, eager: EagerRun): void {
+    const attempt = new Attempt(this.#ctx, start)
+    attempt.eager = eager
+    eager.bind(attempt)
+    void runRequest(attempt.context, this.#run, attempt, this.#handlersByName.get(start.handler)!)
+  }
+
+  /** Takes over an attempt of {@link runAhead}, unless the worker already has its token. */
+  adopt(attempt: Attempt, start: Start): boolean {
+    const { token } = start
+    if (this.#attempts.has(token) || this.#outcomes.has(token)) return false
+    attempt.start = start
+    this.#addAttempt(attempt)
+    return true
+  }
+
+  /** Whether the outcome of this attempt is on its way to the scheduler, or has arrived. */
+  hasReported(token: number): boolean {
+    return !this.#attempts.has(token) || this.#reporter.isSent(token)
   }
 
   /** Resolves when the jobs are declared, or after a short wait if the scheduler is unreachable. */
@@ -160,7 +203,8 @@ export class Worker {
     if (!isAcknowledged)
       this.#api.report({ notes: [], outcomes: [] }).then(onAcknowledged, onAcknowledged)
     await this.#waitUntil(() => isAcknowledged, shortTimeoutMs / 4)
-    const isIdle = (): boolean => this.#attempts.size + this.#outcomes.size === 0
+    const isIdle = (): boolean =>
+      this.#attempts.size + this.#outcomes.size + (this.eagerHooks?.openCount ?? 0) === 0
     await this.#waitUntil(isIdle, limitMs)
     for (const [token, attempt] of this.#attempts)
       if (!this.#outcomes.has(token)) attempt.stop('closed')
@@ -172,6 +216,8 @@ export class Worker {
       )
     }
     this.#phase = 'stopped'
+    this.eagerHooks?.close()
+    for (const { eager } of this.#attempts.values()) eager?.endWait(false)
     this.#generation++
     this.#noteTimer?.cancel()
     this.#wake()
@@ -214,6 +260,7 @@ export class Worker {
       ageMs: Math.floor(sentMs - this.#startedMs),
       concurrency: this.#concurrency,
       handlers: Array.from(this.#handlersByName.values(), ({ offer }) => offer),
+      overlapsReports: true,
     })
     for (const message of refusals) log.error(message)
     // A restarted scheduler has lost the progress of running attempts, so send the progress again.
@@ -245,6 +292,7 @@ export class Worker {
       if (this.#attempts.has(token)) this.#attempts.get(token)!.stop(why)
       else this.#release(token, messageCatalog.format('job.stoppedBeforeStart'))
     }
+    this.eagerHooks?.onAssignments(starts)
     for (const start of starts) this.#acceptRun(start)
   }
 
@@ -256,9 +304,13 @@ export class Worker {
     if (this.#phase !== 'running')
       return this.#release(token, messageCatalog.format('job.applicationStopping'))
     const attempt = new Attempt(this.#ctx, start)
-    this.#attempts.set(token, attempt)
-    this.#noteTimer ??= this.#ctx.clock.after(noteIntervalMs, this.#reportProgress)
+    this.#addAttempt(attempt)
     this.#handlerQueue.add(attempt)
+  }
+
+  #addAttempt(attempt: Attempt): void {
+    this.#attempts.set(attempt.start.token, attempt)
+    this.#noteTimer ??= this.#ctx.clock.after(noteIntervalMs, this.#reportProgress)
   }
 
   readonly #startHandler = (attempt: Attempt): void => {
@@ -314,18 +366,20 @@ export class Worker {
       text = describeError(error, maxReasonLength)
       if (kind !== 'released') attempt.writeLog('warn', error)
     }
+    if (attempt.eager?.onReturned(kind) === false) return
     const durationMs = this.#ctx.clock.monotonic() - startedMs
     if (attempt.hasBegun)
       seconds[kind === 'succeeded' ? 'ok' : 'failed'].record(durationMs / 1000, context.span)
     context.span?.end(error)
-    const outcome = { token: start.token, kind, text, traceId, checkpoint: attempt.checkpoint }
-    this.#outcomes.set(start.token, start.history ? toLongOutcome(outcome) : outcome)
-    this.#report()
+    const { token } = attempt.start
+    const outcome = { token, kind, text, traceId, checkpoint: attempt.checkpoint }
+    this.#outcomes.set(token, start.history ? toLongOutcome(outcome) : outcome)
+    this.#reporter.schedule()
   }
 
   #release(token: number, text: string): void {
     this.#outcomes.set(token, { token, kind: 'released', text, traceId: '' })
-    this.#report()
+    this.#reporter.schedule()
   }
 
   readonly #reportProgress = (): void => {
@@ -333,75 +387,11 @@ export class Worker {
     for (const attempt of this.#attempts.values()) {
       // Send the trace id of a long attempt, so that the console can link to its trace.
       attempt.hasNews ||= !attempt.wasNoted && clock.monotonic() - attempt.startMs >= noteIntervalMs
-      if (attempt.hasNews) this.#report()
+      if (attempt.wasNoted) attempt.eager?.endWait(false)
+      if (attempt.hasNews) this.#reporter.schedule()
     }
     this.#noteTimer =
       this.#attempts.size > 0 ? clock.after(noteIntervalMs, this.#reportProgress) : undefined
-  }
-
-  #report(): void {
-    if (this.#isReporting) return
-    this.#isReporting = true
-    void runRequest({}, this.#reportLoop, undefined, undefined)
-  }
-
-  readonly #reportLoop = async (): Promise<void> => {
-    let failures = 0
-    do {
-      await new Promise(setImmediate)
-      if (this.#phase === 'stopped') return
-      const { notes, outcomes } = this.#buildReport()
-      try {
-        for (const token of await this.#api.report({ notes, outcomes })) {
-          const message =
-            'the scheduler refused the outcome of a run, because the run was already abandoned or taken over'
-          this.#ctx.log.warn(message, { job: this.#attempts.get(token)?.start.job })
-        }
-        for (const note of notes) this.#attempts.get(note.token)!.onNoted(note)
-        for (const { token } of outcomes) {
-          this.#attempts.delete(token)
-          this.#outcomes.delete(token)
-        }
-        failures = 0
-        this.#lastWarning = undefined
-        this.#wake()
-      } catch (error) {
-        for (const { token } of notes) this.#attempts.get(token)!.hasNews = true
-        await this.#backOff(error, ++failures)
-      }
-    } while (this.#outcomes.size > 0)
-    this.#isReporting = false
-  }
-
-  /**
-   * Builds a report. An attempt's last log lines are sent together with its outcome. Notes of other
-   * attempts fill the remaining space.
-   */
-  #buildReport(): { notes: Note[]; outcomes: Outcome[] } {
-    const notes: Note[] = []
-    const outcomes: Outcome[] = []
-    let length = 0
-    const addNote = (attempt: Attempt | undefined): void => {
-      if (attempt?.hasNews !== true) return
-      notes.push(attempt.takeNote())
-      for (const { text } of notes.at(-1)!.lines) length += text.length + 10
-    }
-    for (const outcome of this.#outcomes.values()) {
-      if (length >= batchLength || outcomes.length >= maxReportItems) break
-      const { text, checkpoint } = outcome
-      const longBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
-      // Nothing else may fit into the frame of a large checkpoint.
-      if (longBytes > maxEncodedBytes / 2) {
-        if (outcomes.length === 0) return { notes, outcomes: [outcome] }
-        break
-      }
-      outcomes.push(outcome)
-      length += text.length + (longBytes || lengthOfEntries(checkpoint?.entries ?? []))
-      addNote(this.#attempts.get(outcome.token))
-    }
-    for (const attempt of this.#attempts.values())
-      if (length < batchLength && notes.length < maxReportItems) addNote(attempt)
-    return { notes, outcomes }
   }
 
   async #backOff(error: unknown, failures: number): Promise<void> {
@@ -430,6 +420,11 @@ export class Worker {
     await promise
     this.#waiters.delete(recheck)
     timer.cancel()
+  }
+
+  /** Makes a shutdown check again whether the worker is idle. */
+  recheck(): void {
+    this.#wake()
   }
 
   #wake(): void {

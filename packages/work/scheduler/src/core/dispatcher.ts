@@ -6,57 +6,20 @@
  *                                 └ runs with equal requirements: if the first cannot start, none can
  *
  * A slot is taken and freed when the decision is made, not when it is durable. The journal
- * preserves the order, and the end of one run shares a flush with the start of the next.
+ * preserves the order, and the end of one run shares a flush with the start of the next. A run
+ * that nothing keeps waiting can even be reserved a slot before the journal has created it.
  */
-import { MinHeap, type Isolation } from '@settee/kit/internal'
+import { assert, MinHeap } from '@settee/kit/internal'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
+import { adjustCount, candidatesOf, pickWorker, priorityOf, rankOf, takeFirst } from './lanes.ts'
+import type { JobLimiter, Lane, Ticket } from './lanes.ts'
 import type { Policy } from './options.ts'
 import { isUnstarted, pastShardCount } from './past-shards.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
 import type { Job, Run } from './state.ts'
 import { isolationOfRun, Suspects } from './suspects.ts'
-
-/** A run that is being dispatched. Heaps may still contain stale tickets, whose phase is `over`. */
-interface Ticket {
-  readonly run: Run
-  readonly policy: Policy
-  readonly isolation: Isolation
-  phase: 'limited' | 'admitted' | 'placed' | 'over'
-  /** The limiter that counts this ticket, once it is admitted. */
-  limiter: JobLimiter | undefined
-  lane: Lane | undefined
-  member: Member | undefined
-  token: number
-}
-
-interface JobLimiter {
-  passedCount: number
-  /** The tickets that are admitted but have not started. */
-  readonly admitted: Set<Ticket>
-  /** An upper bound of the ranks of the tickets in `admitted`. */
-  lastRank: number
-  readonly waiting: MinHeap<Ticket>
-}
-
-interface Lane {
-  readonly key: string
-  readonly policy: Policy
-  /** Set if the lane holds only this job, because some workers of its pool must not run it. */
-  readonly job: Job | undefined
-  readonly priority: number
-  readonly home: string
-  readonly isUnsplit: boolean
-  readonly isolation: Isolation
-  readonly tickets: MinHeap<Ticket>
-  count: number
-  /**
-   * The newest token at the time when the lane last started a run, or else when the lane was
-   * created. Among lanes of equal priority, the lane with the oldest token goes first.
-   */
-  lastToken: number
-}
 
 /** The reason why a ready run cannot start. */
 export type Obstacle = 'paused' | 'concurrency' | 'noWorker' | 'group' | 'isolation' | 'busyWorkers'
@@ -66,14 +29,18 @@ export type Obstacle = 'paused' | 'concurrency' | 'noWorker' | 'group' | 'isolat
  * safe integers.
  */
 const latestTokenAt = 8e12
-/** Greater than any run id, so that the priority outweighs the id in a run's rank. */
-const priorityWeight = 2 ** 48
 /** Among suspect runs, the one with the fewest attempts goes first. */
 const attemptWeight = 2 ** 40
+/** Beyond this many lanes, finding out whether one of them has precedence costs too much. */
+const maxLanesToOvertake = 16
+/** A worker that has got runs polls again at once, unless a handler blocks it. */
+const repollMs = 10
 
 export class Dispatcher {
   readonly #ports: Ports
   readonly #tickets = new Map<Run, Ticket>()
+  /** The tickets of runs that the state does not have yet, by token. */
+  readonly #reserved = new Map<number, Ticket>()
   /** The ready runs whose histories are not loaded. */
   readonly #unloaded = new Set<Run>()
   readonly #limiters = new Map<Job, JobLimiter>()
@@ -101,6 +68,7 @@ export class Dispatcher {
   get size(): number {
     const collections = [
       this.#tickets,
+      this.#reserved,
       this.#unloaded,
       this.#limiters,
       this.#lanes,
@@ -113,6 +81,20 @@ export class Dispatcher {
 
   /** Starts every run that can start. */
   step(now: number, steadyMs = this.#ports.state.steadyMs): void {
+    this.admitReady(now, steadyMs)
+    if (this.#servableLanes.size === 0) return this.#suspects.reserve([])
+    const lanes = [...this.#servableLanes].sort(
+      (one, other) => other.priority - one.priority || one.lastToken - other.lastToken,
+    )
+    this.#reserveWorkers(lanes)
+    for (let activeLanes of Map.groupBy(lanes, ({ priority }) => priority).values()) {
+      while (activeLanes.length > 0)
+        activeLanes = activeLanes.filter((lane) => this.#startFirst(lane))
+    }
+  }
+
+  /** Queues the runs that have become ready. This may write commands. */
+  admitReady(now: number, steadyMs: number): void {
     const { state, roster } = this.#ports
     this.#suspects.nowMs = steadyMs
     // Derive tokens from the clock, so that they still increase after a journal is lost or
@@ -124,15 +106,48 @@ export class Dispatcher {
     }
     if (this.#rosterVersion !== roster.version) this.#servableLanes = new Set(this.#lanes.values())
     this.#rosterVersion = roster.version
-    if (this.#servableLanes.size === 0) return this.#suspects.reserve([])
-    const lanes = [...this.#servableLanes].sort(
-      (one, other) => other.priority - one.priority || one.lastToken - other.lastToken,
-    )
-    this.#reserveWorkers(lanes)
-    for (let activeLanes of Map.groupBy(lanes, ({ priority }) => priority).values()) {
-      while (activeLanes.length > 0)
-        activeLanes = activeLanes.filter((lane) => this.#startFirst(lane))
-    }
+  }
+
+  /**
+   * Takes a slot for a run that the state does not have yet, and returns the command that starts
+   * it. Returns undefined if a pause, a limit or older work would keep the run waiting. Call
+   * {@link admitReady} before, and {@link confirm} or {@link withdraw} afterwards.
+   *
+   * @param run a stand-in with the id that the run will have.
+   * @param starter the only worker that may get the run. It needs no open poll.
+   */
+  reserve(run: Run, starter?: Member): Content<'start'> | undefined {
+    const { job, cause } = run.firing
+    const { policy } = job
+    const isLimited = (this.#limiters.get(job)?.passedCount ?? -1) >= policy.concurrency
+    if ((job.isPaused && cause !== 'person') || isLimited || this.#isGroupFull(policy))
+      return undefined
+    const member = this.#pickAtOnce(job, starter)
+    if (member === undefined || this.#hasOlderWork(member, policy)) return undefined
+    const ticket = this.#makeTicket(run)
+    const token = (member.lastToken = ++this.#lastToken)
+    this.#addToLimiter(ticket)
+    this.#assign(ticket, member, token)
+    this.#reserved.set(token, ticket)
+    return { run: run.offset, token, worker: member.id, silenceMs: member.silenceMs }
+  }
+
+  /** Call this when a run has been leased. It replaces the stand-in, if the run was reserved. */
+  confirm(run: Run): void {
+    const ticket = this.#reserved.get(run.token)
+    if (ticket === undefined) return
+    const { job, key } = ticket.run.firing
+    assert(run.firing.job === job && run.firing.key === key, 'a reserved run has the forecast id')
+    this.#reserved.delete(run.token)
+    this.#tickets.delete(ticket.run)
+    this.#tickets.set((ticket.run = run), ticket)
+    if (ticket.phase === 'placed') ticket.member!.runs.set(run.token, run)
+  }
+
+  /** Frees the slot of a reserved run whose commands were not applied. */
+  withdraw(token: number): void {
+    const ticket = this.#reserved.get(token)
+    if (this.#reserved.delete(token)) this.forget(ticket!.run)
   }
 
   /** Ends the current attempt of a run, unless its end was already decided. */
@@ -168,6 +183,8 @@ export class Dispatcher {
   review(job: Job): void {
     const runs = [...(job.backlog?.firings ?? [])].flatMap((firing) => firing.runs)
     const tickets = runs.flatMap((run) => this.#tickets.get(run) ?? [])
+    for (const ticket of this.#reserved.values())
+      if (ticket.run.firing.job === job) tickets.push(ticket)
     this.#limiters.delete(job)
     const waitingTickets = tickets.filter(
       ({ phase }) => phase === 'limited' || phase === 'admitted',
@@ -192,6 +209,29 @@ export class Dispatcher {
     return members.some((one) => this.#suspects.admits(one, isolation))
       ? 'busyWorkers'
       : 'isolation'
+  }
+
+  #pickAtOnce(job: Job, starter: Member | undefined): Member | undefined {
+    const members = this.#ports.roster.workersOf(job)
+    const needs = { policy: job.policy, home: '', isolation: 'none' } as const
+    if (starter !== undefined)
+      return members.includes(starter)
+        ? pickWorker([starter], needs, this.#suspects, false)
+        : undefined
+    // No other worker could take the run, so it need not wait for the poll that is on its way.
+    const isPollDue =
+      members.length === 1 && this.#suspects.nowMs < members[0]!.suppliedMs + repollMs
+    return pickWorker(members, needs, this.#suspects, !isPollDue)
+  }
+
+  /** Whether a waiting run could use this worker, or a slot of this job's group. */
+  #hasOlderWork(member: Member, { group }: Policy): boolean {
+    if (this.#servableLanes.size > maxLanesToOvertake) return true
+    for (const lane of this.#servableLanes) {
+      const sharesGroup = group !== '' && lane.policy.group === group
+      if (sharesGroup || this.#membersOf(lane).includes(member)) return true
+    }
+    return false
   }
 
   #reserveWorkers(lanes: readonly Lane[]): void {
@@ -387,61 +427,4 @@ export class Dispatcher {
     if (next !== undefined) this.#enterLane(next)
     if (limiter.passedCount === 0) this.#limiters.delete(job)
   }
-}
-
-/**
- * A run that is bound to a worker can be assigned only to that worker. If that worker is
- * unavailable, any worker may take the run.
- */
-function candidatesOf(members: readonly Member[], { home }: Lane): readonly Member[] {
-  const boundWorker = home === '' ? undefined : members.find(({ id }) => id === home)
-  return boundWorker === undefined ? members : [boundWorker]
-}
-
-/**
- * Returns the least busy worker that has a free slot. On a tie, returns the worker that has waited
- * longest for a run.
- */
-function pickWorker(
-  members: readonly Member[],
-  lane: Lane,
-  suspects: Suspects,
-): Member | undefined {
-  const { handler } = lane.policy
-  let bestWorker: Member | undefined
-  let bestLoad = 1
-  for (const member of candidatesOf(members, lane)) {
-    if (
-      !member.isPolling ||
-      !suspects.admits(member, lane.isolation) ||
-      (member.counts.get(handler) ?? 0) >= member.offerOf(handler)!.concurrency
-    )
-      continue
-    const load = member.runs.size / member.profile!.concurrency
-    if (load < bestLoad || (load === bestLoad && member.lastToken < (bestWorker?.lastToken ?? 0))) {
-      bestWorker = member
-      bestLoad = load
-    }
-  }
-  return bestWorker
-}
-
-function takeFirst(tickets: MinHeap<Ticket>): Ticket | undefined {
-  let ticket = tickets.pop()
-  while (ticket?.phase === 'over') ticket = tickets.pop()
-  return ticket
-}
-
-function priorityOf({ firing }: Run): number {
-  return firing.priority || firing.job.policy.priority
-}
-
-function rankOf(run: Run): number {
-  return run.offset - priorityOf(run) * priorityWeight
-}
-
-function adjustCount(counts: Map<string, number>, name: string, sign: 1 | -1): void {
-  const count = (counts.get(name) ?? 0) + sign
-  if (count === 0) counts.delete(name)
-  else counts.set(name, count)
 }

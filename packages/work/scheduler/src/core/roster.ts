@@ -25,7 +25,7 @@ export class Member {
   leftMs: number
   /**
    * Only a worker with an open poll gets runs, so no run goes to a worker whose event loop is
-   * blocked.
+   * blocked. `Dispatcher.reserve` has two exceptions.
    */
   isPolling = false
   isDraining = false
@@ -35,6 +35,8 @@ export class Member {
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
   lastToken = 0
+  /** When the worker was last sent runs, in steady ms. */
+  suppliedMs = -Infinity
   /** The highest token that was sent to the worker. */
   sentToken = 0
   /**

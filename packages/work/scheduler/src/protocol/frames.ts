@@ -54,7 +54,7 @@ const clampedUint: Field<number> = {
 const tokens = list(uint, maxHeld)
 
 const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
-const profile = struct<Profile>({
+const profileFields = struct<Omit<Profile, 'overlapsReports'>>({
   app: text,
   zone: text,
   labels: list(struct({ name: text, value: text }), maxLabels),
@@ -62,6 +62,18 @@ const profile = struct<Profile>({
   concurrency: uint,
   handlers: list(offer, maxHandlers),
 })
+/** Release 0.2.0 neither sends nor reads the last byte. */
+const profile: Field<Profile> = {
+  write(writer, value) {
+    profileFields.write(writer, value)
+    if (value.overlapsReports) flag.write(writer, true)
+  },
+  read(reader) {
+    const fields = profileFields.read(reader)
+    if ((reader as ByteReader).remaining === 0) return fields
+    return { ...fields, overlapsReports: flag.read(reader) }
+  },
+}
 
 const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
 const startFields = struct<Omit<Start, 'memory' | 'history'>>({
@@ -132,7 +144,10 @@ const outcome = struct<Outcome>({
   traceId: text,
   checkpoint: lastCheckpoint,
 })
-const report = struct<Report>({ notes: list(note, maxHeld), outcomes: list(outcome, maxHeld) })
+export const report = struct<Report>({
+  notes: list(note, maxHeld),
+  outcomes: list(outcome, maxHeld),
+})
 
 export const callFields = {
   job: text,

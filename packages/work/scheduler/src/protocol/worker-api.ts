@@ -51,6 +51,8 @@ export interface Profile {
   /** The maximum number of concurrent runs, over all handlers. */
   readonly concurrency: number
   readonly handlers: readonly Offer[]
+  /** The worker sends a report without waiting for the response to the previous one. */
+  readonly overlapsReports?: boolean
 }
 
 export interface Offer {
@@ -165,6 +167,13 @@ export interface Line {
 export interface Report {
   readonly notes: readonly Note[]
   readonly outcomes: readonly Outcome[]
+}
+
+export interface ReportReceipt {
+  /** The tokens of the outcomes that were refused because they arrived too late. */
+  readonly late: readonly number[]
+  /** The tokens of the outcomes whose checkpoint has ended its firing. */
+  readonly ended: readonly number[]
 }
 
 export interface Call {

@@ -1,5 +1,6 @@
 /** The scheduler's side of protocol/durable.ts. */
 import { isErased } from '../core/erase.ts'
+import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress } from '../core/long-signals.ts'
 import { callName, hasSignal, isOver } from '../core/memory.ts'
@@ -15,6 +16,7 @@ import {
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
 import { hasLongHistory, type LongCheckpoint } from '../protocol/long-history.ts'
 import type { Eviction } from './eviction/eviction.ts'
+import type { ImmediateStarts } from './immediate-starts.ts'
 import type { History, LongHistories, Signal } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
@@ -24,6 +26,8 @@ interface Dependencies extends Pick<
   'state' | 'roster' | 'writer' | 'now' | 'steadyMs'
 > {
   readonly eviction: Pick<Eviction, 'recall' | 'load' | 'loadSignals'>
+  readonly forecast: Pick<Forecast, 'isEnding'>
+  readonly immediateStarts: Pick<ImmediateStarts, 'submit'>
   readonly longHistories: Pick<LongHistories, 'signal' | 'reopen'>
 }
 
@@ -104,7 +108,7 @@ export class Durables {
    *   size limit for signals.
    */
   async signal(call: SignalCall, isAction = false): Promise<boolean> {
-    const { writer, longHistories } = this.#scheduler
+    const { writer, longHistories, immediateStarts } = this.#scheduler
     const { job, id, signalId, text } = call
     if (hasLongHistory(job)) return longHistories.signal(call, isAction)
     checkId(signalId)
@@ -119,7 +123,12 @@ export class Durables {
       const pendingSignal = { firing }
       this.#pendingSignals.add(pendingSignal)
       try {
-        count = await writer.submit('signal', { firing: firing.id, signalId, text, maxLength })
+        count = await immediateStarts.submit('signal', {
+          firing: firing.id,
+          signalId,
+          text,
+          maxLength,
+        })
       } finally {
         this.#pendingSignals.delete(pendingSignal)
       }
@@ -156,6 +165,7 @@ export class Durables {
     const { steadyMs } = this.#scheduler
     const firing = this.firingOf(job, id)
     if (isLong(firing)) throw jobError('SETTEE_JOB_REFUSED', `job "${job}" is a workflow`)
+    if (this.#scheduler.forecast.isEnding(firing)) this.#scheduler.writer.expedite()
     if (this.#isInProgress(firing)) await this.#watches.wait(firing, steadyMs)
     const hasEnded = !this.#isInProgress(firing)
     this.refuseErased(firing)
@@ -176,6 +186,10 @@ export class Durables {
     const handler = this.queryHandlers.get(job.slice(0, job.indexOf(':') + 1))
     if (handler !== undefined) return handler(job, text)
     throw jobError('SETTEE_JOB_REFUSED', `no module of this server answers queries about "${job}"`)
+  }
+
+  isWatched(firing: Firing): boolean {
+    return this.#watches.has(firing)
   }
 
   /** Resolves the pending `watch` requests for this firing. */

@@ -1,13 +1,16 @@
 /**
  * Writes commands to the journal in order, with many commands per record. While the journal refuses
  * writes, requests (`submit`) fail. Decisions (`decide`) wait instead, because the planner and the
- * dispatcher already rely on them.
+ * dispatcher already rely on them. A record that only ends runs, and for which nobody waits, lingers:
+ * it shares the flush of a later record.
  */
-import type { Replica } from '@settee/journal/internal'
+import type { Done, Replica } from '@settee/journal/internal'
 import type { SetteeError } from '@settee/kit/internal'
 import type { Command, Content, Decide, Kind, JournalRecord } from '../core/commands.ts'
 import { evictionCommandFields } from '../core/eviction/commands.ts'
+import type { Forecast, PendingRecord } from '../core/forecast.ts'
 import { longCommandFields } from '../core/long-commands.ts'
+import type { Run } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
@@ -17,7 +20,7 @@ interface Waiter {
   readonly reject: (error: Error) => void
 }
 
-interface Batch {
+interface Batch extends PendingRecord {
   readonly commands: Command[]
   /** The waiter of each command, at the same index. */
   readonly commandWaiters: (Waiter | undefined)[]
@@ -26,6 +29,8 @@ interface Batch {
   weight: number
   /** The part of `weight` that belongs to long histories, in bytes. */
   longBytes: number
+  /** Whether the batch starts a flush. Otherwise it lingers. */
+  isUrgent: boolean
 }
 
 export interface JournalWriterOptions {
@@ -33,6 +38,8 @@ export interface JournalWriterOptions {
   readonly stamp: () => Omit<JournalRecord, 'commands'>
   /** Called when there is something to flush, or when a batch was applied. */
   readonly wake: () => void
+  /** Without it, every record starts a flush. */
+  readonly forecast?: Forecast
 }
 
 /**
@@ -41,6 +48,7 @@ export interface JournalWriterOptions {
  */
 const maxBatchSize = 2 ** 19
 const maxPendingSize = 32 * maxBatchSize
+const lingering = { linger: true }
 
 export class JournalWriter {
   /** The number of commands that are not applied yet. */
@@ -53,9 +61,20 @@ export class JournalWriter {
   readonly #proposedBatches = new Set<Batch>()
   #pendingSize = 0
   #proposedLongBytes = 0
+  #lingeringCount = 0
 
   constructor(options: JournalWriterOptions) {
     this.#options = options
+  }
+
+  /** Whether commands other than lingering ends are not applied yet. */
+  get isBusy(): boolean {
+    return this.pendingCount > this.#lingeringCount
+  }
+
+  /** Whether {@link submit} would accept a command now. */
+  get hasRoom(): boolean {
+    return this.refusal === undefined && this.#pendingSize < maxPendingSize
   }
 
   readonly decide: Decide = (kind, content) => this.#add({ kind, content }, undefined)
@@ -75,17 +94,45 @@ export class JournalWriter {
     })
   }
 
+  /**
+   * Like {@link submit}, for a command and those that start its run, which are stored or dropped
+   * together. Call it only if the writer {@link hasRoom}.
+   *
+   * @param run from `Forecast.findRun` for the first command.
+   */
+  submitWithRun(commands: readonly Command[], run: Run): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const batch = this.#lastBatch()
+      for (const [i, command] of commands.entries())
+        this.#push(batch, command, i === 0 ? { resolve, reject } : ignoredResult)
+      batch.isUrgent = true
+      this.#options.forecast!.addRun(batch, run)
+    })
+  }
+
   /** @deprecated Use {@link submit}. */
   ask<K extends Kind>(kind: K, content: Content<K>): Promise<number> {
     return this.submit(kind, content)
   }
 
-  /** Resolves when all decisions so far are applied. */
-  durable(): Promise<unknown> {
+  /**
+   * Resolves when all decisions so far are applied.
+   *
+   * @param isPatient lets the ends of this turn linger.
+   */
+  durable(isPatient = false): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.refusal !== undefined) throw this.refusal
-      this.#lastBatch().batchWaiters.push({ resolve, reject })
+      const batch = this.#lastBatch()
+      batch.isUrgent ||= !isPatient || batch.commands.length === 0
+      batch.batchWaiters.push({ resolve, reject })
     })
+  }
+
+  /** Starts the flush of the ends that linger. */
+  expedite(): void {
+    const isWaiting = this.#lingeringCount > 0 || this.#batches.length > 0
+    if (isWaiting && this.refusal === undefined) this.#lastBatch().isUrgent = true
   }
 
   /** Whether a matching command may still be applied, even if the journal now refuses writes. */
@@ -113,25 +160,40 @@ export class JournalWriter {
         this.#proposedLongBytes > 0 && this.#proposedLongBytes + batch.longBytes > maxEncodedBytes
       if (isQueueFull && !isLast && this.refusal === undefined) return
       this.refusal = undefined
-      replica.propose({ ...stamp(), commands: batch.commands }, (error, results) => {
+      const { at, steadyMs } = stamp()
+      const done: Done<readonly number[]> = (error, results) => {
         if (error === undefined) return this.#resolveBatch(batch, results!)
         this.refusal = toJobError(error)
         if (this.#proposedBatches.has(batch))
           reject(batch, jobError('SETTEE_JOB_UNCONFIRMED', error.message))
-      })
+      }
+      const { commands, isUrgent } = batch
+      replica.propose({ at, steadyMs, commands }, done, isUrgent ? undefined : lingering)
       if (this.refusal !== undefined) return this.#rejectRequests(this.refusal)
       this.#proposedBatches.add(batch)
+      if (!isUrgent) this.#lingeringCount += commands.length
       this.#proposedLongBytes += batch.longBytes
       this.#batches.shift()
     }
   }
 
   #add(command: Command, commandWaiter: Waiter | undefined): void {
-    const isLong = command.kind in longCommandFields || command.kind in evictionCommandFields
-    const longBytes = isLong ? measureBytes(command.content) : 0
-    const weight = longBytes || estimateSize(command)
+    const { forecast } = this.#options
+    const longBytes = measureLong(command)
     // A large value leaves no room for other commands in its record.
     const batch = longBytes > maxBatchSize ? this.#addBatch() : this.#lastBatch()
+    this.#push(batch, command, commandWaiter, longBytes)
+    const mayLinger = forecast?.add(batch, command) === true
+    batch.isUrgent ||= !mayLinger || commandWaiter !== undefined
+  }
+
+  #push(
+    batch: Batch,
+    command: Command,
+    commandWaiter: Waiter | undefined,
+    longBytes = measureLong(command),
+  ): void {
+    const weight = longBytes || estimateSize(command)
     batch.longBytes += longBytes
     batch.commands.push(command)
     batch.commandWaiters.push(commandWaiter)
@@ -146,7 +208,11 @@ export class JournalWriter {
   }
 
   #addBatch(): Batch {
-    const batch = { commands: [], commandWaiters: [], batchWaiters: [], weight: 0, longBytes: 0 }
+    // prettier-ignore
+    const batch: Batch = {
+      commands: [], commandWaiters: [], batchWaiters: [], weight: 0, longBytes: 0, isUrgent: false,
+      isPending: true, isUncertain: false, names: [],
+    }
     this.#batches.push(batch)
     this.#options.wake()
     return batch
@@ -154,7 +220,10 @@ export class JournalWriter {
 
   #resolveBatch(batch: Batch, results: readonly number[]): void {
     this.#removeFromPending(batch)
-    if (this.#proposedBatches.delete(batch)) this.#proposedLongBytes -= batch.longBytes
+    if (this.#proposedBatches.delete(batch)) {
+      this.#proposedLongBytes -= batch.longBytes
+      if (!batch.isUrgent) this.#lingeringCount -= batch.commands.length
+    }
     for (let i = 0; i < results.length; i++) batch.commandWaiters[i]?.resolve(results[i]!)
     for (const { resolve } of batch.batchWaiters) resolve(0)
     this.#options.wake()
@@ -165,7 +234,9 @@ export class JournalWriter {
     this.#batches = []
     // Keep a batch even if it is empty, because proposing a batch is how the writer detects that
     // the journal works again.
-    this.#lastBatch()
+    const probe = this.#lastBatch()
+    probe.isUrgent = true
+    this.#options.forecast?.reset(probe)
     for (const batch of batches) {
       this.#removeFromPending(batch)
       reject(batch, refusal)
@@ -175,10 +246,19 @@ export class JournalWriter {
     }
   }
 
-  #removeFromPending({ commands, weight }: Batch): void {
-    this.pendingCount -= commands.length
-    this.#pendingSize -= weight
+  #removeFromPending(batch: Batch): void {
+    this.pendingCount -= batch.commands.length
+    this.#pendingSize -= batch.weight
+    this.#options.forecast?.remove(batch)
   }
+}
+
+/** Marks a command as a request, which is dropped if the journal refuses its record. */
+const ignoredResult: Waiter = { resolve() {}, reject() {} }
+
+/** Returns 0 for a command that has no text of unlimited length. */
+function measureLong({ kind, content }: Command): number {
+  return kind in longCommandFields || kind in evictionCommandFields ? measureBytes(content) : 0
 }
 
 function reject({ commandWaiters, batchWaiters }: Batch, error: Error): void {

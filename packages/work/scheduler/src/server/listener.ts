@@ -8,9 +8,11 @@ import { openAccess } from '@settee/kit/internal'
 import type { Listener } from '@settee/wire/internal'
 import type { JobRights } from '../core/roster.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
+import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import { longExchanges } from '../protocol/long-frames.ts'
 import type { Durables } from './durables.ts'
+import type { EagerStarts } from './eager-starts.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { LongHistories } from './long-histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
@@ -22,6 +24,7 @@ export interface ListenerHandlers {
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly longHistories: Pick<LongHistories, 'launch' | 'outcome' | 'attempts' | 'staging'>
+  readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
   /**
@@ -40,7 +43,7 @@ export function createListener(
   port: number,
 ): Listener {
   return createExchangeListener({
-    protocol: { ...protocol, exchanges: { ...exchanges, ...longExchanges } },
+    protocol: { ...protocol, exchanges: { ...exchanges, ...longExchanges, ...eagerExchanges } },
     ctx,
     name: 'job',
     host,
@@ -58,8 +61,8 @@ function createAnswerer(
   scheduler: ListenerHandlers,
   worker: string,
   rights: JobRights,
-): Answerer<typeof exchanges & typeof longExchanges> {
-  const { durables, longHistories: long, receipts, managedJobs } = scheduler
+): Answerer<typeof exchanges & typeof longExchanges & typeof eagerExchanges> {
+  const { durables, longHistories: long, receipts, managedJobs, eagerStarts } = scheduler
   /** Returns the request if the client has the right `enqueue` on its job. */
   const allow = <Request extends { readonly job: string }>(request: Request): Request => {
     requireEnqueue(rights, request.job)
@@ -69,6 +72,9 @@ function createAnswerer(
     join: (profile) => scheduler.workerApiOf(worker, undefined, rights).join(profile),
     poll: (heldRuns) => scheduler.workerApiOf(worker).poll(heldRuns),
     report: (report) => scheduler.workerApiOf(worker, undefined, rights).report(report),
+    time: () => eagerStarts.apiOf(worker, rights).time(),
+    start: (request) => eagerStarts.apiOf(worker, rights).start(request),
+    finish: (report) => eagerStarts.apiOf(worker, rights).finish(report),
     save: ({ token, checkpoint }) => durables.save(worker, token, checkpoint),
     signal: (signal) => durables.signal(allow(signal)),
     watch: (request) => durables.watch(allow(request).job, request.id),

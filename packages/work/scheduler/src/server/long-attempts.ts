@@ -132,7 +132,7 @@ export class LongAttempts {
     if (shortage !== '') return { ...outcome, kind: 'failed', text: shortage }
     const { content, cost } = this.#decide(run as LongRun, checkpoint, rights, carried)
     writer.decide('append', content)
-    this.#admission.during(cost, writer.durable()).catch(() => {})
+    this.#admission.during(cost, writer.durable(true)).catch(() => {})
     return outcome
   }
 
@@ -148,7 +148,7 @@ export class LongAttempts {
   /** A time before which no further signal can be stored. */
   get #settledAt(): number {
     const { state, writer, now } = this.#scheduler
-    return writer.pendingCount === 0 ? now : state.at
+    return writer.isBusy ? state.at : now
   }
 
   #findRun(worker: string, token: number): LongRun | undefined {

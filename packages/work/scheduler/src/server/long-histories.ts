@@ -1,7 +1,9 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
 import { isSetteeError } from '@settee/kit/internal'
-import { longResults, type LongResult, type SignalContent } from '../core/long-commands.ts'
+import { longResults, type LongResult } from '../core/long-commands.ts'
+import type { SignalContent, SignalLimits } from '../core/long-commands.ts'
 import { isErased } from '../core/erase.ts'
+import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { isIdFree, judgeStart } from '../core/long-starts.ts'
@@ -15,10 +17,12 @@ import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import { hasLongHistory, replyPrefix, stagedPrefix } from '../protocol/long-history.ts'
 import type { FiringOutcome } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import type { ImmediateStarts } from './immediate-starts.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
 import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
 import { checkLongJob } from './long-effects.ts'
 import { LongStaging } from './long-staging.ts'
+import type { Claim } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
 
 export type Signal = Pick<SignalCall, 'signalId' | 'text'>
@@ -29,6 +33,8 @@ export interface History extends Pick<Firing, 'payload'> {
 }
 
 interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 'durables'> {
+  readonly forecast: Pick<Forecast, 'isEnding'>
+  readonly immediateStarts: Pick<ImmediateStarts, 'submit'>
   readonly durables: {
     /** Throws SETTEE_JOB_NOT_FOUND. */
     find(job: string, id: string): Promise<Firing>
@@ -52,13 +58,18 @@ export class LongHistories {
     this.attempts = new LongAttempts(scheduler, this.#admission, this.staging)
   }
 
+  get signalLimits(): SignalLimits {
+    return this.#admission.signalLimits
+  }
+
   async launch(
     call: Call,
     signal?: Signal,
     cause: 'call' | 'person' = 'call',
+    claim?: Claim,
   ): Promise<EnqueueVerdict> {
     try {
-      return await this.#launch(call, signal, cause)
+      return await this.#launch(call, signal, cause, claim)
     } catch (error) {
       throw this.#toUnconfirmedIfProposed(error, 'launch', call.id)
     }
@@ -68,8 +79,9 @@ export class LongHistories {
     call: Call,
     signal: Signal | undefined,
     cause: 'call' | 'person',
+    claim?: Claim,
   ): Promise<EnqueueVerdict> {
-    const { state, writer, now } = this.#scheduler
+    const { state, immediateStarts, now } = this.#scheduler
     const { job, id: key, payload, trace, delayMs, priority } = call
     checkLongJob(job)
     checkCall({ ...call, payload: '' })
@@ -93,7 +105,8 @@ export class LongHistories {
     const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
-    const result = await this.#admission.during(cost, writer.submit('launch', command))
+    const write = immediateStarts.submit('launch', command, claim)
+    const result = await this.#admission.during(cost, write)
     const verdict = longResults[result]!
     if (verdict === 'evicted') return this.#launch(call, signal, cause)
     return this.#requireAccepted(verdict, job, key)
@@ -116,7 +129,7 @@ export class LongHistories {
   }
 
   async #signal({ job, id: key, ...signal }: SignalCall, isAction: boolean): Promise<boolean> {
-    const { state, writer, durables } = this.#scheduler
+    const { state, immediateStarts, durables } = this.#scheduler
     const content = this.#toContent(signal, isAction)
     const name = callName(job, key)
     const recalling = this.#scheduler.eviction.recall(job, key, 0)
@@ -128,7 +141,7 @@ export class LongHistories {
     const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const cost = { sizeBytes: Buffer.byteLength(signal.text), startCount: 0 }
-    const write = writer.submit('post', { job, key, signal: content })
+    const write = immediateStarts.submit('post', { job, key, signal: content })
     const result = longResults[await this.#admission.during(cost, write)]!
     if (result === 'evicted') return this.#signal({ job, id: key, ...signal }, isAction)
     return this.#requireAccepted(result, job, key) === 'stored'
@@ -141,6 +154,7 @@ export class LongHistories {
     if (state.stubs.find(name) !== undefined) return this.#outcomes.wait(name, steadyMs)
     const firing = state.durables.get(name) ?? (await durables.find(job, id))
     durables.refuseErased(firing)
+    if (this.#scheduler.forecast.isEnding(firing)) this.#scheduler.writer.expedite()
     return isInProgress(state, firing) ? this.#outcomes.wait(name, steadyMs) : outcomeOf(firing)
   }
 
@@ -178,6 +192,10 @@ export class LongHistories {
   describeShortage(job: string): string {
     if (!hasLongHistory(job)) return ''
     return this.#admission.describeShortage()
+  }
+
+  isWatched({ job, key }: Firing): boolean {
+    return this.#outcomes.has(callName(job.name, key))
   }
 
   /** Resolves the pending `outcome` requests, if the work of this firing has ended. */

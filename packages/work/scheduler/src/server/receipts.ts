@@ -11,7 +11,7 @@ import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { LongHistories } from './long-histories.ts'
-import type { SchedulerCore } from './scheduler-core.ts'
+import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Pick<SchedulerCore, 'state' | 'enqueue'> {
   readonly eviction: Pick<Eviction, 'recall'>
@@ -31,11 +31,11 @@ export class Receipts {
   }
 
   /** Resolves when the firing is durable, or is known to be a duplicate. */
-  async enqueue(call: Call): Promise<EnqueueVerdict> {
+  async enqueue(call: Call, claim?: Claim): Promise<EnqueueVerdict> {
     const { state, longHistories } = this.#scheduler
-    if (hasLongHistory(call.job)) return longHistories.launch(call)
+    if (hasLongHistory(call.job)) return longHistories.launch(call, undefined, 'call', claim)
     const { lastFiringId } = state
-    const id = await this.#scheduler.enqueue(call)
+    const id = await this.#scheduler.enqueue(call, 'call', claim)
     if (id <= lastFiringId || id <= this.#lastStoredId) {
       await this.#recall(call)
       return compareWithOriginal(state, call, id)

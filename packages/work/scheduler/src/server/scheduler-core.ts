@@ -3,13 +3,21 @@
  * that it needs.
  */
 import type { Logger, Random } from '@settee/kit/internal'
+import type { Command, Content } from '../core/commands.ts'
 import type { Dispatcher } from '../core/dispatcher.ts'
 import type { Limits } from '../core/limits.ts'
-import type { Roster } from '../core/roster.ts'
+import type { Member, Roster } from '../core/roster.ts'
 import type { State } from '../core/state.ts'
 import type { Call } from '../protocol/worker-api.ts'
 import type { AttemptLogs } from './attempt-logs.ts'
 import type { JournalWriter } from './journal-writer.ts'
+
+/** A worker's request to run the firing that it enqueues; see protocol/eager.ts. */
+export interface Claim {
+  readonly member: Member
+  /** Returns the command that stores the first checkpoint. */
+  readonly buildCheckpoint: (attempt: Content<'timeout'>) => Command
+}
 
 export interface SchedulerCore {
   readonly state: State
@@ -29,5 +37,5 @@ export interface SchedulerCore {
   /** Schedules a step of planner and dispatcher. */
   readonly wake: () => void
   /** Resolves with the id of the firing once the firing is durable. */
-  enqueue(call: Call): Promise<number>
+  enqueue(call: Call, cause?: 'call', claim?: Claim): Promise<number>
 }

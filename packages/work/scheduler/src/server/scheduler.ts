@@ -20,6 +20,7 @@ import {
   type Timer,
 } from '@settee/kit/internal'
 import { Dispatcher } from '../core/dispatcher.ts'
+import { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'
 import { idOfCall } from '../core/memory.ts'
 import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
@@ -35,8 +36,10 @@ import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
+import { EagerStarts } from './eager-starts.ts'
 import { Eviction } from './eviction/eviction.ts'
 import type { EvictionTuning } from './eviction/ports.ts'
+import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
 import { LongHistories } from './long-histories.ts'
 import { createMachine } from './machine.ts'
@@ -45,6 +48,7 @@ import { MissedTimes } from './missed-times.ts'
 import { OpenWork } from './open-work.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
+import type { Claim } from './scheduler-core.ts'
 import { JournalWriter } from './journal-writer.ts'
 
 export type SchedulerContext = Pick<
@@ -90,6 +94,9 @@ export class Scheduler {
   readonly state: State
   readonly replica: Pick<Replica<unknown, unknown>, 'observe'>
   readonly writer: JournalWriter
+  readonly forecast: Forecast
+  readonly immediateStarts: ImmediateStarts = new ImmediateStarts(this)
+  readonly eagerStarts: EagerStarts = new EagerStarts(this)
   readonly roster = new Roster()
   readonly attemptLogs = new AttemptLogs()
   readonly catalog = new Catalog(this)
@@ -144,7 +151,8 @@ export class Scheduler {
     const stamp = () => ({ at: this.now, steadyMs: this.steadyMs })
     const replica = replicate(machine)
     this.replica = replica
-    this.writer = new JournalWriter({ replica, stamp, wake: this.wake })
+    const forecast = (this.forecast = new Forecast(this.state, () => this.now))
+    this.writer = new JournalWriter({ replica, stamp, wake: this.wake, forecast })
     this.eviction = new Eviction(this, {
       store: openRows?.(replica),
       tuning: limits.evictionTuning,
@@ -250,7 +258,7 @@ export class Scheduler {
   }
 
   /** Resolves with the id of the firing once the firing is durable. */
-  async enqueue(call: Call, cause: 'call' | 'person' = 'call'): Promise<number> {
+  async enqueue(call: Call, cause: 'call' | 'person' = 'call', claim?: Claim): Promise<number> {
     const { state, limits } = this
     const { job: name, id: key, payload, trace, delayMs, priority } = call
     if (hasLongHistory(name)) {
@@ -275,15 +283,8 @@ export class Scheduler {
       const idShortage = findIdShortage(state, limits, this.steadyMs)
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
-      return await this.writer.submit('call', {
-        job: name,
-        cause,
-        key,
-        payload,
-        trace,
-        at,
-        priority,
-      })
+      const content = { job: name, cause, key, payload, trace, at, priority }
+      return await this.immediateStarts.submit('call', content, claim)
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_JOB_FULL')) throw error
       return await this.#refuseUnlessStored(call, error)
@@ -410,8 +411,9 @@ export class Scheduler {
       this.#logFiring(firing)
     },
     onRun: (run) => {
-      if (run.phase === 'leased') this.#workers.notify(run.consumer)
-      else this.dispatcher.forget(run)
+      if (run.phase !== 'leased') this.dispatcher.forget(run)
+      else if (this.immediateStarts.confirm(run)) this.#workers.markGranted(run)
+      else this.#workers.notify(run.consumer)
       if (isLong(run.firing)) this.longHistories.attempts.notify(run.firing)
       this.#measures.countRun(run)
     },

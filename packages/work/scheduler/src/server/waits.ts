@@ -15,6 +15,10 @@ export class Waits<Key, Value = never> {
     return this.#waits.get(key)!.promise
   }
 
+  has(key: Key): boolean {
+    return this.#waits.has(key)
+  }
+
   resolve(key: Key, value?: Value): void {
     this.#waits.get(key)?.resolve(value)
     this.#waits.delete(key)

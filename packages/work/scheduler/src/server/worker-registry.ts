@@ -37,9 +37,12 @@ import type { SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming' | 'enqueue'> {
   readonly catalog: Pick<Catalog, 'reconcile' | 'refusals'>
-  readonly durables: Pick<Durables, 'settle'>
+  readonly durables: Pick<Durables, 'settle' | 'isWatched'>
   readonly eviction: Pick<Eviction, 'isLoaded'>
-  readonly longHistories: { readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'> }
+  readonly longHistories: {
+    readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'>
+    isWatched(firing: Firing): boolean
+  }
 }
 
 interface Poll {
@@ -127,6 +130,8 @@ export class WorkerRegistry {
     this.#resolvePoll(member, noAssignments)
     if (!member.isConnected || member.isDraining !== isDraining) roster.version++
     member.isConnected = true
+    // A worker that is stopping waits for the responses to its reports.
+    if (isDraining && ending.length > 0) this.#scheduler.writer.expedite()
     member.isDraining = isDraining
     const stops = running
       .filter((token) => !member.runs.has(token))
@@ -149,7 +154,9 @@ export class WorkerRegistry {
     rights: JobRights,
   ): Promise<readonly number[]> {
     const { roster, attemptLogs, writer, log } = this.#scheduler
-    const runs = roster.members.get(id)?.runs
+    const member = roster.members.get(id)
+    const runs = member?.runs
+    let isAwaited = false
     for (const note of notes) {
       const policy = runs?.get(note.token)?.firing.job.policy
       if (policy !== undefined) attemptLogs.append(`${policy.app}/${policy.handler}`, note)
@@ -158,6 +165,7 @@ export class WorkerRegistry {
     for (const outcome of outcomes) {
       const { token, kind } = outcome
       const run = runs?.get(token)
+      isAwaited ||= run !== undefined && this.#isAwaited(run.firing, outcome)
       if (run?.token === token && isLong(run.firing)) {
         const { attempts } = this.#scheduler.longHistories
         const { checkpoint } = outcome
@@ -182,7 +190,7 @@ export class WorkerRegistry {
     }
     // Also wait if this report is a repeat, because the outcomes of the original report may not be
     // durable yet.
-    if (outcomes.length > 0) await writer.durable()
+    if (outcomes.length > 0) await writer.durable(!isAwaited && canWait(member))
     return lateTokens
   }
 
@@ -203,6 +211,18 @@ export class WorkerRegistry {
     this.#workersToNotify.add(id)
   }
 
+  /** Notes that the worker gets the run in the response to its enqueue, and not from its poll. */
+  markGranted({ consumer, token }: Run): void {
+    const member = this.#scheduler.roster.members.get(consumer)
+    if (member === undefined) return
+    for (const [earlier, run] of member.runs) {
+      if (earlier > member.sentToken && earlier < token)
+        (member.skippedTokens ??= new WeakMap()).set(run, earlier)
+    }
+    member.sentToken = Math.max(member.sentToken, token)
+    this.#polls.get(member)?.held.set(token, true)
+  }
+
   /** Responds to the pending polls of workers that have new assignments. */
   deliver(): void {
     for (const id of this.#workersToNotify) {
@@ -210,6 +230,7 @@ export class WorkerRegistry {
       const poll = member && this.#polls.get(member)
       if (poll === undefined) continue
       const assignments = computeAssignments(member!, poll, this.#scheduler)
+      if (assignments.starts.length > 0) member!.suppliedMs = this.#scheduler.steadyMs
       if (assignments.starts.length + assignments.stops.length > 0)
         this.#resolvePoll(member!, assignments)
     }
@@ -254,6 +275,13 @@ export class WorkerRegistry {
 
   close(): void {
     for (const member of this.#polls.keys()) this.#resolvePoll(member, noAssignments)
+  }
+
+  /** Whether a client waits for the result that this outcome brings. */
+  #isAwaited(firing: Firing, { checkpoint }: Outcome): boolean {
+    const { durables, longHistories } = this.#scheduler
+    if (checkpoint?.wakeAt !== 0) return false
+    return isLong(firing) ? longHistories.isWatched(firing) : durables.isWatched(firing)
   }
 
   #end(run: Run, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
@@ -331,6 +359,15 @@ export class WorkerRegistry {
     this.#polls.delete(member)
     member.isPolling = false
   }
+}
+
+/**
+ * Whether a late response to a report delays nothing in the worker. A worker of release 0.2.0 holds
+ * back its next report, but has none to send until a later flush has given it another run.
+ */
+function canWait(member: Member | undefined): boolean {
+  if (member === undefined || member.isDraining) return false
+  return member.profile?.overlapsReports === true || member.runs.size === 0
 }
 
 /**

@@ -128,8 +128,10 @@ export class TestCluster {
         limits,
       })
       process.addDurable(jobNameOf(workflow), (run) => {
-        this.#releases.set(run.fencingToken, release)
-        return runAttempt(HandledRun.attemptOf(run))
+        const attempt = HandledRun.attemptOf(run)
+        const noteRelease = () => void this.#releases.set(attempt.start.token, release)
+        if (!attempt.eager?.defer(noteRelease)) noteRelease()
+        return runAttempt(attempt)
       })
     }
     world.spawn(worker.start())
@@ -240,9 +242,7 @@ export class TestCluster {
       defineWorkflow(
         program.name,
         (flow, input: Input) => {
-          const run = this.recorder.instances.get(labelOf(program.name, flow.id))!.runs[
-            input.generation
-          ]!
+          const run = this.recorder.runOf(labelOf(program.name, flow.id), input.generation)
           const interpreter = new Interpreter(flow, run, environment)
           this.#world.count('executions')
           onExecute?.(interpreter)

@@ -37,9 +37,15 @@ export class Operator {
     const job = jobNameOf({ name: rootName, version: String(this.#cluster.release.version) })
     const payload = encodeInput({ generation: 0, origin: '' })
     const call = { job, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }
+    this.#cluster.recorder.expect(job, id, payload)
     const signal = world.chance.happens(0.2) ? this.#encode(this.#drawEvent()) : undefined
     for (; ; await world.pause(2000)) {
-      const code = await codeOf(this.#link.launch(call, signal))
+      const isEager = signal === undefined && world.chance.happens(0.8)
+      const code = await codeOf(
+        isEager
+          ? world.chance.pick(this.#cluster.processes).start(call)
+          : this.#link.launch(call, signal),
+      )
       if (code === '' || (code === 'SETTEE_JOB_FULL' && world.isCalm)) return
     }
   }

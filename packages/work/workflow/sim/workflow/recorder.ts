@@ -20,12 +20,25 @@ export class Recorder {
   readonly #state: State
   /** The firings whose work has not ended, by id. */
   readonly #open = new Map<number, { firing: Firing; readonly run: Run }>()
+  /** The first runs of the workflows that are being started, by label. */
+  readonly #expected = new Map<string, Run>()
   #lastFiringId = 0
   #atMs = 0
 
   constructor(world: World, state: State) {
     this.#world = world
     this.#state = state
+  }
+
+  /** Call this before a start, because the function of the workflow may run ahead of it. */
+  expect(job: string, id: string, payload: string): void {
+    const instance = new Instance(job, id)
+    const [input] = decodeValue(payload) as [Input]
+    this.#expected.set(instance.label, new Run(instance, job, payload, input))
+  }
+
+  runOf(label: string, generation: number): Run {
+    return this.instances.get(label)?.runs[generation] ?? this.#expected.get(label)!
   }
 
   /** The firing of the workflow's newest run, unless it is evicted. */
@@ -51,14 +64,16 @@ export class Recorder {
 
   #findOrAddRun({ key, job, payload, memory }: Firing): Run {
     const world = this.#world
-    const instance = this.instances.get(labelOf(job.name, key)) ?? new Instance(job.name, key)
+    const label = labelOf(job.name, key)
+    const expected = this.instances.has(label) ? undefined : this.#expected.get(label)
+    const instance = this.instances.get(label) ?? expected?.instance ?? new Instance(job.name, key)
     this.instances.set(instance.label, instance)
     const reopened = instance.runs[memory!.generation!]
     if (reopened !== undefined) return Object.assign(reopened, { status: 'running', reported: [] })
     const [input] = decodeValue(payload) as [Input]
     const isNext = input.generation === instance.runs.length
     world.check(isNext, 'each generation starts once', instance.label)
-    const run = new Run(instance, job.name, payload, input)
+    const run = expected ?? new Run(instance, job.name, payload, input)
     // The signals that a generation inherits were accepted earlier.
     if (input.generation > 0) run.signals.push(...memory!.signals)
     instance.runs.push(run)

@@ -2,7 +2,9 @@
 import type { AppContext } from '@settee/boot/internal'
 import type { Handler } from '@settee/scheduler/internal'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
+import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
+import { jobNameOf } from '../job.ts'
 import { createRunner } from '../runner/index.ts'
 import type { Workflow } from './workflow-types.ts'
 
@@ -27,5 +29,6 @@ export function createHandler(
     // Only a test has a manual clock.
     replaysEveryStep: 'advance' in clock,
   })
+  allowEagerStarts(ctx, jobNameOf(workflow))
   return (run) => runAttempt(HandledRun.attemptOf(run))
 }

@@ -59,6 +59,7 @@ export class HistoryChannel extends AttemptChannel implements Driver {
     afterPause: () => void,
   ): Promise<readonly StoredSignal[]> {
     const { link } = this.#options
+    if (this.isAhead && (await this.propose(checkpoint))) return []
     const receipt = await this.request((token) => link.append(token, checkpoint), afterPause)
     const seen = checkpoint.seen + receipt.signals.length
     if (seen >= receipt.signalCount) return receipt.signals

@@ -37,11 +37,13 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
   const options = { ...runnerOptions, code, limits, replaysEveryStep }
   const cache = new InstanceCache(limits.minCachedEntries)
   const startedMs = clock.monotonic()
-  let startedAt: number | undefined
+  let knownStartedAt: number | undefined
   return async (attempt) => {
     const { firingId, at, signalCount, entryCount } = attempt.start.history!
-    startedAt ??= at - Math.ceil(attempt.startMs - startedMs)
+    const startedAt = knownStartedAt ?? at - Math.ceil(attempt.startMs - startedMs)
     const channel = new HistoryChannel(options, attempt)
+    // An attempt that runs ahead has only an estimate of the time, and no id of its firing.
+    if (!channel.isAhead) knownStartedAt = startedAt
     let instance: Instance
     try {
       const resumed = cache.has(firingId) ? await cache.resume(channel) : undefined
@@ -61,7 +63,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
     }
     const calls = new StepCalls(options, attempt, instance.identity, { code, startedAt })
     attempt.checkpoint = await new Run(options, channel, instance, calls).run()
-    cache.put(firingId, instance)
+    if (!channel.isAhead) cache.put(attempt.start.history!.firingId, instance)
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * A real scheduler and real workers without sockets, on an in-memory journal and a manual clock.
  */
-import { createMemoryJournal, createReplica } from '@settee/journal/internal'
+import { createMemoryJournal, createReplica, type MemoryJournal } from '@settee/journal/internal'
 import { MemoryRowStore } from '@settee/journal/internal/tables'
 import {
   createManualClock,
@@ -30,7 +30,7 @@ export const hourMs = 3_600_000
 
 export class TestCluster {
   readonly clock = createManualClock()
-  readonly journal = createMemoryJournal()
+  readonly journal: MemoryJournal
   readonly logged: string[] = []
   /** Workers whose calls do not arrive. */
   readonly cut = new Set<string>()
@@ -47,7 +47,8 @@ export class TestCluster {
   #offsetMs = startAt
   #count = 0
 
-  private constructor(limits: Partial<SchedulerLimits>) {
+  private constructor(limits: Partial<SchedulerLimits>, lingerMs: number) {
+    this.journal = createMemoryJournal({ lingerMs, clock: this.clock })
     const writeLog = (message: unknown) => void this.logged.push(messageOf(message))
     const log: Logger = {
       debug: writeLog,
@@ -61,8 +62,9 @@ export class TestCluster {
     this.#ctx = { clock: this.clock, random: createSeededRandom(1), log, meter: silentMeter }
   }
 
-  static async start(limits: Partial<SchedulerLimits> = {}): Promise<TestCluster> {
-    const cluster = new TestCluster(limits)
+  /** @param lingerMs how long a record may wait for the flush of another. */
+  static async start(limits: Partial<SchedulerLimits> = {}, lingerMs = 0): Promise<TestCluster> {
+    const cluster = new TestCluster(limits, lingerMs)
     await cluster.#boot()
     return cluster
   }
@@ -103,6 +105,14 @@ export class TestCluster {
     await worker.start()
     await this.pass(0)
     return worker
+  }
+
+  /** Returns how many flushes the action and all that follows from it take, while no time passes. */
+  async countFlushes(action: () => unknown): Promise<number> {
+    const before = this.journal.stats().flushCount
+    await action()
+    await this.pass(0)
+    return this.journal.stats().flushCount - before
   }
 
   async call(job: string, more: Partial<Call> = {}): Promise<number> {

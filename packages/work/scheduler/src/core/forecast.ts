@@ -1,0 +1,221 @@
+/**
+ * Foresees what the commands that wait for their flush will do, so that a decision need not wait for
+ * them. The state itself never runs ahead of the journal.
+ *
+ * - A command that makes a firing due can be followed at once by the `start` of its run. That needs
+ *   the run's id, which is certain only if it is known how many runs each waiting command creates.
+ * - An `end` from which nothing follows needs no flush of its own.
+ *
+ * Only the everyday cases are recognised. After any other command the forecast is uncertain until
+ * that command is applied.
+ */
+import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
+import { stagedPrefix } from '../protocol/long-history.ts'
+import type { Command, Content } from './commands.ts'
+import { makeFiring, makeRun } from './firings.ts'
+import { hasUnseenSignal, isLong } from './long-memory.ts'
+import { judgeSignal } from './long-signals.ts'
+import { judgeStart } from './long-starts.ts'
+import { callName, hasSignal, idOfCall } from './memory.ts'
+import type { Firing, Job, Run, State } from './state.ts'
+
+/** The commands that can make a firing due at once. */
+export type Trigger = { [K in TriggerKind]: Command<K> }[TriggerKind]
+export type TriggerKind = 'call' | 'launch' | 'signal' | 'post'
+
+/** The commands of one journal record. */
+export interface PendingRecord {
+  isPending: boolean
+  isUncertain: boolean
+  /** The `callName` of each firing that gets a run. */
+  readonly names: string[]
+}
+
+/** The checkpoint of an attempt that is not applied yet, and whether the attempt's end follows. */
+interface Progress {
+  readonly record: PendingRecord
+  readonly token: number
+  readonly wakeAt: number
+  isEnding: boolean
+}
+
+/** An end lingers for about 50 ms, which must not delay a timer. */
+const minLingeringSleepMs = 1000
+
+export class Forecast {
+  readonly #state: State
+  readonly #now: () => number
+  readonly #names = new Set<string>()
+  readonly #progress = new Map<Firing, Progress>()
+  #uncertainCount = 0
+  #lastRunId = 0
+
+  constructor(state: State, now: () => number) {
+    this.#state = state
+    this.#now = now
+  }
+
+  get isCertain(): boolean {
+    return this.#uncertainCount === 0
+  }
+
+  /**
+   * Returns a stand-in for the run that the command will create, or undefined unless exactly one
+   * ready run is certain. The command must be the next one in the journal.
+   */
+  findRun(trigger: Trigger): Run | undefined {
+    if (!this.isCertain) return undefined
+    const firing = this.#findDueFiring(trigger)
+    if (firing === undefined || this.#names.has(callName(firing.job.name, firing.key)))
+      return undefined
+    return makeRun(Math.max(this.#lastRunId, this.#state.lastRunId) + 1, firing, 0, 1, '')
+  }
+
+  /** Call this in place of {@link add} for a trigger with the result of {@link findRun}. */
+  addRun(record: PendingRecord, { offset, firing }: Run): void {
+    const name = callName(firing.job.name, firing.key)
+    this.#lastRunId = offset
+    this.#names.add(name)
+    record.names.push(name)
+  }
+
+  /** Returns whether the command may wait for the flush of a later one. */
+  add(record: PendingRecord, { kind, content }: Command): boolean {
+    if (kind === 'start' || kind === 'timeout') return false
+    if (this.isCertain) {
+      if (kind === 'end') {
+        const run = this.#findQuietEnd(record, content as Content<'end'>)
+        if (run !== undefined) return this.#addEnd(run.firing)
+      } else if (kind === 'save') {
+        const save = content as Content<'save'>
+        if (this.#addCheckpoint(record, save, save.checkpoint, false)) return true
+      } else if (kind === 'append') {
+        const append = content as Content<'append'>
+        if (append.effects.length === 0 && this.#addCheckpoint(record, append, append, true))
+          return true
+      }
+    }
+    this.#markUncertain(record)
+    return false
+  }
+
+  /** Call this when the record has been applied, or will not be proposed. */
+  remove(record: PendingRecord): void {
+    record.isPending = false
+    if (record.isUncertain) this.#uncertainCount--
+    for (const name of record.names) this.#names.delete(name)
+    for (const [firing, progress] of this.#progress) {
+      if (progress.record.isPending) break
+      this.#progress.delete(firing)
+    }
+  }
+
+  /** Call this when commands were dropped. `record` must follow all that are still pending. */
+  reset(record: PendingRecord): void {
+    this.#lastRunId = 0
+    this.#markUncertain(record)
+  }
+
+  /** Whether the last checkpoint and the end of an attempt wait for their flush. */
+  isEnding(firing: Firing): boolean {
+    return this.#progress.get(firing)?.isEnding === true
+  }
+
+  #markUncertain(record: PendingRecord): void {
+    if (!record.isUncertain) this.#uncertainCount++
+    record.isUncertain = true
+  }
+
+  #findDueFiring({ kind, content }: Trigger): Firing | undefined {
+    const state = this.#state
+    if (kind === 'signal') {
+      const firing = state.firings.get(content.firing)
+      if (firing?.memory === undefined || !this.#isSuspended(firing)) return undefined
+      const isStored =
+        firing.memory.signalsLength < content.maxLength && !hasSignal(firing, content.signalId)
+      return isStored ? firing : undefined
+    }
+    if (kind !== 'call' && content.signal?.text.startsWith(stagedPrefix)) return undefined
+    const name = callName(content.job, content.key)
+    if (kind === 'post') {
+      const firing = state.durables.get(name)
+      if (firing === undefined || !this.#isSuspended(firing)) return undefined
+      return judgeSignal(state, name, content.signal) === 'stored' ? firing : undefined
+    }
+    const { key, payload, cause, at } = content
+    const job = state.jobs.get(content.job)
+    if (job === undefined || at !== 0 || !activatesAtOnce(job)) return undefined
+    const isNew =
+      kind === 'call'
+        ? idOfCall(state, job.name, key) === undefined
+        : !payload.startsWith(stagedPrefix) &&
+          judgeStart(state, job.name, key, payload) === 'stored'
+    return isNew ? makeFiring(0, job, cause, state.at, content) : undefined
+  }
+
+  /** Whether a signal will wake the firing. */
+  #isSuspended(firing: Firing): boolean {
+    if (!activatesAtOnce(firing.job)) return false
+    const progress = this.#progress.get(firing)
+    if (progress !== undefined) return progress.isEnding && progress.wakeAt > 0
+    return firing.phase === 'deferred' && firing.memory!.wakeAt > 0
+  }
+
+  #findLeasedRun({ run: id, token }: Content<'timeout'>): Run | undefined {
+    const run = this.#state.leases.open.get(id)
+    return run?.phase === 'leased' && run.token === token ? run : undefined
+  }
+
+  /** Returns false unless the checkpoint will be stored as it is, and has seen every signal. */
+  #addCheckpoint(
+    record: PendingRecord,
+    attempt: Content<'timeout'>,
+    { from, entries, seen, wakeAt, trouble }: Content<'save'>['checkpoint'],
+    isAppend: boolean,
+  ): boolean {
+    const firing = this.#findLeasedRun(attempt)?.firing
+    const memory = firing?.memory
+    if (firing === undefined || memory === undefined || this.#progress.has(firing)) return false
+    const fits = isAppend || memory.entriesLength + lengthOfEntries(entries) <= maxEntriesLength
+    if (isAppend !== isLong(firing) || from !== memory.entries.length || !fits) return false
+    if (seen < memory.signals.length || trouble !== '' || memory.trouble !== '') return false
+    this.#progress.set(firing, { record, token: attempt.token, wakeAt, isEnding: false })
+    return true
+  }
+
+  /** Returns the run if its end creates no other run. */
+  #findQuietEnd(record: PendingRecord, end: Content<'end'>): Run | undefined {
+    const run = this.#findLeasedRun(end)
+    if (run === undefined || end.ending !== 'succeeded') return undefined
+    const { firing } = run
+    const { job, memory, stop } = firing
+    if (stop !== '' || job.policy.next.length > 0 || hasQueued(job)) return undefined
+    if (memory === undefined) return run
+    const progress = this.#progress.get(firing)
+    // The forecast forgets a checkpoint with its record, so the end must be in the same one.
+    if (progress?.token !== end.token || progress.record !== record) return undefined
+    const repliesToParent = isLong(firing) && firing.memory.replyTag !== '' && progress.wakeAt === 0
+    return repliesToParent ? undefined : run
+  }
+
+  #addEnd(firing: Firing): boolean {
+    const { job, memory } = firing
+    // The end of such a firing sets the next time of its job.
+    if (memory === undefined) return job.timing.fixedDelayMs === 0
+    const progress = this.#progress.get(firing)!
+    progress.isEnding = true
+    // The sender of a cancellation waits for the checkpoint that answers it.
+    if (hasUnseenSignal(memory)) return false
+    return progress.wakeAt === 0 || progress.wakeAt >= this.#now() + minLingeringSleepMs
+  }
+}
+
+function activatesAtOnce(job: Job): boolean {
+  const { overlap, shards, pastShards } = job.policy
+  const hasOneRun = shards === 1 && pastShards === undefined
+  return job.version > 0 && overlap === 'beside' && hasOneRun && !hasQueued(job)
+}
+
+function hasQueued({ backlog }: Job): boolean {
+  return (backlog?.queued?.length ?? 0) > 0
+}

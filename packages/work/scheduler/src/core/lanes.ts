@@ -1,0 +1,111 @@
+/** The queues of the dispatcher, their order, and the choice of a worker. */
+import type { Isolation, MinHeap } from '@settee/kit/internal'
+import type { Policy } from './options.ts'
+import type { Member } from './roster.ts'
+import type { Job, Run } from './state.ts'
+import type { Suspects } from './suspects.ts'
+
+/** A run that is being dispatched. Heaps may still contain stale tickets, whose phase is `over`. */
+export interface Ticket {
+  /** A stand-in while the ticket is reserved. */
+  run: Run
+  readonly policy: Policy
+  readonly isolation: Isolation
+  phase: 'limited' | 'admitted' | 'placed' | 'over'
+  /** The limiter that counts this ticket, once it is admitted. */
+  limiter: JobLimiter | undefined
+  lane: Lane | undefined
+  member: Member | undefined
+  token: number
+}
+
+export interface JobLimiter {
+  passedCount: number
+  /** The tickets that are admitted but have not started. */
+  readonly admitted: Set<Ticket>
+  /** An upper bound of the ranks of the tickets in `admitted`. */
+  lastRank: number
+  readonly waiting: MinHeap<Ticket>
+}
+
+export interface Lane {
+  readonly key: string
+  readonly policy: Policy
+  /** Set if the lane holds only this job, because some workers of its pool must not run it. */
+  readonly job: Job | undefined
+  readonly priority: number
+  readonly home: string
+  readonly isUnsplit: boolean
+  readonly isolation: Isolation
+  readonly tickets: MinHeap<Ticket>
+  count: number
+  /**
+   * The newest token at the time when the lane last started a run, or else when the lane was
+   * created. Among lanes of equal priority, the lane with the oldest token goes first.
+   */
+  lastToken: number
+}
+
+/** What a run requires of its worker. */
+type Needs = Pick<Lane, 'policy' | 'home' | 'isolation'>
+
+/** Greater than any run id, so that the priority outweighs the id in a run's rank. */
+const priorityWeight = 2 ** 48
+
+/**
+ * A run that is bound to a worker can be assigned only to that worker. If that worker is
+ * unavailable, any worker may take the run.
+ */
+export function candidatesOf(members: readonly Member[], { home }: Needs): readonly Member[] {
+  const boundWorker = home === '' ? undefined : members.find(({ id }) => id === home)
+  return boundWorker === undefined ? members : [boundWorker]
+}
+
+/**
+ * Returns the least busy worker that has a free slot. On a tie, returns the worker that has waited
+ * longest for a run.
+ */
+export function pickWorker(
+  members: readonly Member[],
+  lane: Needs,
+  suspects: Suspects,
+  needsPoll = true,
+): Member | undefined {
+  const { handler } = lane.policy
+  let bestWorker: Member | undefined
+  let bestLoad = 1
+  for (const member of candidatesOf(members, lane)) {
+    if (
+      (needsPoll && !member.isPolling) ||
+      !suspects.admits(member, lane.isolation) ||
+      (member.counts.get(handler) ?? 0) >= member.offerOf(handler)!.concurrency
+    )
+      continue
+    const load = member.runs.size / member.profile!.concurrency
+    if (load < bestLoad || (load === bestLoad && member.lastToken < (bestWorker?.lastToken ?? 0))) {
+      bestWorker = member
+      bestLoad = load
+    }
+  }
+  return bestWorker
+}
+
+export function takeFirst(tickets: MinHeap<Ticket>): Ticket | undefined {
+  let ticket = tickets.pop()
+  while (ticket?.phase === 'over') ticket = tickets.pop()
+  return ticket
+}
+
+export function priorityOf({ firing }: Run): number {
+  return firing.priority || firing.job.policy.priority
+}
+
+export function rankOf(run: Run): number {
+  return run.offset - priorityOf(run) * priorityWeight
+}
+
+export function adjustCount(counts: Map<string, number>, name: string, sign: 1 | -1): void {
+  const count = (counts.get(name) ?? 0) + sign
+  if (count === 0) counts.delete(name)
+  else counts.set(name, count)
+}
