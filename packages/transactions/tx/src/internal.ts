@@ -14,10 +14,12 @@ export type { CoordinatorState } from './core/state.ts'
 export type { Transaction } from './core/transaction.ts'
 export { ChannelTable } from './server/channel-table.ts'
 export { CoordinatorShell } from './server/coordinator.ts'
+export { LocalConfirms } from './server/local-confirms.ts'
 export { Session } from './server/session.ts'
 
 // The client without its sockets.
 export type { AnswerTo, CallType, CoordinatorLink, RequestOf } from './client/coordinator-link.ts'
+export { HeldBranches } from './client/held-branches.ts'
 export { ResourceManager } from './client/resource-manager.ts'
 export type { BranchPort, BranchRegistration, Resource } from './client/resource.ts'
 export { TransactionManager } from './client/transaction-manager.ts'

@@ -5,6 +5,7 @@ import {
   createModuleArchive,
   findArchiveIncidents,
 } from '@settee/boot/internal/archive'
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import { txApi } from './api.ts'
 import { defaultCleanUpPeriodMs } from './core/commit-batch.ts'
@@ -16,6 +17,8 @@ import { createEraseHandler } from './admin/erase.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer, type TxServer } from './server.ts'
+import type { CarryPolicy } from './server/carried-requests.ts'
+import { LocalConfirms } from './server/local-confirms.ts'
 import { describeOrphans, findStoppedRollbacks } from './admin/incidents.ts'
 import { findTimelineEvents } from './admin/timeline.ts'
 import { findStuckIncidents } from './admin/stuck-branches.ts'
@@ -68,6 +71,12 @@ export const tx: Module = defineModule({
       default: 300_000,
       summary: 'Time after which a branch whose commit or rollback keeps failing is an incident.',
     },
+    carry: {
+      type: 'boolean',
+      default: true,
+      summary:
+        'Whether a commit may carry the messages and jobs of its transaction. Release 0.2.0 cannot read such a commit.',
+    },
     'clean-up-period': {
       type: 'durationMs',
       default: defaultCleanUpPeriodMs,
@@ -93,6 +102,7 @@ export const tx: Module = defineModule({
       listRestored: () => listFinished(server.state),
       listErasures: () => server.state.erasures,
     })
+    const localConfirms = new LocalConfirms(ctx.tracer)
     const server = createTxServer({
       host,
       port,
@@ -102,6 +112,8 @@ export const tx: Module = defineModule({
       cluster,
       journal,
       archive,
+      carryPolicy: createCarryPolicy(ctx, settings.carry),
+      localConfirms,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],
       maxBeginsPerApplication: settings['max-begins-each'],
@@ -127,6 +139,7 @@ export const tx: Module = defineModule({
         await server.stop()
       },
       server,
+      localConfirms,
       get advertisedAddress() {
         return advertise || server.address
       },
@@ -151,6 +164,20 @@ export const tx: Module = defineModule({
     }
   },
 })
+
+function createCarryPolicy(ctx: AppContext, isOn: boolean): CarryPolicy {
+  return {
+    isEnabled: () => isOn && describeEarlierNode(ctx.cluster?.peers) === undefined,
+    // Unlike the queue, the coordinator admits clients without the token, and from other machines.
+    trustsAnonymous: () => ctx.token.isEmpty && !ctx.allowRemote,
+  }
+}
+
+/** Returns the confirms that run in this process; undefined if it does not run the module. */
+export function findLocalConfirms({ modules }: AppContext): LocalConfirms | undefined {
+  const instance = modules.find(({ module }) => module === tx)?.instance
+  return (instance as { localConfirms?: LocalConfirms } | undefined)?.localConfirms
+}
 
 /** Returns this node's coordinator; undefined if the process does not run the module. */
 export function findCoordinator({ modules }: AppContext): TxServer | undefined {

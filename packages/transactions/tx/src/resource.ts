@@ -22,6 +22,7 @@ export {
 } from './barrier/table.ts'
 export { branchXid, lockOnlyXid } from '@settee/kit/internal'
 export {
+  createCarriedJoin,
   createJoin,
   defineBranch,
   type BranchDefinition,

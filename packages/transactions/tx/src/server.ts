@@ -42,10 +42,12 @@ import { badOption, txError } from './errors.ts'
 import { SeataPeer } from './protocol/peer.ts'
 import { BranchStatus, BranchType, frameLength } from './protocol/index.ts'
 import { repairChoices } from './protocol/repair.ts'
+import type { CarryPolicy } from './server/carried-requests.ts'
 import { ChannelTable } from './server/channel-table.ts'
 import { CoordinatorShell } from './server/coordinator.ts'
 import { findSession } from './server/find-session.ts'
 import type { Forwarder } from './server/forwarder.ts'
+import type { LocalConfirms } from './server/local-confirms.ts'
 import { OperatorLog } from './server/operator-log.ts'
 import type { RepairRequest, ResolveRequest, RetryRequest } from './server/operator-actions.ts'
 import { OrphanedBranches, type OrphanKey } from './server/orphaned-branches.ts'
@@ -67,6 +69,7 @@ export {
 } from './compat.ts'
 import { txMessageCatalog } from './message-catalog.ts'
 export type { RepairRequest, ResolveRequest, RetryRequest } from './server/operator-actions.ts'
+export type { LocalBranch } from './server/local-confirms.ts'
 export type { LockWaitView } from './core/lock-wait-view.ts'
 export type { CoordinatorOptions } from './core/limits.ts'
 export type { CoordinatorState } from './core/state.ts'
@@ -110,6 +113,10 @@ export interface TxServerOptions {
   readonly meter?: Meter
   /** Receives the finished transactions. The `tx` module passes one. Default: none. */
   readonly archive?: TransactionArchive | undefined
+  /** Lets commits carry branches. The `tx` module passes one. Default: none. */
+  readonly carryPolicy?: CarryPolicy
+  /** Confirms carried branches in this process. The `tx` module passes one. Default: none. */
+  readonly localConfirms?: Pick<LocalConfirms, 'call'>
   /** Limits of transactions, branches, locks and history. */
   readonly limits?: CoordinatorOptions
   /** Retries, breakers and calls in flight of phase two. */
@@ -211,6 +218,8 @@ const optionNames: OptionNames<TxServerOptions> = {
   log: true,
   meter: true,
   archive: true,
+  carryPolicy: true,
+  localConfirms: true,
   limits: true,
   phaseTwo: true,
   lockQueue: true,
@@ -445,6 +454,7 @@ class SeataTxServer implements TxServer {
       this.#orphans.add(orphan, this.#clock.monotonic()),
     )
     session.access = this.#options.access?.() ?? session.access
+    session.carryPolicy = this.#options.carryPolicy
     session.entry = this.#findEntryAddress(connection)
     const client = new SeataPeer({
       connection,
@@ -486,6 +496,12 @@ class SeataTxServer implements TxServer {
       this.#operatorLog.branchEnded(call, outcome)
       onOutcome(outcome)
     }
+    const { localConfirms } = this.#options
+    if (localConfirms === undefined) this.#callApplication(call, done)
+    else localConfirms.call(call, done, () => this.#callApplication(call, done))
+  }
+
+  #callApplication(call: BranchCall, done: (outcome: BranchOutcome) => void): void {
     const session = findSession(this.#channels, this.state, call)
     if (session !== undefined) return session.callBranch(call, done)
     const [application = ''] = call.clientId.split(':', 1)

@@ -8,6 +8,7 @@ import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/jo
 import { nodeFiles, type JournalFiles } from '@settee/journal/internal'
 import { assert, defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import type { Config, ConfigSchema, Secret, Timer } from '@settee/kit/internal'
+import { findLocalConfirms } from '@settee/tx/internal/module'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
 import type { ReplicatedQueue, QueueSteps } from './replication/replicated-queue.ts'
@@ -15,6 +16,7 @@ import { standaloneSet, InSyncSetMachine } from './replication/in-sync-set-machi
 import { measureQueue } from './metrics.ts'
 import { pageOf, showTarget, QueueMonitor } from './admin/queue-monitor.ts'
 import { Broker } from './server/broker.ts'
+import { storeCarriedMessage } from './server/carried-messages.ts'
 import { tickMs } from './server/dispatch-loop.ts'
 import { DamageMonitor } from './server/damage-monitor.ts'
 import { createBoltServer } from './server/bolt-server.ts'
@@ -135,6 +137,9 @@ export const mq: Module = defineModule({
     const monitor = new QueueMonitor(broker)
     const periodicTasks = createPeriodicTasks(broker, ctx, monitor, config['target-token'])
     const listenerGroup = new ListenerGroup(server)
+    findLocalConfirms(ctx)?.add('mq:', async (branch) =>
+      listenerGroup.hasStarted ? storeCarriedMessage(broker, branch) : false,
+    )
     const steps: QueueSteps = {
       async recover() {
         await broker.start()

@@ -3,11 +3,18 @@
  * connections, with databases in AT, TCC, XA and saga mode.
  */
 import { runWithContext, silentMeter, silentTracer } from '@settee/kit'
-import type { BranchPort, ResourceManager, TransactionManager } from '@settee/tx/internal'
-import { MessageType } from '@settee/tx/internal/protocol'
+import type {
+  BranchPort,
+  HeldBranches,
+  ResourceManager,
+  TransactionManager,
+} from '@settee/tx/internal'
+import { MessageType, type GlobalBeginResponse } from '@settee/tx/internal/protocol'
 import type { Chance } from '@settee/sim/chance'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
+import type { HeldBranchesPorts } from '../../src/client/held-branches.ts'
 import type { ResourceHost } from '../../src/client/resource.ts'
+import { asksToCarry } from '../../src/protocol/carried.ts'
 import { createAtResource, type AtResource } from './at-resource.ts'
 import type { CoordinatorNode } from './coordinator-node.ts'
 import type { SimulatedDatabase } from './database.ts'
@@ -21,6 +28,7 @@ import type { World } from './world.ts'
 import { addJavaXaResource, addXaResource } from './xa-resource.ts'
 
 const requestTimeoutMs = 3000
+const timeouts = { requestTimeoutMs, beginTimeoutMs: 4000, endTimeoutMs: 120_000 }
 const group = 'bank_group'
 
 export interface ApplicationOptions {
@@ -41,6 +49,8 @@ interface Incarnation {
   /** By database. */
   readonly legs: readonly Record<Exclude<Leg['mode'], 'AT'>, RunLeg>[]
   readonly saga: SagaResource
+  readonly send: (xid: string) => Promise<void>
+  readonly holdBranches: (begun: GlobalBeginResponse) => HeldBranches | undefined
 }
 
 export class ApplicationNode {
@@ -49,6 +59,7 @@ export class ApplicationNode {
   readonly #options: ApplicationOptions
   /** For each transaction that runs here, the branches that have not succeeded yet. */
   readonly #holds = new Map<string | undefined, { count: number }>()
+  readonly #heldBranches = new Map<string, HeldBranches | undefined>()
   #incarnation: Incarnation
 
   constructor(world: World, options: ApplicationOptions) {
@@ -71,6 +82,7 @@ export class ApplicationNode {
     const { queue, network, trace } = this.#world
     this.process.kill()
     this.#holds.clear()
+    this.#heldBranches.clear()
     trace.add('', `${this.process.name} dies`)
     network.processDied(this.process)
     for (const database of this.#options.databases) database.processDied(this.process)
@@ -91,6 +103,17 @@ export class ApplicationNode {
     })
   }
 
+  send(xid: string): Promise<void> {
+    return runWithContext({ xid }, () => this.#incarnation.send(xid))
+  }
+
+  /** What `tx.run` does for `holdBranch`. */
+  holdBranches(begun: GlobalBeginResponse): HeldBranches | undefined {
+    const held = this.#incarnation.holdBranches(begun)
+    this.#heldBranches.set(begun.xid, held)
+    return held
+  }
+
   /** What `tx.run` does for `holdCommit`. */
   async withHolds(xid: string, work: () => Promise<void>): Promise<void> {
     const holds = { count: 0 }
@@ -107,6 +130,7 @@ export class ApplicationNode {
       tracer: silentTracer,
       meter: silentMeter,
       add: (resource) => resources.add(this.#options.operator.sabotage(resource)),
+      holdBranch: (branch) => this.#heldBranches.get(branch.xid)?.hold(branch),
       holdCommit: (xid) => {
         const holds = this.#holds.get(xid)
         if (holds === undefined) return undefined
@@ -124,7 +148,7 @@ export class ApplicationNode {
       version: '2.6.0',
       applicationId,
       transactionServiceGroup: group,
-      extraData: '',
+      extraData: asksToCarry,
     }
     const place = { process, random: chance.random }
     const managerLink = new SimulatedLink({
@@ -175,12 +199,31 @@ export class ApplicationNode {
     resources.add(saga)
     managerLink.register()
     trace.add('', `${process.name} connects`)
-    const manager = new core.TransactionManager(managerLink.asCoordinatorLink(), {
-      requestTimeoutMs,
-      beginTimeoutMs: 4000,
-      endTimeoutMs: 120_000,
-    })
-    return { manager, at, legs, saga }
+    const manager = new core.TransactionManager(managerLink.asCoordinatorLink(), timeouts)
+    const holdBranches = this.#createHolder(manager, resources, resourceLink)
+    return { manager, at, legs, saga, holdBranches, send: this.#world.messages.addProducer(host) }
+  }
+
+  #createHolder(
+    manager: TransactionManager,
+    resources: ResourceManager,
+    link: SimulatedLink,
+  ): Incarnation['holdBranches'] {
+    const { core, queue, messages } = this.#world
+    const watchedResources: HeldBranchesPorts['resources'] = {
+      findPosition: (branch, applicationData) => resources.findPosition(branch, applicationData),
+      registerBranch(branch) {
+        messages.fallbacks.add(branch.xid)
+        return resources.registerBranch(branch)
+      },
+    }
+    const ports = {
+      manager,
+      resources: watchedResources,
+      link: link.asCoordinatorLink(),
+      currentTurn: () => queue.eventCount,
+    }
+    return (begun) => core.HeldBranches.ifOffered(ports, begun)
   }
 
   /** The port through which databases register, observed by the monitor. */

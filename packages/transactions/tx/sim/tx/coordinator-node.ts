@@ -12,6 +12,7 @@ import type {
   ChannelTable,
   CoordinatorShell,
   CoordinatorState,
+  LocalConfirms,
   SeataCall,
   SeataPeer,
   Session,
@@ -30,6 +31,7 @@ import type { SimulatedConnection } from '@settee/sim/network'
 import { SimulatedDisk } from '@settee/sim/simulated-journal'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import { LostEnds } from './lost-ends.ts'
+import type { Message } from './message-queue.ts'
 import { dumpState, replayRecords } from './replay.ts'
 import { RequestWatch, type OpenRequest } from './request-watch.ts'
 import type { ClientEnd, DialledConnection, ServerEnd } from './simulated-link.ts'
@@ -69,6 +71,9 @@ export class CoordinatorNode {
   #observations = 0
   #checkedSnapshotIndex = 0
   #lastPort = 40_000
+  readonly #localConfirms: LocalConfirms
+  /** Whether commits may carry branches. */
+  mayCarry = true
   restartCount = 0
   /** Registrations that were refused to end a deadlock. */
   deadlockCount = 0
@@ -85,6 +90,12 @@ export class CoordinatorNode {
     this.#limits = options.limits
     this.#chance = options.chance
     this.process = new SimulatedProcess('coordinator', world.queue)
+    this.#localConfirms = new world.core.LocalConfirms()
+    this.#localConfirms.add('mq:', async ({ context }) => {
+      await world.messages.store(context as Message, this.process.clock)
+      world.messages.handedOverCount++
+      return true
+    })
     this.requestWatch = new RequestWatch(world.queue, world.monitor)
     this.lostEnds = new LostEnds(world.monitor)
     this.disk = new SimulatedDisk(world.queue, options.chance, { isSlow: options.isDiskSlow })
@@ -263,6 +274,7 @@ export class CoordinatorNode {
       },
     }
     session = new core.Session(facade as Connection, mine.shell, mine.channels)
+    session.carryPolicy = { isEnabled: () => this.mayCarry, trustsAnonymous: () => true }
     const peer = this.#peerOf({ connection, client, calls, remoteAddress, open: mine.open })
     const server: ServerEnd = {
       request: (message, requestId) => {
@@ -342,7 +354,6 @@ export class CoordinatorNode {
 
   #callBranch(call: BranchCall, done: (outcome: BranchOutcome) => void): void {
     const incarnation = this.#incarnation
-    const session = incarnation?.channels.find(call)
     const { trace, core, queue } = this.#world
     trace.add(call.xid, `-> ${call.resourceId}: ${call.direction} branch ${call.branchId}`)
     this.lostEnds.onCall(call)
@@ -356,8 +367,11 @@ export class CoordinatorNode {
       else incarnation?.endedAtMs.delete(call.resourceId)
       done(outcome)
     }
-    if (session === undefined) traced(core.failedOutcome(call, 'rm client is not connected'))
-    else session.callBranch(call, traced)
+    this.#localConfirms.call(call, traced, () => {
+      const session = incarnation?.channels.find(call)
+      if (session === undefined) traced(core.failedOutcome(call, 'rm client is not connected'))
+      else session.callBranch(call, traced)
+    })
   }
 
   #onFailed(error: SetteeError): void {

@@ -82,6 +82,15 @@ const strikes: Readonly<Record<FaultKind, Disturb | null>> = {
   diskFailure(_world, { coordinator }) {
     coordinator.disk.isFailing = true
   },
+  earlierNode({ queue, trace }, { coordinator }, chance) {
+    trace.add('', 'a node of an earlier release keeps joining and leaving the cluster')
+    // Only a change between the begin and the commit withdraws an offer, so there are many.
+    for (let i = 0; i < 100; i++) {
+      queue.after(chance.between(0, 3000), () => {
+        coordinator.mayCarry = !coordinator.mayCarry
+      })
+    }
+  },
   harshNetwork: null,
   slowNetwork: null,
   diskSlow: null,

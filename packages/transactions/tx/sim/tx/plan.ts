@@ -21,13 +21,19 @@ export const faultKinds = [
   'diskFull',
   'diskFailure',
 ] as const
-export type FaultKind = (typeof faultKinds)[number] | 'doomedBranches'
+export type FaultKind = (typeof faultKinds)[number] | 'doomedBranches' | 'earlierNode'
 
 /** One part of a transfer: one local transaction. */
 export interface Leg {
   readonly database: number
   readonly postings: readonly { readonly account: string; readonly delta: number }[]
   readonly mode: 'AT' | 'TCC' | 'XA' | 'JavaXA'
+}
+
+export interface Send {
+  /** It is sent after this many legs. */
+  readonly legCount: number
+  readonly application: number
 }
 
 export interface TransferPlan {
@@ -50,6 +56,8 @@ export interface TransferPlan {
   readonly retries: number
   /** The application catches the errors of its TCC and XA legs, and commits anyway. */
   readonly swallows: boolean
+  /** Messages, in the order of sending. */
+  readonly sends: readonly Send[]
 }
 
 export interface SeedPlan {
@@ -73,6 +81,7 @@ export function planSeed(seed: number): SeedPlan {
   const faults = new Set<FaultKind>(faultKinds.filter(() => chance.happens(share)))
   // Rarer than the others, because it lasts beyond the calm.
   if (createChance(seed, 'doom').happens(0.2)) faults.add('doomedBranches')
+  if (createChance(seed, 'earlier node').happens(0.4)) faults.add('earlierNode')
   const applicationCount = chance.integer(1, 3)
   const databaseCount = chance.integer(2, 4)
   const transferCount = chance.integer(12, 40)
@@ -118,6 +127,10 @@ function planTransfer(chance: Chance, size: Size): TransferPlan {
     lockWaitMs: chance.pick([0, 100, 400]),
     retries: chance.integer(0, 2),
     swallows: chance.happens(0.6),
+    sends: Array.from({ length: isSaga ? 0 : chance.pick([0, 0, 1, 3]) }, () => ({
+      legCount: chance.integer(0, legs.length),
+      application: chance.integer(0, size.applicationCount - 1),
+    })),
   }
 }
 

@@ -13,6 +13,7 @@ import { CoordinatorNode, snapshotEveryBytes } from './coordinator-node.ts'
 import type { TxCore } from './core.ts'
 import { SimulatedDatabase } from './database.ts'
 import { scheduleFaults } from './faults.ts'
+import { MessageQueue } from './message-queue.ts'
 import { decisionOf, Monitor, type Violation } from './monitor.ts'
 import { Operator } from './operator.ts'
 import { calmMs, type SeedPlan } from './plan.ts'
@@ -47,6 +48,8 @@ export interface Counts {
   xaCommitted: number
   xaBarred: number
   resolved: number
+  handedOver: number
+  carryFallbacks: number
 }
 
 /** Everything ends within this time after faults stop, in ms. */
@@ -88,7 +91,8 @@ class Simulation {
       isHarsh: faults.has('harshNetwork'),
       isSlow: faults.has('slowNetwork'),
     })
-    const world: World = { core, queue, network, monitor, trace: new Trace(queue) }
+    const messages = new MessageQueue(monitor, createChance(seed, 'messages'))
+    const world: World = { core, queue, network, monitor, messages, trace: new Trace(queue) }
     this.world = world
     this.#coordinator = new CoordinatorNode(world, {
       chance: createChance(seed, 'coordinator'),
@@ -175,6 +179,8 @@ class Simulation {
       xaCommitted: countRecords('committed'),
       xaBarred: countRecords('rolled back'),
       resolved: this.#operator.resolvedCount,
+      handedOver: this.world.messages.handedOverCount,
+      carryFallbacks: this.world.messages.fallbacks.size,
     }
   }
 
@@ -247,6 +253,7 @@ class Simulation {
     this.#checkBranches()
     for (const transfer of this.#transfers) this.#checkTransfer(transfer)
     this.#checkMoney()
+    this.world.messages.checkEnd()
   }
 
   #checkCoordinator(): void {

@@ -77,6 +77,10 @@ export class SimulatedLink implements ClientEnd {
     this.random = options.random
   }
 
+  get isReady(): boolean {
+    return this.#isReady
+  }
+
   /** For the client's own code, which knows the real link. */
   asCoordinatorLink(): CoordinatorLink {
     return this as unknown as CoordinatorLink

@@ -4,6 +4,7 @@
  * back while that process may still be at work.
  */
 import { isSetteeError, messageOf, sleep } from '@settee/kit'
+import type { HeldBranches } from '@settee/tx/internal'
 import { GlobalStatus, nameOf } from '@settee/tx/internal/protocol'
 import type { ApplicationNode } from './application-node.ts'
 import { decisionOf, type Answer } from './monitor.ts'
@@ -72,18 +73,17 @@ export class Transfer {
     const { monitor, trace } = this.#world
     const { timeoutMs, sagaDeltas } = this.plan
     const isSaga = sagaDeltas.length > 0
-    let xid: string
-    try {
-      xid = await manager.begin(isSaga ? '$Saga_transfer' : 'transfer', timeoutMs)
-    } catch {
-      return
-    }
+    const name = isSaga ? '$Saga_transfer' : 'transfer'
+    const begun = await manager.open(name, timeoutMs).catch(() => undefined)
+    if (begun === undefined) return
+    const { xid } = begun
+    const held = this.#home.holdBranches(begun)
     attempt.xid = xid
     monitor.onBegun(xid)
     trace.add(xid, `${process.name} has begun ${xid}, timeout ${timeoutMs} ms`)
     const timesOutAtMs = process.clock.monotonic() + timeoutMs
     try {
-      await this.#home.withHolds(xid, () => this.#work(xid))
+      await this.#home.withHolds(xid, () => this.#work(xid)).finally(() => held?.close())
       if (process.clock.monotonic() > timesOutAtMs) throw new Error('too late to commit')
     } catch (error) {
       trace.add(xid, `${process.name} rolls back: ${messageOf(error)}`)
@@ -91,7 +91,7 @@ export class Transfer {
       return
     }
     trace.add(xid, `${process.name} commits`)
-    await this.#commit(attempt)
+    await this.#commit(attempt, held)
     await this.#askStatus(xid)
   }
 
@@ -111,12 +111,16 @@ export class Transfer {
     monitor.check(decisionOf(status) === decision, 'a status agrees with the decision', text, xid)
   }
 
-  async #commit(attempt: Attempt): Promise<void> {
+  async #commit(attempt: Attempt, held: HeldBranches | undefined): Promise<void> {
+    let wasRefused = false
     try {
-      await this.#home.manager.commit(attempt.xid)
+      await (held?.commit(() => (wasRefused = true)) ?? this.#home.manager.commit(attempt.xid))
       this.#notify(attempt, 'committed')
     } catch (error) {
-      const isRolledBack = isSetteeError(error, 'SETTEE_TX_ROLLED_BACK')
+      const hasFailed = isSetteeError(error, 'SETTEE_TX_COMMIT_FAILED')
+      const { monitor } = this.#world
+      monitor.check(!hasFailed, 'a repeated commit succeeds', messageOf(error), attempt.xid)
+      const isRolledBack = wasRefused || isSetteeError(error, 'SETTEE_TX_ROLLED_BACK')
       this.#notify(attempt, isRolledBack ? 'rolledBack' : 'unknown')
     }
   }
@@ -144,6 +148,7 @@ export class Transfer {
       if (++count >= failsBehind) throw new Error('the business logic refuses')
     }
     for (const leg of legs) {
+      await this.#sendAfter(count, xid)
       const { branches } = this.#world.monitor.knownOf(xid)
       const before = branches.length
       await this.#runLeg(xid, leg).catch((error: unknown) => {
@@ -154,7 +159,17 @@ export class Transfer {
       })
       if (++count >= failsBehind) throw new Error('the business logic refuses')
     }
+    await this.#sendAfter(count, xid)
     if (thinkMs > 0) await sleep(thinkMs, this.#home.process.clock)
+  }
+
+  async #sendAfter(legCount: number, xid: string): Promise<void> {
+    for (const send of this.plan.sends) {
+      if (send.legCount !== legCount) continue
+      const sender = this.#applications[send.application] as ApplicationNode
+      if (sender === this.#home) await sender.send(xid)
+      else await this.#callOther(sender, () => sender.send(xid))
+    }
   }
 
   /** A leg runs in the process that owns its database: this one, or another. */

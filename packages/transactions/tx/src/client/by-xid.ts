@@ -88,7 +88,7 @@ export async function commitByXid(manager: TransactionManager, xid: string): Pro
 }
 
 /** Whether the coordinator has responded, but without an outcome. */
-function isGone(error: unknown): boolean {
+export function isGone(error: unknown): boolean {
   return isSetteeError(error, 'SETTEE_TX_OUTCOME_UNKNOWN') && 'status' in error.details
 }
 

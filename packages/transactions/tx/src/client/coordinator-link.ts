@@ -28,6 +28,7 @@ import {
   type TimerWheel,
 } from '@settee/wire/internal'
 import { txError } from '../errors.ts'
+import { unmarkXid } from '../protocol/carried.ts'
 import { readDenial } from '../protocol/denial.ts'
 import { SeataCall, SeataPeer, type SeataPeerOptions } from '../protocol/peer.ts'
 import {
@@ -182,7 +183,8 @@ export class CoordinatorLink {
       parentSpan === undefined
         ? undefined
         : this.tracer.open('client', `tx ${nameOf(MessageType, type)}`, parentSpan)
-    if (span !== undefined && 'xid' in message) span.set('xid', message.xid)
+    if (span !== undefined && 'xid' in message)
+      span.set('xid', unmarkXid(message.xid) ?? message.xid)
     return traceWork(span, call.answer as Promise<AnswerTo<Type>>)
   }
 

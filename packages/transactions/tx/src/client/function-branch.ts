@@ -7,7 +7,7 @@ import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { checkContext } from './context-check.ts'
-import type { TransactionHost } from './resource.ts'
+import type { BranchRegistration, TransactionHost } from './resource.ts'
 
 /** Identifies the branch; the same in every retry. */
 export interface BranchKey {
@@ -120,23 +120,49 @@ export function createJoin(
   hasCancel: boolean,
 ): (actionContext: object, options: JoinOptions) => Promise<BranchKey> {
   return async (actionContext, options) => {
-    checkOptionNames(resourceId, options, joinNames, badOption)
-    checkContext(resourceId, actionContext, true)
-    const { summary: statement = '', ...branchOptions } = options
-    const { xid } = currentContext()
-    if (xid === undefined) {
-      throw txError('SETTEE_TX_PROPAGATION', `"${resourceId}" is a branch; call it inside tx.run`)
-    }
-    const branch = {
-      xid,
-      branchType: BranchType.TCC,
-      resourceId,
-      actionContext,
-      statement,
-      ...branchOptions,
-      hasCancel,
-    }
-    return { xid, branchId: await resources.port.registerBranch({ ...branch, ...noLocks }) }
+    const branch = buildRegistration(resourceId, hasCancel, actionContext, options)
+    return { xid: branch.xid, branchId: await resources.port.registerBranch(branch) }
+  }
+}
+
+/**
+ * Like {@link createJoin}, for a branch that has no cancel and need not know its id. In the process
+ * of `tx.run`, the branch is registered together with the commit if the coordinator allows that.
+ * The caller must not change the context afterwards.
+ */
+export function createCarriedJoin(
+  { resources }: TransactionHost,
+  resourceId: string,
+): (actionContext: object, options: JoinOptions) => Promise<void> {
+  return async (actionContext, options) => {
+    const branch = buildRegistration(resourceId, false, actionContext, options)
+    const isHeld = resources.holdBranch?.(branch)
+    if (isHeld === undefined || !(await isHeld)) await resources.port.registerBranch(branch)
+  }
+}
+
+function buildRegistration(
+  resourceId: string,
+  hasCancel: boolean,
+  actionContext: object,
+  options: JoinOptions,
+): BranchRegistration {
+  checkOptionNames(resourceId, options, joinNames, badOption)
+  checkContext(resourceId, actionContext, true)
+  const { summary: statement = '', ...branchOptions } = options
+  const { xid } = currentContext()
+  if (xid === undefined) {
+    throw txError('SETTEE_TX_PROPAGATION', `"${resourceId}" is a branch; call it inside tx.run`)
+  }
+  return {
+    xid,
+    branchType: BranchType.TCC,
+    resourceId,
+    actionContext,
+    statement,
+    ...branchOptions,
+    hasCancel,
+    ...noLocks,
   }
 }
 

@@ -13,6 +13,7 @@
  *       TimeoutRollbackFailed
  *     Finished, Deleting                                OUTCOME_UNKNOWN       done
  *     result Failed with TimeoutRollbacking: a veto     ROLLED_BACK
+ *     CommitFailed with FailedToAddBranch               COMMIT_FAILED
  *     Begin with GlobalTransactionStatusInvalid         PROPAGATION
  *     UnKnown, Begin, or result Failed                  retry                 retry
  *
@@ -87,6 +88,8 @@ export function findCommitError(
   switch (endingOf(response)) {
     case 'vetoed':
       return txError('SETTEE_TX_ROLLED_BACK', response.msg, { details: { xid } })
+    case 'incomplete':
+      return txError('SETTEE_TX_COMMIT_FAILED', response.msg, details)
     case 'notOwner':
       return txError('SETTEE_TX_PROPAGATION', response.msg, { details: { xid } })
     case 'timedOut':
@@ -162,9 +165,11 @@ export function endingOfStatus(status: GlobalStatus): Ending {
   return endings[status]
 }
 
-function endingOf(response: EndResponse): Ending | 'vetoed' | 'notOwner' {
+function endingOf(response: EndResponse): Ending | 'vetoed' | 'notOwner' | 'incomplete' {
   if (response.resultCode === ResultCode.Success) return endings[response.globalStatus]
   if (response.globalStatus === GlobalStatus.TimeoutRollbacking) return 'vetoed'
+  const lacksBranches = response.exceptionCode === ExceptionCode.FailedToAddBranch
+  if (lacksBranches && response.globalStatus === GlobalStatus.CommitFailed) return 'incomplete'
   const isInvalid = response.exceptionCode === ExceptionCode.GlobalTransactionStatusInvalid
   if (isInvalid && response.globalStatus === GlobalStatus.Begin) return 'notOwner'
   return response.exceptionCode === ExceptionCode.GlobalTransactionNotExist ? 'gone' : 'undecided'

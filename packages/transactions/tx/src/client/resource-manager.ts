@@ -24,6 +24,8 @@ import {
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
+import { markXid } from '../protocol/carried.ts'
+import { deniedCode } from '../protocol/denial.ts'
 import { leavingSoon } from '../protocol/global-end.ts'
 import type { SeataPeer } from '../protocol/peer.ts'
 import {
@@ -156,6 +158,29 @@ export class ResourceManager implements BranchPort {
       if (!(isLockRetryable || wasNotExecuted) || clock.monotonic() + pauseMs >= untilMs)
         throw failure
       await sleep(pauseMs, clock)
+    }
+  }
+
+  /**
+   * Asks the coordinator for the position of a branch that the commit will carry.
+   *
+   * @returns undefined if the branch must be registered, which also gives the reason for a refusal.
+   * @throws SETTEE_ACCESS_DENIED.
+   */
+  async findPosition(
+    { xid, branchType, resourceId }: BranchRegistration,
+    applicationData: string,
+  ): Promise<number | undefined> {
+    const branch = { xid: markXid(xid), branchType, resourceId, lockKey: '', applicationData }
+    try {
+      const response = await this.#link.call<typeof MessageType.BranchRegister>(
+        { type: MessageType.BranchRegister, ...branch },
+        Math.min(this.#limits.requestTimeoutMs, remainingMs(this.#link.clock)),
+      )
+      return response.resultCode === ResultCode.Success ? Number(response.branchId) : undefined
+    } catch (error) {
+      if (isSetteeError(error, deniedCode)) throw error
+      return undefined
     }
   }
 
@@ -300,21 +325,8 @@ export class ResourceManager implements BranchPort {
     registration: BranchRegistration,
     lockWaitMs: number,
   ): Promise<BranchRegisterResponse> {
-    const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
-    const applicationData = JSON.stringify({
-      // It must be the first field; see `readRequiredRight`.
-      requiredRight: registration.requiredRight,
-      orderKey: registration.orderKey,
-      lane: registration.lane,
-      autoCommit: !holdsRowLocks,
-      skipCheckLock: false,
-      lockWaitMs,
-      statement,
-      actionContext: registration.actionContext,
-      trace: traceForPhaseTwo(),
-      reportsPhaseOne: registration.reportsPhaseOne,
-      hasCancel: registration.hasCancel,
-    })
+    const { xid, branchType, resourceId, lockKeys } = registration
+    const applicationData = encodeApplicationData(registration, lockWaitMs)
     const request: BranchRegisterRequest = {
       type: MessageType.BranchRegister,
       xid,
@@ -371,6 +383,27 @@ export class ResourceManager implements BranchPort {
         return txError('SETTEE_TX_BRANCH_REFUSED', response.msg, { details })
     }
   }
+}
+
+/** @param lockWaitMs what is left of the registration's wait for locks. */
+export function encodeApplicationData(
+  registration: BranchRegistration,
+  lockWaitMs: number,
+): string {
+  return JSON.stringify({
+    // It must be the first field; see `readRequiredRight`.
+    requiredRight: registration.requiredRight,
+    orderKey: registration.orderKey,
+    lane: registration.lane,
+    autoCommit: !registration.holdsRowLocks,
+    skipCheckLock: false,
+    lockWaitMs,
+    statement: registration.statement,
+    actionContext: registration.actionContext,
+    trace: traceForPhaseTwo(),
+    reportsPhaseOne: registration.reportsPhaseOne,
+    hasCancel: registration.hasCancel,
+  })
 }
 
 /**

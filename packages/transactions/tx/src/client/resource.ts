@@ -159,6 +159,12 @@ export interface ResourceHost {
    */
   holdCommit?(xid: string | undefined, work: string): (() => void) | undefined
   /**
+   * Keeps a TCC branch without a cancel in memory, so that the commit of `tx.run` registers it.
+   *
+   * @returns false or undefined if the caller must register the branch.
+   */
+  holdBranch?(registration: BranchRegistration): Promise<boolean> | undefined
+  /**
    * Waits in the coordinator's queue for global locks, for work outside global transactions.
    *
    * @throws SETTEE_TX_LOCK_CONFLICT after `lockWaitMs`; SETTEE_TX_BEGIN_FAILED.

@@ -16,9 +16,15 @@ import {
   type SetteeError,
 } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
+import { encodeCarried, markXid, type CarriedBranch } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
-import { ownerOnly } from '../protocol/global-end.ts'
-import { GlobalStatus, MessageType, ResultCode } from '../protocol/index.ts'
+import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
+import {
+  GlobalStatus,
+  MessageType,
+  ResultCode,
+  type GlobalBeginResponse,
+} from '../protocol/index.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { findCommitError, findRollbackError, findUndecidedError } from './global-outcome.ts'
@@ -60,6 +66,11 @@ export class TransactionManager {
    * @throws SETTEE_TX_BEGIN_FAILED, SETTEE_TX_REGISTRATION_REFUSED, SETTEE_TX_CLOSED.
    */
   async begin(transactionName: string, timeoutMs: number): Promise<string> {
+    return (await this.open(transactionName, timeoutMs)).xid
+  }
+
+  /** Like {@link begin}, but returns the whole response, which may offer to carry branches. */
+  async open(transactionName: string, timeoutMs: number): Promise<GlobalBeginResponse> {
     const { deadlineMs = Infinity } = currentContext()
     const limitMs = Math.min(this.#beginTimeoutMs, deadlineMs - this.#link.clock.monotonic())
     try {
@@ -68,7 +79,7 @@ export class TransactionManager {
         { type: MessageType.GlobalBegin, timeoutMs, transactionName },
         { limitMs, attemptMs: this.#requestTimeoutMs },
       )
-      if (response.resultCode === ResultCode.Success) return response.xid
+      if (response.resultCode === ResultCode.Success) return response
       throw beginFailed(transactionName, response.msg)
     } catch (error) {
       if (!isSetteeError(error) || !error.retryable) throw error
@@ -85,12 +96,30 @@ export class TransactionManager {
    * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN if the coordinator did not respond in
    *   time or has forgotten the transaction; SETTEE_TX_COMMIT_FAILED.
    */
-  async commit(xid: string, { checksOwner = false } = {}): Promise<void> {
+  commit(xid: string, { checksOwner = false } = {}): Promise<void> {
+    const extraData = checksOwner ? ownerOnly : ''
+    return this.#commit(xid, { type: MessageType.GlobalCommit, xid, extraData }, this.#link)
+  }
+
+  /**
+   * Like {@link commit}, and registers `branches` for the client of `link`. A coordinator that does
+   * neither responds as if it had forgotten the transaction.
+   */
+  commitCarrying(
+    xid: string,
+    branches: readonly CarriedBranch[],
+    link: CoordinatorLink,
+  ): Promise<void> {
+    const extraData = encodeCarried(branches)
+    return this.#commit(xid, { type: MessageType.GlobalCommit, xid: markXid(xid), extraData }, link)
+  }
+
+  async #commit(xid: string, request: GlobalCommitRequest, link: CoordinatorLink): Promise<void> {
     let failure: SetteeError | undefined
     try {
       const response = await callWithRetry<typeof MessageType.GlobalCommit>(
-        this.#link,
-        { type: MessageType.GlobalCommit, xid, extraData: checksOwner ? ownerOnly : '' },
+        link,
+        request,
         this.#endRetryOptions,
       )
       failure = findCommitError(xid, response)

@@ -30,6 +30,7 @@ import { readTarget, TimerWheel, type AddressSource } from '@settee/wire/interna
 import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
+import { asksToCarry } from '../protocol/carried.ts'
 import { searchArchive } from '../protocol/global-end.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
@@ -43,6 +44,7 @@ import {
 } from './by-xid.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { rollbackStatusOf } from './global-outcome.ts'
+import { currentTurn, HeldBranches } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
 import { stepPropagation, type Propagation } from './propagation.ts'
 import type { ResourceHost, TransactionHost } from './resource.ts'
@@ -230,6 +232,8 @@ class SeataTx extends DeprecatedTx implements Tx {
   readonly #runningWork = new Set<Promise<unknown>>()
   /** For each transaction begun here, the work that must succeed before it may commit. */
   readonly #commitHolds = new Map<string | undefined, Set<{ readonly work: string }>>()
+  /** For each transaction that runs here, the branches that its commit will carry. */
+  readonly #heldBranches = new Map<string, HeldBranches>()
   readonly #forSteps: OpenClient = {
     status: (xid) => readStatus(this.#manager, xid, searchArchive),
     rollback: (xid, reason) => this.rollback(xid, reason),
@@ -247,14 +251,12 @@ class SeataTx extends DeprecatedTx implements Tx {
     this.#clock = clock
     this.#onWarning = onWarning
     this.#tracer = options.tracer ?? silentTracer
-    const identity = {
+    const identify = (otherLines = '') => ({
       version: clientVersion,
       applicationId,
       transactionServiceGroup,
-      get extraData() {
-        return encodeProof(options.access?.proofFor(proofAudience))
-      },
-    }
+      extraData: encodeProof(options.access?.proofFor(proofAudience)) + otherLines,
+    })
     const wheel = new TimerWheel({ clock })
     const linkOptions = {
       ...readTarget(address, '8091', badOption),
@@ -269,13 +271,13 @@ class SeataTx extends DeprecatedTx implements Tx {
       // Both connections go to the same coordinator, so only this connection reports outages.
       onOutage: onWarning,
       onRecovered: (address) => log.info(`the coordinator at ${address} is reachable again`),
-      registration: () => ({ type: MessageType.RegisterTM, ...identity }),
+      registration: () => ({ type: MessageType.RegisterTM, ...identify(asksToCarry) }),
     })
     this.#resourceLink = new CoordinatorLink({
       ...linkOptions,
       registration: () => ({
         type: MessageType.RegisterRM,
-        ...identity,
+        ...identify(),
         resourceIds: this.#resources.resourceIds,
       }),
       onRequest: (message, requestId, frameType, peer) =>
@@ -294,6 +296,7 @@ class SeataTx extends DeprecatedTx implements Tx {
       holdLocks: (request) =>
         holdLocks(this.#manager, this.#resources, request, (commit) => void this.#track(commit)),
       connect: () => this.#resourceLink.register(),
+      holdBranch: (branch) => this.#heldBranches.get(branch.xid)?.hold(branch),
       holdCommit: (xid, work) => {
         const hold = { work }
         const commitHolds = this.#commitHolds.get(xid)?.add(hold)
@@ -427,29 +430,37 @@ class SeataTx extends DeprecatedTx implements Tx {
     const { span } = outerContext
     const businessKey = currentBusinessKey()
     if (businessKey !== undefined) span?.set('business.key', businessKey)
-    const xid = await this.#manager.begin(joinName(name, businessKey), timeoutMs)
+    const begun = await this.#manager.open(joinName(name, businessKey), timeoutMs)
+    const { xid } = begun
     span?.set('xid', xid)
     const timesOutAtMs = this.#clock.monotonic() + timeoutMs
     const deadlineMs = Math.min(outerContext.deadlineMs ?? Infinity, timesOutAtMs)
     const context = { ...outerContext, xid, deadlineMs }
     const pendingWork = new PendingWork(context)
     this.#commitHolds.set(xid, new Set())
+    const ports = { manager: this.#manager, resources: this.#resources, link: this.#resourceLink }
+    const held = HeldBranches.ifOffered({ ...ports, currentTurn }, begun)
+    if (held !== undefined) this.#heldBranches.set(xid, held)
     let result: Result
     try {
-      const workResult = runWithContext(context, work)
+      const workResult = await runWithContext(context, work)
+      held?.close()
       result = await pendingWork.finish(workResult, (text) => notAwaitedError(name, text))
       if (this.#clock.monotonic() > timesOutAtMs) throw timedOutError(xid, timeoutMs)
       const [hold] = this.#commitHolds.get(xid)!
       if (hold !== undefined) throw unfinishedWorkError(xid, hold.work)
       if (beforeCommit !== undefined) await beforeCommit(xid, result)
     } catch (error) {
+      held?.close()
       this.#reportRollback(error, await this.#rollBack(xid, error, span), onRollback)
       throw error
     } finally {
       this.#commitHolds.delete(xid)
+      this.#heldBranches.delete(xid)
     }
     try {
-      await commitOrExplain(this.#manager, xid, false)
+      await (held?.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback)) ??
+        commitOrExplain(this.#manager, xid, false))
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK')) {
         this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)

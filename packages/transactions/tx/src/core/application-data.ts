@@ -40,6 +40,8 @@ export interface BranchOptions {
   readonly hasCancel?: false
   /** Phase one counts as failed until the branch reports success. */
   readonly reportsPhaseOne?: true
+  /** The control plane may confirm the branch itself. Only the coordinator sets it, never a client. */
+  readonly isTrusted?: true
 }
 
 export const noBranchOptions: BranchOptions = {}

@@ -42,6 +42,17 @@ const samples: readonly Command[] = [
     now,
   },
   { kind: 'commit', xid, now },
+  {
+    kind: 'carriedCommit',
+    xid,
+    clientId: 'shop:127.0.0.1:50123',
+    isTrusted: true,
+    branches: [
+      { branchId: id, position: 0, resourceId: 'mq:shop', applicationData: '{"lane":"订单"}' },
+      { branchId: id + 1, position: 9999, resourceId: 'job:shop', applicationData: '' },
+    ],
+    now,
+  },
   { kind: 'rollback', xid, reason: 'not enough money 😀', now },
   { kind: 'timeOut', xid, now },
   { kind: 'skipTime', skippedMs: 2 ** 40, now },

@@ -17,6 +17,8 @@
  *     11 repairBranch   xid id(8) choice(1) by note
  *     12 skipTime       skippedMs(8)
  *     13 erase          xid
+ *     14 carriedCommit  xid clientId isTrusted(1) count(4),
+ *                       then each: id(8) position(4) resourceId applicationData
  *
  * A text is length(4) and UTF-8. Never reuse a code: later releases read these records.
  */
@@ -24,7 +26,7 @@ import { unreachable } from '@settee/kit/internal'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { repairChoices } from '../protocol/repair.ts'
 import type { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
-import type { BranchOutcome, Command } from './commands.ts'
+import type { BranchOutcome, CarriedCommitCommand, Command } from './commands.ts'
 import { txError } from '../errors.ts'
 
 const Code = {
@@ -41,6 +43,7 @@ const Code = {
   repairBranch: 11,
   skipTime: 12,
   erase: 13,
+  carriedCommit: 14,
 } as const
 
 const lastBranchType = 4
@@ -92,6 +95,8 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
       writeText(writer, command.by)
       writeText(writer, command.note)
       return
+    case 'carriedCommit':
+      return encodeCarriedCommit(command, writer)
     case 'commit':
     case 'timeOut':
     case 'erase':
@@ -162,6 +167,8 @@ function decodeFields(reader: ByteReader): Command {
       }
     case Code.commit:
       return { kind: 'commit', xid, now }
+    case Code.carriedCommit:
+      return decodeCarriedCommit(reader, xid, now)
     case Code.rollback:
       return { kind: 'rollback', xid, reason: readText(reader), now }
     case Code.timeOut:
@@ -196,6 +203,33 @@ function decodeRepair(reader: ByteReader, xid: string, now: number): Command {
     note: readText(reader),
     now,
   }
+}
+
+function encodeCarriedCommit(command: CarriedCommitCommand, writer: ByteWriter): void {
+  writeText(writer, command.clientId)
+  writer.u8(Number(command.isTrusted))
+  writer.u32(command.branches.length)
+  for (const branch of command.branches) {
+    writer.i64(branch.branchId)
+    writer.u32(branch.position)
+    writeText(writer, branch.resourceId)
+    writeText(writer, branch.applicationData)
+  }
+}
+
+function decodeCarriedCommit(reader: ByteReader, xid: string, now: number): Command {
+  const clientId = readText(reader)
+  const isTrusted = readCode(reader, 1, 'flag') === 1
+  const branches: CarriedCommitCommand['branches'][number][] = []
+  for (let count = reader.u32(); count > 0; count--) {
+    branches.push({
+      branchId: readSafeInteger(reader),
+      position: reader.u32(),
+      resourceId: readText(reader),
+      applicationData: readText(reader),
+    })
+  }
+  return { kind: 'carriedCommit', xid, clientId, isTrusted, branches, now }
 }
 
 function encodeOutcomes(outcomes: readonly BranchOutcome[], writer: ByteWriter): void {

@@ -4,6 +4,7 @@
  * (status, lock query) are not commands.
  */
 import type { RepairChoice } from '../api.ts'
+import type { CarriedBranch } from '../protocol/carried.ts'
 import type { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 
 interface Timed {
@@ -50,6 +51,16 @@ export interface ReportBranchCommand extends OnTransaction {
 
 export interface CommitCommand extends OnTransaction {
   readonly kind: 'commit'
+}
+
+/** Registers branches and commits, or does neither; see carried-commit.ts. */
+export interface CarriedCommitCommand extends OnTransaction {
+  readonly kind: 'carriedCommit'
+  readonly clientId: string
+  /** Whether the control plane may confirm the branches in place of the client. */
+  readonly isTrusted: boolean
+  /** At least one, in the order of joining. */
+  readonly branches: readonly (CarriedBranch & { readonly branchId: number })[]
 }
 
 export interface RollbackCommand extends OnTransaction {
@@ -140,6 +151,7 @@ export type Command =
   | RegisterBranchCommand
   | ReportBranchCommand
   | CommitCommand
+  | CarriedCommitCommand
   | RollbackCommand
   | TimeOutCommand
   | GlobalReportCommand

@@ -23,7 +23,8 @@ export class CommitOrder {
    * for the other has the higher branch id.
    */
   recover(transactions: Iterable<Transaction>): void {
-    const lastIdOf = ({ branches }: Transaction): number => branches.at(-1)?.branchId ?? 0
+    const lastIdOf = ({ branches }: Transaction): number =>
+      branches.reduce((max, { branchId }) => Math.max(max, branchId), 0)
     const decidedTransactions = [...transactions].filter(isCommitDecided)
     decidedTransactions.sort(
       (a, b) => (a.ending?.at ?? 0) - (b.ending?.at ?? 0) || lastIdOf(a) - lastIdOf(b),

@@ -11,6 +11,7 @@ import { unreachable } from '@settee/kit/internal'
 import { parseLockKeys } from '../protocol/lock-key.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { begin, findBeginRefusal } from './begin.ts'
+import { carriedCommit } from './carried-commit.ts'
 import type { Command } from './commands.ts'
 import { commit, forget, findOperatorRefusal, resume, rollback, timeOut } from './ending.ts'
 import { erase } from './erase.ts'
@@ -35,6 +36,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return reportBranch(state, command)
     case 'commit':
       return commit(state, command)
+    case 'carriedCommit':
+      return carriedCommit(state, command)
     case 'rollback':
       return rollback(state, command)
     case 'timeOut':

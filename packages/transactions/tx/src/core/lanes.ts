@@ -62,6 +62,12 @@ export class LaneBacklog {
     if (countedBranches.size === 0) this.#countedBranches.delete(xid)
   }
 
+  /** Whether any lane refuses new branches. It is optional only because this type is released. */
+  isAnyFull?(): boolean {
+    for (const count of this.#counts.values()) if (count >= this.#maxCount) return true
+    return false
+  }
+
   /** Returns the reason for refusing a new branch; undefined if its lane is below the limit. */
   shortageOf({
     resourceId,

@@ -88,6 +88,8 @@ export interface Ending {
   /** Wall time in ms. */
   readonly at: number
   readonly reason: string
+  /** The commit has carried branches; see carried-commit.ts. */
+  readonly hasCarried?: true
 }
 
 export interface Transaction {

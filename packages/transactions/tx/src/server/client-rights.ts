@@ -33,6 +33,10 @@ export class ClientRights {
     this.callerHash = caller ? hash('sha256', caller.name, 'base64url').slice(0, 16) : ''
   }
 
+  get hasOwnToken(): boolean {
+    return this.#caller?.verifiedBy === 'token'
+  }
+
   get restrictsResources(): boolean {
     return this.#isEnforced('register')
   }
@@ -68,7 +72,7 @@ export class ClientRights {
   }
 
   checkRegistration(
-    { resourceId, applicationData }: BranchRegisterRequest,
+    { resourceId, applicationData }: Pick<BranchRegisterRequest, 'resourceId' | 'applicationData'>,
     transaction: Transaction | undefined,
   ): SetteeError | undefined {
     const right = readRequiredRight(applicationData)

@@ -34,6 +34,7 @@ import type { TransactionArchive } from '../admin/archive.ts'
 import type {
   BeginCommand,
   BranchOutcome,
+  CarriedCommitCommand,
   Command,
   RegisterBranchCommand,
 } from '../core/commands.ts'
@@ -56,6 +57,7 @@ import { Registrar, type Registration, type RegisterRequest } from '../core/regi
 import { refused, type CommandResult, type Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
+import type { CarriedBranch } from '../protocol/carried.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { createCoordinatorTime, LeaderTimeEstimate } from './coordinator-time.ts'
 import { chooseEndOptions } from './early-ends.ts'
@@ -340,6 +342,19 @@ export class CoordinatorShell implements Service {
   commit(xid: string, reply: Reply): void {
     this.#propose({ kind: 'commit', xid, now: this.#now() }, (error, result) =>
       this.#replyWhenSettled(xid, error, result, reply),
+    )
+  }
+
+  /** Registers `carried` and commits, or does neither. Replies like {@link commit}. */
+  commitCarrying(
+    request: Pick<CarriedCommitCommand, 'xid' | 'clientId' | 'isTrusted'>,
+    carried: readonly CarriedBranch[],
+    reply: Reply,
+  ): void {
+    const now = this.#now()
+    const branches = carried.map((branch) => ({ ...branch, branchId: this.#ids.next(now) }))
+    this.#propose({ kind: 'carriedCommit', ...request, branches, now }, (error, result) =>
+      this.#replyWhenSettled(request.xid, error, result, reply),
     )
   }
 

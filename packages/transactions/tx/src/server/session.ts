@@ -46,10 +46,17 @@ import {
   type GlobalCommitRequest,
   type GlobalStatusRequest,
 } from '../protocol/global-end.ts'
+import { unmarkXid } from '../protocol/carried.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
+import {
+  commitCarrying,
+  findPosition,
+  offerCarrying,
+  type CarryPolicy,
+} from './carried-requests.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
 import { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
@@ -87,6 +94,8 @@ export class Session implements Channel {
    */
   entry: string | undefined
   upstream: Upstream | undefined
+  /** Default: commits carry no branches. */
+  carryPolicy: CarryPolicy | undefined
   access: Access = openAccess
   rights: ClientRights = new ClientRights(openAccess, undefined)
   clientId: string
@@ -229,7 +238,7 @@ export class Session implements Channel {
       case MessageType.GlobalCommit:
       case MessageType.GlobalRollback: {
         // After the decision these requests only ask for the outcome.
-        const transaction = transactions.get(message.xid)
+        const transaction = transactions.get(unmarkXid(message.xid) ?? message.xid)
         const isOpen = transaction?.status === GlobalStatus.Begin
         return isOpen ? this.rights.checkEnd(transaction) : undefined
       }
@@ -279,7 +288,7 @@ export class Session implements Channel {
           type: MessageType.GlobalBeginResult,
           ...outcome,
           xid: isBegun ? xid : '',
-          extraData: '',
+          extraData: isBegun ? offerCarrying(this.#shell, this, this.#identity!.extraData) : '',
         })
       },
       this.entry,
@@ -287,6 +296,9 @@ export class Session implements Channel {
   }
 
   #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {
+    const plainXid = unmarkXid(xid)
+    if (plainXid !== undefined)
+      return commitCarrying(this.#shell, this, { xid: plainXid, extraData }, reply)
     const open = extraData === ownerOnly ? this.#shell.state.transactions.get(xid) : undefined
     if (open?.status !== GlobalStatus.Begin || open.applicationId === this.applicationId)
       return this.#shell.commit(xid, reply)
@@ -301,6 +313,8 @@ export class Session implements Channel {
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {
     const { xid, branchType, resourceId, lockKey, applicationData } = message
     const type = MessageType.BranchRegisterResult
+    const plainXid = unmarkXid(xid)
+    if (plainXid !== undefined) return this.#sendPosition(plainXid, message, respond)
     const mayServe = ({ rights }: Session): boolean =>
       rights.isBoundToCaller(resourceId)
         ? rights.callerHash === this.rights.callerHash
@@ -318,6 +332,17 @@ export class Session implements Channel {
       },
       this.#isOpen,
     )
+  }
+
+  #sendPosition(xid: string, message: BranchRegisterRequest, respond: Respond): void {
+    this.#afterLeadershipCheck(message, respond, () => {
+      const position = findPosition(this.#shell, this, xid, message)
+      const outcome =
+        position === undefined
+          ? this.#buildFailure(ExceptionCode.FailedToAddBranch, 'register this branch')
+          : success
+      respond({ type: MessageType.BranchRegisterResult, ...outcome, branchId: position ?? 0 })
+    })
   }
 
   #reportBranch(message: BranchReportRequest, respond: Respond, isConfirmed = false): void {

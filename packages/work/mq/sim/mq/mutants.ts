@@ -10,6 +10,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
   'lingering-ack-is-answered': ['server/broker', 'await this.store.durable(mayLinger)', 'if (!mayLinger) await this.store.durable()'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
+  'hand-over-ends-before-flush': ['server/carried-messages', 'await broker.send(message)', 'broker.send(message).catch(() => {})'],
 }
 
 /** @param name the bug to plant; undefined loads the unchanged code. */

@@ -1,7 +1,9 @@
 /** A simulated producer of all kinds of messages. It retries every send that gets no response. */
+import { ByteWriter } from '@settee/wire/internal'
 import type { Stored } from '../../src/protocol/engine.ts'
-import { blankEnvelope, type Envelope } from '../../src/protocol/message.ts'
+import { blankEnvelope, envelope, type Envelope } from '../../src/protocol/message.ts'
 import type { Broker } from '../../src/server/broker.ts'
+import { storeCarriedMessage } from '../../src/server/carried-messages.ts'
 import type { Machine } from './machine.ts'
 import type { Sent, TopicModel } from './topic-model.ts'
 import type { World } from './world.ts'
@@ -32,10 +34,14 @@ export class Producer {
     let lastOffset = -1
     for (let i = 0; i < maxMessageCount && !world.isCalm; i++) {
       await world.pause(chance.pick([0, 0, 100, 3000]))
-      const kind = chance.pick(['plain', 'ordered', 'ordered', 'delayed', 'half'])
+      const kind = chance.pick(['plain', 'ordered', 'ordered', 'delayed', 'half', 'carried'])
       const now = this.#machine.process.clock.now()
       const message = this.#draw(`${name}-${i}`, kind, now)
       const sent = this.#topic.add(message, kind === 'half' ? 'held' : 'owed', now)
+      if (kind === 'carried') {
+        await this.#handOver(message)
+        continue
+      }
       const stored = await this.#send(sent)
       if (stored === undefined) sent.fate = 'void'
       else if (kind === 'half') endings.push(this.#endHalf(sent))
@@ -58,6 +64,7 @@ export class Producer {
       id,
       tag: chance.pick(['', 'paid', 'sent']),
       body: Buffer.alloc(chance.integer(1, chance.pick([20, 200, 1200])), chance.pick([id, '\0'])),
+      ...(kind === 'carried' && { xid: `10.0.0.1:8091:${id}` }),
       ...(kind === 'ordered' && { orderKey: chance.pick(['a', 'b']) }),
       ...(kind === 'delayed' && chance.pick([{ delayMs }, { deliverAt: now + delayMs }])),
     }
@@ -74,6 +81,19 @@ export class Producer {
     return answer.kind === 'done'
       ? this.#doubt(message.id, send, answer.value)
       : this.#ask(message.id, send)
+  }
+
+  /** The coordinator passes on a committed message. After a failure, its producer sends it. */
+  async #handOver(message: Envelope): Promise<void> {
+    const writer = new ByteWriter()
+    envelope.write(writer, message)
+    const context = { message: writer.bytes().toString('base64') }
+    const branch = { xid: message.xid, right: ['send', message.topic], context } as const
+    this.#world.count('hand-overs')
+    const answer = await this.#machine.call((broker) => storeCarriedMessage(broker, branch))
+    if (answer.kind !== 'done') await this.#ask(message.id, (broker) => broker.send(message))
+    // A crash of the coordinator loses the record of the branch's end.
+    else if (this.#world.strikes('lost answers', 0.2)) await this.#handOver(message)
   }
 
   async #endHalf(sent: Sent): Promise<void> {

@@ -4,6 +4,9 @@
  *
  *     send ─► register the branch ─► … ─► commit ─► confirm: send, with the same id each time
  *                                         rollback ─► nothing was sent, nothing to do
+ *
+ * In the process of `tx.run`, the commit usually registers the branch, and the coordinator passes the
+ * message to the embedded queue itself (server/carried-messages.ts).
  */
 import { randomBytes } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
@@ -15,7 +18,7 @@ import {
 } from '@settee/kit/internal'
 import { trackWork, writeTrace, type OptionNames, type RequestContext } from '@settee/kit/internal'
 import { transactions } from '@settee/tx/internal/client'
-import { defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
+import { createCarriedJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { badOption, mqError } from '../errors.ts'
 import type { Stored } from '../protocol/engine.ts'
@@ -163,13 +166,16 @@ class Sender implements Producer {
   constructor(ctx: AppContext) {
     this.#ctx = { clock: ctx.clock, tracer: ctx.tracer }
     this.#queueConnection = linkOf(ctx)
-    this.#joinTransaction = defineBranch<{ message: string }>(transactions(ctx), {
-      name: `mq:${ctx.identity.name}`,
+    const [host, name] = [transactions(ctx), `mq:${ctx.identity.name}`]
+    const join = defineBranch<{ message: string }>(host, {
+      name,
       confirm: ({ message }) =>
         this.#queueConnection.engine.send(
           envelope.read(new ByteReader(Buffer.from(message, 'base64'))),
         ),
     })
+    const isEmbedded = this.#queueConnection.system === 'settee'
+    this.#joinTransaction = isEmbedded ? createCarriedJoin(host, name) : join
   }
 
   readonly send: Producer['send'] = (topic, body, options = {}) => {

@@ -15,7 +15,7 @@ import {
 } from '@settee/kit/internal'
 import type { OptionNames, RequestContext } from '@settee/kit/internal'
 import { transactions } from '@settee/tx/internal/client'
-import { createJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
+import { createCarriedJoin, defineBranch, type JoinOptions } from '@settee/tx/internal/resource'
 import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
@@ -227,7 +227,7 @@ function defineEnqueueBranch(
       checkConfirmed(call, await schedulerClient.enqueue({ ...call, payload }))
     },
   })
-  const registerBranch = (signals.join = createJoin(host, name, false))
+  const registerBranch = (signals.join = createCarriedJoin(host, name))
   // The branch stores the payload as base64, because JSON nested in JSON can double in size.
   const joinPlain: EnqueueTransport['join'] = (call, options) =>
     registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)

@@ -1,4 +1,5 @@
 /** All deliberate bugs. */
+import { carryMutants } from './carry-mutants.ts'
 import { clientMutants } from './client-mutants.ts'
 import { earlyMutants } from './early-mutants.ts'
 import { journalMutants } from './journal-mutants.ts'
@@ -14,6 +15,7 @@ export const mutants: readonly Mutant[] = [
   ...phaseTwoMutants,
   ...clientMutants,
   ...modeMutants,
+  ...carryMutants,
 ]
 
 /** @throws when there is none of this name. */

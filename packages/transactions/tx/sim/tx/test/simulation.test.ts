@@ -43,6 +43,8 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
     xaCommitted: 50,
     xaBarred: 10,
     resolved: 20,
+    handedOver: 100,
+    carryFallbacks: 5,
   }
   for (const [name, count] of Object.entries(least)) {
     const met = totals.get(name) ?? 0

@@ -1,0 +1,75 @@
+/** Serves the requests of one connection about branches that a commit carries; see protocol/carried.ts. */
+import { declined } from '../core/carried-commit.ts'
+import { findRefusal } from '../core/coordinator.ts'
+import { branchNotStored } from '../core/refusal.ts'
+import { asksToCarry, CarryOffer, decodeCarried } from '../protocol/carried.ts'
+import { GlobalStatus, type BranchRegisterRequest } from '../protocol/index.ts'
+import type { ClientRights } from './client-rights.ts'
+import type { CoordinatorShell } from './coordinator.ts'
+import type { Reply } from './settle-waiters.ts'
+
+/** Decides whether commits may carry branches. */
+export interface CarryPolicy {
+  /** Whether the record of such a commit may be written now. */
+  isEnabled(): boolean
+  /** Whether every client that reaches the coordinator is also admitted by the embedded queue. */
+  trustsAnonymous(): boolean
+}
+
+interface Client {
+  readonly clientId: string
+  readonly rights: ClientRights
+  readonly carryPolicy: CarryPolicy | undefined
+}
+
+/**
+ * Returns the offer for a new transaction, or ''.
+ * @param registrationData the extraData of the client's registration.
+ */
+export function offerCarrying(
+  shell: CoordinatorShell,
+  { rights, carryPolicy }: Client,
+  registrationData: string,
+): string {
+  if (!registrationData.includes(asksToCarry) || carryPolicy?.isEnabled() !== true) return ''
+  const mayRefuse = rights.restrictsReports || shell.schedule.lanes.isAnyFull?.()
+  return mayRefuse ? CarryOffer.checked : CarryOffer.unchecked
+}
+
+/** Returns the position of a branch that joins now; undefined if it must be registered instead. */
+export function findPosition(
+  shell: CoordinatorShell,
+  { clientId, carryPolicy }: Client,
+  xid: string,
+  { branchType, resourceId, applicationData }: BranchRegisterRequest,
+): number | undefined {
+  if (carryPolicy?.isEnabled() !== true) return undefined
+  const branch = { xid, branchType, resourceId, clientId, lockKeys: '', applicationData }
+  if (shell.schedule.lanes.shortageOf(branch) !== undefined) return undefined
+  const unused = { branchId: 0, lockWaitedMs: 0, now: shell.now() }
+  const refusal = findRefusal(shell.state, { kind: 'registerBranch', ...branch, ...unused })
+  return refusal === null ? shell.state.transactions.get(xid)!.branches.length : undefined
+}
+
+/** The caller has checked the right to end the transaction. */
+export function commitCarrying(
+  shell: CoordinatorShell,
+  { clientId, rights, carryPolicy }: Client,
+  { xid, extraData }: { readonly xid: string; readonly extraData: string },
+  reply: Reply,
+): void {
+  const branches = decodeCarried(extraData)
+  const decline = (reason: string): void =>
+    reply(undefined, declined(branchNotStored({ xid, branchId: 0 }, reason)))
+  if (carryPolicy?.isEnabled() !== true) return decline('commits carry no branches now')
+  if (branches === undefined) return decline('the list of branches is malformed or too long')
+  const transaction = shell.state.transactions.get(xid)
+  // After the decision, the request only asks for the outcome.
+  const isDecided = transaction !== undefined && transaction.status !== GlobalStatus.Begin
+  for (const branch of isDecided ? [] : branches) {
+    const denial = rights.checkRegistration(branch, transaction)
+    if (denial !== undefined) return decline(denial.message)
+  }
+  const isTrusted = rights.hasOwnToken || carryPolicy.trustsAnonymous()
+  shell.commitCarrying({ xid, clientId, isTrusted }, branches, reply)
+}
