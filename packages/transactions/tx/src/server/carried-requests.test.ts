@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { RuleFile } from '@settee/access/internal'
 import { TestAccess } from '@settee/access/internal/testing'
+import { createMemoryJournal } from '@settee/journal/internal'
 import { cleanUpAll, startCoordinator, type CleanUps } from '../../test/support/server/clients.ts'
 import { createCarriedJoin, defineBranch } from '../client/function-branch.ts'
 import { rollbackOf } from '../client/rollback-outcome.ts'
@@ -92,6 +93,20 @@ test('if one carried branch is refused, nothing commits, and tx.run throws that 
   const run = tx.run({ name: 'pay' }, () => Promise.all([send('a'), send('b')]))
   await assert.rejects(run, (error: Error) => {
     assert.match(error.message, /maxBranchesPerTransaction/)
+    return rollbackOf(error)?.status === 'finished'
+  })
+  assert.deepEqual(confirms, [])
+})
+
+test('on a full disk, a transaction with a held branch rolls back', async (t) => {
+  const journal = createMemoryJournal()
+  const { confirms, tx, send } = await start(t, { journal })
+  const run = tx.run({ name: 'pay' }, async () => {
+    await send('a')
+    journal.setFull(true)
+  })
+  await assert.rejects(run, (error: Error) => {
+    assert.match(error.message, /SETTEE_JOURNAL_FULL/)
     return rollbackOf(error)?.status === 'finished'
   })
   assert.deepEqual(confirms, [])

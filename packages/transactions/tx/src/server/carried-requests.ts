@@ -71,5 +71,9 @@ export function commitCarrying(
     if (denial !== undefined) return decline(denial.message)
   }
   const isTrusted = rights.hasOwnToken || carryPolicy.trustsAnonymous()
-  shell.commitCarrying({ xid, clientId, isTrusted }, branches, reply)
+  shell.commitCarrying({ xid, clientId, isTrusted }, branches, (error, result) => {
+    // A full disk refuses new branches, but still lets the client roll back.
+    if (error?.code === 'SETTEE_JOURNAL_FULL') decline(error.message)
+    else reply(error, result)
+  })
 }

@@ -353,9 +353,8 @@ export class CoordinatorShell implements Service {
   ): void {
     const now = this.#now()
     const branches = carried.map((branch) => ({ ...branch, branchId: this.#ids.next(now) }))
-    this.#propose({ kind: 'carriedCommit', ...request, branches, now }, (error, result) =>
-      this.#replyWhenSettled(request.xid, error, result, reply),
-    )
+    const done: Reply = (error, result) => this.#replyWhenSettled(request.xid, error, result, reply)
+    this.#propose({ kind: 'carriedCommit', ...request, branches, now }, done, newWork)
   }
 
   /**
