@@ -2,7 +2,9 @@
 import { declined } from '../core/carried-commit.ts'
 import { findRefusal } from '../core/coordinator.ts'
 import { branchNotStored } from '../core/refusal.ts'
-import { asksToCarry, CarryOffer, decodeCarried } from '../protocol/carried.ts'
+import type { Transaction } from '../core/transaction.ts'
+import { asksToCarry, CarryOffer, decodeCarried, maxCarriedCount } from '../protocol/carried.ts'
+import { readRequiredRight } from '../protocol/denial.ts'
 import { GlobalStatus, type BranchRegisterRequest } from '../protocol/index.ts'
 import type { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
@@ -23,6 +25,19 @@ interface Client {
 }
 
 /**
+ * The rights that branches had when they asked for their position. Like a registered branch, such a
+ * branch commits even if its right is withdrawn later. A new leader knows only the rules.
+ */
+const grants = new WeakMap<Transaction, Set<string>>()
+
+function describeGrant(
+  { callerHash }: ClientRights,
+  { resourceId, applicationData }: Pick<BranchRegisterRequest, 'resourceId' | 'applicationData'>,
+): string {
+  return JSON.stringify([callerHash, resourceId, readRequiredRight(applicationData)])
+}
+
+/**
  * Returns the offer for a new transaction, or ''.
  * @param registrationData the extraData of the client's registration.
  */
@@ -36,10 +51,13 @@ export function offerCarrying(
   return mayRefuse ? CarryOffer.checked : CarryOffer.unchecked
 }
 
-/** Returns the position of a branch that joins now; undefined if it must be registered instead. */
+/**
+ * Returns the position of a branch that joins now; undefined if it must be registered instead. The
+ * caller has checked the client's rights.
+ */
 export function findPosition(
   shell: CoordinatorShell,
-  { clientId, carryPolicy }: Client,
+  { clientId, rights, carryPolicy }: Client,
   xid: string,
   { branchType, resourceId, applicationData }: BranchRegisterRequest,
 ): number | undefined {
@@ -48,7 +66,12 @@ export function findPosition(
   if (shell.schedule.lanes.shortageOf(branch) !== undefined) return undefined
   const unused = { branchId: 0, lockWaitedMs: 0, now: shell.now() }
   const refusal = findRefusal(shell.state, { kind: 'registerBranch', ...branch, ...unused })
-  return refusal === null ? shell.state.transactions.get(xid)!.branches.length : undefined
+  if (refusal !== null) return undefined
+  const transaction = shell.state.transactions.get(xid)!
+  const granted = grants.get(transaction) ?? new Set()
+  if (granted.size === maxCarriedCount) return undefined
+  grants.set(transaction, granted.add(describeGrant(rights, branch)))
+  return transaction.branches.length
 }
 
 /** The caller has checked the right to end the transaction. */
@@ -66,11 +89,15 @@ export function commitCarrying(
   const transaction = shell.state.transactions.get(xid)
   // After the decision, the request only asks for the outcome.
   const isDecided = transaction !== undefined && transaction.status !== GlobalStatus.Begin
+  let isTrusted = rights.hasOwnToken || carryPolicy.trustsAnonymous()
   for (const branch of isDecided ? [] : branches) {
     const denial = rights.checkRegistration(branch, transaction)
-    if (denial !== undefined) return decline(denial.message)
+    if (denial === undefined) continue
+    const wasGranted = transaction && grants.get(transaction)?.has(describeGrant(rights, branch))
+    if (wasGranted !== true) return decline(denial.message)
+    // The client confirms, and the queue or the scheduler refuses that until the right is back.
+    isTrusted = false
   }
-  const isTrusted = rights.hasOwnToken || carryPolicy.trustsAnonymous()
   shell.commitCarrying({ xid, clientId, isTrusted }, branches, (error, result) => {
     // A full disk refuses new branches, but still lets the client roll back.
     if (error?.code === 'SETTEE_JOURNAL_FULL') decline(error.message)

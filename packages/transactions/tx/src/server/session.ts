@@ -234,7 +234,10 @@ export class Session implements Channel {
       case MessageType.GlobalBegin:
         return this.rights.checkBegin(message.transactionName)
       case MessageType.BranchRegister:
-        return this.rights.checkRegistration(message, transactions.get(message.xid))
+        return this.rights.checkRegistration(
+          message,
+          transactions.get(unmarkXid(message.xid) ?? message.xid),
+        )
       case MessageType.GlobalCommit:
       case MessageType.GlobalRollback: {
         // After the decision these requests only ask for the outcome.
