@@ -11,6 +11,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { client, consume, createApp, defineSaga, defineWorkflow, job, jobs } from 'settee'
 import { orchestrate, producer, sagas, schedule, topic, transactions, workflows } from 'settee'
+import { callApi } from '../src/call-api.ts'
 import { orderContract } from '../src/contracts.ts'
 import { openDatabase } from '../src/database.ts'
 import { createDatabases } from '../src/databases.ts'
@@ -60,6 +61,7 @@ await counter.startApp(mail)
 
 const handled = new Set<number>()
 const news = topic<number>('news')
+const events = topic<number>('events')
 const task = job<number>('task')
 const step = { run: () => 1, compensate() {} }
 const saga = defineSaga('three').step('first', step).step('second', step).step('third', step)
@@ -69,6 +71,7 @@ const workflow = defineWorkflow('three', async (flow) => {
 const { context: ctx } = await counter.startApp(
   createApp({ name: 'buyer' })
     .use(consume(news, (number) => handled.add(number)))
+    .use(consume(events, (number) => handled.add(number), { concurrency: 1 }))
     .use(schedule(task, {}, ({ payload }) => void handled.add(payload)))
     .use(orchestrate(saga))
     .use(orchestrate(workflow)),
@@ -126,3 +129,20 @@ for (const [name, budget] of Object.entries(budgets)) {
     }
   })
 }
+
+test('a consumer with one slot never waits for a lingering acknowledgement', async () => {
+  const numbers = Array.from({ length: 12 }, (_, i) => -1 - i)
+  await Promise.all(
+    numbers.map((number) => send(events, number, number < -6 ? { orderKey: 'ada' } : {})),
+  )
+  await until(() => numbers.every((number) => handled.has(number)))
+})
+
+test('the admin API shows an acknowledgement only after its flush', async () => {
+  await send(news, 0)
+  await counter.waitForConsumers()
+  await counter.waitUntilQuiet()
+  const flushCount = counter.countFlushes()
+  await callApi(counter.url, 'mq/lag')
+  assert.equal(counter.countFlushes(), flushCount + 1)
+})

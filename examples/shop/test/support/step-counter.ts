@@ -89,6 +89,14 @@ export class StepCounter {
     }
   }
 
+  get url(): string {
+    return this.#controlPlane.url
+  }
+
+  countFlushes(): number {
+    return this.#read().flushes
+  }
+
   /** Resolves when every group has acknowledged every message. */
   async waitForConsumers(): Promise<void> {
     const { subscriptions } = brokerOf(this.#controlPlane.context).state

@@ -1,6 +1,7 @@
 /** The tests of the journal that need no SQL, and run against every database and against Raft. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { checkLingerRules } from '@settee/test-support/linger-rules'
 import { until } from '@settee/test-support/until'
 import { decodeCheckpoint } from '../../src/core/checkpoint.ts'
 import type { Engine } from '../../src/core/engine.ts'
@@ -12,6 +13,42 @@ type CreateFixture = () => Promise<JournalFixture<Engine>>
 export function checkEngineRules(create: CreateFixture): void {
   checkWrites(create)
   checkUnreadableBatches(create)
+  checkEarlyCommands(create)
+}
+
+function checkEarlyCommands(create: CreateFixture): void {
+  checkLingerRules(async () => {
+    const fixture = await create()
+    return {
+      async open(clock, openStreams) {
+        const { journal } = await fixture.node({ clock, openStreams })
+        await until(() => journal.state === 'open')
+        return journal
+      },
+      [Symbol.asyncDispose]: () => fixture.disposeAsync(),
+    }
+  })
+
+  test('an early command of a replaced leader reaches no other node', async () => {
+    await using fixture = await create()
+    const { a, journal, ended } = await fixture.node()
+    await a.add('x')
+    await until(() => journal.allowsEarly)
+    await fixture.writer()
+    await a.replica.proposeAsync('early', { linger: true, early: true })
+    const code = await new Promise((resolve) => a.replica.whenDurable!((one) => resolve(one?.code)))
+    assert.equal(code, 'SETTEE_JOURNAL_NOT_LEADER')
+    assert.match((await ended).message, /another node has taken the lead/)
+    const next = await fixture.leader()
+    await next.a.add('y')
+    assert.deepEqual(
+      [a.words, next.a.words],
+      [
+        ['x', 'early'],
+        ['x', 'y'],
+      ],
+    )
+  })
 }
 
 function checkWrites(create: CreateFixture): void {

@@ -46,7 +46,12 @@ export function batchOf(behind: Position, word: string, stream = 'a') {
   return nextBatch(behind, writer.bytes())
 }
 
-type NodeOptions = Partial<SharedJournalOptions> & { url?: string; folder?: string }
+interface NodeOptions extends Partial<SharedJournalOptions> {
+  readonly url?: string
+  readonly folder?: string
+  /** Opens further streams before the node joins. */
+  readonly openStreams?: (journal: SharedJournal) => Promise<void>
+}
 
 /** One journal, and everything that a test opens for it. */
 export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisposableStack {
@@ -110,7 +115,7 @@ export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisp
   /**
    * Opens a node with the streams `a` and `b`. The node becomes the leader only if there is none.
    */
-  async node({ url = this.url, folder = randomUUID(), ...options }: NodeOptions = {}) {
+  async node({ url = this.url, folder = randomUUID(), openStreams, ...options }: NodeOptions = {}) {
     const ended = Promise.withResolvers<Error>()
     const counts = { looks: 0, threads: 0 }
     const journal = new SharedJournal({
@@ -138,6 +143,7 @@ export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisp
     await journal.start()
     this.defer(() => journal.stop())
     const [a, b] = [await openList(journal, 'a'), await openList(journal, 'b')]
+    await openStreams?.(journal)
     await journal.join('')
     const lookAgain = (from = counts.looks) => until(() => counts.looks > from + 2)
     return { journal, a, b, counts, lookAgain, ended: ended.promise }
@@ -149,5 +155,9 @@ async function openList(journal: SharedJournal, stream: string) {
   const replica = createReplica({ journal: journal.journal(stream), machine })
   await replica.start()
   const propose = (word: string) => replica.proposeAsync(word)
-  return Object.assign(machine, { propose, add: (word: string) => insist(() => propose(word)) })
+  return Object.assign(machine, {
+    replica,
+    propose,
+    add: (word: string) => insist(() => propose(word)),
+  })
 }

@@ -387,3 +387,30 @@ test('a record whose parts must be loaded is stored whole and in its place', asy
     ['order-3;', 'whole', 'order-1;'],
   )
 })
+
+test('the record of an early command is stored and found only when that command is durable', async () => {
+  const journal = createMemoryJournal({ flush: 'manual' })
+  const files = createSimulatedFiles(createSeededRandom(1))
+  const listRestored = () => ({ items: [], completeSince: 0 })
+  const clock = createManualClock(startMs)
+  const archive = new Archive({ dir: '/archive', codec, listRestored, files, clock })
+  const machine: StateMachine<number, void> = {
+    encode: (id, writer) => writer.u32(id),
+    decode: (reader) => reader.u32(),
+    apply: (id) => archive.add(itemOf(id)),
+    snapshot: () => new Uint8Array(0),
+    restore() {},
+  }
+  const replica = createReplica({ journal, machine })
+  replica.observe(archive)
+  await replica.start()
+  await replica.proposeAsync(1, { early: true })
+  await archive.flush()
+  assert.deepEqual([files.names, archive.unwritten()], [[], [itemOf(1)]])
+  const search = archive.search({ matches: () => true, limit: 10 })
+  journal.flush()
+  assert.deepEqual((await search).items, [itemOf(1)])
+  await archive.flush()
+  assert.deepEqual(files.names, [pathOf(1)])
+  await replica.stop()
+})
