@@ -33,8 +33,8 @@ const budgets = {
   'a job':                      { flushes:  1, roundTrips:  3, statements:  0 },
   'a saga of three steps':      { flushes:  4, roundTrips:  4, statements:  0 },
   'a workflow of three steps':  { flushes:  4, roundTrips:  4, statements:  0 },
-  'a message in a transaction': { flushes:  4, roundTrips:  7, statements:  0 },
-  'a purchase':                 { flushes: 13, roundTrips: 41, statements: 22 },
+  'a message in a transaction': { flushes:  3, roundTrips:  4, statements:  0 },
+  'a purchase':                 { flushes: 12, roundTrips: 39, statements: 22 },
 } satisfies Record<string, Steps>
 
 const stack = new AsyncDisposableStack()

@@ -59,7 +59,7 @@ export const clientMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${server}/coordinator.ts`,
-        from: `    this.#propose(command, done, false)\n`,
+        from: `    this.#propose(command, done, newWork)\n`,
         to: `    this.#propose(command, () => {}, false)\n`,
       },
       {

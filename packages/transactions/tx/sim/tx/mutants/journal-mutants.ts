@@ -134,8 +134,8 @@ export const journalMutants: readonly Mutant[] = [
       },
       {
         path: `${server}/coordinator.ts`,
-        from: `findRefusal(this.state, command) ?? this.#beginRate`,
-        to: `this.#beginRate`,
+        from: `findRefusal(this.state, command) ??`,
+        to: ``,
       },
       {
         path: `${core}/begin.ts`,
