@@ -34,7 +34,11 @@ export const carryMutants: readonly Mutant[] = [
         to: "writeText(writer, '')",
       },
     ],
-    caughtBy: ['replay gives the same state', 'a snapshot holds the state', 'everything ends'],
+    caughtBy: [
+      'replay gives the same state',
+      'a snapshot holds the state',
+      'a snapshot holds only durable records',
+    ],
   },
   {
     name: 'repeated-carried-commit-fails',

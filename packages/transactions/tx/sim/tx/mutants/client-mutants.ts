@@ -60,7 +60,7 @@ export const clientMutants: readonly Mutant[] = [
       {
         path: `${server}/coordinator.ts`,
         from: `    this.#propose(command, done, newWork)\n`,
-        to: `    this.#propose(command, () => {}, false)\n`,
+        to: `    this.#propose(command, () => {}, newWork)\n`,
       },
       {
         path: `${server}/coordinator.ts`,

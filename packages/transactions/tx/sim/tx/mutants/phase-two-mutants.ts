@@ -12,7 +12,7 @@ export const phaseTwoMutants: readonly Mutant[] = [
         to: `  const lastOpenBranch = branches.find(needsPhaseTwo)`,
       },
     ],
-    caughtBy: ['no dirty rows at rollback', 'no dirty write'],
+    caughtBy: brokenLocks,
   },
   {
     name: 'silent-branches-are-skipped',
@@ -66,7 +66,7 @@ export const phaseTwoMutants: readonly Mutant[] = [
       : BranchStatus.PhaseTwo_Rollbacked`,
       },
     ],
-    caughtBy: [...mixedOutcome, ...brokenLocks],
+    caughtBy: [...mixedOutcome, ...brokenLocks, 'a commit has its messages'],
   },
   {
     name: 'retries-never-end',

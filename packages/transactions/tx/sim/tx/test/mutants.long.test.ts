@@ -7,7 +7,7 @@ import type { Mutant } from '../mutants/mutant.ts'
 import { planSeed } from '../plan.ts'
 import type { SeedResult } from '../simulate.ts'
 
-const maxSeeds = 150
+const maxSeeds = 400
 
 const simulate: Simulate = await loadSimulation()
 
