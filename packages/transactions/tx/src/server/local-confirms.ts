@@ -17,7 +17,7 @@ export interface LocalBranch {
 }
 
 /** Resolves with true when the work is durable, or with false if the application must do it. */
-export type LocalConfirm = (branch: LocalBranch) => Promise<boolean>
+type LocalConfirm = (branch: LocalBranch) => Promise<boolean>
 
 export class LocalConfirms {
   readonly #tracer: Tracer
