@@ -205,6 +205,7 @@ export class LocalRun implements EagerRun {
     if (!this.#owner.worker.adopt(this.#attempt!, start)) return this.discard()
     this.#phase = 'assigned'
     for (const action of this.#deferred.splice(0)) action()
-    this.#onDecided!(at)
+    // The code that follows the start runs before the first step, as it does with another worker.
+    queueMicrotask(() => process.nextTick(this.#onDecided!, at))
   }
 }

@@ -83,6 +83,16 @@ it('gives no local result if a signal or an operator has kept the firing from en
   assert.deepEqual(await Promise.all(endings), [undefined, undefined])
 })
 
+it('returns to its caller before the first step is called', async () => {
+  const { cluster, eager, steps } = await setUp()
+  const call = { job, id: 'a', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }
+  await eager.start(call, () => assert.fail('the start is not eager'))
+  for (let i = 0; i < 20; i++) await Promise.resolve()
+  assert.equal(steps.length, 0)
+  await cluster.pass(0)
+  assert.equal(steps.length, 1)
+})
+
 it('inherits nothing from the async context of its starter', async () => {
   const { steps, start } = await setUp()
   const context = { xid: 'xid', deadlineMs: 1 }
