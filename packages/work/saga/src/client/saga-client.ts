@@ -25,6 +25,9 @@ const sagaKind: DurableKind = {
   statuses: ['running', 'succeeded', 'compensated', 'failed', 'cancelled'],
 }
 
+/** Half of a usual log, which need not be parsed. */
+const entriesWithoutResult = /^\{"is":"(?:start|begin)"/
+
 export class SagaClient {
   readonly #ctx: AppContext
   readonly #client: DurableClient
@@ -114,7 +117,7 @@ function readEnd(
   graph: Graph,
   texts: readonly string[],
 ): Exclude<SagaStatus<Variables>, { status: 'running' }> {
-  const entries = readEntries(texts)
+  const entries = readEntries(texts.filter((text) => !entriesWithoutResult.test(text)))
   const { verdict = 'cancelled', why = 'an operator abandoned the saga' } =
     entries.findLast((one) => one.is === 'finish') ?? {}
   if (verdict !== 'succeeded') return { status: verdict, reason: why }

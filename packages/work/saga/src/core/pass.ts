@@ -4,7 +4,7 @@
 import { messageOf } from '@settee/kit/internal'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Action, Ending, Graph, Status, Variables } from './graph.ts'
-import type { EntryData, SagaLog, Signal } from './saga-log.ts'
+import type { Entry, EntryData, SagaLog, Signal } from './saga-log.ts'
 
 export interface EngineInput {
   readonly graph: Graph
@@ -79,8 +79,11 @@ export class Pass {
     return this.engineInput.sagaLog.turn?.to === 'compensate'
   }
 
+  /** Takes over `entry`, because copying objects of so many shapes is slow. */
   add(entry: EntryData): void {
-    this.engineInput.sagaLog.add({ ...entry, at: this.engineInput.now })
+    const timed: EntryData & { at?: number } = entry
+    timed.at = this.engineInput.now
+    this.engineInput.sagaLog.add(timed as Entry)
     if (entry.is === 'turn' || entry.is === 'again') this.isStale = true
   }
 
@@ -102,12 +105,13 @@ export class Pass {
 
   begin(call: Call): void {
     const code = 'undo' in call.action ? this.engineInput.code : undefined
-    this.add({
+    const entry: { is: 'begin'; key: string; isFinal?: true; code?: number } = {
       is: 'begin',
       key: call.key,
-      ...(call.isFinal && { isFinal: true }),
-      ...(code !== undefined && { code }),
-    })
+    }
+    if (call.isFinal) entry.isFinal = true
+    if (code !== undefined) entry.code = code
+    this.add(entry)
     this.engineInput.running.add(call.key)
     this.calls.push({ ...call, variables: { ...call.variables } })
   }

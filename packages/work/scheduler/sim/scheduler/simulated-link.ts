@@ -137,7 +137,10 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
         world.count(grant ? 'eager starts granted' : 'eager starts declined')
         const isHeld = !grant || this.#machine.auditor.attempts.isHeld(this.#id, grant.token)
         world.check(isHeld, 'an assignment is durable before it is sent', request.call.job)
-        return response
+        if (!grant || !world.strikes('slow networks', 0.4)) return response
+        // The response times out, so a poll may bring the run before the repeated request does.
+        await world.pause(3000)
+        throw unconfirmed
       }),
     finish: (report) =>
       this.#call(async ({ scheduler }) => {

@@ -37,6 +37,7 @@ export class EagerStarts implements EagerHooks, Owner {
   /** The scheduler's time minus the monotonic time. */
   #offsetMs: number | undefined
   #askAtMs = -Infinity
+  #isBurst = false
 
   constructor(worker: Worker, api: EagerApi, clock: Clock) {
     this.worker = worker
@@ -60,12 +61,14 @@ export class EagerStarts implements EagerHooks, Owner {
 
   /** @param enqueue sends the call in the ordinary way. */
   start(call: Call, enqueue: () => Promise<EnqueueVerdict>): Promise<EnqueueVerdict> {
+    // The starts of one turn share their flushes, which an eager start would break up.
+    const isAlone = this.#last?.isPreparing !== true && !this.#isBurst
+    if (!isAlone) this.#noteBurst()
     this.flush()
     const name = nameOf(call.job, call.id)
-    if (!this.#mayRunAhead(call) || this.#runs.has(name)) return enqueue()
+    if (!isAlone || !this.#mayRunAhead(call) || this.#runs.has(name)) return enqueue()
     const run = (this.#last = new LocalRun(this, call, enqueue))
     this.#runs.set(name, run)
-    // Of several starts in one turn only the last runs ahead. The others share a flush anyway.
     this.#inOwnContext(() => void resolved.then(() => process.nextTick(this.#runAhead, run)))
     return run.verdict
   }
@@ -120,10 +123,16 @@ export class EagerStarts implements EagerHooks, Owner {
     for (const run of this.#runs.values()) run.discard()
   }
 
+  #noteBurst(): void {
+    if (this.#isBurst) return
+    this.#isBurst = true
+    queueMicrotask(() => process.nextTick(() => (this.#isBurst = false)))
+  }
+
   #mayRunAhead({ job, payload, at, delayMs }: Call): boolean {
     const backoff = this.#jobs.get(job)
     if (backoff === undefined || at + delayMs > 0 || payload.length > maxEagerLength) return false
-    if (payload.startsWith(stagedPrefix) || !this.worker.hasRoom) return false
+    if (payload.startsWith(stagedPrefix) || !this.worker.isQuiet) return false
     if (backoff.skipCount === 0) return this.#offsetMs !== undefined
     backoff.skipCount--
     return false

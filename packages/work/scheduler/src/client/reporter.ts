@@ -1,12 +1,12 @@
 /**
  * Sends a worker's outcomes, log lines and progress to the scheduler, until they are acknowledged.
- * The scheduler may delay its response to share a flush, so a report does not wait for the response
- * to the previous one.
+ * The scheduler may delay its response to share a flush, so a small report does not hold
+ * back the next one.
  */
 import { runRequest, type Logger } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
-import { batchLength } from '../protocol/worker-api.ts'
+import { batchLength, maxLingeringOutcomes } from '../protocol/worker-api.ts'
 import type { Note, Outcome, Report, ReportReceipt, WorkerApi } from '../protocol/worker-api.ts'
 import type { Attempt } from './run.ts'
 
@@ -33,7 +33,8 @@ export class Reporter {
   /** The tokens of the outcomes in open reports. */
   readonly #sentTokens = new Set<number>()
   #openCount = 0
-  #openLength = 0
+  /** The open reports for whose response the next one waits. */
+  #largeCount = 0
   #failures = 0
   #isScheduled = false
 
@@ -55,8 +56,7 @@ export class Reporter {
   readonly #onTurnEnd = (): void => {
     this.#isScheduled = false
     const isFull =
-      this.#openCount >= (this.#failures > 0 ? 1 : maxOpenReports) ||
-      this.#openLength >= batchLength
+      this.#openCount >= (this.#failures > 0 ? 1 : maxOpenReports) || this.#largeCount > 0
     if (!isFull && !this.#options.isStopped()) void this.#send()
   }
 
@@ -66,7 +66,8 @@ export class Reporter {
     const { notes, outcomes } = report
     if (notes.length + outcomes.length === 0) return
     this.#openCount++
-    this.#openLength += length
+    const isLarge = outcomes.length > maxLingeringOutcomes || length >= batchLength
+    if (isLarge) this.#largeCount++
     for (const { token } of outcomes) this.#sentTokens.add(token)
     if (unacknowledged.size > this.#sentTokens.size) this.schedule()
     try {
@@ -82,7 +83,7 @@ export class Reporter {
     }
     for (const { token } of outcomes) this.#sentTokens.delete(token)
     this.#openCount--
-    this.#openLength -= length
+    if (isLarge) this.#largeCount--
     if (unacknowledged.size > this.#sentTokens.size) this.schedule()
   }
 

@@ -73,6 +73,7 @@ const noteIntervalMs = 250
 const shortTimeoutMs = 2000
 const maxAgeErrorMs = 1000
 const minWaitMs = 250
+const maxQuietRuns = 16
 
 export class Worker {
   eagerHooks?: EagerHooks
@@ -151,10 +152,13 @@ export class Worker {
     if (this.#phase === 'running') this.#restartPolling()
   }
 
-  /** Whether the scheduler is likely to give this worker another run. */
-  get hasRoom(): boolean {
+  /** Whether the worker has room for another run, and too few for them to share their flushes. */
+  get isQuiet(): boolean {
     const isReady = this.#phase === 'running' && this.#hasJoined && !this.#hasNewHandlers
-    return isReady && this.#attempts.size - this.#outcomes.size < this.#concurrency
+    return (
+      isReady &&
+      this.#attempts.size - this.#outcomes.size < Math.min(this.#concurrency, maxQuietRuns)
+    )
   }
 
   /** Calls the handler of a run that the scheduler has not assigned yet. */

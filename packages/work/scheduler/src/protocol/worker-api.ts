@@ -51,7 +51,7 @@ export interface Profile {
   /** The maximum number of concurrent runs, over all handlers. */
   readonly concurrency: number
   readonly handlers: readonly Offer[]
-  /** The worker sends a report without waiting for the response to the previous one. */
+  /** The worker does not wait for the response to a small report before it sends the next one. */
   readonly overlapsReports?: boolean
 }
 
@@ -206,6 +206,11 @@ export type EnqueueVerdict = (typeof enqueueVerdicts)[number]
 export const stoppingReason = 'the run is stopped, for its application is stopping'
 export const anyHandler = '*'
 export const pollWaitMs = 1000
+/**
+ * The response to a report with more outcomes is never delayed. The worker waits for it before its
+ * next report, which keeps the batches large under load.
+ */
+export const maxLingeringOutcomes = 3
 export const maxHandlers = 1000
 /** The maximum number of concurrent runs of one worker. */
 export const maxConcurrency = 4096

@@ -13,6 +13,7 @@ import {
   maxConcurrency,
   maxHandlers,
   maxLineLength,
+  maxLingeringOutcomes,
   maxReasonLength,
   maxResultBytes,
   pollWaitMs,
@@ -156,7 +157,7 @@ export class WorkerRegistry {
     const { roster, attemptLogs, writer, log } = this.#scheduler
     const member = roster.members.get(id)
     const runs = member?.runs
-    let isAwaited = false
+    let isAwaited = outcomes.length > maxLingeringOutcomes
     for (const note of notes) {
       const policy = runs?.get(note.token)?.firing.job.policy
       if (policy !== undefined) attemptLogs.append(`${policy.app}/${policy.handler}`, note)
