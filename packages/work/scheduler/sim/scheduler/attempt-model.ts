@@ -35,8 +35,8 @@ export class AttemptModel {
   readonly #records = new Map<Run, RunRecord>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
-  /** The tokens of the runs that were reserved before the journal had created them. */
-  readonly reserved = new Set<number>()
+  /** The stand-ins of the runs that were reserved before the journal had created them, by token. */
+  readonly reserved = new Map<number, Run>()
 
   constructor(world: World) {
     this.#world = world
@@ -68,6 +68,17 @@ export class AttemptModel {
       run, worker, number: ++record.count, timeoutMs: atMs + policy.timeoutMs - 2, abandonMs: Infinity,
       againMs: 0, truth: 'released', ending: 'running',
     })
+  }
+
+  /** Called after each command `start`, with the run that it names. */
+  checkReserved(token: number, run: Run | undefined): void {
+    const standIn = this.reserved.get(token)
+    if (standIn === undefined) return
+    this.reserved.delete(token)
+    const { job, key } = standIn.firing
+    const isSame = run?.firing.job.name === job.name && run.firing.key === key
+    this.#world.check(isSame && run.token === token, 'a reserved run has the forecast id', job.name)
+    this.#world.count('runs started with their trigger')
   }
 
   onStopped(run: Run, why: string, atMs: number): void {

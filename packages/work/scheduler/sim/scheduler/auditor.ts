@@ -116,11 +116,7 @@ export class Auditor {
     const job = 'job' in content ? state.jobs.get(content.job) : firing?.job
     const details = kind === 'define' ? content.declared + content.edits : JSON.stringify(content)
     this.#world.trace.add(job?.name ?? '', `at ${at} ${kind} ${details} gives ${result}`)
-    if (kind === 'start' && this.attempts.reserved.delete(content.token)) {
-      const isExact = result !== 0 && run!.attempts.length === 1
-      this.#world.check(isExact, 'a reserved run has the forecast id', job?.name ?? '')
-      this.#world.count('runs started with their trigger')
-    }
+    if (kind === 'start') this.attempts.checkReserved(content.token, run)
     const isForLong = isLong(firing) || kind in longCommandFields
     if (isForLong && run !== undefined && result !== 0) {
       this.#long.onRun(command, run, this.#atMs)

@@ -177,7 +177,7 @@ export class Machine {
     dispatcher.reserve = (run, starter) => {
       const start = reserve(run, starter)
       if (start === undefined) return undefined
-      this.auditor.attempts.reserved.add(start.token)
+      this.auditor.attempts.reserved.set(start.token, run)
       places.onReserved(start, run)
       return start
     }

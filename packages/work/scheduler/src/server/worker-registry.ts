@@ -157,7 +157,7 @@ export class WorkerRegistry {
     const { roster, attemptLogs, writer, log } = this.#scheduler
     const member = roster.members.get(id)
     const runs = member?.runs
-    let isAwaited = outcomes.length > maxLingeringOutcomes
+    const mayLinger = this.#mayLinger(runs, outcomes)
     for (const note of notes) {
       const policy = runs?.get(note.token)?.firing.job.policy
       if (policy !== undefined) attemptLogs.append(`${policy.app}/${policy.handler}`, note)
@@ -166,7 +166,6 @@ export class WorkerRegistry {
     for (const outcome of outcomes) {
       const { token, kind } = outcome
       const run = runs?.get(token)
-      isAwaited ||= run !== undefined && this.#isAwaited(run.firing, outcome)
       if (run?.token === token && isLong(run.firing)) {
         const { attempts } = this.#scheduler.longHistories
         const { checkpoint } = outcome
@@ -191,7 +190,7 @@ export class WorkerRegistry {
     }
     // Also wait if this report is a repeat, because the outcomes of the original report may not be
     // durable yet.
-    if (outcomes.length > 0) await writer.durable(!isAwaited && canWait(member))
+    if (outcomes.length > 0) await writer.durable(mayLinger && canWait(member))
     return lateTokens
   }
 
@@ -278,11 +277,15 @@ export class WorkerRegistry {
     for (const member of this.#polls.keys()) this.#resolvePoll(member, noAssignments)
   }
 
-  /** Whether a client waits for the result that this outcome brings. */
-  #isAwaited(firing: Firing, { checkpoint }: Outcome): boolean {
+  /** False if the report is large, or a client waits for a result that it brings. */
+  #mayLinger(runs: Member['runs'] | undefined, outcomes: readonly Outcome[]): boolean {
     const { durables, longHistories } = this.#scheduler
-    if (checkpoint?.wakeAt !== 0) return false
-    return isLong(firing) ? longHistories.isWatched(firing) : durables.isWatched(firing)
+    if (outcomes.length > maxLingeringOutcomes) return false
+    return !outcomes.some(({ token, checkpoint }) => {
+      const firing = runs?.get(token)?.firing
+      if (firing === undefined || checkpoint?.wakeAt !== 0) return false
+      return isLong(firing) ? longHistories.isWatched(firing) : durables.isWatched(firing)
+    })
   }
 
   #end(run: Run, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
