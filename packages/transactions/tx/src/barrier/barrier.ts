@@ -4,16 +4,16 @@
  */
 import { currentContext, currentWork, type WorkAttempt } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
-import {
-  databaseOf,
-  type BarrierDatabase,
-  type ConnectionOf,
-  type Driver,
-  type SqlStatement,
-} from './drivers.ts'
+import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
 import { BarrierCallTracker } from './call-tracker.ts'
 import { redisStore, type RedisDriver, type RedisScript } from './redis.ts'
-import { didRunWork, type FenceKey, type BarrierCall, type Store } from './rule.ts'
+import {
+  didRunWork,
+  type FenceKey,
+  type BarrierCall,
+  type SqlStatement,
+  type Store,
+} from './rule.ts'
 import { sqlStore } from './sql.ts'
 
 /** Identifies work within a store: a string, a message, a job run, a saga step or a `tcc` step. */

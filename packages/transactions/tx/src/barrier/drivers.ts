@@ -5,6 +5,7 @@
 import { systemClock, tolerateLostConnections, type SetteeError } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import type * as PgPipeline from './pg-pipeline.ts'
+import type { SqlStatement } from './rule.ts'
 import { dialects, hasCode, isTableMissing, type Dialect } from './table.ts'
 
 /**
@@ -27,12 +28,6 @@ export interface BarrierDatabase<Connection> {
    * Runs a statement without parameters on `connection`. For a SELECT it returns the array of rows.
    */
   rowsOf(connection: Connection, sql: string): unknown
-}
-
-/** The work of a barrier as one statement, with the placeholders of its driver. */
-export interface SqlStatement {
-  readonly sql: string
-  readonly values?: readonly unknown[] | undefined
 }
 
 export const statementShortcut: unique symbol = Symbol.for('settee.barrier.statementShortcut')

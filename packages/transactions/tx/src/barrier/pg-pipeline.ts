@@ -4,7 +4,7 @@
  *
  *     → Parse Bind Execute (the claim)  Parse Bind Describe Execute (the statement)  Sync
  */
-import type { SqlStatement } from './drivers.ts'
+import type { SqlStatement } from './rule.ts'
 
 interface PgConnection {
   readonly stream: { cork?(): void; uncork(): void; destroy(): void }

@@ -51,6 +51,12 @@ export interface BarrierCall {
   readonly fence?: FenceKey | undefined
 }
 
+/** The work of a barrier as one statement, with the placeholders of its driver. */
+export interface SqlStatement {
+  readonly sql: string
+  readonly values?: readonly unknown[] | undefined
+}
+
 /** A database that holds both the barrier records and the business data. */
 export interface Store<Work> {
   readonly canFence: boolean

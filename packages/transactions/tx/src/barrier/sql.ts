@@ -12,12 +12,11 @@ import {
   shortcut,
   statementShortcut,
   workOf,
-  type SqlStatement,
   type BarrierDatabase,
   type DriverDatabase,
 } from './drivers.ts'
 import { fenceDdl, fenceRow } from './fence.ts'
-import { transitions, type Store } from './rule.ts'
+import { transitions, type SqlStatement, type Store } from './rule.ts'
 import {
   barrierDdl,
   barrierRow,
