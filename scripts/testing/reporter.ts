@@ -16,6 +16,8 @@ export type TestMessage =
   | { readonly type: 'pass' | 'skip' }
   /** `report` is the full failure, or undefined if another message has the cause. */
   | { readonly type: 'fail'; readonly report: string | undefined }
+  /** An uncaught error that no running test owns; node:test reports it after the last file. */
+  | { readonly type: 'uncaught'; readonly report: string }
   /** A server that many tests need cannot start on this machine; `reason` explains why. */
   | { readonly type: 'stop'; readonly reason: string }
   | { readonly type: 'end'; readonly file: string; readonly durationMs: number }
@@ -46,6 +48,8 @@ export default async function* reporter(source: AsyncIterable<TestEvent>): Async
       const message = event.type === 'test:pass' ? passOf(event.data) : failOf(event.data, path)
       if (message !== undefined) await send(message)
       if (event.data.nesting === 0) await endFile(event.data)
+    } else if (event.type === 'test:diagnostic' && event.data.message.startsWith('Error: ')) {
+      await send({ type: 'uncaught', report: event.data.message })
     }
   }
 }

@@ -122,6 +122,16 @@ test('a process that ends with an error after its tests fails', async () => {
   assert.match(result!.reports[0]!, /ended early \(exit code 9\)/)
 })
 
+test('an error that arrives after its test has ended is reported with that test', async () => {
+  const [result] = await runSources(
+    `const { promise, resolve } = Promise.withResolvers()
+     test('a', () => void promise.then(() => Promise.reject(new Error('too late'))))
+     test('b', () => new Promise((done) => setImmediate(done, resolve())))`,
+  )
+  assert.deepEqual(countsOf([result!]), [[2, 1, 0]])
+  assert.match(result!.reports[0]!, /Test "a" .*too late/)
+})
+
 test('a hanging test is killed after the silence limit and named', async () => {
   const [result] = await runWithin(
     { ...defaultLimits, silenceMs: 4000 },

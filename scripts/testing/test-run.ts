@@ -80,6 +80,7 @@ class TestRun {
   #runningTest = ''
   #watchdog: NodeJS.Timeout | undefined
   #openResources: readonly string[] = []
+  readonly #uncaughtReports: string[] = []
   #output = ''
   /** The reason for which the process was killed, if it was. */
   #killedBecause: string | undefined
@@ -108,6 +109,10 @@ class TestRun {
     const { exitMs } = this.#limits
     if (message.type === 'open') {
       this.#openResources = message.resources
+      return
+    }
+    if (message.type === 'uncaught') {
+      this.#uncaughtReports.push(message.report)
       return
     }
     if (message.type === 'stop') {
@@ -164,6 +169,8 @@ class TestRun {
     if (broken !== undefined && !this.#ended.has(broken)) {
       fail(broken, `${this.#runningTest || broken.file}\n    ${reason} while this ran`)
       this.#end(broken, 0)
+    } else if (last !== undefined && this.#uncaughtReports.length > 0) {
+      fail(last, `${last.file}, or a file before it\n    ${this.#uncaughtReports.join('\n    ')}`)
     } else if (last !== undefined && !this.#hasEndedWell(ending)) {
       const open = this.#openResources.filter((name) => name !== 'PipeWrap').join(', ')
       const left = open === '' ? '' : `; left open: ${open}`
