@@ -27,6 +27,8 @@ export type CallPlan = {
   readonly metadata?: Readonly<Record<string, string>>
   readonly isCompressed?: boolean
   readonly tls?: Tls
+  /** Whether the provider will refuse the connection, so that the caller need not wait for it. */
+  readonly isRefused?: boolean
 }
 
 export interface Outcome {

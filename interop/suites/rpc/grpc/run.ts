@@ -108,7 +108,7 @@ async function checkCalls(group: CheckGroup, caller: Peer, provider: Peer): Prom
     const stranger = createTls()
     const strangers = [{ tls: { ...stranger, ca: stranger.ca + tls.ca } }, {}]
     const refusals = strangers.map((more) =>
-      call('Unary', ['a'], { address: secureAddress, ...more }),
+      call('Unary', ['a'], { address: secureAddress, isRefused: true, ...more }),
     )
     for (const { status } of await Promise.all(refusals)) assert.equal(status, 'UNAVAILABLE')
   })

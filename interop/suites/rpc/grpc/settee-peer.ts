@@ -71,6 +71,7 @@ async function makeCall(plan: CallPlan, signal: AbortSignal): Promise<Outcome> {
   const { address, method, tls, timeoutMs = 30_000 } = plan
   const rpc = createRpcClient({
     application: 'caller',
+    ...(!plan.isRefused && { connectWaitMs: timeoutMs }),
     ...(tls && { admission: await createAdmission(tls) }),
   })
   const url = `grpc://${address}${plan.isCompressed ? '?compression=gzip' : ''}`

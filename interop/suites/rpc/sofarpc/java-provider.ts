@@ -213,7 +213,11 @@ async function checkLimits({
     await assert.rejects(small.ping(), { code: 'SETTEE_RPC_OVERLOADED' })
   })
   await group.check('an oversized request or result fails only its own call', async () => {
-    const limited = createRpcClient({ application: 'ts-consumer', maxFrameBytes: 2000 })
+    const limited = createRpcClient({
+      application: 'ts-consumer',
+      maxFrameBytes: 2000,
+      connectWaitMs: timeoutMs,
+    })
     try {
       const client = limited.client(stockContract, options)
       await assert.rejects(client.greet('x'.repeat(3000)), { code: 'SETTEE_RPC_BAD_ARGUMENT' })

@@ -12,6 +12,7 @@ import { freePort } from '@settee/databases/free-port'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { commandFile, startNode } from '@settee/test-support/process'
+import { until } from '@settee/test-support/until'
 import { createControlPlane } from '../../src/index.ts'
 import { openTestBrowser } from '../support/browser.ts'
 
@@ -47,21 +48,24 @@ application: { outbound: out, api: "127.0.0.1:${sidecarPort}" }`,
   const session = await page.context().newCDPSession(page)
   await session.send('Network.enable')
 
+  // Chromium reports a request and its status from different processes, in either order.
+  const requestIds = new Map<string, string>()
+  const statuses = new Map<string | undefined, number>()
+  session.on('Network.requestWillBeSent', ({ request, requestId }) => {
+    requestIds.set(`${request.method} ${request.url}`, requestId)
+  })
+  session.on('Network.responseReceivedExtraInfo', ({ requestId, statusCode }) => {
+    statuses.set(requestId, statusCode)
+  })
+
   /** Resolves with the status on the wire, which a page of another origin cannot see. */
   async function send(target: string, method: string): Promise<number> {
-    const status = new Promise<number>((resolve) => {
-      session.on('Network.requestWillBeSent', ({ request, requestId }) => {
-        if (request.url !== target) return
-        session.on('Network.responseReceivedExtraInfo', (response) => {
-          if (response.requestId === requestId) resolve(response.statusCode)
-        })
-      })
-    })
     await page.evaluate(
       ([address, verb]) => fetch(address, { method: verb, mode: 'no-cors' }).then(String, String),
       [target, method] as const,
     )
-    return status
+    const request = `${method} ${target}`
+    return until(() => statuses.get(requestIds.get(request)), { what: `the status of ${request}` })
   }
 
   const apis = [
