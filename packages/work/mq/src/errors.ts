@@ -7,6 +7,10 @@ export const mqErrors = {
     retryable: false,
     summary: 'A name or an option is invalid. For a message, `details.field` names the field.',
   },
+  SETTEE_MQ_BAD_FILTER: {
+    retryable: false,
+    summary: 'A SQL92 filter is invalid or exceeds a limit. The message gives the position.',
+  },
   SETTEE_MQ_BAD_BODY: {
     retryable: false,
     summary:
@@ -48,7 +52,7 @@ export const mqErrors = {
   },
   SETTEE_MQ_CONFLICT: {
     retryable: true,
-    summary: 'The group cannot use these tags, or the id belongs to a different message.',
+    summary: 'The group cannot use these tags or this filter, or the id belongs to a different message.',
   },
   SETTEE_MQ_NOT_FOUND: {
     retryable: false,
