@@ -3,14 +3,20 @@
  *
  *     0         4          8      12      16     24    32             44
  *     | segment | position | size | order | time | tag | terms (3 × 4) |
+ *
+ * A message has either an order key or a chosen queue, so the two share a field. Release 0.2.0 takes
+ * a chosen queue for an order key, which only makes its consumers wait more.
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import { hash32, hash53 } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
+import { chosenQueueOf, orderOf, selectQueue } from './queue-id.ts'
 
 export interface Entry extends RecordPlace {
   /** Hash of the order key, 0 for none. A collision only makes the two keys wait for each other. */
   readonly order: number
+  /** The queue that its sender chose, if it has no order key. */
+  readonly chosenQueue?: number | undefined
   /** When the message was published or is due, in ms since the Unix epoch. */
   readonly at: number
   /** Hash of the tag. */
@@ -25,12 +31,15 @@ export type Terms = readonly [number, number, number]
 export const missingPlace: RecordPlace = { segment: 0, position: 0, sizeBytes: 0 }
 export const entryBytes = 44
 const termsAt = 32
+/** Added to a chosen queue. It is above every hash of an order key. */
+const chosenQueueBase = 2 ** 29 + 1
 
 export function entryOf(message: Envelope, place: RecordPlace, at: number): Entry {
   const { segment, position, sizeBytes } = place
-  const order = message.orderKey === '' ? 0 : (hash32(message.orderKey, 3) >>> 3) + 1
+  const order = orderOf(message.orderKey)
+  const chosenQueue = chosenQueueOf(message)
   const terms = termsOf(searchTermsOf(message))
-  return { segment, position, sizeBytes, order, at, tag: hash53(message.tag), terms }
+  return { segment, position, sizeBytes, order, chosenQueue, at, tag: hash53(message.tag), terms }
 }
 
 /** The strings by which a search finds a message. */
@@ -73,7 +82,8 @@ export function writePlace(view: DataView, at: number, place: RecordPlace): void
 
 export function writeEntry(view: DataView, at: number, entry: Entry): void {
   writePlace(view, at, entry)
-  view.setUint32(at + 12, entry.order)
+  const { order, chosenQueue } = entry
+  view.setUint32(at + 12, chosenQueue === undefined ? order : chosenQueueBase + chosenQueue)
   view.setFloat64(at + 16, entry.at)
   view.setFloat64(at + 24, entry.tag)
   for (let i = 0; i < entry.terms.length; i++) view.setInt32(at + termsAt + 4 * i, entry.terms[i]!)
@@ -87,13 +97,21 @@ export function readTime(view: DataView, at: number): number {
   return view.getFloat64(at + 16)
 }
 
+/** @param offset the offset of the message in its topic. */
+export function readQueue(view: DataView, at: number, offset: number): number {
+  const order = view.getUint32(at + 12)
+  return order >= chosenQueueBase ? order - chosenQueueBase : selectQueue(order, undefined, offset)
+}
+
 export function readEntry(view: DataView, at: number): Entry {
   const terms = at + termsAt
+  const order = view.getUint32(at + 12)
   return {
     segment: readSegment(view, at),
     position: view.getUint32(at + 4),
     sizeBytes: view.getUint32(at + 8),
-    order: view.getUint32(at + 12),
+    order: order >= chosenQueueBase ? 0 : order,
+    chosenQueue: order >= chosenQueueBase ? order - chosenQueueBase : undefined,
     at: readTime(view, at),
     tag: view.getFloat64(at + 24),
     terms: [view.getInt32(terms), view.getInt32(terms + 4), view.getInt32(terms + 8)],

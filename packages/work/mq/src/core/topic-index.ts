@@ -5,7 +5,7 @@
  *     page 7 ─► in the log     page 8 ─► in the log, and cached     page 9: being filled
  */
 import type { RecordPlace } from '@settee/journal/internal'
-import { entryBytes, readEntry, weightOf, writeEntry, type Entry } from './entry.ts'
+import { entryBytes, readEntry, readQueue, weightOf, writeEntry, type Entry } from './entry.ts'
 
 export interface Page {
   /** The offset of the first entry. */
@@ -91,4 +91,9 @@ export class TopicIndex {
 /** The page's entries must be in memory. */
 export function entryAt(page: Page, offset: number): Entry {
   return readEntry(page.entries!, (offset - page.offset) * entryBytes)
+}
+
+/** The page's entries must be in memory. */
+export function queueAt(page: Page, offset: number): number {
+  return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset)
 }

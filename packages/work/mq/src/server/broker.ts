@@ -179,6 +179,11 @@ export class Broker extends DeprecatedBrokerMembers {
     return deliveries
   }
 
+  /** Resolves when the topic may have a new message, and at the latest after `waitMs`. */
+  waitForMessage(topic: Topic, waitMs: number): Promise<void> {
+    return this.#loop.waitForMessage(topic, waitMs)
+  }
+
   /**
    * Records an outcome; the receipt does not change. Throws SETTEE_MQ_LEASE_LOST, _BAD_OPTION,
    * _FULL, _UNCONFIRMED.

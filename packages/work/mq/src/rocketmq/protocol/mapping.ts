@@ -5,6 +5,7 @@
  */
 import { hash } from 'node:crypto'
 import type { Decoded, Draft } from '@settee/protobuf/internal/schema'
+import { isPlacementHeader } from '../../core/queue-id.ts'
 import type { Delivery } from '../../protocol/engine.ts'
 import { latestTime, type Envelope, type Property } from '../../protocol/message.ts'
 import type { systemProperties, wireMessage } from './messages.ts'
@@ -27,7 +28,10 @@ export function toMessage(
   extraFields?: Draft<typeof systemProperties>,
 ): Draft<typeof wireMessage> {
   const { id, orderKey, deliverAt, trace, xid, originTopic } = envelope
-  const userProperties = [...envelope.properties, ...trace]
+  const userProperties = [
+    ...envelope.properties,
+    ...trace.filter(({ name }) => !isPlacementHeader(name)),
+  ]
   if (xid !== '') userProperties.push({ name: xidName, value: xid })
   return {
     topic: { namespace, name: envelope.topic },

@@ -1,0 +1,56 @@
+/**
+ * The queue of a message. A topic has no partitions, but clients of RocketMQ's remoting protocol
+ * expect some, so each message belongs to one of a fixed number of queues:
+ *
+ *     it has an order key          the queue of that key
+ *     its sender chose a queue     that queue
+ *     otherwise                    its offset modulo the number of queues
+ *
+ * Committed offsets depend on these rules, so they must never change.
+ */
+import { hash32 } from '@settee/kit/internal'
+import type { Envelope } from '../protocol/message.ts'
+
+/** The number of queues of every topic. @format */
+export const queueCount = 8
+
+/** The trace header that holds the queue which the sender chose. @format */
+export const queueHeader = 'settee-queue'
+/** The trace header that holds the `flag` of a RocketMQ message, unless that is 0. @format */
+export const flagHeader = 'settee-flag'
+
+/** Whether a trace header is the queue's own, and not one for consumers. */
+export function isPlacementHeader(name: string): boolean {
+  return name === queueHeader || name === flagHeader
+}
+
+/** The order keys that stand for whole queues, by queue. @format */
+export const queueOrderKeys: readonly string[] = Array.from(
+  { length: queueCount },
+  (_, queue) => `queue-${queue}`,
+)
+const queuesByOrder = new Map(queueOrderKeys.map((key, queue) => [orderOf(key), queue]))
+
+/** The hash of an order key: 1 to 2²⁹, or 0 for none. */
+export function orderOf(orderKey: string): number {
+  return orderKey === '' ? 0 : (hash32(orderKey, 3) >>> 3) + 1
+}
+
+export function chosenQueueOf({ orderKey, trace }: Envelope): number | undefined {
+  if (orderKey !== '') return undefined
+  for (const { name, value } of trace) {
+    if (name !== queueHeader) continue
+    const queue = Number(value)
+    return Number.isInteger(queue) && queue >= 0 && queue < queueCount ? queue : undefined
+  }
+  return undefined
+}
+
+export function selectQueue(
+  order: number,
+  chosenQueue: number | undefined,
+  offset: number,
+): number {
+  if (order !== 0) return queuesByOrder.get(order) ?? order % queueCount
+  return chosenQueue ?? offset % queueCount
+}

@@ -1,0 +1,80 @@
+/** How queues, flags and physical offsets of the remoting protocol map onto Settee's messages. */
+import { hash } from 'node:crypto'
+import { chosenQueueOf, flagHeader, orderOf, queueCount, queueHeader } from '../core/queue-id.ts'
+import { queueOrderKeys, selectQueue } from '../core/queue-id.ts'
+import { isValid, type Envelope } from '../protocol/message.ts'
+
+/** What a send says about the place of its message. */
+export interface Placement {
+  /** A negative number leaves the choice to the server. */
+  readonly queueId: number
+  readonly flag: number
+  /** The property `__SHARDINGKEY` (Java) or `SHARDING_KEY` (Go); empty if there is none. */
+  readonly shardingKey: string
+  /** Whether the topic's queues are order keys for the consumers of other protocols. */
+  readonly isOrderedTopic: boolean
+}
+
+const retryPrefix = '%RETRY%'
+/** A physical offset is the id of the topic (23 bits), followed by the offset in it. @format */
+const offsetBits = 40n
+
+/** The retry queue of a group is not stored as a topic. It is a view of the group's tasks. */
+export function retryTopicOf(group: string): string {
+  return retryPrefix + group
+}
+
+/** Returns undefined for an ordinary topic. */
+export function groupOfRetryTopic(topic: string): string | undefined {
+  return topic.startsWith(retryPrefix) ? topic.slice(retryPrefix.length) : undefined
+}
+
+export function queueCountOf(topic: string): number {
+  return topic.startsWith(retryPrefix) ? 1 : queueCount
+}
+
+/**
+ * Adds the order key, queue and flag to a message. Set its delay first, because a delayed message
+ * cannot have an order key.
+ */
+export function placeMessage(message: Envelope, placement: Placement): Envelope {
+  const { queueId, flag } = placement
+  const orderKey = message.deliverAt + message.delayMs > 0 ? '' : orderKeyOf(placement)
+  const trace = [...message.trace]
+  if (orderKey === '' && queueId >= 0)
+    trace.push({ name: queueHeader, value: String(queueId % queueCount) })
+  if (flag !== 0) trace.push({ name: flagHeader, value: String(flag) })
+  return { ...message, orderKey, trace }
+}
+
+function orderKeyOf({ queueId, shardingKey, isOrderedTopic }: Placement): string {
+  if (shardingKey === '')
+    return isOrderedTopic && queueId >= 0 ? queueOrderKeys[queueId % queueCount]! : ''
+  return isValid('orderKey', shardingKey) ? shardingKey : hash('md5', shardingKey)
+}
+
+export function queueOf(message: Envelope, offset: number): number {
+  return selectQueue(orderOf(message.orderKey), chosenQueueOf(message), offset)
+}
+
+export function flagOf({ trace }: Envelope): number {
+  for (const { name, value } of trace) if (name === flagHeader) return Number(value) | 0
+  return 0
+}
+
+/** The upper 32 bits of a physical offset. The lower 32 bits are `offset >>> 0`. */
+export function physicalOffsetHigh(topicId: number, offset: number): number {
+  return topicId * 256 + Math.floor(offset / 2 ** 32)
+}
+
+/** @param decimal a physical offset as a client sends it. */
+export function parsePhysicalOffset(
+  decimal: string,
+): { topicId: number; offset: number } | undefined {
+  if (!/^\d{1,19}$/.test(decimal)) return undefined
+  const packed = BigInt(decimal)
+  return {
+    topicId: Number(packed >> offsetBits),
+    offset: Number(packed & ((1n << offsetBits) - 1n)),
+  }
+}
