@@ -23,7 +23,7 @@ const alwaysSelected: readonly string[] = [
 
 /** The code that other systems' clients and servers talk to. */
 const protocolFile =
-  /^packages\/codecs\/|\/src\/(.+\/)?(protocol|bolt|dubbo|grpc|http1|http2|nacos|rocketmq|seata|sofa|wire|xds|xxl|zookeeper)\//
+  /^packages\/codecs\/|\/src\/(.+\/)?(protocol|bolt|dubbo|grpc|http1|http2|nacos|remoting|rocketmq|seata|sofa|wire|xds|xxl|zookeeper)\//
 
 /** A file's package; otherwise `docs`, a tool, `shop`, or its folder in the root. */
 export function ownerOf(path: string): string {

@@ -15,6 +15,7 @@ import { gatewayServer } from '@settee/gateway/internal/server'
 import { login } from '@settee/login/internal/module'
 import { meshServer } from '@settee/mesh/internal/server'
 import { mq } from '@settee/mq/internal/module'
+import { remoting } from '@settee/mq/internal/remoting'
 import { rocketmq } from '@settee/mq/internal/rocketmq'
 import { alerts } from '@settee/observe/internal/alerts'
 import { log } from '@settee/observe/internal/log'
@@ -76,6 +77,7 @@ export const services: readonly Module[] = [
   // starting any other module.
   mq,
   rocketmq,
+  remoting,
 ]
 
 /** The modules that `--only registry` omits. The registry needs `config` to store operator actions. */
@@ -96,6 +98,7 @@ const otherServices = new Set([
   alerts,
   mq,
   rocketmq,
+  remoting,
 ])
 
 /** The registry with all its protocols, and the modules that store, replicate and show its state. */

@@ -17,7 +17,6 @@ export const rocketmq: Module = defineModule({
   settings,
   create(ctx, config) {
     if (!config.enabled) return {}
-    // One server for each RocketMQ protocol. The older remoting protocol is not implemented.
     const servers: RocketMqServer[] = []
     const listener = {
       async start() {

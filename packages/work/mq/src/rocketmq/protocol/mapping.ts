@@ -14,7 +14,7 @@ import type { systemProperties, wireMessage } from './messages.ts'
  * The property for the xid. Seata's name TX_XID is not used, because it would make Seata consumers
  * join a transaction that has ended.
  */
-const xidName = 'settee-xid'
+export const xidName = 'settee-xid'
 const traceNamePattern =
   /^(?:traceparent$|tracestate$|baggage$|new_rpc_trace_context$|rpc_req_baggage\.)/
 
@@ -79,7 +79,7 @@ export function toEnvelope(
   let xid = ''
   for (const property of message.userProperties) {
     if (property.name === xidName) xid = property.value
-    else if (traceNamePattern.test(property.name)) trace.push(property)
+    else if (isTraceProperty(property.name)) trace.push(property)
     else properties.push(property)
   }
   if (system.traceContext !== '' && !trace.some(isTraceParent)) {
@@ -114,6 +114,10 @@ export function toDelivery(message: Decoded<typeof wireMessage>): Delivery {
     attempt: deliveryAttempt,
     receipt: receiptHandle,
   }
+}
+
+export function isTraceProperty(name: string): boolean {
+  return traceNamePattern.test(name)
 }
 
 function isTraceParent({ name }: Property): boolean {

@@ -1,0 +1,42 @@
+/**
+ * Serves the embedded queue over RocketMQ's remoting protocol. The protocol code is loaded only when
+ * this is enabled.
+ */
+import { defineModule, type Module } from '@settee/boot/internal'
+import { brokerOf, queueListenersOf } from '../module.ts'
+import type { RemotingServer } from './server/remoting-server.ts'
+import { settings } from './server/settings.ts'
+
+/** List this module after `mq` and `rocketmq`. */
+export const remoting: Module = defineModule({
+  name: 'remoting',
+  summary: "Serves the queue to clients of RocketMQ's remoting protocol.",
+  settings,
+  create(ctx, config) {
+    if (!config.enabled) return {}
+    let server: RemotingServer | undefined
+    const listener = {
+      async start() {
+        const { RemotingServer } = await import('./server/remoting-server.ts')
+        const newServer = new RemotingServer(brokerOf(ctx), ctx, config)
+        await newServer.start()
+        server = newServer
+      },
+      async stop() {
+        const oldServer = server
+        server = undefined
+        await oldServer?.stop()
+      },
+    }
+    return {
+      leaderPorts: [{ name: 'remoting', host: config.host, port: config.port }],
+      start: () => queueListenersOf(ctx).add(listener),
+      stop: () => listener.stop(),
+      get listeners() {
+        if (server === undefined) return []
+        const { address, connectionCount } = server
+        return [{ address, protocol: 'RocketMQ remoting', connectionCount }]
+      },
+    }
+  },
+})

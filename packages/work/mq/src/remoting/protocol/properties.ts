@@ -1,0 +1,88 @@
+/**
+ * The properties of a remoting message: a list of `name 0x01 value 0x02`, which RocketMQ's own
+ * properties share with those of the application.
+ */
+import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
+import type { Envelope, Property } from '../../protocol/message.ts'
+
+/** The properties that the protocol itself uses. They are never stored as an application's. */
+const systemNames = `UNIQ_KEY TAGS KEYS WAIT DELAY TIMER_DELAY_SEC TIMER_DELAY_MS TIMER_DELIVER_MS
+  __STARTDELIVERTIME TIMER_ENQUEUE_MS TIMER_DEQUEUE_MS TIMER_OUT_MS TIMER_ROLL_TIMES TRAN_MSG PGROUP
+  CHECK_IMMUNITY_TIME_IN_SECONDS TRANSACTION_CHECK_TIMES __transactionId__ __SHARDINGKEY
+  SHARDING_KEY INSTANCE_ID MIN_OFFSET MAX_OFFSET CONSUME_START_TIME REAL_TOPIC REAL_QID RETRY_TOPIC
+  RECONSUME_TIME MAX_RECONSUME_TIMES ORIGIN_MESSAGE_ID MSG_REGION TRACE_ON`
+const systemNameSet = new Set(systemNames.split(/\s+/))
+/** Marks a message that is stored under another id than its sender's; see server/message-ids.ts. */
+const idSuffixPattern = /~[\da-f]{16}$/
+/** The stored form has a signed 16-bit length. The rest is for what a pull adds. */
+const maxEncodedBytes = 31 * 1024
+
+export interface DecodedProperties {
+  /** The protocol's own properties. */
+  readonly system: ReadonlyMap<string, string>
+  readonly properties: readonly Property[]
+  readonly trace: readonly Property[]
+  readonly xid: string
+}
+
+/** Like RocketMQ, it skips an item without a name or a separator. */
+export function decodeProperties(text: string): DecodedProperties {
+  const system = new Map<string, string>()
+  const properties: Property[] = []
+  const trace: Property[] = []
+  let xid = ''
+  for (let start = 0, end = 0, middle = -1; start < text.length; start = end + 1) {
+    end = text.indexOf('\u0002', start)
+    if (end < 0) end = text.length
+    if (middle < start) middle = text.indexOf('\u0001', start)
+    if (middle < 0) break
+    if (middle === start || middle > end) continue
+    const name = text.slice(start, middle)
+    const value = text.slice(middle + 1, end)
+    if (systemNameSet.has(name)) system.set(name, value)
+    else if (name === xidName) xid = value
+    else if (isTraceProperty(name)) trace.push({ name, value })
+    else properties.push({ name, value })
+  }
+  return { system, properties, trace, xid }
+}
+
+/** One item of the list. A later item replaces an earlier one with the same name. */
+export function encodeProperty(name: string, value: string | number): string {
+  return `${name}\u0001${value}\u0002`
+}
+
+/**
+ * The properties with which remoting clients receive a message. No text of an envelope contains a
+ * separator, because control characters are refused when it is sent.
+ */
+export function encodeProperties(message: Envelope): string {
+  const { tag, keys, orderKey, xid } = message
+  let text = encodeProperty('UNIQ_KEY', senderIdOf(message.id))
+  if (tag !== '') text += encodeProperty('TAGS', tag)
+  if (orderKey !== '') text += encodeProperty('__SHARDINGKEY', orderKey)
+  if (xid !== '') text += encodeProperty(xidName, xid)
+  for (const { name, value } of message.properties) {
+    if (!systemNameSet.has(name)) text += encodeProperty(name, value)
+  }
+  for (const { name, value } of message.trace) {
+    if (isTraceProperty(name)) text += encodeProperty(name, value)
+  }
+  return keys.length === 0 ? text : text + encodeProperty('KEYS', joinKeys(keys, text))
+}
+
+/** Thousands of one-letter keys would not fit with their separators; the last ones are left out. */
+function joinKeys(keys: readonly string[], otherText: string): string {
+  const text = keys.join(' ')
+  if ((text.length + otherText.length) * 3 <= maxEncodedBytes) return text
+  const bytes = Buffer.from(text)
+  const freeBytes = maxEncodedBytes - Buffer.byteLength(otherText)
+  return bytes.length <= freeBytes
+    ? text
+    : bytes.toString('utf8', 0, bytes.lastIndexOf(' ', freeBytes))
+}
+
+/** The id that the producer gave to a message. */
+export function senderIdOf(id: string): string {
+  return id.includes('~') ? id.replace(idSuffixPattern, '') : id
+}

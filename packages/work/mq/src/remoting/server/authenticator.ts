@@ -1,0 +1,68 @@
+/** Checks the ACL signature of each request, and gives a connection the rights of its caller. */
+import type { AppContext } from '@settee/boot/internal'
+import { isServiceToken, type Secret } from '@settee/kit/internal'
+import { authenticate, callerOfSocket, type Authentication } from '@settee/wire/internal'
+import type { QueueState } from '../../core/state.ts'
+import { TopicAccess } from '../../server/topic-access.ts'
+import type { Frame } from '../protocol/frame.ts'
+import { isSigned } from '../protocol/signature.ts'
+import type { Client } from './client.ts'
+import { refusal } from './refusals.ts'
+import type { RemotingConfig } from './settings.ts'
+
+export class Authenticator {
+  /** If it is empty, clients need no credentials. */
+  readonly secret: Secret
+  readonly #ctx: AppContext
+  readonly #config: RemotingConfig
+  readonly #state: QueueState
+  /**
+   * Without a secret, the access key that each connection was admitted with. Such a key
+   * is checked once, because its revocation closes the connection.
+   */
+  readonly #admittedKeys = new WeakMap<Client, string>()
+
+  constructor(ctx: AppContext, config: RemotingConfig, state: QueueState) {
+    this.secret = config.secret.isEmpty ? ctx.token : config.secret
+    this.#ctx = ctx
+    this.#config = config
+    this.#state = state
+  }
+
+  /** Throws unless the sender of the request may use the queue. */
+  authenticate(request: Frame, client: Client): void {
+    const key = request.fields.AccessKey ?? ''
+    if (this.secret.isEmpty && this.#admittedKeys.get(client) === key) return
+    if (this.#config['tls-only'] && client.origin.isSecure !== true)
+      throw refusal('NO_PERMISSION', 'this port requires TLS (--remoting.tls-only)')
+    const authentication = this.#verify(request, client, key)
+    if (authentication === undefined) {
+      this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
+      throw refusal(
+        'NO_PERMISSION',
+        "access key or secret key is wrong (--remoting.access-key, --remoting.secret), or the access key is not a service's valid token",
+      )
+    }
+    const { caller } = authentication
+    client.access ??= new TopicAccess(this.#ctx.access, this.#state, caller)
+    if (client.access.caller?.name !== caller?.name)
+      throw refusal('NO_PERMISSION', 'another service uses this connection; set an instanceName')
+    client.connection.isKnown = true
+    if (this.secret.isEmpty) this.#admittedKeys.set(client, key)
+  }
+
+  /**
+   * A service sends its own token as the access key. As the secret key it could not be verified,
+   * because that needs the token itself, and the control plane has only its hash.
+   */
+  #verify({ fields, body }: Frame, client: Client, key: string): Authentication | undefined {
+    const { socket } = client.connection
+    const context = { token: this.secret, access: this.#ctx.access }
+    if (isServiceToken(key)) return authenticate(context, socket, key)
+    if (this.secret.isEmpty || key === '') return authenticate(context, socket, '')
+    const isValid =
+      key === this.#config['access-key'] &&
+      this.secret.accepted.some((secret) => isSigned(secret, fields, body))
+    return isValid ? { caller: callerOfSocket(socket), hasSharedToken: true } : undefined
+  }
+}

@@ -1,0 +1,84 @@
+/** The connection of a remoting client, as the handlers of requests see it. */
+import type { Connection, Origin } from '@settee/wire/internal'
+import type { TopicAccess } from '../../server/topic-access.ts'
+import { encodeFrame, frameFlags, type Command, type Frame } from '../protocol/frame.ts'
+import type { ConsumerData } from '../protocol/heartbeat.ts'
+import { hostOf, type Host } from '../protocol/stored-message.ts'
+
+/** Returns the response, which is not sent for a one-way request. See refusals.ts for errors. */
+export type Handler = (request: Frame, client: Client) => Command | Promise<Command>
+
+/** The handlers of some requests, and their periodic work. */
+export interface RequestApi {
+  /** By request code. */
+  readonly handlers: Readonly<Record<number, Handler>>
+  /** Called every second. */
+  tick?(): void
+  /** Called before the connections are closed. */
+  stop?(): void
+}
+
+export class Client {
+  readonly connection: Connection
+  /** `ip:port` of the client, also if a follower has forwarded the connection. */
+  readonly address: string
+  readonly origin: Origin
+  /** The address that the client has reached. */
+  readonly storeHost: Host
+  /** Aborts when the connection has closed. */
+  readonly signal: AbortSignal
+  /** Set before the first handler runs, except for requests to the name server. */
+  access!: TopicAccess
+  /** The `clientID` of its heartbeats; empty before the first. */
+  id = ''
+  readonly producerGroups = new Set<string>()
+  /** By group, from the last heartbeat. */
+  readonly consumers = new Map<string, ConsumerData>()
+  /** Whether its last request had a binary header. */
+  isBinary = false
+  /** The language of its last request, such as `JAVA` or `GO`. */
+  language = ''
+  /** Requests whose handlers have not finished. */
+  pendingCount = 0
+  #lastOpaque = 0
+
+  constructor(connection: Connection, origin: Origin, signal: AbortSignal) {
+    this.connection = connection
+    this.origin = origin
+    this.address = `${origin.remoteAddress.replace(/^::ffff:/, '')}:${origin.remotePort}`
+    this.storeHost = hostOf(origin.entry)
+    this.signal = signal
+  }
+
+  get isOpen(): boolean {
+    return this.connection.isOpen
+  }
+
+  /** Its name in the log. */
+  get name(): string {
+    return this.id === '' ? this.address : `${this.id} at ${this.address}`
+  }
+
+  /** Sends a one-way request. Returns false if the connection is closed or overloaded. */
+  notify(command: Command): boolean {
+    const opaque = (this.#lastOpaque = (this.#lastOpaque + 1) | 0)
+    const frame = { command, opaque, flag: frameFlags.oneWay, isBinary: this.isBinary }
+    try {
+      this.connection.send(encodeFrame, frame, true)
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  /** Does nothing if the request is one-way or the connection has closed. */
+  respond({ opaque, flag, isBinary }: Frame, command: Command): void {
+    if ((flag & frameFlags.oneWay) !== 0 || !this.connection.isOpen) return
+    try {
+      this.connection.respond(encodeFrame, { command, opaque, flag: frameFlags.response, isBinary })
+    } catch {
+      // The client has stopped reading. Closing makes it repeat its requests.
+      this.connection.destroy(this.connection.closeReason)
+    }
+  }
+}

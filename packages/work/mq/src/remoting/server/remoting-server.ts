@@ -1,0 +1,208 @@
+/** The listener for remoting clients. It is both name server and broker. */
+import { setMaxListeners } from 'node:events'
+import type { AppContext } from '@settee/boot/internal'
+import { isSetteeError, type SetteeError, type Timer } from '@settee/kit/internal'
+import { isLoopback, Listener, wireError } from '@settee/wire/internal'
+import type { Connection, ConnectionHandler } from '@settee/wire/internal'
+import { badOption } from '../../errors.ts'
+import { maxSilenceMs } from '../../rocketmq/server/clients.ts'
+import type { Broker } from '../../server/broker.ts'
+import { tickMs } from '../../server/dispatch-loop.ts'
+import { createWrongProtocolLog } from '../../server/wrong-protocol.ts'
+import { requestCodes, responseCodes } from '../protocol/codes.ts'
+import { decodeFrame, frameFlags, frameLength, maxFrameBytes } from '../protocol/frame.ts'
+import type { Command, Frame } from '../protocol/frame.ts'
+import { Authenticator } from './authenticator.ts'
+import { ClientTable } from './client-table.ts'
+import { Client, type Handler, type RequestApi } from './client.ts'
+import { describeError, refusal } from './refusals.ts'
+import { createRequestApis } from './request-apis.ts'
+import type { RemotingConfig } from './settings.ts'
+import { SocketRouter } from './socket-router.ts'
+
+/** The limit of unanswered requests per connection. It equals the Java client's own limit. */
+const maxPendingRequests = 65_535
+/** At most one refusal per request code and response code is logged in this time. */
+const logIntervalMs = 60_000
+/**
+ * These need no credentials, as with RocketMQ's name server. Clients report a refused route as a
+ * missing topic, so a wrong key is better reported by the request that follows.
+ */
+const nameServerCodes: ReadonlySet<number> = new Set([requestCodes.route, requestCodes.clusterInfo])
+
+export class RemotingServer {
+  readonly #broker: Broker
+  readonly #ctx: AppContext
+  readonly #listener: Listener
+  readonly #router: SocketRouter
+  readonly #authenticator: Authenticator
+  readonly #table = new ClientTable()
+  readonly #apis: readonly RequestApi[]
+  readonly #handlers = new Map<number, Handler>()
+  /** When each client was last active, in monotonic ms. */
+  readonly #activeMs = new Map<Client, number>()
+  readonly #nextLogMs = new Map<string, number>()
+  readonly #logWrongProtocol: ReturnType<typeof createWrongProtocolLog>
+  #timer: Timer | undefined
+
+  /** @throws SETTEE_MQ_BAD_OPTION if other machines could use the port without authentication. */
+  constructor(broker: Broker, ctx: AppContext, config: RemotingConfig) {
+    const { host, port } = config
+    const { allowRemote, admission } = ctx
+    this.#broker = broker
+    this.#ctx = ctx
+    this.#authenticator = new Authenticator(ctx, config, broker.state)
+    if (allowRemote && !isLoopback(host) && this.#authenticator.secret.isEmpty) {
+      throw badOption(
+        `on ${host} other machines could read and send all messages; set --remoting.secret`,
+      )
+    }
+    this.#logWrongProtocol = createWrongProtocolLog(ctx, 'remoting')
+    this.#router = new SocketRouter(ctx.clock, maxSilenceMs)
+    this.#listener = new Listener({
+      name: 'remoting',
+      host,
+      port,
+      allowRemote,
+      admission,
+      maxConnections: config['max-clients'],
+      maxFrameBytes,
+      hasGreeting: !this.#authenticator.secret.isEmpty,
+      frameLength,
+      route: (socket, serve) => this.#router.route(socket, serve),
+      accept: (connection) => this.#accept(connection),
+    })
+    this.#apis = [this.#table, ...createRequestApis({ broker, ctx, config, clients: this.#table })]
+    for (const { handlers } of this.#apis) {
+      for (const [code, handler] of Object.entries(handlers))
+        this.#handlers.set(Number(code), handler)
+    }
+  }
+
+  get address(): string {
+    return this.#listener.address
+  }
+
+  get connectionCount(): number {
+    return this.#listener.connectionCount
+  }
+
+  async start(): Promise<void> {
+    try {
+      await this.#listener.start()
+    } catch (error) {
+      for (const api of this.#apis) api.stop?.()
+      throw error
+    }
+    this.#timer = this.#ctx.clock.after(tickMs, () => this.#tick())
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel()
+    for (const api of this.#apis) api.stop?.()
+    // Answer the sends that are being flushed, so that their producers need not repeat them.
+    await this.#broker.store.durable().catch(() => {})
+    await new Promise(setImmediate)
+    this.#router.stop()
+    await this.#listener.stop()
+  }
+
+  #tick(): void {
+    const { clock, log } = this.#ctx
+    this.#timer = clock.after(tickMs, () => this.#tick())
+    const nowMs = clock.monotonic()
+    for (const [client, activeMs] of this.#activeMs) {
+      if (client.connection.takeSignOfLife()) this.#activeMs.set(client, nowMs)
+      else if (nowMs - activeMs >= maxSilenceMs)
+        client.connection.destroy(wireError('SETTEE_WIRE_CLOSED', 'the client is silent'))
+    }
+    for (const api of this.#apis) {
+      try {
+        api.tick?.()
+      } catch (error) {
+        if (this.#mayLog('tick')) log.error(error)
+      }
+    }
+  }
+
+  #accept(connection: Connection): ConnectionHandler {
+    const closing = new AbortController()
+    setMaxListeners(maxPendingRequests, closing.signal)
+    const client = new Client(connection, this.#router.originOf(connection.socket), closing.signal)
+    this.#activeMs.set(client, this.#ctx.clock.monotonic())
+    return {
+      onFrame: (reader) => this.#onFrame(decodeFrame(reader), client),
+      onClose: (reason) => {
+        this.#activeMs.delete(client)
+        this.#table.remove(client)
+        closing.abort()
+        this.#reportClose(client, reason)
+      },
+    }
+  }
+
+  #onFrame(request: Frame, client: Client): void {
+    // All requests to clients are one-way, but the Go client answers some.
+    if ((request.flag & frameFlags.response) !== 0) return
+    client.isBinary = request.isBinary
+    client.language = request.language
+    try {
+      const response = this.#handle(request, client)
+      if (response instanceof Promise) void this.#respondLater(request, client, response)
+      else client.respond(request, response)
+    } catch (error) {
+      this.#refuse(request, client, error)
+    }
+  }
+
+  #handle(request: Frame, client: Client): Command | Promise<Command> {
+    const { code } = request
+    if (!nameServerCodes.has(code)) this.#authenticator.authenticate(request, client)
+    const handler = this.#handlers.get(code)
+    if (handler === undefined)
+      throw refusal('REQUEST_CODE_NOT_SUPPORTED', `Settee does not support request ${code}`)
+    if (client.pendingCount >= maxPendingRequests)
+      throw refusal('SYSTEM_BUSY', `${maxPendingRequests} requests of this connection are pending`)
+    return handler(request, client)
+  }
+
+  async #respondLater(request: Frame, client: Client, response: Promise<Command>): Promise<void> {
+    client.pendingCount++
+    try {
+      client.respond(request, await response)
+    } catch (error) {
+      this.#refuse(request, client, error)
+    }
+    client.pendingCount--
+  }
+
+  /**
+   * Refusals are logged, because a one-way request gets no response, and consumers report errors
+   * only to a file in their home directory.
+   */
+  #refuse(request: Frame, client: Client, error: unknown): void {
+    const { name, remark } = describeError(error)
+    client.respond(request, { code: responseCodes[name], remark })
+    if (!this.#mayLog(this.#handlers.has(request.code) ? `${request.code} ${name}` : name)) return
+    const { log } = this.#ctx
+    if (!isSetteeError(error)) return log.error(error)
+    const kind = (request.flag & frameFlags.oneWay) === 0 ? 'request' : 'one-way request'
+    log.warn(`refused ${kind} ${request.code} of ${client.name} with ${name}: ${remark}`)
+  }
+
+  #reportClose(client: Client, reason: SetteeError): void {
+    const { start = '' } = reason.details as { start?: string }
+    if (start === 'PRI ') return this.#logWrongProtocol(client.address, 'rocketmq')
+    if (/^(?:GET |PUT |POST|HEAD)$/.test(start))
+      return this.#logWrongProtocol(client.address, 'http')
+    if (reason.code !== 'SETTEE_WIRE_CLOSED' && this.#mayLog(reason.code))
+      this.#ctx.log.warn(`closed the connection of ${client.name}: ${reason.message}`)
+  }
+
+  #mayLog(kind: string): boolean {
+    const nowMs = this.#ctx.clock.monotonic()
+    if (nowMs < (this.#nextLogMs.get(kind) ?? nowMs)) return false
+    this.#nextLogMs.set(kind, nowMs + logIntervalMs)
+    return true
+  }
+}

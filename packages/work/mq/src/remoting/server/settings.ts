@@ -1,0 +1,39 @@
+/** The `--remoting.…` settings of the control plane. */
+import type { Config, ConfigSchema } from '@settee/kit/internal'
+import { hostSetting } from '@settee/kit/internal'
+import * as v from 'valibot'
+import { settings as grpcSettings } from '../../rocketmq/server/settings.ts'
+
+/** A setting that both RocketMQ listeners have. It defaults to that of the gRPC listener. */
+function inherit<Key extends keyof typeof grpcSettings>(key: Key): (typeof grpcSettings)[Key] {
+  return { ...grpcSettings[key], defaultFrom: `rocketmq.${key}` }
+}
+
+export const settings = {
+  enabled: {
+    type: 'boolean',
+    default: false,
+    summary: "Whether to serve the queue over RocketMQ's remoting protocol.",
+  },
+  host: { ...hostSetting, summary: 'Address on which to listen for remoting clients.' },
+  port: {
+    type: 'port',
+    default: 9876,
+    summary: 'Port of both name server and broker (with or without TLS).',
+  },
+  advertise: {
+    type: 'string',
+    default: '',
+    schema: v.pipe(v.string(), v.regex(/^(?:[^\s,"]+:\d{1,5})?$/, 'must be HOST:PORT')),
+    summary:
+      'HOST:PORT that routes give as the broker, such as a load balancer; if empty, the address that the client has reached.',
+  },
+  'access-key': inherit('access-key'),
+  secret: inherit('secret'),
+  'tls-only': inherit('tls-only'),
+  'check-after': inherit('check-after'),
+  'check-every': inherit('check-every'),
+  'max-clients': inherit('max-clients'),
+} as const satisfies ConfigSchema
+
+export type RemotingConfig = Config<typeof settings>
