@@ -2,6 +2,7 @@
  * The properties of a remoting message: a list of `name 0x01 value 0x02`, which RocketMQ's own
  * properties share with those of the application.
  */
+import { isPlacementHeader } from '../../core/queue-id.ts'
 import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
 import type { Envelope, Property } from '../../protocol/message.ts'
 
@@ -66,7 +67,7 @@ export function encodeProperties(message: Envelope): string {
     if (!systemNameSet.has(name)) text += encodeProperty(name, value)
   }
   for (const { name, value } of message.trace) {
-    if (isTraceProperty(name)) text += encodeProperty(name, value)
+    if (!isPlacementHeader(name)) text += encodeProperty(name, value)
   }
   return keys.length === 0 ? text : text + encodeProperty('KEYS', joinKeys(keys, text))
 }

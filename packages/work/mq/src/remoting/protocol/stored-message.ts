@@ -1,6 +1,9 @@
 /** The binary form in which a broker sends messages to clients, and the ids that locate them. */
 import { crc32 } from 'node:zlib'
-import type { ByteWriter, Long } from '@settee/wire/internal'
+import type { ByteWriter } from '@settee/wire/internal'
+import type { Envelope } from '../../protocol/message.ts'
+import { flagOf, physicalOffsetHigh } from '../queues.ts'
+import { encodeProperties } from './properties.ts'
 
 /** An IPv4 address as a 32-bit number, and a port. */
 export interface Host {
@@ -9,21 +12,20 @@ export interface Host {
 }
 
 export interface StoredMessage {
+  /** Its body must not be compressed. */
+  readonly message: Envelope
+  /** The id of the message's topic and its offset there, which make its physical offset. */
+  readonly topicId: number
+  readonly offset: number
+  /** The topic, queue and offset under which the client gets it. They differ for a retry. */
   readonly topic: string
   readonly queueId: number
-  /** The application's own number. */
-  readonly flag: number
   readonly queueOffset: number
-  readonly physicalOffset: Long
-  readonly bornAt: number
-  readonly bornHost: Host
   readonly storedAt: number
   readonly storeHost: Host
   readonly reconsumeTimes: number
-  /** Not compressed. */
-  readonly body: Uint8Array
-  /** See properties.ts. */
-  readonly properties: string
+  /** Results of `encodeProperty`, at most 1 KiB. */
+  readonly extraProperties: string
 }
 
 const magic = 0xdaa3_20a7
@@ -40,49 +42,52 @@ export function hostOf(text: string): Host {
   return { ip, port: Number(match[5] ?? 0) & 0xffff }
 }
 
-export function encodeStoredMessage(writer: ByteWriter, message: StoredMessage): void {
-  const { body, bornHost, storeHost } = message
+export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): void {
+  const { message, topic, offset, storeHost } = stored
+  const { body } = message
+  const bornHost = hostOf(message.producer)
   const start = writer.length
   writer.u32(0)
   writer.u32(magic)
   writer.u32(crc32(body) & 0x7fff_ffff)
-  writer.u32(message.queueId)
-  writer.u32(message.flag)
-  writer.i64(message.queueOffset)
-  writer.i64(message.physicalOffset)
+  writer.u32(stored.queueId)
+  writer.u32(flagOf(message))
+  writer.i64(stored.queueOffset)
+  writer.u32(physicalOffsetHigh(stored.topicId, offset))
+  writer.u32(offset >>> 0)
   // The sysFlag: not compressed, no transaction, IPv4 hosts.
   writer.u32(0)
   writer.i64(message.bornAt)
   writer.u32(bornHost.ip)
   writer.u32(bornHost.port)
-  writer.i64(message.storedAt)
+  writer.i64(Math.floor(stored.storedAt))
   writer.u32(storeHost.ip)
   writer.u32(storeHost.port)
-  writer.u32(message.reconsumeTimes)
+  writer.u32(stored.reconsumeTimes)
   // The offset of the half message.
   writer.i64(0)
   writer.u32(body.length)
   writer.raw(body)
   // Topic names are ASCII, and have at most 127 characters.
-  writer.u8(message.topic.length)
-  writer.utf8(message.topic)
+  writer.u8(topic.length)
+  writer.utf8(topic)
   const propertiesStart = writer.length
   writer.u16(0)
-  writer.patchU16(propertiesStart, writer.utf8(message.properties))
+  writer.patchU16(propertiesStart, writer.utf8(encodeProperties(message) + stored.extraProperties))
   writer.patchU32(start, writer.length - start)
 }
 
 const idBytes = Buffer.alloc(16)
+const idView = new DataView(idBytes.buffer, idBytes.byteOffset)
 
-/** The `msgId` of a send's response. Clients parse it, so it must have exactly this form. */
-export function formatOffsetId({ ip, port }: Host, physicalOffset: Long): string {
-  idBytes.writeUInt32BE(ip, 0)
-  idBytes.writeUInt32BE(port, 4)
-  if (typeof physicalOffset === 'bigint') {
-    idBytes.writeBigInt64BE(physicalOffset, 8)
-  } else {
-    idBytes.writeUInt32BE(Math.floor(physicalOffset / 2 ** 32), 8)
-    idBytes.writeUInt32BE(physicalOffset >>> 0, 12)
-  }
+/**
+ * The `msgId` of a send's response: the host and the physical offset. Clients parse it, so it must
+ * have exactly this form.
+ */
+export function formatOffsetId({ ip, port }: Host, topicId: number, offset: number): string {
+  idView.setUint32(0, ip)
+  idView.setUint32(4, port)
+  idView.setUint32(8, physicalOffsetHigh(topicId, offset))
+  idView.setUint32(12, offset >>> 0)
   return idBytes.toString('hex').toUpperCase()
 }

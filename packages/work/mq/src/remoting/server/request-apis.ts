@@ -1,7 +1,8 @@
 /** Lists the handlers of all requests except heartbeats. */
 import type { RequestApi } from './client.ts'
+import { createRouteApi } from './route-api.ts'
 import type { ServerContext } from './server-context.ts'
 
-export function createRequestApis(_context: ServerContext): RequestApi[] {
-  return []
+export function createRequestApis(context: ServerContext): RequestApi[] {
+  return [createRouteApi(context)]
 }

@@ -28,6 +28,13 @@ export const settings = {
     summary:
       'HOST:PORT that routes give as the broker, such as a load balancer; if empty, the address that the client has reached.',
   },
+  'ordered-topics': {
+    type: 'string',
+    default: '',
+    isDynamic: true,
+    summary:
+      'Topics whose queues also keep their order for TypeScript and gRPC consumers, separated by commas; a name may end in *.',
+  },
   'access-key': inherit('access-key'),
   secret: inherit('secret'),
   'tls-only': inherit('tls-only'),
