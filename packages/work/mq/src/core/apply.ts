@@ -4,10 +4,11 @@
  * effect needs.
  */
 import type { RecordPlace } from '@settee/journal/internal'
-import type { Task } from '@settee/kit/internal'
+import type { Task, Work } from '@settee/kit/internal'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
 import { exportKeyOf } from './position.ts'
+import { moveProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
 import { endOf, nameOf, type QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -114,12 +115,17 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     topic.subscriptions.delete(group)
     topic.version++
   },
-  admitted(state, { id, cursor, work, position }) {
+  admitted(state, { id, cursor, work, position, commit }, at) {
     const subscription = state.subscriptions.get(id)!
     if (position !== undefined) {
       state.positions.set(position.key, position)
       if (cursor < subscription.cursor) state.revivalCount++
       else subscription.totals.delivered += cursor - subscription.cursor
+    }
+    if (commit !== undefined) {
+      if (cursor < subscription.cursor || isRevival(subscription, work, commit))
+        state.revivalCount++
+      applyCommit(state, subscription, commit, at)
     }
     subscription.cursor = cursor
     for (const one of work) subscription.leases.add(one)
@@ -169,12 +175,14 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const subscription = state.subscriptions.get(id)!
     subscription.cursor = Math.min(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset < offset)
+    subscription.progress &&= moveProgress(subscription.progress, offset)
     state.revivalCount++
   },
   skipped(state, { id, offset }) {
     const subscription = state.subscriptions.get(id)!
     subscription.cursor = Math.max(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset >= offset || task.phase === 'dead')
+    subscription.progress &&= moveProgress(subscription.progress, Infinity)
   },
 
   // ---- storage locations -----------------------------------------------------------------------
@@ -213,6 +221,31 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
       }
     }
   },
+}
+
+/** Whether a commit goes back, or comes with a task for a message that may be finished. */
+function isRevival(
+  subscription: Subscription,
+  work: readonly Work[],
+  { progress }: Commit,
+): boolean {
+  const before = subscription.progress?.offsets ?? []
+  return work.length > 0 || before.some((offset, queue) => progress.offsets[queue]! < offset)
+}
+
+function applyCommit(
+  state: QueueState,
+  subscription: Subscription,
+  { progress, consumer, acknowledged, acknowledgedBytes }: Commit,
+  at: number,
+): void {
+  const { id, totals } = subscription
+  subscription.progress = progress
+  totals.delivered += acknowledged.length
+  totals.deliveredBytes += acknowledgedBytes
+  totals.acknowledged += acknowledged.length
+  const step: Step = { kind: 'acknowledged', at, note: consumer }
+  for (const offset of acknowledged) state.history.add(id, offset, step)
 }
 
 function publish(state: QueueState, topic: Topic, entry: Entry): void {

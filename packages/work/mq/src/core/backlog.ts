@@ -3,14 +3,24 @@
  * backlog is limited by rejecting new messages.
  */
 import { entryBytes, weightOf } from './entry.ts'
+import { queueCount } from './queue-id.ts'
 import type { Topic } from './topic.ts'
-import { entryAt, type Page } from './topic-index.ts'
+import { entryAt, queueAt, type Page } from './topic-index.ts'
+
+/** The weight of a full page's messages by queue, kept from when the page was in memory. */
+const queueWeights = new WeakMap<Page, readonly number[]>()
 
 /** An upper estimate of the size, in bytes, of a topic's unfinished, delayed and half messages. */
 export function backlogBytesOf(topic: Topic, firstSegment: number): number {
   const cursor = topic.slowestCursor
-  let sum = topic.heldBytes + taskBytesBefore(topic, cursor)
+  const ends = finishedEndsOf(topic)
+  const highestEnd = Math.max(...ends)
+  let sum = topic.heldBytes + taskBytesBefore(topic, highestEnd)
   for (let page = topic.pageFrom(cursor); page; page = topic.pageFrom(topic.endOf(page))) {
+    if (highestEnd > cursor && page.offset < highestEnd) {
+      sum += uncommittedBytesOf(topic, page, ends)
+      continue
+    }
     sum += page.weightBytes
     if (page.entries === undefined) continue
     if (page.offset >= cursor && page.oldestSegment >= firstSegment) continue
@@ -20,6 +30,36 @@ export function backlogBytesOf(topic: Topic, firstSegment: number): number {
     }
   }
   return sum
+}
+
+/** By queue, the offset before which every group has finished the messages that have no task. */
+function finishedEndsOf({ subscriptions, end }: Topic): number[] {
+  return Array.from({ length: queueCount }, (_, queue) =>
+    subscriptions.values().reduce((min, one) => Math.min(min, one.finishedEndOf(queue)), end),
+  )
+}
+
+function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): number {
+  const pageEnd = topic.endOf(page)
+  let weights = queueWeights.get(page)
+  if (page.entries !== undefined) {
+    if (ends.some((end) => end > page.offset && end < pageEnd))
+      return weighQueues(page, pageEnd, ends).reduce((sum, weight) => sum + weight)
+    weights ??= weighQueues(page, pageEnd, [])
+    if (topic.isFull(page)) queueWeights.set(page, weights)
+  }
+  if (weights === undefined) return page.weightBytes
+  return weights.reduce((sum, weight, queue) => (ends[queue]! < pageEnd ? sum + weight : sum), 0)
+}
+
+/** @param starts by queue, the first offset that counts. */
+function weighQueues(page: Page, pageEnd: number, starts: readonly number[]): number[] {
+  const weights = Array.from({ length: queueCount }, () => 0)
+  for (let offset = page.offset; offset < pageEnd; offset++) {
+    const queue = queueAt(page, offset)
+    if (offset >= (starts[queue] ?? 0)) weights[queue]! += weightOf(entryAt(page, offset))
+  }
+  return weights
 }
 
 /**
@@ -44,15 +84,20 @@ function taskBytesBefore(topic: Topic, cursor: number): number {
   return sum
 }
 
-/** The offsets on `page` that a group has not finished. */
+/**
+ * The offsets on `page` that a group has not finished. Committed offsets after a group's cursor
+ * count only if the page is in memory.
+ */
 export function neededOffsets(topic: Topic, page: Page): number[] {
   const cursor = topic.slowestCursor
   const subscriptionsWithTasks = [...topic.subscriptions.values()].filter(
     ({ leases }) => leases.size > 0,
   )
+  const ends = page.entries !== undefined && topic.endOf(page) > cursor && finishedEndsOf(topic)
   const offsets: number[] = []
   for (let offset = page.offset; offset < topic.endOf(page); offset++) {
-    if (offset >= cursor || subscriptionsWithTasks.some((one) => one.taskAt(offset)))
+    const end = ends ? ends[queueAt(page, offset)]! : cursor
+    if (offset >= end || subscriptionsWithTasks.some((one) => one.taskAt(offset)))
       offsets.push(offset)
   }
   return offsets

@@ -11,6 +11,7 @@ import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
 import { storedPosition, type StoredPosition } from './position.ts'
+import { commit, type Commit } from './queue-progress.ts'
 
 export const policy = struct({
   tags: list(text),
@@ -39,6 +40,35 @@ function withPosition<Value extends object>(
   }
 }
 
+/** Follows the fields of `admitted` in place of a position, whose first byte is its version. */
+const commitMark = 255
+const admission = struct({ id: uint, cursor: uint, work: list(struct(workFields)) })
+
+/** Its optional last field is either a position or a commit. Earlier releases ignore both. */
+const admitted: Field<
+  ValueOf<typeof admission> & {
+    readonly position?: StoredPosition | undefined
+    readonly commit?: Commit | undefined
+  }
+> = {
+  write(writer, value) {
+    admission.write(writer, value)
+    if (value.position !== undefined) storedPosition.write(writer, value.position)
+    else if (value.commit !== undefined) {
+      writer.u8(commitMark)
+      commit.write(writer, value.commit)
+    }
+  },
+  read(fieldReader) {
+    const reader = fieldReader as ByteReader
+    const value = admission.read(reader)
+    if (reader.remaining === 0) return value
+    if (reader.u8() === commitMark) return { ...value, commit: commit.read(reader) }
+    reader.enter(reader.offset - 1, reader.offset + reader.remaining)
+    return { ...value, position: storedPosition.read(reader) }
+  },
+}
+
 /**
  * A `checkAfterMs` above 0 marks a half message, whose producers are asked for its outcome after
  * that time.
@@ -60,7 +90,7 @@ const fields = {
   halfEnded: struct({ name: text, isCommit: flag }),
   subscribed: struct({ topicId: uint, group: text, policy, startsAtEnd: flag }),
   unsubscribed: struct({ id: uint }),
-  admitted: withPosition(struct({ id: uint, cursor: uint, work: list(struct(workFields)) })),
+  admitted,
   leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
   settled: struct({
     id: uint,

@@ -16,6 +16,7 @@ import {
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
 import { storedPosition } from './position.ts'
+import { queueProgress } from './queue-progress.ts'
 import { place, policy, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -97,6 +98,9 @@ const appendix = struct({
 /** Follows the appendix if there are any. Releases up to 0.2.0 ignore it. */
 const positions = list(storedPosition)
 
+/** Follows the positions if there are any. Releases up to 0.2.0 ignore it. */
+const progresses = list(struct({ id: uint, progress: queueProgress }))
+
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
@@ -115,8 +119,13 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     delayed: state.delayed.save(),
   })
   const topics = [...state.topics.values()].filter(({ finishedCount }) => finishedCount > 0)
-  if (topics.length + state.positions.size > 0) appendix.write(writer, { format: 1, topics })
-  if (state.positions.size > 0) positions.write(writer, [...state.positions.values()])
+  const committed = [...state.subscriptions.values()].flatMap(({ id, progress }) =>
+    progress === undefined ? [] : { id, progress },
+  )
+  const laterCount = state.positions.size + committed.length
+  if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
+  if (laterCount > 0) positions.write(writer, [...state.positions.values()])
+  if (committed.length > 0) progresses.write(writer, committed)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -136,6 +145,8 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
     state.topicsById.get(id)!.finishedCount = finishedCount
   for (const one of reader.remaining > 0 ? positions.read(reader) : [])
     state.positions.set(one.key, one)
+  for (const { id, progress } of reader.remaining > 0 ? progresses.read(reader) : [])
+    state.subscriptions.get(id)!.progress = progress
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

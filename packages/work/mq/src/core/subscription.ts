@@ -5,12 +5,16 @@
  *     offset   0 1 2 3 4 5 6 7 8 9 …
  *              ✓ ✓ t ✓ ✓ t t │ not read yet        t: a task, open or dead
  *                            cursor
+ *
+ * A group that commits offsets may also have finished messages after the cursor; see
+ * queue-progress.ts.
  */
 import { hash53, Leases, type Task, type Work } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
-import { entryAt, type Page, type TopicIndex } from './topic-index.ts'
+import { toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
+import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
 export interface Policy {
   /** An empty list matches all messages. */
@@ -94,6 +98,8 @@ export class Subscription {
   readonly group: string
   readonly leases = new Leases()
   cursor = 0
+  /** Defined once a consumer that commits offsets has joined. */
+  progress: QueueProgress | undefined
   /** Counters since the subscription was created. */
   readonly totals = { delivered: 0, deliveredBytes: 0, acknowledged: 0, failed: 0, dead: 0 }
   #policy = defaultPolicy
@@ -119,7 +125,20 @@ export class Subscription {
    * not receive are counted until the cursor has moved past them.
    */
   get lag(): number {
-    return this.topic.end - this.cursor + this.leases.open.size
+    const { topic, cursor, leases, progress } = this
+    const lag = topic.end - cursor + leases.open.size
+    if (progress === undefined) return lag
+    let countedTwice = 0
+    for (const offset of [...leases.open.keys(), ...leases.dead.keys()]) {
+      const page = offset >= cursor ? topic.pageOf(offset) : undefined
+      if (page?.entries && offset >= progress.offsets[queueAt(page, offset)]!) countedTwice++
+    }
+    return lag - progress.aheadCount - countedTwice
+  }
+
+  /** The messages of `queue` before this offset are finished, unless they have a task. */
+  finishedEndOf(queue: number): number {
+    return Math.max(this.cursor, this.progress?.offsets[queue] ?? 0)
   }
 
   taskAt(offset: number): Task | undefined {
@@ -146,15 +165,25 @@ export class Subscription {
     firstSegment: number,
     maxCount: number,
     before = Infinity,
-  ): { cursor: number; work: Work[] } {
+  ): { cursor: number; work: Work[]; commit?: Commit } {
+    const { progress } = this
     const work: Work[] = []
+    let passedCount = 0
     const end = Math.min(this.topic.endOf(page), before)
     let offset = Math.max(this.cursor, page.offset)
     for (; offset < end && work.length < maxCount; offset++) {
+      if (progress !== undefined) {
+        const isCommitted = offset < progress.offsets[queueAt(page, offset)]!
+        if (isCommitted) passedCount++
+        if (isCommitted || this.taskAt(offset) !== undefined) continue
+      }
       const { segment, tag, order, sizeBytes, at } = entryAt(page, offset)
       if (segment >= firstSegment && this.takes(tag)) work.push({ offset, order, sizeBytes, at })
     }
-    return { cursor: offset, work }
+    if (progress === undefined || progress.aheadCount === 0) return { cursor: offset, work }
+    const isPastAll = offset >= Math.max(...progress.offsets)
+    const aheadCount = isPastAll ? 0 : Math.max(progress.aheadCount - passedCount, 0)
+    return { cursor: offset, work, commit: toCommit({ ...progress, aheadCount }) }
   }
 
   /** A receipt stays the same for the whole lease, including across renewals and restarts. */

@@ -80,10 +80,12 @@ async function copyUnpublished(store: Store, segment: number): Promise<void> {
 }
 
 async function copyPage(store: Store, topic: Topic, page: Page): Promise<void> {
-  const offsets = neededOffsets(topic, page)
-  if (offsets.length === 0) return
-  const places = await store
-    .withPage(page, () => offsets.map((offset) => entryAt(page, offset)))
+  if (neededOffsets(topic, page).length === 0) return
+  const { offsets, places } = await store
+    .withPage(page, () => {
+      const needed = neededOffsets(topic, page)
+      return { offsets: needed, places: needed.map((offset) => entryAt(page, offset)) }
+    })
     .catch((error: unknown) => {
       throw unreadableError(
         `the index of topic "${topic.name}" from offset ${page.offset}`,
