@@ -122,14 +122,18 @@ test('a process that ends with an error after its tests fails', async () => {
   assert.match(result!.reports[0]!, /ended early \(exit code 9\)/)
 })
 
-test('an error that arrives after its test has ended is reported with that test', async () => {
-  const [result] = await runSources(
+test('an error that arrives after its file has ended names that file', async () => {
+  const results = await runSources(
     `const { promise, resolve } = Promise.withResolvers()
-     test('a', () => void promise.then(() => Promise.reject(new Error('too late'))))
-     test('b', () => new Promise((done) => setImmediate(done, resolve())))`,
+     globalThis.proceed = resolve
+     test('a', () => void promise.then(() => Promise.reject(new Error('too late'))))`,
+    `test('b', () => new Promise((done) => setImmediate(done, proceed())))`,
   )
-  assert.deepEqual(countsOf([result!]), [[2, 1, 0]])
-  assert.match(result!.reports[0]!, /Test "a" .*too late/)
+  assert.deepEqual(countsOf(results), [
+    [1, 0, 0],
+    [1, 1, 0],
+  ])
+  assert.match(results[1]!.reports[0]!, /file-0.mts" .*too late/)
 })
 
 test('a hanging test is killed after the silence limit and named', async () => {
