@@ -61,6 +61,10 @@ export interface Budget {
 
 export const ok = { 'grpc-status': 0 }
 const defaultHeaders = { ':status': 200, 'content-type': contentType, ...acceptedEncodings }
+/** Node processes a list of names and values faster than an object. */
+const defaultHeaderList = Object.entries(defaultHeaders).flat().map(String)
+/** The header `date` has no use in gRPC. */
+const beforeMessages = { waitForTrailers: true, sendDate: false }
 const maxStatusLength = 500
 const minCompressedBytes = 1024
 const shortMessageBytes = 4096
@@ -70,7 +74,7 @@ const shortMessageBytes = 4096
  */
 const maxDiscardedBytes = 2 ** 20
 
-/** The signal, promise and timer are created lazily, because few calls need them. */
+/** The signal, promises and timer are created lazily, because few calls need them. */
 export class ServerCall implements GrpcCall, MessageSource {
   readonly metadata: IncomingHttpHeaders
   readonly connection: GrpcConnection
@@ -80,8 +84,8 @@ export class ServerCall implements GrpcCall, MessageSource {
   compression: Compression | undefined
   onAbort: GrpcCall['onAbort']
   isUnary = false
-  /** Set while the only request is being received. */
-  request: Promise<Buffer | undefined> | undefined
+  /** Whether the only request is being received. */
+  isReceiving = false
   readonly #session: Http2Session | undefined
   readonly #budget: Budget
   #bufferedBytes = 0
@@ -91,6 +95,7 @@ export class ServerCall implements GrpcCall, MessageSource {
   isFinished = false
   #abortController: AbortController | undefined
   #end: PromiseWithResolvers<boolean> | undefined
+  #reception: PromiseWithResolvers<void> | undefined
   #isOkSent = false
   #isClosed = false
 
@@ -108,7 +113,8 @@ export class ServerCall implements GrpcCall, MessageSource {
   }
 
   get timeoutMs(): number {
-    return parseTimeout(String(this.metadata['grpc-timeout'])) ?? Infinity
+    const text = this.metadata['grpc-timeout']
+    return (typeof text === 'string' ? parseTimeout(text) : undefined) ?? Infinity
   }
 
   get encoding(): unknown {
@@ -140,15 +146,26 @@ export class ServerCall implements GrpcCall, MessageSource {
     return (this.#end ??= Promise.withResolvers()).promise
   }
 
+  /** Resolves when the only request has been received; undefined unless that is in progress. */
+  get received(): Promise<void> | undefined {
+    return this.isReceiving ? (this.#reception ??= Promise.withResolvers()).promise : undefined
+  }
+
+  endReceiving(): void {
+    this.isReceiving = false
+    this.#reception?.resolve()
+  }
+
   /** Node also ends the readable side of a stream that was reset, which is no normal end. */
   checkStatus(): void {
     if (this.stream.aborted) throw grpcError('CANCELLED', 'the caller has cancelled the call')
   }
 
-  readonly encode = (message: Uint8Array): Buffer =>
-    this.compression === undefined || message.length < minCompressedBytes
+  encode(message: Uint8Array): Buffer {
+    return this.compression === undefined || message.length < minCompressedBytes
       ? encodeFrame(message)
       : compressFrame(message, this.compression)
+  }
 
   interrupt(): void {
     this.#abortController ??= new AbortController()
@@ -159,7 +176,7 @@ export class ServerCall implements GrpcCall, MessageSource {
    * Counts the buffered bytes of a message that is being transferred against the server's memory
    * budget. Throws RESOURCE_EXHAUSTED if they do not fit.
    */
-  readonly hold = (sizeBytes: number): void => {
+  hold(sizeBytes: number): void {
     const budget = this.#budget
     const availableBytes = budget.leftBytes + this.#bufferedBytes
     const fits = sizeBytes <= Math.max(shortMessageBytes, availableBytes)
@@ -178,7 +195,8 @@ export class ServerCall implements GrpcCall, MessageSource {
   begin(): void {
     const { stream } = this
     if (stream.headersSent || stream.destroyed || stream.closed) return
-    stream.respond(this.#createHeaders(), { waitForTrailers: true })
+    const headers = this.#createHeaders()
+    stream.respond(headers === defaultHeaders ? defaultHeaderList : headers, beforeMessages)
   }
 
   fail(status: Status, message: string): void {

@@ -20,7 +20,7 @@ import {
   maxSessionMemory,
   readMessages,
   readLimits,
-  readSingleMessage,
+  receiveSingleMessage,
   send,
 } from './messages.ts'
 import type { Compression, GrpcLimits, Http2Options } from './messages.ts'
@@ -141,7 +141,9 @@ export class GrpcClient {
 
   async #readOne(call: ClientCall, path: string): Promise<Buffer> {
     try {
-      const response = await readSingleMessage(call, this.#limits.maxMessageBytes)
+      const response = await new Promise<Buffer | undefined>((onMessage, onError) => {
+        receiveSingleMessage(call, this.#limits.maxMessageBytes, { onMessage, onError })
+      })
       if (response !== undefined) return response
       throw grpcError('INTERNAL', `${path} has answered without a message`)
     } finally {

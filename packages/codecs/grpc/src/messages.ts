@@ -90,7 +90,7 @@ export interface MessageSource {
   /** The peer's `grpc-encoding`. */
   readonly encoding: unknown
   /** Receives the buffered size of an incomplete message. Throwing ends the reading. */
-  readonly hold?: (sizeBytes: number) => void
+  hold?(sizeBytes: number): void
   /** Called when the stream has ended or was aborted; throws if the call has failed. */
   checkStatus?(): void
 }
@@ -126,66 +126,76 @@ function decodeFrame(frame: Buffer, { encoding }: MessageSource, maxBytes: numbe
   }
 }
 
-/**
- * Reads the single message of a unary call; undefined if the stream ends without a complete one.
- */
-export async function readSingleMessage(
+/** Gets exactly one call: the message, undefined if the stream has ended without a complete one, or an error. */
+export interface MessageReceiver {
+  onMessage(message: Buffer | undefined): void
+  onError(error: unknown): void
+}
+
+/** Reads the single message of a unary call. It uses no promise, because a server does this for each call. */
+export function receiveSingleMessage(
   source: MessageSource,
   maxBytes: number,
-): Promise<Buffer | undefined> {
-  const { stream, hold } = source
-  const frame = await new Promise<Buffer | undefined>((resolve, reject) => {
-    const frames: Buffer[] = []
-    let splitter: FrameSplitter | undefined
-    const onEnd = (): void => resolve(splitter?.carriedBytes ? undefined : frames[0])
-    const onClose = (): void => resolve(undefined)
-    const onData = (chunk: Buffer): void => {
-      try {
-        // Most requests arrive as one chunk, which needs no splitter.
-        if (
-          !splitter &&
-          frameLength(chunk, 0, chunk.length, prefixBytes + maxBytes) === chunk.length
-        )
-          frames.push(Buffer.from(chunk))
-        else (splitter ??= createSplitter(frames, maxBytes)).push(chunk)
-        // Count a complete message too, because it stays in memory until its stream ends.
-        hold?.((splitter?.carriedBytes ?? 0) + (frames[0]?.length ?? 0))
-        if (frames.length > 1)
-          throw grpcError('INTERNAL', 'a unary call must have exactly one message')
-      } catch (error) {
-        // Remove the listeners, because the peer may keep the stream open, and the listeners would
-        // then keep the received bytes in memory.
-        stream.off('data', onData).off('end', onEnd).off('close', onClose)
-        reject(error as Error)
-      }
+  receiver: MessageReceiver,
+): void {
+  const { stream } = source
+  const frames: Buffer[] = []
+  let splitter: FrameSplitter | undefined
+  let isSettled = false
+  const onEnd = (): void => {
+    if (isSettled) return
+    isSettled = true
+    const frame = stream.readableEnded && !splitter?.carriedBytes ? frames.pop() : undefined
+    let message: Buffer | undefined
+    try {
+      source.checkStatus?.()
+      message = frame && decodeFrame(frame, source, maxBytes)
+    } catch (error) {
+      return receiver.onError(error)
     }
-    stream.on('data', onData).on('end', onEnd).on('close', onClose)
-  })
-  source.checkStatus?.()
-  return frame && decodeFrame(frame, source, maxBytes)
+    receiver.onMessage(message)
+  }
+  const onData = (chunk: Buffer): void => {
+    try {
+      // Most requests arrive as one chunk, which needs no splitter.
+      if (!splitter && frameLength(chunk, 0, chunk.length, prefixBytes + maxBytes) === chunk.length)
+        frames.push(Buffer.from(chunk))
+      else (splitter ??= createSplitter(frames, maxBytes)).push(chunk)
+      // Count a complete message too, because it stays in memory until its stream ends.
+      source.hold?.((splitter?.carriedBytes ?? 0) + (frames[0]?.length ?? 0))
+      if (frames.length > 1)
+        throw grpcError('INTERNAL', 'a unary call must have exactly one message')
+    } catch (error) {
+      // Remove the listeners, because the peer may keep the stream open, and the listeners would
+      // then keep the received bytes in memory.
+      stream.off('data', onData).off('end', onEnd).off('close', onEnd)
+      receiver.onError(error)
+    }
+  }
+  stream.on('data', onData).on('end', onEnd).on('close', onEnd)
 }
 
 export async function* readMessages(
   source: MessageSource,
   maxBytes: number,
 ): AsyncGenerator<Buffer> {
-  const { stream, hold } = source
+  const { stream } = source
   const frames: Buffer[] = []
   const splitter = createSplitter(frames, maxBytes)
   try {
     for await (const chunk of readChunks(stream)) {
       splitter.push(chunk)
       // The time that a slow reader spends on a message must not count as the transfer of the next.
-      if (frames.length > 0) hold?.(0)
+      if (frames.length > 0) source.hold?.(0)
       for (const frame of frames.splice(0)) yield decodeFrame(frame, source, maxBytes)
-      hold?.(splitter.carriedBytes)
+      source.hold?.(splitter.carriedBytes)
     }
   } catch (error) {
     if (statusOf(error) !== undefined || !stream.destroyed) throw error
     source.checkStatus?.()
     throw grpcError('UNAVAILABLE', messageOf(stream.errored?.cause ?? 'the stream was aborted'))
   } finally {
-    hold?.(0)
+    source.hold?.(0)
   }
   source.checkStatus?.()
   if (splitter.carriedBytes > 0) throw grpcError('INTERNAL', 'the stream ends within a message')

@@ -15,7 +15,6 @@ import {
 import {
   countRange,
   durationRange,
-  messageOf,
   numberOptions,
   sizeRange,
   systemClock,
@@ -30,37 +29,20 @@ import {
   originOf,
 } from '@settee/wire/internal'
 import { proxyHeaderLength } from '@settee/wire/internal/secure'
-import { ok, ServerCall, type Budget, type GrpcCall } from './call.ts'
-import { grpcError, statusOf } from './errors.ts'
+import { CallRunner, type GrpcMethod, type RunningCalls } from './call-runner.ts'
+import { ServerCall, type Budget, type GrpcCall } from './call.ts'
 import { closeLateConnection } from './late-connection.ts'
-import { encodeFrame, ignore, isGrpcType, keepAlive, readMessages, readLimits } from './messages.ts'
 import {
   connectionWindowBytes,
+  ignore,
+  keepAlive,
   maxSessionMemory,
-  readSingleMessage,
-  send,
-  type GrpcLimits,
-  type GrpcStream,
-  type Http2Options,
+  readLimits,
 } from './messages.ts'
+import type { GrpcLimits, Http2Options } from './messages.ts'
 
+export type { GrpcAnswer, GrpcMethod } from './call-runner.ts'
 export type { GrpcCall, GrpcConnection } from './call.ts'
-
-/** A response. A server-streaming method returns a list, whose messages are sent in one write. */
-export type GrpcAnswer = Uint8Array | readonly Uint8Array[]
-
-/** A call ends when its handler does: with OK, or with the status of a thrown `grpcError`. */
-export type GrpcMethod =
-  | {
-      /**
-       * Called before the request is read. If it returns a value, that value is sent as the
-       * response and the request is not buffered, so an unauthenticated caller costs no memory.
-       */
-      refuse?(call: GrpcCall): Uint8Array | undefined
-      unary(request: Buffer, call: GrpcCall): GrpcAnswer | Promise<GrpcAnswer>
-    }
-  | { stream(stream: GrpcStream, call: GrpcCall): Promise<void> }
-  | { serverStream(request: Buffer, stream: GrpcStream, call: GrpcCall): Promise<void> }
 
 /** The options of {@link GrpcServer}. */
 export interface GrpcServerOptions extends GrpcLimits {
@@ -116,7 +98,6 @@ const numericOptions = {
   maxTransferMs: [30_000, durationRange],
 } as const
 const tlsHandshake = 0x16
-const supportedEncodings: ReadonlySet<unknown> = new Set([undefined, 'identity', 'gzip', 'deflate'])
 const stoppingMessage = 'the server is stopping'
 /** Streams allowed beyond `maxConcurrentCalls`, for refused calls and unsent responses. */
 const spareStreamCount = 1000
@@ -204,7 +185,7 @@ export class GrpcServer {
   /** Waits until the handlers have got the calls whose only request is still being received. */
   async waitForRequests(limitMs: number): Promise<void> {
     await this.#waitFor(
-      Array.from(this.#calls, ({ request }) => request?.catch(ignore)),
+      Array.from(this.#calls, ({ received }) => received),
       limitMs,
     )
     await new Promise(setImmediate)
@@ -279,102 +260,22 @@ export class GrpcServer {
     this.#sessions.add(session.once('close', () => this.#sessions.delete(session)))
     const connection = { ip, port, isEncrypted, closed, socket }
     keepAlive(session, clock, keepaliveMs, () => socket.destroy())
-    // Counts handlers, not streams, because a handler keeps running when the peer resets its
-    // stream.
-    let callCount = 0
-    const onStream = async (
-      stream: ServerHttp2Stream,
-      metadata: IncomingHttpHeaders,
-    ): Promise<void> => {
-      stream.on('error', ignore)
-      // The peer may have reset the stream in the same packet that opened it.
-      if (stream.closed || stream.destroyed) return
-      // GOAWAY tells the client that this call was not processed, so no handler may see it.
-      if (this.#isDraining) return stream.close(constants.NGHTTP2_REFUSED_STREAM)
-      const call = new ServerCall(stream, metadata, connection, this.#budget)
-      this.#calls.add(call)
-      stream.on('close', () => {
-        this.#calls.delete(call)
-        call.onClose()
-      })
-      try {
-        if (callCount++ >= maxConcurrentCalls) {
-          throw grpcError(
-            'RESOURCE_EXHAUSTED',
-            `this connection already has ${maxConcurrentCalls} calls in progress`,
-          )
-        }
-        await this.#run(call)
-      } catch (error) {
-        this.#fail(call, error)
-      }
-      callCount--
-    }
+    const running: RunningCalls = { count: 0 }
     session
       .on('error', ignore)
-      .on(
-        'stream',
-        (stream: ServerHttp2Stream, metadata: IncomingHttpHeaders) =>
-          void onStream(stream, metadata),
-      )
-  }
-
-  async #run(call: ServerCall): Promise<void> {
-    const { methods, findMethod, maxMessageBytes, maxQueuedBytes } = this.#options
-    const { stream, encoding } = call
-    const { ':path': path = '', ':method': verb, 'content-type': type } = call.metadata
-    if (!isGrpcType(type)) return stream.respond({ ':status': 415 }, { endStream: true })
-    if (verb !== 'POST')
-      return stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true })
-    if (!supportedEncodings.has(encoding))
-      throw grpcError('UNIMPLEMENTED', `grpc-encoding ${JSON.stringify(encoding)} is not supported`)
-    const method = Object.hasOwn(methods, path) ? methods[path] : findMethod?.(path, call)
-    if (method === undefined) throw grpcError('UNIMPLEMENTED', `there is no method ${path}`)
-    call.startDeadline()
-    if ('unary' in method) {
-      const refusal = method.refuse?.(call)
-      if (refusal !== undefined) return call.finish(ok, encodeFrame(refusal))
-      call.isUnary = true
-      const request = await this.#readRequest(call)
-      if (request === undefined) return
-      const response = await method.unary(request, call)
-      return call.finish(
-        ok,
-        response instanceof Uint8Array
-          ? call.encode(response)
-          : Buffer.concat(response.map(call.encode)),
-      )
-    }
-    const messages: GrpcStream = {
-      send(message) {
-        call.begin()
-        return send(stream, call.encode(message), maxQueuedBytes)
-      },
-      [Symbol.asyncIterator]: () => readMessages(call, maxMessageBytes),
-    }
-    if ('stream' in method) {
-      await method.stream(messages, call)
-    } else {
-      const request = await this.#readRequest(call)
-      if (request !== undefined) await method.serverStream(request, messages, call)
-    }
-    call.finish(ok)
-  }
-
-  /** Reads the only request; undefined if the call has ended in the meantime. */
-  async #readRequest(call: ServerCall): Promise<Buffer | undefined> {
-    const request = await (call.request = readSingleMessage(call, this.#options.maxMessageBytes))
-    call.request = undefined
-    call.hold(0)
-    if (call.isFinished) return undefined
-    if (request === undefined) throw grpcError('INTERNAL', 'the request has no complete message')
-    return request
-  }
-
-  #fail(call: ServerCall, error: unknown): void {
-    const status = statusOf(error)
-    if (status === undefined) this.#options.onError(error)
-    const message = status === undefined ? 'the handler has failed' : messageOf(error)
-    call.fail(status ?? 'INTERNAL', message)
+      .on('stream', (stream: ServerHttp2Stream, metadata: IncomingHttpHeaders) => {
+        stream.on('error', ignore)
+        // The peer may have reset the stream in the same packet that opened it.
+        if (stream.closed || stream.destroyed) return
+        // GOAWAY tells the client that this call was not processed, so no handler may see it.
+        if (this.#isDraining) return stream.close(constants.NGHTTP2_REFUSED_STREAM)
+        const call = new ServerCall(stream, metadata, connection, this.#budget)
+        this.#calls.add(call)
+        stream.on('close', () => {
+          this.#calls.delete(call)
+          call.onClose()
+        })
+        new CallRunner(call, this.#options, running).start()
+      })
   }
 }
