@@ -1,4 +1,5 @@
 /** Reports systems that take turns for several rounds. */
+import { messageOf } from '@settee/kit'
 import type { BenchOptions, Figures, Finding, Metric, Report, Workload } from './harness.ts'
 
 export function roundCountOf({ quick }: BenchOptions): number {
@@ -32,9 +33,45 @@ export async function inCountedTurns<System, Result>(
 ): Promise<[System, Result[]][]> {
   const all = systems.map((system): [System, Result[]] => [system, []])
   for (let round = 0; round < roundCount; round++) {
-    for (const [system, rounds] of all) rounds.push(await measureTurn(system, round))
+    for (const [system, rounds] of all)
+      rounds.push(await nameFailure(system, () => measureTurn(system, round)))
   }
   return all
+}
+
+/** The ways in which the benchmarks describe a system. */
+interface Described {
+  readonly system?: unknown
+  readonly name?: unknown
+  readonly names?: unknown
+  readonly label?: unknown
+  /** The output of a process that does not write to this terminal. */
+  readonly log?: (() => string) | undefined
+}
+
+const logTailChars = 4000
+
+/** Runs a part of a benchmark. Its error then names the system, and shows the end of its log. */
+export async function nameFailure<Result>(
+  system: unknown,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work()
+  } catch (cause) {
+    const log = (system as Described | undefined)?.log?.().slice(-logTailChars)
+    const ending = log ? `\nIts log ends with:\n${log}` : ''
+    const message = `The turn of ${findName(system) ?? 'a system'} has failed: ${messageOf(cause)}`
+    throw new Error(message + ending, { cause })
+  }
+}
+
+function findName(system: unknown): string | undefined {
+  if (typeof system === 'string' || typeof system === 'number') return String(system)
+  if (typeof system !== 'object' || system === null) return undefined
+  if (Array.isArray(system)) return findName(system[0])
+  const { system: inner, name, names, label } = system as Described
+  return findName(names ?? label ?? name ?? inner)
 }
 
 /** Returns the rounds of a single system. */

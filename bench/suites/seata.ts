@@ -12,7 +12,8 @@ import { join } from 'node:path'
 import { casesOf, createReport, measure, startProcess } from '@settee/bench'
 import type { BenchOptions, BenchProcess, Figures, Report, Row } from '@settee/bench'
 import { startEchoFloor } from '@settee/bench/echo-floor'
-import { addRounds, inTurns } from '@settee/bench/rounds'
+import { addRounds, inTurns, nameFailure } from '@settee/bench/rounds'
+import { buildSeataServer } from '../../interop/suites/seata/seata-server.ts'
 import { measureAtOverhead } from './seata/at-overhead.ts'
 import { connectBareLoad } from './seata/bare-load.ts'
 import { seataServerVersion, startJavaServer } from './seata/java-server.ts'
@@ -29,6 +30,7 @@ interface Coordinator {
   readonly process: BenchProcess
   readonly load: Load
   readonly maxInFlight: number
+  readonly log: (() => string) | undefined
 }
 
 const loadNames = ['1', '64', '256']
@@ -53,7 +55,8 @@ async function compareCoordinators(
   for (const one of coordinators) {
     const warmUp = { branchCount: 2, inFlight: Math.min(64, one.maxInFlight) }
     const isJava = one.names.version === seataServerVersion
-    await measureCase(one, warmUp, options.quick ? 1000 : isJava ? 12_000 : 3000)
+    const durationMs = options.quick ? 1000 : isJava ? 12_000 : 3000
+    await nameFailure(one, () => measureCase(one, warmUp, durationMs))
   }
   for (const load of [0, 2].flatMap((branchCount) =>
     loads.map((inFlight) => ({ branchCount, inFlight })),
@@ -68,18 +71,21 @@ async function compareCoordinators(
 }
 
 async function startCoordinators(stack: AsyncDisposableStack): Promise<Coordinator[]> {
+  // The build blocks this process. A coordinator closes a connection without heartbeats after 15 s.
+  buildSeataServer()
   const folder = await mkdtemp(join(tmpdir(), 'settee-bench-seata-'))
   stack.defer(() => rm(folder, { recursive: true }))
   const coordinators: Coordinator[] = []
   async function add(
     names: Coordinator['names'],
-    started: BenchProcess,
+    started: BenchProcess & Partial<Pick<Coordinator, 'log'>>,
     isBare = false,
   ): Promise<void> {
     stack.defer(() => started.stop())
     const load = await (isBare ? connectBareLoad : connectLoad)(String(started.ready))
     stack.defer(() => load.close())
-    coordinators.push({ names, process: started, load, maxInFlight: isBare ? 1 : Infinity })
+    const maxInFlight = isBare ? 1 : Infinity
+    coordinators.push({ names, process: started, load, maxInFlight, log: started.log })
   }
   await add(
     { system: 'settee', version: manifest.version, ours: true },

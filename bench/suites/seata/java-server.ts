@@ -15,7 +15,7 @@ export { seataServerVersion }
 export async function startJavaServer(
   isQuiet: boolean,
   store: Readonly<Record<string, string>> = {},
-): Promise<BenchProcess> {
+): Promise<BenchProcess & { readonly log: () => string }> {
   const server = await startSeataServer({
     jvmOptions: ['-Xmx1g', '-Xms1g'],
     properties: { ...store, ...(isQuiet && { 'logging.level.root': 'warn' }) },
@@ -28,6 +28,7 @@ export async function startJavaServer(
   return {
     ready: server.address,
     cpuUs: () => Promise.resolve(cpuUsOf(server.pid)),
+    log: server.log,
     stop: () => server.stop(),
   }
 }
