@@ -35,6 +35,8 @@ const chineseSummaries = {
   'setting.mq.max-remembered':
     '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新消息。',
   'setting.mq.scrub-rate': '每个节点检查文件是否损坏的速度（字节/秒）；0 表示关闭。',
+  'setting.remoting.ordered-topics':
+    '这些主题的队列顺序对 TypeScript 和 gRPC 消费者同样有效；用逗号分隔，名称可以以 * 结尾。',
   'setting.registry.hold': '节点失联后，其上的提供者改到其他节点注册的时限。',
   'setting.registry.protect-percent': '端点同时消失的比例达到此值时保留原列表；0 表示从不保留。',
   'setting.registry.protect-min': '端点少于此数量的列表从不保留。',

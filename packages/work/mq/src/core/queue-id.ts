@@ -19,9 +19,16 @@ export const queueHeader = 'settee-queue'
 /** The trace header that holds the `flag` of a RocketMQ message, unless that is 0. @format */
 export const flagHeader = 'settee-flag'
 
+/** The trace header that holds the producer group of a remoting client's half message. @format */
+export const producerGroupHeader = 'settee-producer-group'
+
+export function producerGroupOf({ trace }: Envelope): string | undefined {
+  return trace.find(({ name }) => name === producerGroupHeader)?.value
+}
+
 /** Whether a trace header is the queue's own, and not one for consumers. */
 export function isPlacementHeader(name: string): boolean {
-  return name === queueHeader || name === flagHeader
+  return name === queueHeader || name === flagHeader || name === producerGroupHeader
 }
 
 /** The order keys that stand for whole queues, by queue. @format */

@@ -18,6 +18,8 @@ export interface Placement {
 const retryPrefix = '%RETRY%'
 /** A physical offset is the id of the topic (23 bits), followed by the offset in it. @format */
 const offsetBits = 40n
+/** Stands for the offset of a half or delayed message, which has none yet. */
+export const noOffset: number = 2 ** 40 - 1
 
 /** The retry queue of a group is not stored as a topic. It is a view of the group's tasks. */
 export function retryTopicOf(group: string): string {

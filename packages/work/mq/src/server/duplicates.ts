@@ -48,7 +48,7 @@ export async function refuseOtherContent(
 /**
  * Reads the original message with this id. Returns undefined if that message is no longer stored.
  */
-async function readOriginalMessage(
+export async function readOriginalMessage(
   store: Store,
   topic: Topic,
   id: string,

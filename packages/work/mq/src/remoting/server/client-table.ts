@@ -46,7 +46,7 @@ export class ClientTable implements RequestApi {
 
   addProducer(client: Client, group: string): void {
     const { producerGroups } = client
-    if (producerGroups.has(group) || !client.isOpen) return
+    if (producerGroups.has(group) || group === '' || !client.isOpen) return
     if (group.length > maxProducerGroupLength || !isValid('client', group)) return
     if (producerGroups.size >= maxGroupsPerClient) throw tooManyGroups()
     producerGroups.add(group)

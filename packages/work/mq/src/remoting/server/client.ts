@@ -18,6 +18,9 @@ export interface RequestApi {
   stop?(): void
 }
 
+/** Keeps a producer's name and a transaction id within the 300 characters that they share. */
+const maxNamedGroupLength = 120
+
 export class Client {
   readonly connection: Connection
   /** `ip:port` of the client, also if a follower has forwarded the connection. */
@@ -41,6 +44,7 @@ export class Client {
   /** Requests whose handlers have not finished. */
   pendingCount = 0
   #lastOpaque = 0
+  #lastProducer = { group: '', name: '' }
 
   constructor(connection: Connection, origin: Origin, signal: AbortSignal) {
     this.connection = connection
@@ -57,6 +61,13 @@ export class Client {
   /** Its name in the log. */
   get name(): string {
     return this.id === '' ? this.address : `${this.id} at ${this.address}`
+  }
+
+  /** The `producer` of its messages: `GROUP@IP:PORT`. */
+  producerNameOf(group: string): string {
+    if (this.#lastProducer.group !== group || group === '')
+      this.#lastProducer = { group, name: `${group.slice(0, maxNamedGroupLength)}@${this.address}` }
+    return this.#lastProducer.name
   }
 
   /** Sends a one-way request. Returns false if the connection is closed or overloaded. */

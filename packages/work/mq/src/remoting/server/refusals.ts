@@ -3,11 +3,12 @@ import { isSetteeError } from '@settee/kit/internal'
 import { mqError } from '../../errors.ts'
 import type { ResponseName } from '../protocol/codes.ts'
 
-/** Producers repeat a send after every code here except MESSAGE_ILLEGAL. */
+/** A producer does not repeat a send after MESSAGE_ILLEGAL. */
 const namesByError: Readonly<Record<string, ResponseName>> = {
   SETTEE_MQ_BAD_OPTION: 'MESSAGE_ILLEGAL',
   SETTEE_MQ_BAD_BODY: 'MESSAGE_ILLEGAL',
   SETTEE_MQ_TOO_LARGE: 'MESSAGE_ILLEGAL',
+  SETTEE_MQ_BAD_FILTER: 'SUBSCRIPTION_PARSE_FAILED',
   SETTEE_MQ_BUSY: 'SYSTEM_BUSY',
   SETTEE_MQ_FULL: 'SERVICE_NOT_AVAILABLE',
   SETTEE_MQ_CLOSED: 'SERVICE_NOT_AVAILABLE',

@@ -15,6 +15,7 @@ import type { Command, Frame } from '../protocol/frame.ts'
 import { Authenticator } from './authenticator.ts'
 import { ClientTable } from './client-table.ts'
 import { Client, type Handler, type RequestApi } from './client.ts'
+import { Counts } from './counts.ts'
 import { describeError, refusal } from './refusals.ts'
 import { createRequestApis } from './request-apis.ts'
 import type { RemotingConfig } from './settings.ts'
@@ -36,6 +37,7 @@ export class RemotingServer {
   readonly #listener: Listener
   readonly #router: SocketRouter
   readonly #authenticator: Authenticator
+  readonly #counts: Counts
   readonly #table = new ClientTable()
   readonly #apis: readonly RequestApi[]
   readonly #handlers = new Map<number, Handler>()
@@ -72,7 +74,9 @@ export class RemotingServer {
       route: (socket, serve) => this.#router.route(socket, serve),
       accept: (connection) => this.#accept(connection),
     })
-    this.#apis = [this.#table, ...createRequestApis({ broker, ctx, config, clients: this.#table })]
+    const counts = (this.#counts = new Counts(ctx.meter, () => this.connectionCount))
+    const context = { broker, ctx, config, clients: this.#table, counts }
+    this.#apis = [this.#table, ...createRequestApis(context)]
     for (const { handlers } of this.#apis) {
       for (const [code, handler] of Object.entries(handlers))
         this.#handlers.set(Number(code), handler)
@@ -144,6 +148,7 @@ export class RemotingServer {
   #onFrame(request: Frame, client: Client): void {
     // All requests to clients are one-way, but the Go client answers some.
     if ((request.flag & frameFlags.response) !== 0) return
+    this.#counts.requests++
     client.isBinary = request.isBinary
     client.language = request.language
     try {
@@ -182,6 +187,7 @@ export class RemotingServer {
    */
   #refuse(request: Frame, client: Client, error: unknown): void {
     const { name, remark } = describeError(error)
+    this.#counts.countRefusal(name)
     client.respond(request, { code: responseCodes[name], remark })
     if (!this.#mayLog(this.#handlers.has(request.code) ? `${request.code} ${name}` : name)) return
     const { log } = this.#ctx

@@ -2,6 +2,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import type { Broker } from '../../server/broker.ts'
 import type { ClientTable } from './client-table.ts'
+import type { Counts } from './counts.ts'
 import type { RemotingConfig } from './settings.ts'
 
 export interface ServerContext {
@@ -9,4 +10,5 @@ export interface ServerContext {
   readonly ctx: AppContext
   readonly config: RemotingConfig
   readonly clients: ClientTable
+  readonly counts: Counts
 }

@@ -2,6 +2,7 @@
  * The calls of RocketMQ producers, and the transaction checks that ask them about half messages.
  */
 import { RecentIds } from '@settee/kit/internal'
+import { producerGroupOf } from '../../core/queue-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
@@ -151,6 +152,8 @@ export class ProducerApi {
     if (!state.halves.has(nameOf(half.topic, half.id))) return
     const stored = (await store.read([half.entry]))[0]!
     if (stored instanceof Error) throw stored
+    // Only a member of that group of remoting producers knows the transaction.
+    if (producerGroupOf(stored.message) !== undefined) return
     const bodyDigest = digestOf(stored.message.body)
     const message = toMessage(stored.message, '', { messageType: 'TRANSACTION', bodyDigest })
     const recoverOrphanedTransaction = { message, transactionId: half.id }
