@@ -138,10 +138,22 @@ export const scenarios: Scenarios = {
     await assert.rejects(send, /secret key is wrong|failed to fetch topic:/)
   },
 
-  async 'SQL is refused by name'(fixture) {
-    const sql = { isSql: true, filters: { [fixture.topic]: 'a > 1' } }
+  async 'a SQL filter'(fixture) {
+    const filter = "TAGS = 'A' AND price BETWEEN 10 AND 20 OR missing = 'x'"
+    const consumer = await fixture.open('push', {
+      isSql: true,
+      filters: { [fixture.topic]: filter },
+    })
+    const priced = ['9', '20', 'many'].map((price) => ({ tag: 'A', properties: { price } }))
+    await fixture.send(...priced, { tag: 'B', properties: { price: '10' } }, { tag: 'A' })
+    await fixture.operate('finish')
+    assert.deepEqual(bodiesOf(await consumer.received()), ['1'])
+  },
+
+  async 'a bad SQL filter is refused with its position'(fixture) {
+    const sql = { isSql: true, filters: { [fixture.topic]: 'a != 1' } }
     const receive = async () => (await fixture.open('simple', sql)).receive()
-    await assert.rejects(receive, /SQL filters are not supported/)
+    await assert.rejects(receive, /invalid at position 3/)
   },
 
   async 'to and from Settee'(fixture) {

@@ -39,6 +39,11 @@ export const GroupView = v.object({
   /** The first five messages that have failed and are still being retried. */
   failures: v.array(v.object({ offset: number, attempt: number, reason: string })),
   tags: strings,
+  /**
+   * The group's SQL92 filter, which replaces `tags`. During a deployment there may be several, and a
+   * message must match one of them.
+   */
+  filters: v.optional(strings),
   maxAttempts: number,
   minBackoffMs: number,
   maxBackoffMs: number,

@@ -82,11 +82,11 @@ export const cli: ModuleCli<Methods> = {
         `Discarded ${several(count, 'dead letter')} of ${quoteName(group)}.`,
     },
     subscribe: {
-      render: ({ topic, group, tags, maxAttempts, minBackoffMs, maxBackoffMs, target }) =>
+      render: ({ topic, group, tags, filters, maxAttempts, minBackoffMs, maxBackoffMs, target }) =>
         renderFields({
           topic,
           group,
-          tags: tags.join(', ') || '*',
+          ...(filters ? { filter: filters.join(' OR ') } : { tags: tags.join(', ') || '*' }),
           'max attempts': maxAttempts,
           backoff: `${minBackoffMs} to ${maxBackoffMs} ms`,
           target: target || 'none',

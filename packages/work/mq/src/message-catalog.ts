@@ -44,6 +44,9 @@ export const mqMessages = defineMessageCatalog({
       'it was sent before the tags of the group changed, and no consumer takes messages without a tag now',
     ],
   },
+  'mq.filterNotMatched': {
+    text: 'the filter of the group changed after the message was sent, and no consumer accepts the message now',
+  },
   'mq.unreadable': {
     text: 'the message cannot be read: {error}',
     former: ['it cannot be read: {error}'],

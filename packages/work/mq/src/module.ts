@@ -3,6 +3,7 @@ import { readdir, statfs } from 'node:fs/promises'
 import path from 'node:path'
 import { bootError, defineModule, lazyHandlers } from '@settee/boot/internal'
 import type { AppContext, Module, ModuleInstance } from '@settee/boot/internal'
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { bootCatalog } from '@settee/boot/internal/messages'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal/internal'
 import { nodeFiles, type JournalFiles } from '@settee/journal/internal'
@@ -255,7 +256,8 @@ function createBroker(ctx: AppContext, limits: QueueLimits, files: JournalFiles)
   const isProtected = (topic: string, group: string): boolean =>
     ctx.access.isEnforced?.('consume', topic) === true ||
     ctx.access.isEnforced?.('consumeGroup', group) === true
-  const brokerOptions = { limits, clock, log, onFailed: fail, isProtected }
+  const findEarlierNode = () => describeEarlierNode(ctx.cluster?.peers)
+  const brokerOptions = { limits, clock, log, onFailed: fail, isProtected, findEarlierNode }
   if (dataDir === null) {
     return new Broker({ ...brokerOptions, journal: createRetainingMemoryJournal(segmentBytes) })
   }

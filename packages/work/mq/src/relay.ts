@@ -66,7 +66,7 @@ export interface RelayedBody {
 
 export type Relay = Pick<Consumer<RelayedBody>, 'start' | 'stop'>
 
-export interface RelayOptions extends ConsumeOptions {
+export interface RelayOptions extends Omit<ConsumeOptions, 'broadcast'> {
   readonly group: string
   /** Used in place of `group` if only this group exists. */
   readonly formerGroup?: string

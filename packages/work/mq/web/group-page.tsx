@@ -193,7 +193,9 @@ function Subscription({ view }: GroupProps): ReactNode {
       <div className="head-row">
         <Facts
           facts={[
-            [t('tag'), chips(tags, t('allTags'))],
+            view.filters === undefined
+              ? [t('tag'), chips(tags, t('allTags'))]
+              : [t('sqlFilter'), chips(view.filters, '')],
             [
               t('common.application'),
               links.length === 0 ? null : (

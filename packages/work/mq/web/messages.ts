@@ -104,6 +104,7 @@ export const queueMessages = defineMessages(
     'mq.consumerLostWithOthers': '消费者已失联，可能由其他消息导致',
     'mq.tagNotConsumed': '发送后消费组的标签已变更，现在没有消费者接收标签 {tag}',
     'mq.untaggedNotConsumed': '发送后消费组的标签已变更，现在没有消费者接收无标签的消息',
+    'mq.filterNotMatched': '发送后消费组的过滤条件已变更，现在没有消费者接收该消息',
     'mq.unreadable': '消息无法读取：{error}',
     'mq.quarantined': '消息在磁盘上已损坏，已被隔离',
     'mq.listenerFailed': '消费者的消息监听器执行失败',

@@ -1,21 +1,29 @@
 /**
- * A deployment while payments are sent. A new version of the ledger application, with other tags
- * and maybe another group, runs alongside the old version until one of them stops. One payment
- * crashes each process that receives it, and delayed payments are recalled and sent again.
+ * A deployment while payments are sent. A new version of the ledger application, with other tags or
+ * another filter, and maybe another group, runs alongside the old version until one of them stops.
+ * One payment crashes each process that receives it, and delayed payments are recalled and sent
+ * again.
  *
  * All accepted work is done once or reported: a payment that a version had subscribed to is
- * acknowledged by a process that accepts its tag, or an operator finds it among the dead letters.
+ * acknowledged by a process that accepts it, or an operator finds it among the dead letters.
  */
+import { selectionOf } from '../../src/core/selection.ts'
 import { ack, type Delivery } from '../../src/protocol/engine.ts'
 import { blankEnvelope, type Envelope } from '../../src/protocol/message.ts'
 import type { Broker } from '../../src/server/broker.ts'
 import type { Machine } from './machine.ts'
 import type { World } from './world.ts'
 
-interface Version {
+/** What a version asks for, and the model's own test for the same messages. */
+interface Choice {
+  readonly tags: readonly string[]
+  readonly filter?: string
+  readonly takes: (message: Envelope) => boolean
+}
+
+interface Version extends Choice {
   readonly name: string
   readonly group: string
-  readonly tags: readonly string[]
   readonly stop: AbortController
   /** The queue must deliver to this version everything that is sent during this time. */
   fromMs: number
@@ -34,6 +42,19 @@ const topic = 'payments'
 const paymentCount = 12
 const poison = 'pay-4'
 const tagSets = [['paid'], ['paid', 'refunded'], ['refunded'], []] as const
+const choices: readonly Choice[] = [
+  ...tagSets.map((tags: readonly string[]) => ({
+    tags,
+    takes: ({ tag }: Envelope) => tags.length === 0 || tags.includes(tag),
+  })),
+  { tags: [], filter: 'amount > 100', takes: (message) => amountOf(message) > 100 },
+  { tags: [], filter: 'NOT (amount > 1000)', takes: (message) => amountOf(message) <= 1000 },
+  {
+    tags: [],
+    filter: "TAGS = 'paid' OR amount IS NULL",
+    takes: (message) => message.tag === 'paid' || Number.isNaN(amountOf(message)),
+  },
+]
 
 export class Deployment {
   readonly #world: World
@@ -52,7 +73,7 @@ export class Deployment {
     const { chance } = world
     const version = (name: string, group: string): Version => {
       const times = { fromMs: Infinity, untilMs: Infinity }
-      return { name, group, tags: chance.pick(tagSets), stop: new AbortController(), ...times }
+      return { name, group, ...chance.pick(choices), stop: new AbortController(), ...times }
     }
     this.#world = world
     this.#machine = machine
@@ -66,7 +87,7 @@ export class Deployment {
   /** Resolves when everything is sent and deployed. The processes and the operator keep running. */
   async run(): Promise<void> {
     const [old] = this.#versions
-    const policy = { tags: old.tags, maxAttempts: this.#maxAttempts }
+    const policy = { ...selectionOf(old), maxAttempts: this.#maxAttempts }
     await this.#machine.retryUntilDone((broker) => broker.admin.subscribe(topic, old.group, policy))
     old.fromMs = this.#world.nowMs
     this.#world.spawn(this.#supervise(old))
@@ -77,7 +98,7 @@ export class Deployment {
   checkEnd(): void {
     const [old, next] = this.#versions
     for (const [body, { message, sentMs, storedMs, isRecalled }] of this.#payments) {
-      const takers = this.#versions.filter((one) => takes(one, message.tag))
+      const takers = this.#versions.filter((one) => one.takes(message))
       for (const { group, fromMs, untilMs } of isRecalled ? [] : takers) {
         const isAlwaysTaken = takers.length === 2 && old.group === next.group
         if (!isAlwaysTaken && (sentMs <= fromMs || storedMs > untilMs)) continue
@@ -99,6 +120,7 @@ export class Deployment {
     while (next.fromMs === Infinity)
     const isRollback = !isRenamed && world.chance.happens(0.3)
     if (isRollback) next.untilMs = world.nowMs
+    if (old.filter !== next.filter) world.count('changed filters')
     world.count(isRollback ? 'rollbacks' : isRenamed ? 'renamed groups' : 'rollouts')
     ;(isRollback ? next : old).stop.abort()
     if (!isRenamed) return
@@ -132,19 +154,22 @@ export class Deployment {
   /** Returns the recall handle. */
   async #send(body: string, fields: Partial<Envelope>): Promise<string> {
     const world = this.#world
-    const message = { ...blankEnvelope, topic, body: Buffer.from(body), ...fields }
+    const amount = world.chance.pick(['', '5', '500', '5000'])
+    const properties = amount === '' ? [] : [{ name: 'amount', value: amount }]
+    const message = { ...blankEnvelope, topic, properties, body: Buffer.from(body), ...fields }
     const payment = { message, sentMs: world.nowMs, storedMs: Infinity, isRecalled: false }
     this.#payments.set(body, payment)
     const { recallHandle } = await this.#machine.retryUntilDone((broker) => broker.send(message))
     if (message.delayMs === 0) payment.storedMs = world.nowMs
-    world.trace.add(body, `is sent with the tag ${message.tag}`)
+    world.trace.add(body, `is sent with the tag ${message.tag} and the amount [${amount}]`)
     return recallHandle
   }
 
   async #supervise(version: Version): Promise<void> {
     for (let generation = 1; !version.stop.signal.aborted; generation++) {
       const consumer = `${version.name}-${generation}`
-      this.#world.trace.add('', `${consumer} of ${version.group} takes [${version.tags.join()}]`)
+      const choice = version.filter ?? version.tags.join()
+      this.#world.trace.add('', `${consumer} of ${version.group} takes [${choice}]`)
       await this.#consume(version, consumer)
       this.#world.trace.add('', `${consumer} has ended`)
       this.#machine.broker?.leave(consumer)
@@ -155,8 +180,8 @@ export class Deployment {
   /** Runs one process from start to end. */
   async #consume(version: Version, consumer: string): Promise<void> {
     const world = this.#world
-    const { group, tags, stop } = version
-    const terms = { topic, group, tags, maxAttempts: this.#maxAttempts, startsAtEnd: false }
+    const { group, tags, filter, stop } = version
+    const terms = { topic, group, tags, filter, maxAttempts: this.#maxAttempts, startsAtEnd: false }
     while (!stop.signal.aborted) {
       const waitMs = version.fromMs === Infinity ? 0 : 60_000
       const request = { ...terms, maxCount: 8, leaseMs: 5000, waitMs }
@@ -179,7 +204,7 @@ export class Deployment {
     for (const one of deliveries) {
       const body = bodyOf(one.message)
       world.trace.add(body, `goes to ${version.name}: attempt ${one.attempt}`)
-      world.check(takes(version, one.message.tag), 'a process gets its own tags', body)
+      world.check(version.takes(one.message), 'a process gets only what it selects', body)
       world.check(!this.#payments.get(body)!.isRecalled, 'no recalled message is delivered', body)
       world.check(!this.#confirmed.has(keyOf(one)), 'accepted work is done once', body)
       const isApart = deliveries.length === 1 || !this.#suspects.has(keyOf(one))
@@ -224,8 +249,9 @@ export class Deployment {
   }
 }
 
-function takes({ tags }: Version, tag: string): boolean {
-  return tags.length === 0 || tags.includes(tag)
+/** NaN if the payment has none. */
+function amountOf({ properties }: Envelope): number {
+  return Number(properties[0]?.value)
 }
 
 function bodyOf({ body }: Envelope): string {

@@ -21,6 +21,7 @@ it(`the queue keeps its invariants under each fault, from ${seedCount} seeds`, a
     'forwarded',
     'poisoned processes',
     'resends',
+    'changed filters',
   ]
   assert.deepEqual(
     wanted.filter((name) => !met.has(name)),

@@ -1,17 +1,11 @@
 /** Reads messages for the admin API, without consuming them or evicting pages from the cache. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createGunzip } from 'node:zlib'
-import {
-  isDuration,
-  hash53,
-  messageOf,
-  parseDuration,
-  readTrace,
-  oneLine,
-} from '@settee/kit/internal'
+import { isDuration, messageOf, parseDuration, readTrace, oneLine } from '@settee/kit/internal'
 import type { GroupDelivery, MessageDetail, MessageList, MessageView } from '../api.ts'
 import type { Entry } from '../core/entry.ts'
 import type { Step } from '../core/history.ts'
+import { selects } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { entryAt, type Page } from '../core/topic-index.ts'
@@ -246,14 +240,15 @@ function deliveryOf(
  */
 function statusOf(
   subscription: Subscription,
-  { offset, tag, id }: MessageView,
+  message: MessageView,
   lastStepKind: Step['kind'] | undefined,
   mayLackSteps: boolean,
 ): GroupDelivery['status'] {
+  const { offset, id } = message
   const phase = subscription.taskAt(offset!)?.phase ?? 'done'
   if (phase !== 'done') return phase === 'waiting' ? 'retrying' : phase
   // An unreadable message has an empty id and an unknown tag.
-  const matchesFilter = id === '' || subscription.takes(hash53(tag))
+  const matchesFilter = id === '' || selects(subscription.policy, { ...message, trace: [] })
   if (offset! >= subscription.cursor) return matchesFilter ? 'ready' : 'filtered'
   if (
     lastStepKind === 'acknowledged' ||

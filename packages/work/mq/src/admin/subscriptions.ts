@@ -5,6 +5,7 @@ import type { ApiHandlers } from '@settee/boot/internal'
 import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
 import { several } from '@settee/kit/internal'
 import type { mqApi, Terms } from '../api.ts'
+import { isSameSelection } from '../core/selection.ts'
 import { checkPolicy, defaultPolicy, type Policy } from '../core/subscription.ts'
 import { mqError } from '../errors.ts'
 import { checkText } from '../protocol/message.ts'
@@ -29,14 +30,20 @@ export function subscriptionHandlers(
       const plan = planOf(broker, topic, group, terms)
       await plan.carryOut()
       const updatedSubscription = broker.subscriptionOf(topic, group)
-      const { target, ...rest } = plan.before ?? {}
+      const { target, tags, filters, ...rest } = plan.before ?? {}
+      const { policy } = updatedSubscription
       describe({
         message: `subscribed group "${group}" to topic "${topic}"`,
         ...differenceOf(plan.changes),
-        // The previous target is not recorded, so a change of the target cannot be undone.
-        ...(target === updatedSubscription.policy.target && {
-          undo: { method: 'subscribe', request: { topic, group, ...rest } },
-        }),
+        // The previous target is not recorded, so a change of the target cannot be undone. Only
+        // a consumer can set a filter again.
+        ...(target === policy.target &&
+          filters === policy.filters && {
+            undo: {
+              method: 'subscribe',
+              request: { topic, group, ...(!filters && { tags }), ...rest },
+            },
+          }),
       })
       return monitor.groupOf(updatedSubscription)
     },
@@ -79,6 +86,7 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
   const before = subscription?.policy
   const { startsAtEnd, ...policyChanges } = terms
   const policy = { ...(before ?? defaultPolicy), ...(policyChanges as Partial<Policy>) }
+  if (policyChanges.tags !== undefined) delete policy.filters
   if (policyChanges.tags?.includes('*')) policy.tags = []
   if (policyChanges.target === 'none') policy.target = ''
   checkText('group', group)
@@ -86,13 +94,14 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
   const changedFields = (Object.keys(defaultPolicy) as (keyof Policy)[]).filter(
     (name) => before === undefined || formatValue(before[name]) !== formatValue(policy[name]),
   )
+  if (before?.filters !== policy.filters) changedFields.push('filters')
   const consumer =
     subscription?.policy.target === ''
       ? broker.findTagConflict(subscription, policy.tags)
       : undefined
-  if (consumer !== undefined && changedFields.includes('tags')) {
+  if (consumer !== undefined && !isSameSelection(before!, policy)) {
     throw refusalError(
-      `consumer ${consumer} of group "${group}" is running and would miss messages; change the tags in its consume() call instead`,
+      `consumer ${consumer} of group "${group}" is running and would miss messages; change the tags or the filter in its consume() call instead`,
     )
   }
   const formatField = (one: Policy, name: keyof Policy): string =>
@@ -114,7 +123,7 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
 }
 
 /** Formats a policy value. `|` is a safe separator, because no tag can contain it. */
-function formatValue(value: Policy[keyof Policy]): string {
+function formatValue(value: Policy[keyof Policy] = 'none'): string {
   return typeof value === 'object' ? value.toSorted().join(' | ') || '*' : String(value)
 }
 

@@ -84,6 +84,13 @@ function bodyOf({ body, encoding, isCut, problem }: MessageView): string {
 }
 
 export function renderGroups(groups: readonly GroupView[]): string {
+  const filterLines = groups.flatMap(({ topic, group, filters = [] }) =>
+    filters.map((one) => printableLine(`${quoteName(group)} in ${quoteName(topic)}: ${one}`)),
+  )
+  return paragraphs(renderGroupTable(groups), section('Filters', filterLines.join('\n')))
+}
+
+function renderGroupTable(groups: readonly GroupView[]): string {
   return renderTable(groups, {
     columns: {
       topic: (one) => one.topic,

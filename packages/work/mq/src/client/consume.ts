@@ -12,7 +12,7 @@ import type { BackoffOptions, OptionNames } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { defaultBackoff, maxLeaseOrDelayMs, maxReceiveCount } from '../protocol/engine.ts'
 import { checkText, isValid } from '../protocol/message.ts'
-import type { Consumer, Handler, Plan } from './consumer.ts'
+import type { Consumer, Handler, Plan, Source } from './consumer.ts'
 import { linkOf, queueSettings, settings } from './link.ts'
 import { checkTopic, type Topic } from './topic.ts'
 
@@ -28,6 +28,17 @@ export interface ConsumeOptions {
    * messages.
    */
   readonly tags?: readonly string[]
+  /**
+   * Receive only messages whose properties match this SQL92 expression, such as
+   * `region = 'eu' AND TAGS IN ('paid', 'refunded')`. It replaces `tags`, and a new deployment may
+   * change it. With an invalid expression, the application does not start.
+   */
+  readonly filter?: string
+  /**
+   * Every running instance receives every message that is sent after its start. A failed message is
+   * retried by that instance, and is logged and skipped after the last attempt. Default false.
+   */
+  readonly broadcast?: boolean
   /**
    * The maximum number of handlers that run concurrently in this process, at most 1,024. Default
    * 16.
@@ -47,6 +58,7 @@ export interface ConsumeOptions {
   readonly timeoutMs?: number
   /**
    * Where a new group starts: at the oldest retained message (the default), or with new messages.
+   * With `broadcast`, it is where each instance starts, and the default is `now`.
    */
   readonly from?: 'oldest' | 'now'
 }
@@ -54,6 +66,8 @@ export interface ConsumeOptions {
 const optionNames: OptionNames<ConsumeOptions> = {
   group: true,
   tags: true,
+  filter: true,
+  broadcast: true,
   concurrency: true,
   maxAttempts: true,
   backoff: true,
@@ -113,13 +127,16 @@ export function consume<Body>(
         // Only a process that consumes a topic loads the consumer.
         async start() {
           const { Consumer: Loaded } = await import('./consumer.ts')
-          consumer = new Loaded(
-            ctx,
-            queueConnection,
-            topic,
-            { ...plan, group },
-            refuseFactory(handle),
-          )
+          const groupPlan = { ...plan, group }
+          if (plan.filter !== undefined)
+            (await import('../core/filter/parse.ts')).parseFilter(plan.filter)
+          let source: Source = queueConnection
+          if (options.broadcast === true) {
+            const { openBroadcast } = await import('./broadcast.ts')
+            const engine = await openBroadcast(ctx, queueConnection.engine, topic.name, groupPlan)
+            source = { ...source, engine }
+          }
+          consumer = new Loaded(ctx, source, topic, groupPlan, refuseFactory(handle))
         },
         open: async () => consumer.start(),
         close: () => consumer.stop(drainLimitMs),
@@ -131,13 +148,18 @@ export function consume<Body>(
 /** @throws SETTEE_MQ_BAD_OPTION. */
 export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
   checkOptionNames('consume()', options, optionNames, badOption)
-  const { tags = [], from = 'oldest' } = options
+  const { tags = [], filter, broadcast = false, from = broadcast ? 'now' : 'oldest' } = options
+  if (typeof broadcast !== 'boolean') throw badOption('broadcast must be true or false')
   if (typeof tags !== 'object') throw badOption('tags must be an array of strings')
   for (const tag of tags) checkText('tag', tag)
   if (tags.includes('*'))
     throw badOption(
       'the tag "*" is not a wildcard and would match nothing; omit tags to receive all messages',
     )
+  if (filter !== undefined && typeof filter !== 'string')
+    throw badOption(`filter must be a SQL92 expression, such as "region = 'eu'"`, 'filter')
+  if (filter !== undefined && tags.length > 0)
+    throw badOption("set either tags or filter; a filter can test the tag: TAGS IN ('a', 'b')")
   if (!['oldest', 'now'].includes(from))
     throw badOption(`from must be "oldest" or "now", not "${from}"`)
   const backoff = backoffOption('backoff', options.backoff, defaultBackoff, badOption)
@@ -146,6 +168,7 @@ export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
   return {
     ...numberOptions('', options, numberRules, badOption),
     tags,
+    ...(filter !== undefined && { filter }),
     backoff,
     startsAtEnd: from === 'now',
   }

@@ -77,7 +77,7 @@ export class OutcomeError extends Error {
 
 export interface Plan extends Pick<
   ReceiveRequest,
-  'group' | 'tags' | 'maxAttempts' | 'startsAtEnd'
+  'group' | 'tags' | 'filter' | 'maxAttempts' | 'startsAtEnd'
 > {
   readonly concurrency: number
   readonly timeoutMs: number
@@ -218,17 +218,10 @@ export class Consumer<Body> {
   }
 
   async #receiveAll(): Promise<void> {
-    const { group, tags, maxAttempts, startsAtEnd, concurrency } = this.#plan
+    const { group, tags, filter, maxAttempts, startsAtEnd, concurrency } = this.#plan
     const { signal } = this.#stopping
-    const request = {
-      topic: this.#topic.name,
-      group,
-      tags,
-      maxAttempts,
-      startsAtEnd,
-      leaseMs,
-      waitMs,
-    }
+    const terms = { group, tags, filter, maxAttempts, startsAtEnd }
+    const request = { ...terms, topic: this.#topic.name, leaseMs, waitMs }
     for (let failures = 0; !signal.aborted;) {
       // Pending acknowledgements may overlap the next receive. To keep them from accumulating,
       // those beyond `concurrency` occupy handler slots.

@@ -3,6 +3,7 @@ import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt/interna
 import { isSetteeError, type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
 import { mqError } from '../errors.ts'
+import type { BroadcastBatch, BroadcastRequest } from '../protocol/broadcast.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type {
   Delivery,
@@ -19,6 +20,7 @@ import type { ExportBatch, ExportRequest, ImportRequest } from '../protocol/tran
 /** Time limit of `hasId`, so that a transaction does not depend on the queue being available. */
 const hasIdLimitMs = 1000
 const topicWaitMs = 5000
+const transfer = 'transfer topics between sites'
 
 export class FrameEngine implements Engine {
   readonly renewEveryMs = 1000
@@ -79,10 +81,24 @@ export class FrameEngine implements Engine {
     if (signal.aborted) return []
     signal.addEventListener('abort', this.#interrupt)
     try {
-      return await this.#caller.poll(exchanges.receive, request, request.waitMs, [])
+      const { filter, waitMs } = request
+      if (filter === undefined)
+        return await this.#caller.poll(exchanges.receive, request, waitMs, [])
+      return await this.#caller
+        .poll(exchanges.receiveFiltered, { ...request, filter }, waitMs, [])
+        .catch(explainOldQueue('filter messages with SQL'))
     } finally {
       signal.removeEventListener('abort', this.#interrupt)
     }
+  }
+
+  /** An abort ends the wait. */
+  async readBroadcast(request: BroadcastRequest, signal: AbortSignal): Promise<BroadcastBatch> {
+    signal.addEventListener('abort', this.#interrupt)
+    return this.#caller
+      .poll(exchanges.broadcast, request, request.waitMs)
+      .catch(explainOldQueue('broadcast messages'))
+      .finally(() => signal.removeEventListener('abort', this.#interrupt))
   }
 
   async settle(group: string, { message, receipt }: Delivery, outcome: Outcome): Promise<string> {
@@ -100,12 +116,14 @@ export class FrameEngine implements Engine {
   }
 
   exportMessages(request: ExportRequest): Promise<ExportBatch> {
-    return this.#caller.poll(exchanges.export, request, request.waitMs).catch(explainOldQueue)
+    return this.#caller
+      .poll(exchanges.export, request, request.waitMs)
+      .catch(explainOldQueue(transfer))
   }
 
   importMessages(request: ImportRequest): Promise<Position> {
     const sizeBytes = request.items.reduce((sum, one) => sum + (one.message?.body.length ?? 0), 0)
-    return this.#caller.bulk(exchanges.import, request, sizeBytes).catch(explainOldQueue)
+    return this.#caller.bulk(exchanges.import, request, sizeBytes).catch(explainOldQueue(transfer))
   }
 
   flush(): void {
@@ -128,13 +146,12 @@ export class FrameEngine implements Engine {
 }
 
 /** A released queue has no error code of its own for a request that it does not know. */
-function explainOldQueue(cause: unknown): never {
-  if (
-    !isSetteeError(cause, 'SETTEE_MQ_REFUSED') ||
-    !/(ex|im)port\S* is unknown/.test(cause.message)
-  )
-    throw cause
-  const message =
-    'the queue runs a release that cannot transfer topics between sites; upgrade the control plane'
-  throw mqError('SETTEE_MQ_UNSUPPORTED', message, { cause })
+function explainOldQueue(feature: string): (cause: unknown) => never {
+  return (cause) => {
+    const unknownRequest = /(export|import|receiveFiltered|broadcast)\S* is unknown/
+    if (!isSetteeError(cause, 'SETTEE_MQ_REFUSED') || !unknownRequest.test(cause.message))
+      throw cause
+    const message = `the queue runs a release that cannot ${feature}; upgrade the control plane`
+    throw mqError('SETTEE_MQ_UNSUPPORTED', message, { cause })
+  }
 }

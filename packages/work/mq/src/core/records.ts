@@ -6,12 +6,22 @@
  * The header has a fixed size, so a `copy` record is exactly as large as the original message.
  */
 import { taskOutcomeKinds } from '@settee/kit/internal'
-import { bytes, flag, list, oneOf, struct, text, uint } from '@settee/kit/internal/fields'
+import {
+  bytes,
+  flag,
+  formatVersion,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+} from '@settee/kit/internal/fields'
 import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
 import { storedPosition, type StoredPosition } from './position.ts'
 import { commit, type Commit } from './queue-progress.ts'
+import type { Selection } from './selection.ts'
 
 export const policy = struct({
   tags: list(text),
@@ -75,6 +85,30 @@ const admitted: Field<
  */
 const message = withPosition(struct({ message: envelope, checkAfterMs: uint }))
 
+export const storedFilters = struct({
+  format: formatVersion('the filters of a group', 1),
+  filters: list(text),
+})
+
+const subscribedFields = struct({ topicId: uint, group: text, policy, startsAtEnd: flag })
+
+/**
+ * The group's filters are an optional last field. Releases up to 0.2.0 ignore it and see no tags, so
+ * they keep every message for the group.
+ */
+const subscribed: Field<ValueOf<typeof subscribedFields> & { readonly policy: Selection }> = {
+  write(writer, value) {
+    const { filters } = value.policy
+    subscribedFields.write(writer, value)
+    if (filters !== undefined) storedFilters.write(writer, { format: 1, filters })
+  },
+  read(reader) {
+    const value = subscribedFields.read(reader)
+    if ((reader as ByteReader).remaining === 0) return value
+    return { ...value, policy: { ...value.policy, filters: storedFilters.read(reader).filters } }
+  },
+}
+
 /** A kind is stored as its position in this list, so add new kinds at the end. */
 const fields = {
   /**
@@ -88,7 +122,7 @@ const fields = {
   due: struct({ rows: list(uint) }),
   recalled: struct({ row: uint, id: text }),
   halfEnded: struct({ name: text, isCommit: flag }),
-  subscribed: struct({ topicId: uint, group: text, policy, startsAtEnd: flag }),
+  subscribed,
   unsubscribed: struct({ id: uint }),
   admitted,
   leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),

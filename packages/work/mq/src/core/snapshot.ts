@@ -17,7 +17,7 @@ import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
 import { storedPosition } from './position.ts'
 import { queueProgress } from './queue-progress.ts'
-import { place, policy, workFields } from './records.ts'
+import { place, policy, storedFilters, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
 import { Topic } from './topic.ts'
@@ -101,6 +101,9 @@ const positions = list(storedPosition)
 /** Follows the positions if there are any. Releases up to 0.2.0 ignore it. */
 const progresses = list(struct({ id: uint, progress: queueProgress }))
 
+/** Follows the progresses if a group has filters. Releases up to 0.2.0 ignore it. */
+const groupFilters = list(struct({ id: uint, stored: storedFilters }))
+
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
@@ -119,13 +122,17 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     delayed: state.delayed.save(),
   })
   const topics = [...state.topics.values()].filter(({ finishedCount }) => finishedCount > 0)
+  const filtered = [...state.subscriptions.values()].flatMap(({ id, policy: { filters } }) =>
+    filters === undefined ? [] : [{ id, stored: { format: 1 as const, filters } }],
+  )
   const committed = [...state.subscriptions.values()].flatMap(({ id, progress }) =>
     progress === undefined ? [] : { id, progress },
   )
-  const laterCount = state.positions.size + committed.length
+  const laterCount = state.positions.size + committed.length + filtered.length
   if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
   if (laterCount > 0) positions.write(writer, [...state.positions.values()])
-  if (committed.length > 0) progresses.write(writer, committed)
+  if (committed.length + filtered.length > 0) progresses.write(writer, committed)
+  if (filtered.length > 0) groupFilters.write(writer, filtered)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -147,6 +154,10 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
     state.positions.set(one.key, one)
   for (const { id, progress } of reader.remaining > 0 ? progresses.read(reader) : [])
     state.subscriptions.get(id)!.progress = progress
+  for (const { id, stored } of reader.remaining > 0 ? groupFilters.read(reader) : []) {
+    const liveSubscription = state.subscriptions.get(id)!
+    liveSubscription.policy = { ...liveSubscription.policy, filters: stored.filters }
+  }
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

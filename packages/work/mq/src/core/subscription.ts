@@ -14,11 +14,10 @@ import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
 import { toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
+import type { Selection } from './selection.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
-export interface Policy {
-  /** An empty list matches all messages. */
-  readonly tags: readonly string[]
+export interface Policy extends Selection {
   readonly maxAttempts: number
   /**
    * The range of the retry delay, which doubles after each attempt. It applies to consumers that
@@ -46,6 +45,7 @@ const maxTargetLength = 2000
 /** @throws SETTEE_MQ_BAD_OPTION. */
 export function checkPolicy({
   tags,
+  filters,
   maxAttempts,
   minBackoffMs,
   maxBackoffMs,
@@ -53,6 +53,8 @@ export function checkPolicy({
 }: Policy): void {
   for (const tag of tags) checkText('tag', tag)
   if (tags.join('').length > maxPropertyBytes) throw badOption('there are too many tags', 'tag')
+  if (filters !== undefined && target !== '')
+    throw badOption('a group with a target cannot have a filter; set its tags instead', 'target')
   checkRange('maxAttempts', maxAttempts, 1, 1_000_000)
   checkRange('minBackoffMs', minBackoffMs, 1, maxLeaseOrDelayMs)
   checkRange('maxBackoffMs', maxBackoffMs, minBackoffMs, maxLeaseOrDelayMs)
@@ -69,15 +71,6 @@ export function checkPolicy({
 export function checkRange(name: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return
   throw badOption(`${name} must be a whole number from ${min} to ${max}, not ${value}`, name)
-}
-
-export function haveSameTags(leftTags: readonly string[], rightTags: readonly string[]): boolean {
-  if (leftTags.length + rightTags.length === 0) return true
-  return new Set(leftTags).symmetricDifference(new Set(rightTags)).size === 0
-}
-
-export function describeTags(tags: readonly string[]): string {
-  return tags.length === 0 ? 'all messages' : `the tags ${tags.join(', ').slice(0, 200)}`
 }
 
 /** The index that a subscription reads, with the state that all groups of the topic share. */
@@ -152,7 +145,7 @@ export class Subscription {
     return task.phase === 'ready' && this.leases.open.get(task.offset) === task
   }
 
-  /** Whether the group's filter matches a tag hash. */
+  /** Whether the group's tags include a tag hash. A group with SQL92 filters takes all tags. */
   takes(tag: number): boolean {
     return this.#tagHashes.size === 0 || this.#tagHashes.has(tag)
   }

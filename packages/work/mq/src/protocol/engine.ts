@@ -64,6 +64,8 @@ export interface ReceiveRequest {
   readonly group: string
   /** An empty list matches all messages. */
   readonly tags: readonly string[]
+  /** A SQL92 expression, which is used in place of `tags`. */
+  readonly filter?: string | undefined
   /** 0 keeps the group's current value. */
   readonly maxAttempts: number
   /** Whether a new group skips the existing messages. */

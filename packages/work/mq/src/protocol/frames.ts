@@ -8,6 +8,7 @@ import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/i
 import type { ByteReader } from '@settee/wire/internal'
 import { position } from '../core/position.ts'
 import { mqErrors } from '../errors.ts'
+import { broadcastBatch, broadcastRequest } from './broadcast.ts'
 import { maxReceiveCount, type Stored } from './engine.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
 import { exportBatch, exportRequest, importRequest } from './transfer.ts'
@@ -22,6 +23,16 @@ const delivery = struct({
   attempt: uint,
   receipt: text,
 })
+const deliveries = list(delivery, maxReceiveCount)
+const receiveFields = {
+  ...subscription,
+  tags: list(text, maxPropertyBytes),
+  maxAttempts: uint,
+  startsAtEnd: flag,
+  maxCount: uint,
+  leaseMs: uint,
+  waitMs: uint,
+}
 
 /** An optional last byte of a response, which earlier releases neither write nor read. */
 const trailingFlag: Field<boolean | undefined> = {
@@ -39,19 +50,14 @@ export const exchanges = {
   /** Earlier releases reject this request. */
   hasId: exchange('hasId', struct({ topic: text, id: text }), flag),
   recall: exchange('recall', struct({ topic: text, recallHandle: text }), flag),
-  receive: exchange(
-    'receive',
-    struct({
-      ...subscription,
-      tags: list(text, maxPropertyBytes),
-      maxAttempts: uint,
-      startsAtEnd: flag,
-      maxCount: uint,
-      leaseMs: uint,
-      waitMs: uint,
-    }),
-    list(delivery, maxReceiveCount),
+  receive: exchange('receive', struct(receiveFields), deliveries),
+  /** Releases up to 0.2.0 reject these two requests, so they cannot ignore a filter. */
+  receiveFiltered: exchange(
+    'receiveFiltered',
+    struct({ ...receiveFields, filter: text }),
+    deliveries,
   ),
+  broadcast: exchange('broadcast', broadcastRequest, broadcastBatch),
   /** Makes the pending receives of this connection return immediately. */
   interrupt: exchange('interrupt', emptyStruct, emptyStruct),
   settle: exchange(

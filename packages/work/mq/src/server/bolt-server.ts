@@ -83,6 +83,14 @@ class ClientSession implements Visit<typeof exchanges> {
       return this.#broker.recall(topic, recallHandle)
     },
     receive: (request) => this.#receive(request),
+    receiveFiltered: (request) => this.#receive(request),
+    broadcast: async (request) => {
+      this.#access.requireSubscription(request.topic, request.group)
+      const batch = await this.#broker.broadcasts.read(request, this.#waitSignal)
+      // The right may have been withdrawn during the wait.
+      this.#access.requireSubscription(request.topic, request.group)
+      return batch
+    },
     export: async (request) => {
       const group = siteGroupPrefix + request.site
       this.#access.requireSubscription(request.topic, group)

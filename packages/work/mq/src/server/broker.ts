@@ -5,11 +5,12 @@
  */
 import type { Logger, Task } from '@settee/kit/internal'
 import { weightOf } from '../core/entry.ts'
+import { parseFilter } from '../core/filter/parse.ts'
 import { siteGroupPrefix } from '../core/position.ts'
 import type { Content } from '../core/records.ts'
+import { describeSelection, isSameSelection, selectionOf } from '../core/selection.ts'
 import { endOf, nameOf, type QueueState } from '../core/state.ts'
-import { checkPolicy, checkRange, defaultPolicy, describeTags } from '../core/subscription.ts'
-import { haveSameTags, leaseLost } from '../core/subscription.ts'
+import { checkPolicy, checkRange, defaultPolicy, leaseLost } from '../core/subscription.ts'
 import type { Policy, Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { mqMessages } from '../message-catalog.ts'
@@ -18,6 +19,7 @@ import { maxLeaseOrDelayMs, maxReceiveCount } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
 import { checkEnvelope, checkText, deadLetterTopicOf, latestTime } from '../protocol/message.ts'
 import type { Envelope } from '../protocol/message.ts'
+import { BroadcastReader } from './broadcast-reader.ts'
 import { BrokerAdmin } from './broker-admin.ts'
 import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
 import { DeprecatedBrokerMembers } from './deprecated.ts'
@@ -36,6 +38,8 @@ export interface BrokerOptions extends StoreOptions {
   readonly readFreeBytes?: () => Promise<number>
   /** Whether access rules restrict who consumes a topic. Default: never. */
   readonly isProtected?: (topic: string, group: string) => boolean
+  /** Describes a node of the cluster that may run release 0.2.0 or earlier. Default: none. */
+  readonly findEarlierNode?: () => string | undefined
 }
 
 const maxWaitMs = 60_000
@@ -46,9 +50,11 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly retention: RetentionManager
   readonly admin: BrokerAdmin
   readonly exporter: Exporter
+  readonly broadcasts: BroadcastReader
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
   readonly #isProtected: (topic: string, group: string) => boolean
+  readonly #findEarlierNode: BrokerOptions['findEarlierNode']
   readonly #forwarder: DeadLetterForwarder
   readonly #dispatcher: Dispatcher
   readonly #loop: DispatchLoop
@@ -61,6 +67,7 @@ export class Broker extends DeprecatedBrokerMembers {
     this.retention = new RetentionManager(this.store, log, readFreeBytes)
     this.#log = log
     this.#isProtected = options.isProtected ?? (() => false)
+    this.#findEarlierNode = options.findEarlierNode
     const wake = (subscription: Subscription): void => this.#loop.wake(subscription)
     this.#forwarder = new DeadLetterForwarder(this, wake, this.#isProtected)
     this.#loop = new DispatchLoop(this.store, this.retention, log, () => {
@@ -70,6 +77,7 @@ export class Broker extends DeprecatedBrokerMembers {
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
     this.exporter = new Exporter(this, this.#loop)
+    this.broadcasts = new BroadcastReader(this, this.#loop)
   }
 
   async start(): Promise<void> {
@@ -160,7 +168,7 @@ export class Broker extends DeprecatedBrokerMembers {
   /**
    * Leases messages, and creates the topic and group if needed. After `signal` aborts, it leases
    * and returns nothing.
-   * @throws SETTEE_MQ_BAD_OPTION, _CONFLICT, _FULL, _BUSY, _CLOSED.
+   * @throws SETTEE_MQ_BAD_OPTION, _BAD_FILTER, _UNSUPPORTED, _CONFLICT, _FULL, _BUSY, _CLOSED.
    */
   async receive(
     request: ReceiveRequest,
@@ -230,7 +238,7 @@ export class Broker extends DeprecatedBrokerMembers {
 
   /** Returns a running consumer that would miss messages if its group changed to `tags`. */
   findTagConflict(subscription: Subscription, tags: readonly string[]): string | undefined {
-    if (this.#dispatcher.rollouts.areAskedFor(subscription, tags)) return undefined
+    if (this.#dispatcher.rollouts.areAskedFor(subscription, { tags })) return undefined
     return this.findRunning(subscription)
   }
 
@@ -286,24 +294,42 @@ export class Broker extends DeprecatedBrokerMembers {
   }
 
   #join(request: ReceiveRequest, consumer: string): Subscription {
-    const { topic, group, tags, maxAttempts, startsAtEnd } = request
+    const { topic, group, filter, maxAttempts, startsAtEnd } = request
     if (group.startsWith(siteGroupPrefix))
       throw badOption(`the group "${group}" is reserved for a gateway; use another name`, 'group')
     const existingSubscription = this.state.subscriptionOf(topic, group)
+    if (filter !== undefined && !existingSubscription?.policy.filters?.includes(filter))
+      this.checkNewFilter(filter)
+    const selection = selectionOf(request)
     if (existingSubscription === undefined) {
       this.newGroups.admit(request, consumer)
-      const policy = { tags, ...(maxAttempts > 0 && { maxAttempts }) }
+      const policy = { ...selection, ...(maxAttempts > 0 && { maxAttempts }) }
       const subscription = this.appendSubscription(topic, group, policy, startsAtEnd)
       this.newGroups.watch(subscription, consumer)
       return subscription
     }
-    this.#dispatcher.rollouts.join(existingSubscription, consumer, tags)
+    this.#dispatcher.rollouts.join(existingSubscription, consumer, selection)
     if (maxAttempts === 0 || maxAttempts === existingSubscription.policy.maxAttempts)
       return existingSubscription
     return this.appendSubscription(topic, group, { maxAttempts }, false)
   }
 
-  /** Creates or changes a subscription without waiting for the flush. */
+  /**
+   * Call this before a filter is stored. A node of an earlier release would drop the filter when it
+   * becomes the leader.
+   * @throws SETTEE_MQ_BAD_FILTER, _UNSUPPORTED.
+   */
+  checkNewFilter(filter: string): void {
+    parseFilter(filter)
+    const problem = this.#findEarlierNode?.()
+    if (problem !== undefined)
+      throw mqError('SETTEE_MQ_UNSUPPORTED', `SQL filters need release 0.3.0, but ${problem}`)
+  }
+
+  /**
+   * Creates or changes a subscription without waiting for the flush. New tags replace the group's
+   * filters.
+   */
   appendSubscription(
     topic: string,
     group: string,
@@ -313,6 +339,7 @@ export class Broker extends DeprecatedBrokerMembers {
     const { store, state } = this
     const previousPolicy = state.subscriptionOf(topic, group)?.policy
     const policy = { ...(previousPolicy ?? defaultPolicy), ...change }
+    if (change.tags !== undefined && change.filters === undefined) delete policy.filters
     checkText('group', group)
     checkPolicy(policy)
     if (previousPolicy === undefined) {
@@ -323,10 +350,10 @@ export class Broker extends DeprecatedBrokerMembers {
     // Whoever waits for the group's dead letters now also needs the right on this topic.
     if (previousPolicy === undefined && this.#isProtected(topic, group))
       this.#dispatcher.dismiss((one) => one.topic.name === deadLetterTopicOf(group))
-    if (previousPolicy === undefined || !haveSameTags(previousPolicy.tags, policy.tags)) {
+    if (previousPolicy === undefined || !isSameSelection(previousPolicy, policy)) {
       this.#dispatcher.rollouts.forget(subscription)
       this.#log.info(
-        `group "${group}" now receives ${describeTags(policy.tags)} of topic "${topic}"`,
+        `group "${group}" now receives ${describeSelection(policy)} of topic "${topic}"`,
       )
     }
     return subscription

@@ -6,13 +6,16 @@
  * A consumer gets a message only after its lease is on disk, so attempts are counted correctly
  * across crashes, and a receipt survives a restart.
  */
-import { messageOf, type Logger, type Task, type Timer } from '@settee/kit/internal'
+import { messageOf, type Logger, type Task, type Timer, type Work } from '@settee/kit/internal'
+import { selectionOf, selects, type Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import { isLossReason } from '../core/suspects.ts'
 import { mqMessages } from '../message-catalog.ts'
 import { mqError } from '../errors.ts'
 import { maxReasonLength, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
+import type { Envelope } from '../protocol/message.ts'
+import { admitMatches } from './filtered-admission.ts'
 import { Isolator } from './isolator.ts'
 import { isLost, type Store } from './store.ts'
 import { TagRollouts } from './tag-rollouts.ts'
@@ -315,6 +318,13 @@ export class Dispatcher {
     const page = topic.pageFrom(cursor)
     if (page === undefined) {
       store.append('admitted', { id, cursor: topic.end, work: [] })
+    } else if (subscription.policy.filters !== undefined) {
+      this.#retention.run(stalledProblem(subscription), async () => {
+        await admitMatches(store, subscription, { page, end }, (work) =>
+          this.#read(subscription, work),
+        )
+        setImmediate(this.#wake, subscription)
+      })
     } else if (page.entries !== undefined) {
       const admission = subscription.lookAhead(page, store.state.firstSegment, count, end)
       store.append('admitted', { id, ...admission })
@@ -334,11 +344,12 @@ export class Dispatcher {
   async #deliver(
     subscription: Subscription,
     tasks: readonly Task[],
-    { signal, request: { tags } }: Receive,
+    { signal, request }: Receive,
   ): Promise<Delivery[]> {
     const leasedTasks = tasks.map((task) => ({ ...task, receipt: subscription.receiptOf(task) }))
     const messages = await this.#read(subscription, tasks)
     if (!this.#store.state.subscriptions.has(subscription.id)) return []
+    const selection = selectionOf(request)
     const deliveries: Delivery[] = []
     for (const [i, { offset, at, attempt, token, receipt }] of leasedTasks.entries()) {
       const message = messages[i]!
@@ -346,23 +357,20 @@ export class Dispatcher {
       if (subscription.leases.open.get(offset)?.token !== token) continue
       if (signal.aborted) this.settle(subscription, receipt, release)
       else if (message instanceof Error) this.#settleUnreadable(subscription, receipt, message)
-      else if (tags.length > 0 && !tags.includes(message.tag))
-        this.#reassign(subscription, tasks[i]!, message.tag)
+      else if (!selects(selection, message))
+        this.#reassign(subscription, tasks[i]!, message, selection)
       else deliveries.push({ message, offset, storedAt: at, attempt, receipt })
     }
     return deliveries
   }
 
   /**
-   * Releases a message whose tag this consumer did not ask for, or makes it a dead letter if no
+   * Releases a message that this consumer did not ask for, or makes it a dead letter if no
    * consumer wants it.
    */
-  #reassign(subscription: Subscription, task: Task, tag: string): void {
-    const isWanted = this.rollouts.reassign(subscription, task, tag)
-    const reason =
-      tag === ''
-        ? mqMessages.format('mq.untaggedNotConsumed')
-        : mqMessages.format('mq.tagNotConsumed', { tag })
+  #reassign(subscription: Subscription, task: Task, message: Envelope, selection: Selection): void {
+    const isWanted = this.rollouts.reassign(subscription, task, message)
+    const reason = describeMismatch(selection, message)
     const outcome: Outcome = isWanted ? release : { kind: 'dead', afterMs: 0, reason }
     this.settle(subscription, subscription.receiptOf(task), outcome)
   }
@@ -383,7 +391,7 @@ export class Dispatcher {
     })
   }
 
-  async #read({ topic }: Subscription, tasks: readonly Task[]): ReturnType<Store['messagesAt']> {
+  async #read({ topic }: Subscription, tasks: readonly Work[]): ReturnType<Store['messagesAt']> {
     const sizeBytes = tasks.reduce((sum, task) => sum + task.sizeBytes, 0)
     const offsets = tasks.map(({ offset }) => offset)
     this.#readingBytes += sizeBytes
@@ -396,6 +404,13 @@ export class Dispatcher {
       this.#throttledSubscriptions.clear()
     }
   }
+}
+
+function describeMismatch({ filters }: Selection, { tag }: Envelope): string {
+  if (filters !== undefined) return mqMessages.format('mq.filterNotMatched')
+  return tag === ''
+    ? mqMessages.format('mq.untaggedNotConsumed')
+    : mqMessages.format('mq.tagNotConsumed', { tag })
 }
 
 /**

@@ -1,23 +1,27 @@
 /**
- * Handles consumers of one group that have different tags, as during a deployment. The group
- * receives the tags of all of them, and each consumer gets only its own.
+ * Handles consumers of one group that have different tags or SQL92 filters, as during a deployment.
+ * The group receives what any of them selects, and each consumer gets only its own messages.
  *
  *     paid ─► paid, refunded       a refund waits for a new consumer, even while that restarts
  *     paid, refunded ─► paid       after the last old consumer has left, later refunds are filtered
  *                                  out, and unfinished earlier refunds become dead letters
  *
- * Only the group's tags are stored. After a restart, each consumer's next receive states its tags
+ * Only the group's selection is stored. After a restart, each consumer's next receive states its own
  * again.
  */
 import { hash53, type Logger, type Task } from '@settee/kit/internal'
-import { checkPolicy, describeTags, haveSameTags, type Subscription } from '../core/subscription.ts'
+import type { Filterable } from '../core/filter/match.ts'
+import { describeSelection, isSameSelection, selects, selectsAll } from '../core/selection.ts'
+import { unionOf, withSelection, type Selection } from '../core/selection.ts'
+import { checkPolicy, type Subscription } from '../core/subscription.ts'
 import { entryAt } from '../core/topic-index.ts'
 import { mqError } from '../errors.ts'
 import type { Store } from './store.ts'
 
-/** The tags that some consumers of a group ask for. An empty list matches all messages. */
+/** What some consumers of a group ask for. */
 interface Filter {
-  readonly tags: readonly string[]
+  readonly id: number
+  readonly selection: Selection
   readonly hashes: ReadonlySet<number>
   /** Higher for a newer version. Equal for all filters that existed when the queue restarted. */
   readonly rank: number
@@ -33,6 +37,12 @@ interface Filter {
   isRetired: boolean
 }
 
+/**
+ * Tasks with the same mark are accepted by the same filters. It is the hash of the tag, or in a
+ * rollout with SQL92 the ids of the accepting filters, such as ` 3 5 `.
+ */
+type Mark = number | string
+
 interface Rollout {
   /** The newest filter is taken as the intended configuration. */
   filters: Filter[]
@@ -41,13 +51,17 @@ interface Rollout {
    * the group still had those tags.
    */
   narrowAt: number | undefined
-  /** Ready tasks that a receive did not want, by tag hash. Some may have changed state since. */
-  readonly held: Map<number, Set<Task>>
-  /** Tag hashes of tasks whose page is not in memory. */
-  readonly tags: WeakMap<Task, number>
+  /** Whether a filter has used SQL92, so that a task's mark is known only after it was read. */
+  hasSql: boolean
+  /** Ready tasks that a receive did not want. Some may have changed state since. */
+  readonly held: Map<Mark, Set<Task>>
+  /** The marks that the index pages in memory cannot provide. */
+  marks: WeakMap<Task, Mark>
 }
 
 const maxFilters = 8
+/** Retired expressions stay until the cursor has passed their messages, so there may be more. */
+const maxStoredExpressions = 64
 
 export class TagRollouts {
   readonly #store: Store
@@ -55,6 +69,7 @@ export class TagRollouts {
   readonly #runningOf: (subscription: Subscription) => Set<string>
   readonly #rollouts = new Map<Subscription, Rollout>()
   #lastRank = 0
+  #lastFilterId = 0
   /** Subscriptions up to this id existed before the queue started. */
   #start = { lastId: 0, steadyMs: 0 }
 
@@ -77,10 +92,12 @@ export class TagRollouts {
     return this.#rollouts.get(subscription)?.narrowAt !== undefined
   }
 
-  /** Whether the group is in a rollout in which all running consumers ask for exactly `tags`. */
-  areAskedFor(subscription: Subscription, tags: readonly string[]): boolean {
+  /** Whether the group is in a rollout in which all running consumers ask for exactly this. */
+  areAskedFor(subscription: Subscription, selection: Selection): boolean {
     const filters = this.#rollouts.get(subscription)?.filters
-    return filters?.every((one) => one.isRetired || haveSameTags(one.tags, tags)) ?? false
+    return (
+      filters?.every((one) => one.isRetired || isSameSelection(one.selection, selection)) ?? false
+    )
   }
 
   /** Ends a rollout, for example because the group was removed or an operator has set its tags. */
@@ -89,28 +106,37 @@ export class TagRollouts {
   }
 
   /** Called for each receive. Throws SETTEE_MQ_CONFLICT, or an error if the log rejects records. */
-  join(subscription: Subscription, consumer: string, tags: readonly string[]): void {
+  join(subscription: Subscription, consumer: string, selection: Selection): void {
     const { policy, totals } = subscription
     let rollout = this.#rollouts.get(subscription)
     if (rollout === undefined) {
-      if (haveSameTags(policy.tags, tags)) return
-      checkPolicy({ ...policy, tags })
+      if (isSameSelection(policy, selection)) return
       if (policy.target !== '') throw conflictError(subscription, 'has a target')
+      checkPolicy(withSelection(policy, selection))
       // A group that was declared without tags gets them from its first consumer.
       const isUnused =
-        policy.tags.length + totals.delivered + this.#runningOf(subscription).size === 0
-      if (isUnused && !this.#isReconnecting(subscription)) return this.#setTags(subscription, tags)
+        selectsAll(policy) && totals.delivered + this.#runningOf(subscription).size === 0
+      if (isUnused && !this.#isReconnecting(subscription))
+        return this.#select(subscription, selection)
       rollout = this.#begin(subscription)
     }
-    let filter = rollout.filters.find((one) => haveSameTags(one.tags, tags))
+    let filter = rollout.filters.find((one) => isSameSelection(one.selection, selection))
     if (filter?.consumers.has(consumer)) return
-    checkPolicy({ ...policy, tags })
+    checkPolicy(withSelection(policy, selection))
     if (filter === undefined && rollout.filters.length >= maxFilters)
-      throw conflictError(subscription, `has consumers with ${maxFilters} different sets of tags`)
-    this.#setTags(subscription, unionOf([policy.tags, tags]))
+      throw conflictError(
+        subscription,
+        `has consumers with ${maxFilters} different sets of tags or filters`,
+      )
+    const union = unionOf([policy, selection])
+    if ((union.filters?.length ?? 0) > maxStoredExpressions)
+      throw conflictError(subscription, `still has messages for ${maxStoredExpressions} filters`)
+    this.#select(subscription, union)
     if (filter === undefined) {
       const rank = this.#isReconnecting(subscription) ? 0 : ++this.#lastRank
-      rollout.filters.push((filter = this.#createFilter(tags, rank)))
+      rollout.filters.push((filter = this.#createFilter(selection, rank)))
+      rollout.hasSql ||= selection.filters !== undefined
+      if (rollout.hasSql) forgetMarks(subscription, rollout)
     }
     for (const one of rollout.filters) one.consumers.delete(consumer)
     filter.consumers.add(consumer)
@@ -135,7 +161,7 @@ export class TagRollouts {
     if (rollout?.narrowAt === undefined) return subscription.topic.end
     if (subscription.cursor < rollout.narrowAt) return rollout.narrowAt
     const activeFilters = rollout.filters.filter(({ isRetired }) => !isRetired)
-    this.#setTags(subscription, unionOf(activeFilters.map(({ tags }) => tags)))
+    this.#select(subscription, unionOf(activeFilters.map(({ selection }) => selection)))
     rollout.narrowAt = undefined
     return subscription.topic.end
   }
@@ -143,28 +169,28 @@ export class TagRollouts {
   /** Whether a task is known to be only for other consumers. */
   isForOthers(subscription: Subscription, consumer: string, task: Task): boolean {
     const rollout = this.#rollouts.get(subscription)
-    const tag = rollout && tagOf(subscription, rollout, task)
-    return tag !== undefined && isForOthers(rollout!, consumer, tag)
+    const mark = rollout && markOf(subscription, rollout, task)
+    return mark !== undefined && isForOthers(rollout!, consumer, mark)
   }
 
   /** Keeps a ready task for {@link restore} if it is for other consumers. */
   setAside(subscription: Subscription, consumer: string, task: Task): boolean {
     if (!this.isForOthers(subscription, consumer, task)) return false
     const rollout = this.#rollouts.get(subscription)!
-    const tag = tagOf(subscription, rollout, task)!
-    rollout.tags.set(task, tag)
-    rollout.held.set(tag, (rollout.held.get(tag) ?? new Set()).add(task))
+    const mark = markOf(subscription, rollout, task)!
+    rollout.marks.set(task, mark)
+    rollout.held.set(mark, (rollout.held.get(mark) ?? new Set()).add(task))
     return true
   }
 
   /**
-   * Moves held tasks back to the ready queue: up to `count` tasks for each tag that `consumer`
+   * Moves held tasks back to the ready queue: up to `count` tasks for each mark that `consumer`
    * accepts.
    */
   restore(subscription: Subscription, consumer: string, count: number): void {
     const rollout = this.#rollouts.get(subscription)
-    for (const [tag, tasks] of rollout?.held ?? []) {
-      if (isForOthers(rollout!, consumer, tag)) continue
+    for (const [mark, tasks] of rollout?.held ?? []) {
+      if (isForOthers(rollout!, consumer, mark)) continue
       let remainingCount = count
       for (const task of tasks) {
         tasks.delete(task)
@@ -172,31 +198,33 @@ export class TagRollouts {
         subscription.leases.putBack(task)
         if (--remainingCount === 0) break
       }
-      if (tasks.size === 0) rollout!.held.delete(tag)
+      if (tasks.size === 0) rollout!.held.delete(mark)
     }
   }
 
   /**
-   * Records the tag of a task that its consumer does not accept. Returns false if no other consumer
+   * Records the mark of a task that its consumer does not accept. Returns false if no other consumer
    * accepts it.
    */
-  reassign(subscription: Subscription, task: Task, tag: string): boolean {
+  reassign(subscription: Subscription, task: Task, message: Filterable): boolean {
     const rollout = this.#rollouts.get(subscription)
-    const hash = hash53(tag)
-    rollout?.tags.set(task, hash)
-    if (rollout === undefined) return subscription.takes(hash)
-    return rollout.filters.some((one) => !one.isRetired && acceptsTag(one, hash))
+    if (rollout === undefined) return selects(subscription.policy, message)
+    const accepting = rollout.filters.filter(({ selection }) => selects(selection, message))
+    const ids = accepting.map(({ id }) => id)
+    rollout.marks.set(task, rollout.hasSql ? ` ${ids.join(' ')} ` : hash53(message.tag))
+    return accepting.some(({ isRetired }) => !isRetired)
   }
 
   #begin(subscription: Subscription): Rollout {
-    const initialFilter = this.#createFilter(subscription.policy.tags, 0)
+    const initialFilter = this.#createFilter(subscription.policy, 0)
     for (const consumer of this.#runningOf(subscription)) initialFilter.consumers.add(consumer)
     initialFilter.isAssumed = initialFilter.consumers.size === 0
     const rollout = {
       filters: [initialFilter],
       narrowAt: undefined,
+      hasSql: subscription.policy.filters !== undefined,
       held: new Map(),
-      tags: new WeakMap(),
+      marks: new WeakMap(),
     }
     this.#rollouts.set(subscription, rollout)
     return rollout
@@ -207,10 +235,17 @@ export class TagRollouts {
     return id <= this.#start.lastId && steadyMs < this.#start.steadyMs + limits.reconnectMs
   }
 
-  #createFilter(tags: readonly string[], rank: number): Filter {
-    const hashes = new Set(tags.map(hash53))
-    const seenMs = this.#store.steadyMs
-    return { tags, hashes, rank, consumers: new Set(), seenMs, isAssumed: false, isRetired: false }
+  #createFilter(selection: Selection, rank: number): Filter {
+    return {
+      id: ++this.#lastFilterId,
+      selection,
+      hashes: new Set(selection.tags.map(hash53)),
+      rank,
+      consumers: new Set(),
+      seenMs: this.#store.steadyMs,
+      isAssumed: false,
+      isRetired: false,
+    }
   }
 
   #review(
@@ -242,48 +277,53 @@ export class TagRollouts {
     if (rollout.filters.length === 1 && rollout.narrowAt === undefined) this.forget(subscription)
   }
 
-  #setTags({ topic, group, policy }: Subscription, tags: readonly string[]): void {
-    if (haveSameTags(policy.tags, tags)) return
-    const changedPolicy = { ...policy, tags }
+  #select({ topic, group, policy }: Subscription, selection: Selection): void {
+    if (isSameSelection(policy, selection)) return
     this.#store.append('subscribed', {
       topicId: topic.id,
       group,
-      policy: changedPolicy,
+      policy: withSelection(policy, selection),
       startsAtEnd: false,
     })
-    this.#log.info(`group "${group}" now receives ${describeTags(tags)} of topic "${topic.name}"`)
+    this.#log.info(
+      `group "${group}" now receives ${describeSelection(selection)} of topic "${topic.name}"`,
+    )
   }
 }
 
-function acceptsTag({ hashes }: Filter, tag: number): boolean {
-  return hashes.size === 0 || hashes.has(tag)
+function accepts({ id, hashes }: Filter, mark: Mark): boolean {
+  if (typeof mark === 'string') return mark.includes(` ${id} `)
+  return hashes.size === 0 || hashes.has(mark)
+}
+
+/** The marks say nothing about a new filter. The held tasks return to the ready queue. */
+function forgetMarks({ leases }: Subscription, rollout: Rollout): void {
+  rollout.marks = new WeakMap()
+  rollout.held.clear()
+  leases.reindex()
 }
 
 /**
  * A task that no consumer accepts may be assigned to any receive. The dispatcher then makes it a
  * dead letter.
  */
-function isForOthers({ filters }: Rollout, consumer: string, tag: number): boolean {
-  const acceptingFilters = filters.filter((one) => !one.isRetired && acceptsTag(one, tag))
+function isForOthers({ filters }: Rollout, consumer: string, mark: Mark): boolean {
+  const acceptingFilters = filters.filter((one) => !one.isRetired && accepts(one, mark))
   return (
     acceptingFilters.length > 0 &&
     !acceptingFilters.some(({ consumers }) => consumers.has(consumer))
   )
 }
 
-function tagOf({ topic }: Subscription, { tags }: Rollout, task: Task): number | undefined {
-  const page = topic.pageOf(task.offset)
-  return tags.get(task) ?? (page?.entries && entryAt(page, task.offset).tag)
-}
-
-function unionOf(tagLists: readonly (readonly string[])[]): readonly string[] {
-  return tagLists.some((tags) => tags.length === 0) ? [] : [...new Set(tagLists.flat())]
+function markOf({ topic }: Subscription, { marks, hasSql }: Rollout, task: Task): Mark | undefined {
+  const page = hasSql ? undefined : topic.pageOf(task.offset)
+  return marks.get(task) ?? (page?.entries && entryAt(page, task.offset).tag)
 }
 
 function conflictError({ topic, group, policy }: Subscription, reason: string): Error {
   return mqError(
     'SETTEE_MQ_CONFLICT',
-    `group "${group}" receives ${describeTags(policy.tags)} of topic "${topic.name}", and ${reason}; a ` +
-      'consumer with other tags needs its own group',
+    `group "${group}" receives ${describeSelection(policy)} of topic "${topic.name}", and ${reason}; a ` +
+      'consumer with other tags or another filter needs its own group',
   )
 }

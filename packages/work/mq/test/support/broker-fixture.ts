@@ -39,6 +39,8 @@ export class BrokerFixture {
   /** How far the wall clock was moved. */
   jumpMs = 0
   freeBytes = Infinity
+  /** Describes a node of an earlier release. */
+  earlierNode: string | undefined
   broker!: Broker
   /** The disk operations so far. */
   readonly operations: DiskOperation[] = []
@@ -86,6 +88,7 @@ export class BrokerFixture {
       clock,
       log: { ...processLogger, info: logLine, warn: logLine },
       readFreeBytes: async () => this.freeBytes,
+      findEarlierNode: () => this.earlierNode,
       onFailed: (error) => this.failures.push(error),
     })
     await this.broker.start()

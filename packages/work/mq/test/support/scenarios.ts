@@ -76,6 +76,17 @@ export const scenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'a SQL filter selects by properties and tag',
+    async play(fixture) {
+      const inbox = await fixture.consume({ filter: "amount > 100 AND TAGS <> 'test'" })
+      for (const amount of ['100', '101', '150.5', 'many'])
+        await fixture.send(amount, { tag: 'paid', properties: { amount } })
+      await fixture.send('test', { tag: 'test', properties: { amount: '500' } })
+      await fixture.send('none', { tag: 'paid' })
+      assert.deepEqual(await inbox.gets(1), ['101'])
+    },
+  },
+  {
     name: 'two consumers of a group share its messages, each within its concurrency',
     async play(fixture) {
       const { promise: go, resolve } = Promise.withResolvers<void>()

@@ -38,7 +38,7 @@ export interface Role {
   /** Empty for the producer. */
   readonly group: string
   /** The filter of each topic that it consumes. */
-  readonly filters: Map<string, string>
+  readonly filters: Map<string, { readonly type: 'TAG' | 'SQL'; readonly expression: string }>
 }
 
 export class Connection {
@@ -235,7 +235,7 @@ export class Session {
     const { group, filters } = this.#role
     const subscriptions = Array.from(filters, ([name, expression]) => ({
       topic: this.#resource(name),
-      expression: { type: 'TAG' as const, expression },
+      expression,
     }))
     const clientSettings =
       group === ''

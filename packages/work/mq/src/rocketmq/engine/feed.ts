@@ -60,13 +60,14 @@ export class Feed {
   /** After `signal` aborts, all buffered and later messages are released. */
   constructor(cluster: Cluster, role: Role, request: ReceiveRequest, signal: AbortSignal) {
     const { clock, log } = cluster.options
-    const { topic, group, tags, startsAtEnd } = request
+    const { topic, group, tags, filter, startsAtEnd } = request
     this.#cluster = cluster
     this.#role = role
     this.#request = request
     this.#signal = signal
     this.#timer = clock.after(tickMs, this.#tick)
-    role.filters.set(topic, tags.join('||') || '*')
+    const type = filter === undefined ? 'TAG' : 'SQL'
+    role.filters.set(topic, { type, expression: filter ?? (tags.join('||') || '*') })
     signal.addEventListener('abort', this.#stop)
     if (startsAtEnd)
       log.warn(
@@ -187,7 +188,7 @@ export class Feed {
     const request = {
       group: resourceOf(options, group),
       messageQueue: { topic: resourceOf(options, topic), id: -1, broker: { name: broker } },
-      filterExpression: { type: 'TAG' as const, expression: this.#role.filters.get(topic) },
+      filterExpression: this.#role.filters.get(topic),
       batchSize: keepsOrder ? 1 : count,
       invisibleDuration: leaseMs,
       longPollingTimeout: pollMs,

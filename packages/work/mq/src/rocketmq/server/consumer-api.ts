@@ -27,7 +27,7 @@ import { digestOf, toMessage } from '../protocol/mapping.ts'
 import type { RequestOf, ResponseDraft } from '../protocol/messages.ts'
 import { isReservedGroup } from '../protocol/reserved.ts'
 import type { Client, Clients } from './clients.ts'
-import { ok, refusal, summarize, unsupported, type ErrorToStatus } from './status-codes.ts'
+import { ok, refusal, summarize, type ErrorToStatus } from './status-codes.ts'
 
 type Receive = RequestOf<'ReceiveMessage'>
 type TopicAndGroup = Pick<RequestOf<'AckMessage'>, 'topic' | 'group'>
@@ -304,9 +304,16 @@ export function checkGroup(name: string): void {
     throw badOption(`the group name "${name}" is reserved by RocketMQ`, 'group')
 }
 
+/** Does not validate a SQL92 expression. */
+export function filterOf({
+  type,
+  expression,
+}: Receive['filterExpression']): Pick<ReceiveRequest, 'tags' | 'filter'> {
+  return type === 'SQL' ? { tags: [], filter: expression } : { tags: tagsOf(expression) }
+}
+
 /** Parses a filter such as `a || b`. Returns an empty list for `*`. */
-export function tagsOf({ type, expression }: Receive['filterExpression']): string[] {
-  if (type === 'SQL') throw unsupported('SQL filters')
+function tagsOf(expression: string): string[] {
   if (['', '*'].includes(expression.trim())) return []
   const tags = expression
     .split('||')
@@ -331,7 +338,7 @@ function toReceiveRequest(wireRequest: Receive, timeoutMs: number): ReceiveReque
   return {
     topic: wireRequest.messageQueue.topic.name,
     group: group.name,
-    tags: tagsOf(wireRequest.filterExpression),
+    ...filterOf(wireRequest.filterExpression),
     maxAttempts: 0,
     startsAtEnd: false,
     maxCount: Math.min(wireRequest.batchSize, maxBatchSize),

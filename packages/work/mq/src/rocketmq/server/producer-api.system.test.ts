@@ -73,9 +73,10 @@ test("an invalid request gets RocketMQ's status code, and stores nothing", async
 
 test('a consumer that could never work fails at startup with the reason', async (t) => {
   const ada = (await startRocketMqFixture(t)).connect('ada')
-  const subscription = { ...names, subscriptions: [{ expression: { type: 'SQL' } }] } as const
+  const expression = { type: 'SQL', expression: 'a != 1' } as const
+  const subscription = { ...names, subscriptions: [{ expression }] }
   for (const [clientType, why] of [
-    ['PUSH', /SQL filters/],
+    ['PUSH', /invalid at position 3/],
     ['LITE_PUSH', /lite topics/],
   ] as const) {
     const commands = ada.open('Telemetry', { settings: { clientType, subscription } })

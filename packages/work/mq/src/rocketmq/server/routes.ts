@@ -1,10 +1,11 @@
 /** What a RocketMQ client needs at startup: the route of a topic, and its settings. */
 import type { Decoded, Draft } from '@settee/protobuf/internal/schema'
+import { parseFilter } from '../../core/filter/parse.ts'
 import { defaultPolicy } from '../../core/subscription.ts'
 import { checkText, maxBodyBytes } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
 import type { messageQueue, RequestOf, settings } from '../protocol/messages.ts'
-import { checkGroup, maxPollMs, maxBatchSize, tagsOf } from './consumer-api.ts'
+import { checkGroup, maxPollMs, filterOf, maxBatchSize } from './consumer-api.ts'
 import { refusal, unsupported } from './status-codes.ts'
 
 /** The retry policy for sends, which is the same as RocketMQ's default. */
@@ -51,7 +52,10 @@ export function settingsFor(
   // hides the reason for a failed startup.
   if (clientType !== 'SIMPLE') {
     checkGroup(group.name)
-    for (const { expression } of subscriptions) tagsOf(expression)
+    for (const { expression } of subscriptions) {
+      const { filter } = filterOf(expression)
+      if (filter !== undefined) parseFilter(filter)
+    }
   }
   const existingSubscription = state.subscriptionOf(subscriptions[0]?.topic.name ?? '', group.name)
   const {
