@@ -33,6 +33,8 @@ export interface TestSetOptions {
   readonly all: boolean
   /** Leaves out repetitions, such as the same checks with older releases of a peer. */
   readonly short: boolean
+  /** The text of `--only`, so that a test set can skip the builds of other peers. */
+  readonly only: string
   readonly capture: boolean
   /** Folder with clones of the drivers whose own tests are run; empty when none was named. */
   readonly suites: string

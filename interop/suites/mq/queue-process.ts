@@ -8,6 +8,7 @@ import { answerLines } from '@settee/interop/lines'
 import { eventually } from '@settee/interop/report'
 import { tx } from '@settee/tx/internal/module'
 import { brokerOf, mq } from '../../../packages/work/mq/src/module.ts'
+import { remoting } from '../../../packages/work/mq/src/remoting/module.ts'
 import { rocketmq } from '../../../packages/work/mq/src/rocketmq/module.ts'
 
 const access = new TestAccess()
@@ -16,6 +17,7 @@ const app = await createApp({ name: 'settee' })
   .use(tx)
   .use(mq)
   .use(rocketmq)
+  .use(remoting)
   .use(http({ port: 0 }))
   .start({ argv: process.argv.slice(2) })
 const broker = brokerOf(app.context)
@@ -23,7 +25,7 @@ const broker = brokerOf(app.context)
 await answerLines<{ topic: string; group: string; maxAttempts: number; service: string }>({
   createToken: ({ service }) => access.createToken(service).token,
   allowOnly: ({ topic, service }) =>
-    access.setRules({ topics: { [topic]: { send: [service], consume: [service] } } }),
+    access.setRules({ topics: { [topic]: { send: [service], consume: [service] } } }, topic),
   doors: () => Object.fromEntries(app.listeners.map(({ name, address }) => [name, address])),
   subscribe: ({ topic, group, maxAttempts }) =>
     broker.admin.subscribe(topic, group, { maxAttempts, minBackoffMs: 250 }),

@@ -5,10 +5,11 @@
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { installNpm, installPip } from '@settee/interop/install'
+import { installPip } from '@settee/interop/install'
 import { buildJava, startJava, startProgram, type JavaProgram } from '@settee/interop/java'
 import type { Report } from '@settee/interop/report'
 import { javaScenarios } from './java-scenarios.ts'
+import { installNodeClient, nodeClientVersion, startNodeClient } from './node-client.ts'
 import { startQueue, target } from './queue.ts'
 import { restartScenarios, scenarios } from './scenarios.ts'
 import { ScenarioFixture, type Scenarios } from './fixture.ts'
@@ -25,24 +26,16 @@ interface Peer {
 
 const here = import.meta.dirname
 const scenarioLimitMs = 180_000
-const versions = { node: '1.0.8', python: '5.1.2', java: '5.2.2' }
+const versions = { python: '5.1.2', java: '5.2.2' }
 
-const installNodeClient = () => installNpm(target, `rocketmq-client-nodejs@${versions.node}`)
 const installPythonClient = () => installPip(target, `rocketmq-python-client==${versions.python}`)
 const buildJavaClient = () => buildJava(join(here, '../../java/rocketmq-client'), versions.java)
 
 const peers: readonly Peer[] = [
   {
     name: 'Node',
-    version: versions.node,
-    async start(home, logFile) {
-      const dir = await installNodeClient()
-      return startProgram(
-        'env',
-        [`HOME=${home}`, process.execPath, join(here, 'rocketmq-process.ts'), dir],
-        logFile,
-      )
-    },
+    version: nodeClientVersion,
+    start: startNodeClient,
   },
   {
     name: 'Python',

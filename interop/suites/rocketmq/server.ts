@@ -35,6 +35,16 @@ export interface RocketMq {
   run(line: string): Promise<unknown>
 }
 
+export interface RemotingRocketMq {
+  /** The address of the name server. */
+  readonly address: string
+  readonly pid: number
+  /** With four queues, for messages of any type. */
+  addTopic(name: string): Promise<unknown>
+  /** The number of messages above the offsets that the group has committed. */
+  lagOf(topic: string, group: string): Promise<number>
+}
+
 const smallJvm = ['-Xmx1g', ...unverifiedStart]
 /** The time limit of each of its programs, which take a few seconds on an idle machine. */
 const startTimeoutMs = 240_000
@@ -45,12 +55,12 @@ export function buildRocketMq(): JavaBuild {
   return buildJava(join(import.meta.dirname, '../../java/rocketmq-server'), rocketMqVersion)
 }
 
-/** Fetches the jars when that is needed; the JVM and its files end with `stack`. */
-export async function startRocketMq(
+/** The JVM with its name server, and without brokers. */
+async function startNameServer(
   stack: AsyncDisposableStack,
-  options: RocketMqOptions,
-): Promise<RocketMq> {
-  const { mode, user, jvmArguments = smallJvm } = options
+  name: string,
+  { user, jvmArguments = smallJvm }: Omit<RocketMqOptions, 'mode'>,
+) {
   const build = buildRocketMq()
   const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-rocketmq-'))).path
   const listenPort = await freePort()
@@ -65,19 +75,65 @@ export async function startRocketMq(
       'rocketmq.home.dir': home,
       RMQ_PROXY_HOME: home,
       'rocketmq.namesrv.addr': namesrvAddr,
+      ...(user && { 'admin.username': user.username, 'admin.password': user.password }),
     },
-    logFile: join(build.target, `${mode}.log`),
+    logFile: join(build.target, `${name}.log`),
   })
   stack.defer(() => jvm.stop())
   const run = (op: string, ...words: string[]) => jvm.request(op, { words }, startTimeoutMs)
-  const brokerFile = async (name: string) =>
-    writeSettings(join(home, `${name}.conf`), await brokerSettings(home, name, options))
-
   await run(
     'mqnamesrv',
     '-c',
     await writeSettings(join(home, 'namesrv.conf'), { bindAddress: host, listenPort }),
   )
+  return { home, namesrvAddr, pid: jvm.pid, run }
+}
+
+/**
+ * Starts a name server and one broker without a proxy, as remoting clients usually find them.
+ * @param settings of the broker, in addition to the usual ones.
+ */
+export async function startRemotingRocketMq(
+  stack: AsyncDisposableStack,
+  options: Omit<RocketMqOptions, 'mode'>,
+  settings: object = {},
+): Promise<RemotingRocketMq> {
+  const { home, namesrvAddr, pid, run } = await startNameServer(stack, 'remoting', options)
+  const { user } = options
+  const file = await writeSettings(join(home, 'broker.conf'), {
+    ...(await brokerSettings(home, 'broker-a', { ...options, mode: 'local' })),
+    autoCreateSubscriptionGroup: true,
+    // Otherwise, a broker on a busy machine refuses sends that have waited for 200 ms.
+    brokerFastFailureEnable: false,
+    syncFlushTimeout: 60_000,
+    ...(user && {
+      authenticationEnabled: true,
+      innerClientAuthenticationCredentials: JSON.stringify({
+        accessKey: user.username,
+        secretKey: user.password,
+      }),
+    }),
+    ...settings,
+  })
+  await run('mqbroker', '-c', file)
+  await run('await', '1')
+  return {
+    address: namesrvAddr,
+    pid,
+    addTopic: (name) => run('topic', name, 'MIXED'),
+    lagOf: async (topic, group) => Number((await run('lag', topic, group))['lag']),
+  }
+}
+
+/** Fetches the jars when that is needed; the JVM and its files end with `stack`. */
+export async function startRocketMq(
+  stack: AsyncDisposableStack,
+  options: RocketMqOptions,
+): Promise<RocketMq> {
+  const { mode, user } = options
+  const { home, namesrvAddr, pid, run } = await startNameServer(stack, mode, options)
+  const brokerFile = async (name: string) =>
+    writeSettings(join(home, `${name}.conf`), await brokerSettings(home, name, options))
   if (mode === 'cluster') {
     for (const name of ['broker-a', 'broker-b']) await run('mqbroker', '-c', await brokerFile(name))
     // A started broker may not be registered yet, and would then miss topics, including the proxy's
@@ -109,7 +165,7 @@ export async function startRocketMq(
   if (mode === 'local') await run('await', '1')
   return {
     address: `${host}:${proxy.grpcServerPort}`,
-    pid: jvm.pid,
+    pid,
     addTopic: (name, type) => run('topic', name, type),
     addGroup: (name, type, maxRetries = 16) => run('group', name, type, String(maxRetries)),
     run: (line) =>

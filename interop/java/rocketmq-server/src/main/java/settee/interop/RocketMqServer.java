@@ -5,6 +5,8 @@ import com.alibaba.fastjson2.JSONObject;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.Set;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.broker.BrokerStartup;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.common.TopicConfig;
@@ -27,7 +29,10 @@ public final class RocketMqServer {
       var request = JSON.parseObject(lines.nextLine());
       var answer = JSONObject.of("id", request.get("id"));
       try {
-        run(request.getString("op"), request.getObject("words", String[].class));
+        var op = request.getString("op");
+        var words = request.getObject("words", String[].class);
+        if (op.equals("lag")) answer.put("ok", Map.of("lag", lagOf(words[0], words[1])));
+        else run(op, words);
       } catch (Exception error) {
         answer.put("error", Map.of("type", error.getClass().getSimpleName(), "chain", error.toString()));
       }
@@ -64,6 +69,10 @@ public final class RocketMqServer {
     }
   }
 
+  private static long lagOf(String topic, String group) throws Exception {
+    return admin.examineConsumeStats(group, topic).computeTotalDiff();
+  }
+
   private static int brokerCountOf(String topic) throws Exception {
     try {
       return admin.examineTopicRouteInfo(topic).getQueueDatas().size();
@@ -75,7 +84,9 @@ public final class RocketMqServer {
   /** One client for all topics and groups: mqadmin starts and stops one for each. */
   private static Set<String> brokers() throws Exception {
     if (admin == null) {
-      admin = new DefaultMQAdminExt(30_000);
+      var username = System.getProperty("admin.username");
+      var credentials = new SessionCredentials(username, System.getProperty("admin.password"));
+      admin = new DefaultMQAdminExt(username == null ? null : new AclClientRPCHook(credentials), 30_000);
       admin.start();
     }
     return CommandUtil.fetchMasterAddrByClusterName(admin, "DefaultCluster");

@@ -1,0 +1,10 @@
+// covers: mq java/rocketmq-remoting
+/** `npm run interop -- remoting`: RocketMQ's remoting clients against Settee and against RocketMQ. */
+import type { Suite } from '@settee/interop/suite'
+
+export const testSets: Suite['testSets'] = {
+  settee: () => import('./remoting/on-settee.ts'),
+  rocketmq: () => import('./remoting/on-rocketmq.ts'),
+  cluster: () => import('./remoting/on-cluster.ts'),
+}
+export const shortTestSets = ['settee']
