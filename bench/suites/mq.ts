@@ -7,11 +7,13 @@
  *     send       1, 64 and 512 in flight
  *     grpc-512   sends over gRPC with 512 in flight, also against a bare Node server
  *     latency    from `send` to the handler, at 1,000 a second
+ *     remoting   sends and consumed messages of RocketMQ's Java client, 1 and 64 in flight;
+ *                `remoting-alone` leaves RocketMQ out, for profiling
  *     delayed    how late a million delayed messages arrive, due over ten minutes
  *     waiting    memory use with a backlog of a million messages
  *     recovery   time from a restart after a kill, with 10 GB, until the oldest message is handled
  *
- * Without a case the first three run, and with `--quick` all.
+ * Without a case the first three run, and with `--quick` all but `remoting-alone`.
  */
 import {
   casesOf,
@@ -25,6 +27,7 @@ import { addRounds, highestOf, inTurns } from '@settee/bench/rounds'
 import { rocketMqVersion } from '../../interop/suites/rocketmq/server.ts'
 import { measureGrpcSends } from './mq/grpc-sends.ts'
 import { measureDelayed, measureRecovery, measureWaiting } from './mq/large-backlogs.ts'
+import { measureRemoting } from './mq/remoting.ts'
 import { startRocketMqBroker, startSettee } from './mq/servers.ts'
 import { prepareLatency, prepareSends, type Turns } from './mq/traffic.ts'
 
@@ -34,8 +37,8 @@ const ways = ['gRPC', 'frames'] as const
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const usual = [...Object.keys(compared), 'grpc-512']
-  const all = [...usual, ...Object.keys(alone)]
-  const wanted = casesOf(options, all, options.quick ? all : usual)
+  const all = [...usual, 'remoting', ...Object.keys(alone)]
+  const wanted = casesOf(options, [...all, 'remoting-alone'], options.quick ? all : usual)
   const report = createReport('mq', options)
   const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
   const preparations = Object.entries(compared).flatMap(([name, prepare]) =>
@@ -43,6 +46,8 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   )
   if (preparations.length > 0) await compare(report, preparations, options)
   if (wanted.includes('grpc-512')) await measureGrpcSends(report, options)
+  if (wanted.includes('remoting')) await measureRemoting(report, options, true)
+  if (wanted.includes('remoting-alone')) await measureRemoting(report, options, false)
   for (const [key, measure] of Object.entries(alone)) {
     if (!wanted.includes(key)) continue
     await using stack = new AsyncDisposableStack()

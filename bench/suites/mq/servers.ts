@@ -24,6 +24,8 @@ export interface Server {
 }
 
 export interface Settee extends Server {
+  /** By the name of the listener. */
+  readonly addresses: Readonly<Record<string, string>>
   /** The number of messages in the topic `waiting` at startup. */
   readonly waitingCount: number
   /** Kills the server with SIGKILL, and starts a new one on the same files. */
@@ -32,20 +34,20 @@ export interface Settee extends Server {
 
 export async function startSettee(
   stack: AsyncDisposableStack,
-  way: 'frames' | 'gRPC',
+  way: 'frames' | 'gRPC' | 'remoting',
 ): Promise<Settee> {
   const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-mq-')))
   const flags = [
     `--data=${path}`,
     ...(way === 'gRPC' ? ['--rocketmq.enabled', '--rocketmq.port=0'] : []),
+    ...(way === 'remoting' ? ['--remoting.enabled', '--remoting.port=0'] : []),
   ]
   let child: BenchProcess | undefined
   stack.defer(() => child?.stop())
   async function start(): Promise<Settee> {
     child = await startProcess(new URL('server-process.ts', import.meta.url), flags)
-    const { addresses, ...fields } = child.ready as Pick<Settee, 'pid' | 'waitingCount'> & {
-      addresses: Record<string, string>
-    }
+    const fields = child.ready as Pick<Settee, 'pid' | 'waitingCount' | 'addresses'>
+    const { addresses } = fields
     return {
       ...fields,
       argv: [
