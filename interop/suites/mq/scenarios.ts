@@ -150,6 +150,16 @@ export const scenarios: Scenarios = {
     assert.deepEqual(bodiesOf(await consumer.received()), ['1'])
   },
 
+  async 'a SQL filter with order'(fixture) {
+    const filters = { [fixture.topic]: 'price BETWEEN 1 AND 2' }
+    const consumer = await fixture.open('push', { isSql: true, filters })
+    await fixture.send(
+      ...times(8, (i) => ({ orderKey: 'ada', properties: { price: String(i % 4) } })),
+    )
+    await fixture.operate('finish')
+    assert.deepEqual(bodiesOf(await consumer.received()), ['1', '2', '5', '6'])
+  },
+
   async 'a bad SQL filter is refused with its position'(fixture) {
     const sql = { isSql: true, filters: { [fixture.topic]: 'a != 1' } }
     const receive = async () => (await fixture.open('simple', sql)).receive()

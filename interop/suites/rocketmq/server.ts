@@ -185,6 +185,7 @@ async function brokerSettings(
     brokerClusterName: cluster,
     brokerName,
     brokerIP1: host,
+    enablePropertyFilter: true,
     brokerIP2: host,
     bindAddress: host,
     listenPort: await freePort(),

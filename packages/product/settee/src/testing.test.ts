@@ -90,3 +90,22 @@ test('a clock jump of a month delivers a delayed message, and the retry still wa
   await tested.advance(15_000)
   assert.deepEqual(seen, ['ada 1', 'ada 2'])
 })
+
+test('a filter and a broadcast get a delayed message as soon as the clock has jumped', async () => {
+  const prices = topic<string>('prices')
+  const seen: string[] = []
+  const filter = "zone = 'eu'"
+  const shop = createApp({ name: 'shop' })
+    .use(consume(prices, (price) => seen.push(`group ${price}`), { filter }))
+    .use(
+      consume(prices, (price) => seen.push(`each ${price}`), { group: 'cache', broadcast: true }),
+    )
+  await using tested = await testApp(shop)
+  for (const zone of ['eu', 'us'])
+    await producer(tested.app.context).send(prices, zone, {
+      delayMs: 3_600_000,
+      properties: { zone },
+    })
+  await tested.jump(3_600_000)
+  assert.deepEqual(seen.toSorted(), ['each eu', 'each us', 'group eu'])
+})

@@ -4,7 +4,9 @@ import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { sharePostgres } from '@settee/databases/shared'
-import { sleep } from '@settee/kit'
+import { processLogger, sleep, systemClock } from '@settee/kit'
+import { openBroadcast } from '../src/client/broadcast.ts'
+import { planOf } from '../src/client/consume.ts'
 import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
 import { NodeProcesses, receiveSome } from './support/nodes.ts'
@@ -60,6 +62,37 @@ class TrafficRecorder {
   }
 }
 
+/** One instance of a broadcast consumer. */
+async function startBroadcast(engine: Engine) {
+  const plan = { ...planOf({ broadcast: true }), group: 'cache' }
+  const source = await openBroadcast(
+    { clock: systemClock, log: processLogger },
+    engine,
+    topic,
+    plan,
+  )
+  const request = { ...plan, topic, maxCount: 500, leaseMs: 0, waitMs: 200 }
+  const stopping = new AbortController()
+  const ids: string[] = []
+  const loop = (async () => {
+    while (!stopping.signal.aborted) {
+      for (const one of await source
+        .receive(request, stopping.signal)
+        .catch(() => sleep(10).then(() => []))) {
+        ids.push(one.message.id)
+        await source.settle(plan.group, one, ack)
+      }
+    }
+  })()
+  return {
+    ids,
+    [Symbol.asyncDispose]: () => {
+      stopping.abort()
+      return loop
+    },
+  }
+}
+
 test('no confirmed message is lost, and no acknowledged message is delivered again', async (t) => {
   const database = await sharePostgres()
   t.after(() => database.stop())
@@ -68,6 +101,7 @@ test('no confirmed message is lost, and no acknowledged message is delivered aga
   await Promise.all([nodes.start(1), nodes.start(2)])
   await nodes.leader(3)
   const engine = nodes.connect()
+  await using broadcast = await startBroadcast(nodes.connect())
   const recorder = new TrafficRecorder(engine)
   t.after(() => void (recorder.isStopped = true))
   const traffic = [recorder.consume(), ...['a', 'b', 'c'].map((name) => recorder.produce(name))]
@@ -104,6 +138,8 @@ test('no confirmed message is lost, and no acknowledged message is delivered aga
     await Promise.allSettled(deliveries.map((one) => engine.settle('audit', one, ack)))
     return missing.size === 0
   })
+  await until(() => new Set(broadcast.ids).isSupersetOf(recorder.offsets))
+  assert.equal(new Set(broadcast.ids).size, broadcast.ids.length)
   assert.ok(waits.length < 3, `the queue has waited after: ${waits.join(', ')}`)
   assert.deepEqual(recorder.repeated, [])
 })

@@ -5,7 +5,8 @@ import { deflateSync, gzipSync } from 'node:zlib'
 import { createApp, http, type Change, type Incident, type TimelineEntry } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { createManualClock, silentMeter, type Meter } from '@settee/kit'
-import type { MessageDetail, MessageList } from '../api.ts'
+import type { GroupView, MessageDetail, MessageList } from '../api.ts'
+import { renderGroups } from '../cli/render.ts'
 import { historyLength } from '../core/history.ts'
 import { maxMeasured, measureQueue } from '../metrics.ts'
 import { brokerOf, mq } from '../module.ts'
@@ -13,6 +14,7 @@ import type { Outcome } from '../protocol/engine.ts'
 import { blankEnvelope, type Envelope } from '../protocol/message.ts'
 import { dropFirstSegment, removeDropped } from '../server/retention.ts'
 import { startBroker } from '../../test/support/broker-fixture.ts'
+import { createHandlers } from './handlers.ts'
 import { maxFound, Search } from './search.ts'
 import { incidentDelayMs, QueueMonitor } from './queue-monitor.ts'
 
@@ -353,4 +355,47 @@ test('a topic that its removed group had finished is no incident after a restart
   assert.deepEqual(await counts(), [])
   await fixture.send('c')
   assert.deepEqual(await counts(), [1])
+})
+
+test("operators see a group's filter and what it rejects, and cannot drop it under a consumer", async () => {
+  await using queue = await open()
+  const filter = "zone = 'eu'"
+  await queue.send({ properties: [{ name: 'zone', value: 'us' }] })
+  const terms = { maxAttempts: 0, startsAtEnd: false, maxCount: 1, leaseMs: 1000, waitMs: 60_000 }
+  const receive = queue.broker.receive(
+    { topic: 'orders', group: 'mail', tags: [], filter, ...terms },
+    { consumer: 'mailer', graceMs: 0 },
+    new AbortController().signal,
+  )
+  await queue.send({ properties: [{ name: 'zone', value: 'eu' }] })
+  await receive
+  const { groups } = await queue.get<{ groups: GroupView[] }>('mq/topics/orders')
+  assert.match(renderGroups(groups), /Filters:\n"mail" in "orders": zone = 'eu'$/)
+  like(await queue.message('m0'), { groups: [{ status: 'filtered' }] })
+  const handlers = createHandlers(
+    queue.broker,
+    new QueueMonitor(queue.broker),
+    undefined,
+    undefined,
+  )
+  const call = { by: 'ada', describe() {} } as never
+  const subscribe = async (change: object) =>
+    handlers.subscribe({ topic: 'orders', group: 'mail', startsAtEnd: false, ...change }, call)
+  await assert.rejects(subscribe({ tags: ['*'] }), /mailer .* would miss messages/)
+  like(await subscribe({ maxAttempts: 3 }), { maxAttempts: 3, filters: [filter] })
+})
+
+test('a topic without a group is no incident while a broadcast consumer reads it', async () => {
+  await using queue = await open()
+  await queue.send()
+  await queue.pass(incidentDelayMs)
+  assert.deepEqual(await queue.incidents(), ['unsubscribed'])
+  const names = { topic: 'orders', group: 'cache', tags: [], filter: '' }
+  await queue.broker.broadcasts.read(
+    { ...names, from: 'now', position: { offset: 0, previousAt: 0 }, waitMs: 0 },
+    new AbortController().signal,
+  )
+  assert.deepEqual(await queue.incidents(), [])
+  await queue.pass(incidentDelayMs)
+  assert.deepEqual(await queue.incidents(), ['unsubscribed'])
 })

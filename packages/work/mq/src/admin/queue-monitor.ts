@@ -160,7 +160,7 @@ export class QueueMonitor {
     const { state, store } = this.#broker
     const waitMs = Math.min(incidentDelayMs, store.limits.retentionMs / 2)
     for (const topic of state.topics.values()) {
-      if (topic.subscriptions.size > 0) continue
+      if (topic.subscriptions.size > 0 || this.#broker.broadcasts.hasReader(topic)) continue
       const count = topic.end - topic.finishedCount
       // Uses the wall clock, as retention does.
       if (count === 0 || store.clock.now() - storedAt(topic, topic.end - count) < waitMs) continue

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createApp } from '@settee/boot'
 import { startQueueFixture } from '../../test/support/client-fixture.ts'
 import { consume, topic, type ConsumeOptions } from '../index.ts'
 
@@ -62,7 +63,10 @@ test('an application with a bad filter does not start', async (t) => {
   assert.throws(() => listen({ tags: ['a'], filter: 'a = 1' }), /either tags or filter/)
 })
 
-test('broadcast on RocketMQ is refused at the start', async (t) => {
-  const { start } = await startQueueFixture(t, [], ['--mq.rocketmq=127.0.0.1:1'])
-  await assert.rejects(start('cache', listen().module), /cannot be consumed with broadcast/)
+test('broadcast on RocketMQ is refused at the start', async () => {
+  const app = createApp({ name: 'cache' }).use(listen().module)
+  await assert.rejects(
+    app.start({ argv: ['--mq.rocketmq=127.0.0.1:1'] }),
+    /cannot be consumed with broadcast/,
+  )
 })

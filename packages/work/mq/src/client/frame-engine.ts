@@ -92,11 +92,13 @@ export class FrameEngine implements Engine {
     }
   }
 
-  /** An abort ends the wait. */
+  /** An abort ends the wait. If the queue is unreachable, only a request for a position rejects. */
   async readBroadcast(request: BroadcastRequest, signal: AbortSignal): Promise<BroadcastBatch> {
+    const { from, position, waitMs } = request
+    const nothing = { items: [], position, missedCount: 0, isReset: false }
     signal.addEventListener('abort', this.#interrupt)
     return this.#caller
-      .poll(exchanges.broadcast, request, request.waitMs)
+      .poll(exchanges.broadcast, request, waitMs, from === 'position' ? nothing : undefined)
       .catch(explainOldQueue('broadcast messages'))
       .finally(() => signal.removeEventListener('abort', this.#interrupt))
   }

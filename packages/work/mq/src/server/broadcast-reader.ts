@@ -21,6 +21,8 @@ interface Host {
 }
 
 const maxWaitMs = 60_000
+/** A topic counts as read for this long after a request. */
+const readerLifeMs = 2 * maxWaitMs
 const emptyBatch = { items: [], missedCount: 0, isReset: false }
 
 export class BroadcastReader {
@@ -28,6 +30,8 @@ export class BroadcastReader {
   readonly #store: Store
   readonly #loop: DispatchLoop
   readonly #queuedReads = new Queue<() => void>()
+  /** In queue time. */
+  readonly #lastRequestMs = new WeakMap<Topic, number>()
   #readingCount = 0
   #waitingCount = 0
 
@@ -35,6 +39,16 @@ export class BroadcastReader {
     this.#broker = broker
     this.#store = broker.store
     this.#loop = loop
+  }
+
+  /** Whether a broadcast consumer of the topic is running. */
+  hasReader(topic: Topic): boolean {
+    return this.#store.steadyMs < (this.#lastRequestMs.get(topic) ?? -Infinity) + readerLifeMs
+  }
+
+  /** Records a request of a broadcast consumer. */
+  noteReader(topic: Topic): void {
+    this.#lastRequestMs.set(topic, this.#store.steadyMs)
   }
 
   /**
@@ -47,6 +61,7 @@ export class BroadcastReader {
     checkRange('waitMs', waitMs, 0, maxWaitMs)
     if (filter !== '') parseFilter(filter)
     const topic = this.#broker.openTopic(request.topic)
+    this.noteReader(topic)
     if (from !== 'position') {
       const offset = from === 'now' ? topic.end : await this.#findByTime(topic, 0)
       return { ...emptyBatch, position: await this.#positionAt(topic, offset) }

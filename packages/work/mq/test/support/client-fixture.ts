@@ -13,11 +13,7 @@ import { brokerOf, mq } from '../../src/module.ts'
 
 const anyPorts = ['--tx.port=0', '--registry.port=0', '--registry.warm-up=0']
 
-export async function startQueueFixture(
-  context: TestContext,
-  flags: readonly string[] = [],
-  appFlags: readonly string[] = [],
-) {
+export async function startQueueFixture(context: TestContext, flags: readonly string[] = []) {
   const clock = createManualClock(Date.UTC(2026, 0))
   const lines: string[] = []
   const logLine = (entry: unknown): void => void lines.push(messageOf(entry))
@@ -66,7 +62,7 @@ export async function startQueueFixture(
   const addressOf = (listenerName: string): string =>
     plane.listeners.find(({ name }) => name === listenerName)!.address
   const start = (name: string, ...modules: readonly Module[]): Promise<RunningApp> =>
-    launch(name, [queueSettings, ...modules], ['--url', addressOf('http'), ...flags, ...appFlags])
+    launch(name, [queueSettings, ...modules], ['--url', addressOf('http'), ...flags])
   const { context: ctx } = await start('shop')
   const { send, recall } = producer(ctx)
   const pass = (ms: number): Promise<void> => {
