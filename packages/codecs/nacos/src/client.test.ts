@@ -1,4 +1,4 @@
-/** Tests the client against a fake that answers as the source of Nacos 2 and 3 does. */
+/** Tests the client against a fake that answers as Nacos 2.5.1 and the source of Nacos 3 do. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test'
 import { GrpcServer } from '@settee/grpc/internal/server'
 import { systemClock } from '@settee/kit'
 import { startProxy } from '@settee/wire/internal/testing'
-import { NacosConfigClient } from './internal.ts'
+import { NacosClient, NacosConfigClient } from './internal.ts'
 import { decodePayload, encodePayload, streamPath, unaryPath } from './payload.ts'
 import type { Fields, Payload } from './payload.ts'
 
@@ -16,12 +16,14 @@ const answer = (body: Fields, type = 'ConfigQueryResponse'): Payload => ({ type,
 const found = (content: unknown) => answer({ resultCode: 200, content })
 const refused = (errorCode: number, type?: string) => answer({ resultCode: 500, errorCode }, type)
 
-/** Its login always fails. It is reached through a proxy, so that any two ports will do. */
+/** Its login fails until `login.status` changes. It is reached through a proxy, so that any two ports will do. */
 async function start(t: TestContext, ...answers: Payload[]) {
   const asked: Fields[] = []
   const setup = Promise.withResolvers<Buffer>()
   const unary = (bytes: Buffer): Buffer => {
-    const { type, body } = decodePayload(bytes)
+    const { type, body, headers } = decodePayload(bytes)
+    if (type === 'InstanceRequest' && headers['accessToken'] !== 'token')
+      return encodePayload(refused(403, 'InstanceResponse'))
     if (!type.startsWith('Config')) return encodePayload(answer({ resultCode: 200 }, 'Response'))
     asked.push(body)
     return encodePayload(answers.shift()!)
@@ -33,7 +35,10 @@ async function start(t: TestContext, ...answers: Payload[]) {
   const grpc = new GrpcServer({ name: 'nacos', methods, onError: assert.ifError })
   const grpcPort = await grpc.start(0)
   t.after(() => grpc.stop())
-  const http = createServer((_, response) => response.writeHead(500).end()).listen(0, '127.0.0.1')
+  const login = { status: 500 }
+  const http = createServer((_, response) =>
+    response.writeHead(login.status).end('{"accessToken":"token"}'),
+  ).listen(0, '127.0.0.1')
   t.after(() => http.close())
   await once(http, 'listening')
   const httpPort = (http.address() as AddressInfo).port
@@ -41,7 +46,7 @@ async function start(t: TestContext, ...answers: Payload[]) {
   const env = { HTTP_PROXY: address }
   const client = new NacosConfigClient('http://me:pass@nacos.invalid:8848', systemClock, env)
   t.after(() => client.close())
-  return { client, asked, seen, setup: setup.promise }
+  return { client, asked, seen, login, env, setup: setup.promise }
 }
 
 test('the client uses the proxy, sends its address, and continues after a failed login', async (t) => {
@@ -80,4 +85,28 @@ test('the namespace public is sent as the empty one', async (t) => {
   await client.remove(key)
   await new Promise((onContent, onFailure) => client.listen(key, { onContent, onFailure }))
   assert.deepEqual(JSON.stringify(asked).match(/"tenant":"\w*"/g), Array(4).fill('"tenant":""'))
+})
+
+test('a naming connection whose first login has failed logs in again when it is refused', async (t) => {
+  class NamingClient extends NacosClient {
+    protected override readonly module = 'naming'
+  }
+  const { login, env, seen } = await start(t)
+  const client = new NamingClient('http://me:pass@nacos.invalid:8848', systemClock, env)
+  t.after(() => client.close())
+  // Nacos answers 500 until the user exists.
+  for (let i = 0; i < 2; i++)
+    await assert.rejects(client.request('InstanceRequest', {}), /answered the login with 500/)
+  login.status = 200
+  await client.request('InstanceRequest', {})
+  assert.equal(seen.filter((line) => line.endsWith(':9848')).length, 1)
+})
+
+test('a lost compare-and-set is a conflict, and the connection of the listeners stays', async (t) => {
+  const message = 'Cas publish fail, server md5 may have changed.'
+  const lost = answer({ resultCode: 500, errorCode: 500, message }, 'ConfigPublishResponse')
+  const { client, seen } = await start(t, lost, found('b'))
+  await assert.rejects(client.publish(key, 'c', 'a'), { details: { errorCode: 409 } })
+  assert.equal(await client.read(key), 'b')
+  assert.equal(seen.filter((line) => line.endsWith(':9848')).length, 1)
 })

@@ -88,11 +88,11 @@ export class NacosClient {
   async request(type: string, body: Fields): Promise<Fields> {
     const wasConnected = this.#channel !== undefined
     try {
-      return await this.#attempt(type, body)
+      return await this.#attempt(type, body, wasConnected)
     } catch (error) {
       if (!wasConnected || !staleChannelCodes.includes(errorCodeOf(error))) throw error
       if (this.#channel !== undefined && this.module === 'naming') await this.#logIn(this.#channel)
-      return this.#attempt(type, body)
+      return this.#attempt(type, body, false)
     }
   }
 
@@ -107,7 +107,8 @@ export class NacosClient {
     if (this.#channel !== undefined) this.#closeChannel(this.#channel)
   }
 
-  async #attempt(type: string, body: Fields): Promise<Fields> {
+  /** @param willLogIn whether a refusal leads to a new login, so that a failed one does not matter. */
+  async #attempt(type: string, body: Fields, willLogIn: boolean): Promise<Fields> {
     if (this.isClosed) throw grpcError('CANCELLED', 'the Nacos client is closed')
     const channel = (this.#channel ??= this.#createChannel())
     let isReady = false
@@ -117,7 +118,8 @@ export class NacosClient {
       return await sendRequest(channel, type, body)
     } catch (error) {
       if (!isReady || !this.#isUsableAfter(error)) this.#closeChannel(channel)
-      throw (errorCodeOf(error) === errorCodes.forbidden && channel.loginFailure) || error
+      const needsLogin = errorCodeOf(error) === errorCodes.forbidden && !willLogIn
+      throw (needsLogin && channel.loginFailure) || error
     }
   }
 
@@ -209,7 +211,12 @@ async function sendRequest(channel: Channel, type: string, fields: Fields): Prom
   // starting.
   if (errorCode === errorCodes.noConfig && responsePayload.type !== 'ConfigQueryResponse')
     throw grpcError('UNAVAILABLE', `Nacos is not ready: ${textOf(message)}`)
-  throw refusal(Number(errorCode), `Nacos has refused: ${textOf(message)}`)
+  // Nacos reports a lost compare-and-set with the code of its own failures.
+  const isConflict = /^Cas publish fail/i.test(textOf(message))
+  throw refusal(
+    isConflict ? errorCodes.conflict : Number(errorCode),
+    `Nacos has refused: ${textOf(message)}`,
+  )
 }
 
 async function logIn(url: URL, abortSignal: AbortSignal, env: Environment): Promise<string> {
