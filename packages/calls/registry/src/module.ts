@@ -1,13 +1,13 @@
 /** The registry as a module of the control plane. */
-import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { defineModule, type AppContext } from '@settee/boot/internal'
 import type { Module, ModuleInstance, Settings } from '@settee/boot/internal'
-import { hostSetting, type Access, type AccessResources, type Secret } from '@settee/kit/internal'
+import { hostSetting, type Access, type Secret } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { registryApi } from './api.ts'
 import { defaultProtection } from './core/losses.ts'
 import { measureRegistry } from './metrics.ts'
+import { sharedOf, type Shared } from './shared-state.ts'
 import { listRegistrationEvents } from './admin/read-model.ts'
 import { explainProtection, findDrainedServices, findMissingProviders } from './admin/incidents.ts'
 import { createInstanceHandlers } from './admin/instance-handlers.ts'
@@ -120,18 +120,6 @@ export function staticInstancesOf(ctx: AppContext): StaticInstances {
   return sharedOf(ctx).staticInstances
 }
 
-interface Shared {
-  readonly directory: Directory
-  readonly staticInstances: StaticInstances
-  readonly accessResources: AccessResources
-}
-
-function sharedOf({ modules }: AppContext): Shared {
-  const instance = modules.find(({ module }) => module.name === 'registry')?.instance
-  assert(instance !== undefined && 'directory' in instance, 'this module needs the registry module')
-  return instance as Shared
-}
-
 function protectionOf(settings: Settings<typeof schema>) {
   return {
     holdMs: settings.hold,
@@ -172,6 +160,7 @@ function createInstance(
   return {
     directory: server.directory,
     staticInstances: state.staticInstances,
+    instanceUpdates: state.instanceUpdates,
     async start() {
       await server.start()
       servePeers(ctx, server)

@@ -73,6 +73,8 @@ export const registryMessages = defineMessages(
       '无法读取已摘流实例的列表（{problem}），已摘流的实例可能会收到调用；{advice}',
     'incident.overridesUnreadable':
       '无法读取权重和屏蔽列表（{problem}），权重、屏蔽和暂停可能不生效；{advice}',
+    'incident.nacosUpdatesUnreadable':
+      '无法读取 Nacos 实例的更新列表（{problem}），已下线的实例可能会收到调用；{advice}',
     'incident.staticInstancesUnreadable':
       '无法读取静态实例列表（{problem}），提供者列表可能缺少它们；{advice}',
     'incident.paused':

@@ -1,5 +1,7 @@
-/** The configuration protocol: read, publish, remove and listen, over HTTP v1 and over gRPC. */
+/** The configuration protocol: read, publish, remove and listen, over HTTP and over gRPC. */
 import { systemClock, type Clock } from '@settee/kit/internal'
+import { resultAnswer } from './answers.ts'
+import { answerQuery, createQueryRoutes, withTenant } from './config-queries.ts'
 import {
   Configs,
   readListenedConfig,
@@ -7,7 +9,7 @@ import {
   type ConfigStore,
   type ListenedConfig,
 } from './configs.ts'
-import { fieldsOf, textOf } from './payload.ts'
+import { fieldsOf, textOf, type Fields } from './payload.ts'
 import type { HttpCall, NacosService, Session } from './service.ts'
 import { checkListenedCount, Subscriber } from './subscriber.ts'
 
@@ -19,10 +21,56 @@ const [fieldSeparator, lineSeparator] = ['\u0002', '\u0001']
 /** Creates the service that serves the documents of `store`, for a server's `services`. */
 export function serveConfigs(store: ConfigStore, clock: Clock = systemClock): NacosService {
   const configs = new Configs(store)
-  return { routes: createRoutes(configs, clock), requests: createRequests(configs, clock) }
+  return {
+    routes: {
+      ...createDocumentRoutes(configs),
+      ...createListenerRoute(configs, clock),
+      ...createQueryRoutes(configs),
+    },
+    requests: createRequests(configs, clock),
+    listNamespaces: (caller) => configs.list(undefined, caller).map(({ tenant }) => [tenant, 1]),
+  }
 }
 
-function createRoutes(configs: Configs, clock: Clock): NacosService['routes'] {
+function createDocumentRoutes(configs: Configs): NacosService['routes'] {
+  function publish(fields: Fields, call: HttpCall): Promise<void> {
+    const { headers } = call
+    const entries = { betaIps: headers['betaips'], casMd5: headers['casmd5'], ...fields }
+    return configs.write(entries, textOf(fields['content']), call)
+  }
+
+  return {
+    'GET /nacos/v1/cs/configs'(fields, call) {
+      const answer = answerQuery(configs, fields, call)
+      if (answer !== undefined) return answer
+      const { content, md5, type } = configs.read(readKey(fields), call.caller)
+      return {
+        text: content,
+        headers: { 'Content-MD5': md5, 'Config-Type': encodeURI(type.toWellFormed()) },
+      }
+    },
+    async 'POST /nacos/v1/cs/configs'(fields, call) {
+      await publish(fields, call)
+      return { text: 'true' }
+    },
+    async 'DELETE /nacos/v1/cs/configs'(fields, call) {
+      await configs.write(fields, null, call)
+      return { text: 'true' }
+    },
+    'GET /nacos/v2/cs/config': (fields, { caller }) =>
+      resultAnswer(configs.read(readKey(withTenant(fields)), caller).content),
+    async 'POST /nacos/v2/cs/config'(fields, call) {
+      await publish(withTenant(fields), call)
+      return resultAnswer(true)
+    },
+    async 'DELETE /nacos/v2/cs/config'(fields, call) {
+      await configs.write(withTenant(fields), null, call)
+      return resultAnswer(true)
+    },
+  }
+}
+
+function createListenerRoute(configs: Configs, clock: Clock): NacosService['routes'] {
   async function waitForChange(
     entries: readonly ListenedConfig[],
     { headers, closed }: HttpCall,
@@ -41,23 +89,6 @@ function createRoutes(configs: Configs, clock: Clock): NacosService['routes'] {
   }
 
   return {
-    'GET /nacos/v1/cs/configs'(fields, { caller }) {
-      const { content, md5, type } = configs.read(readKey(fields), caller)
-      return {
-        text: content,
-        headers: { 'Content-MD5': md5, 'Config-Type': encodeURI(type.toWellFormed()) },
-      }
-    },
-    async 'POST /nacos/v1/cs/configs'(fields, call) {
-      const { headers } = call
-      const entries = { betaIps: headers['betaips'], casMd5: headers['casmd5'], ...fields }
-      await configs.write(entries, textOf(fields['content']), call)
-      return { text: 'true' }
-    },
-    async 'DELETE /nacos/v1/cs/configs'(fields, call) {
-      await configs.write(fields, null, call)
-      return { text: 'true' }
-    },
     async 'POST /nacos/v1/cs/configs/listener'(fields, call) {
       const lines = textOf(fields['Listening-Configs']).split(lineSeparator).filter(Boolean)
       checkListenedCount(lines.length)

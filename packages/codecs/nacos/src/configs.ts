@@ -16,6 +16,14 @@ export interface StoredConfig {
   readonly at: number
 }
 
+export interface ConfigVersion {
+  readonly version: number
+  /** null if this version removed the document. */
+  readonly content: string | null
+  readonly by: string
+  readonly at: number
+}
+
 /** The storage behind the configuration service. */
 export interface ConfigStore {
   /**
@@ -24,6 +32,10 @@ export interface ConfigStore {
    */
   idOf(key: ConfigKey): string
   read(key: ConfigKey): StoredConfig | undefined
+  /** Returns the keys of all documents, with an empty tenant for `public`. Default: none. */
+  listKeys?(): readonly ConfigKey[]
+  /** Returns the stored versions of a document, oldest first. Default: none. */
+  listVersions?(key: ConfigKey): readonly ConfigVersion[]
   /** Returns the error if access rules forbid `caller` to read the document. Default: allowed. */
   checkRead?(key: ConfigKey, caller: Caller | undefined): Error | undefined
   /**
@@ -94,11 +106,33 @@ export class Configs {
   }
 
   read(key: ConfigKey, caller?: Caller): StoredConfig & { readonly md5: string } {
-    const denial = this.#store.checkRead?.(key, caller)
-    if (denial !== undefined) throw denial
+    this.#assertReadable(key, caller)
     const storedConfig = this.#store.read(key)
     if (storedConfig === undefined) throw refusal(errorCodes.noConfig, 'config data not exist')
     return { ...storedConfig, md5: this.md5Of(key) }
+  }
+
+  /** Returns the keys of the documents that the caller may read; without a tenant, of all tenants. */
+  list(tenant: string | undefined, caller: Caller | undefined): ConfigKey[] {
+    const isWanted = (key: ConfigKey): boolean =>
+      tenant === undefined || this.#store.idOf(key) === this.#store.idOf({ ...key, tenant })
+    return (this.#store.listKeys?.() ?? []).filter((key) => {
+      if (!isWanted(key)) return false
+      const denial = this.#store.checkRead?.(key, caller)
+      // A retryable error means that the rules are unknown, which must not shorten the list.
+      if (isSetteeError(denial) && denial.retryable) throw denial
+      return denial === undefined
+    })
+  }
+
+  listVersions(key: ConfigKey, caller: Caller | undefined): readonly ConfigVersion[] {
+    this.#assertReadable(key, caller)
+    return this.#store.listVersions?.(key) ?? []
+  }
+
+  #assertReadable(key: ConfigKey, caller: Caller | undefined): void {
+    const denial = this.#store.checkRead?.(key, caller)
+    if (denial !== undefined) throw denial
   }
 
   /** @param content null removes the document. */

@@ -1,7 +1,11 @@
 /** The HTTP handler: the login for all clients, and all requests of clients before 2.0. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { isIP } from 'node:net'
 import { isLoopback, originOf, parseAddress, readBody } from '@settee/wire/internal'
+import { errorResultAnswer } from './answers.ts'
 import { errorCodes, refusal } from './errors.ts'
+import type { Login } from './login.ts'
+import { healthAnswers } from './server-routes.ts'
 import type { SharedState, HttpAnswer } from './service.ts'
 
 const maxBodyBytes = 4 * 2 ** 20
@@ -29,10 +33,13 @@ export async function serveHttp(
     }
     response.writeHead(status, { ...defaultHeaders, ...headers }).end(text)
   }
+  const url = URL.parse(request.url ?? '', 'http://localhost')
+  const path = url?.pathname.replace(/\/$/, '') ?? ''
+  const health = healthAnswers.get(path)
+  if (health && (request.method === 'GET' || request.method === 'HEAD')) return send(health)
   try {
-    refuseBrowserRequests(request, shared.login.isOpen)
-    const url = URL.parse(request.url ?? '', 'http://localhost')
-    const route = `${request.method} ${url?.pathname}`
+    refuseBrowserRequests(request, shared.login, ip)
+    const route = `${request.method} ${path}`
     const fields = Object.fromEntries([
       ...(url?.searchParams ?? []),
       ...(await readForm(shared, request)),
@@ -54,7 +61,12 @@ export async function serveHttp(
   } catch (error) {
     if (response.destroyed) return
     const { errorCode, message } = shared.explain(error, ip)
-    send({ status: errorCode === errorCodes.noConfig ? 404 : errorCode, text: message })
+    const status = errorCode === errorCodes.noConfig ? 404 : errorCode
+    send(
+      /^\/nacos\/v[23]\//.test(path)
+        ? errorResultAnswer(status, message)
+        : { status, text: message },
+    )
   }
 }
 
@@ -62,12 +74,24 @@ export async function serveHttp(
  * Refuses requests from browsers. Otherwise any web page could post a form to this server, or read
  * from it through DNS rebinding.
  */
-function refuseBrowserRequests({ headers }: IncomingMessage, isOpen: boolean): void {
-  const isForeignHost = isOpen && !isLoopback(parseAddress(headers.host ?? '')?.host ?? '')
-  if (headers.origin === undefined && !isForeignHost) return
+function refuseBrowserRequests({ headers }: IncomingMessage, login: Login, ip: string): void {
+  const host = parseAddress(headers.host ?? '')?.host ?? ''
+  // Clients in a trusted network may use any name for the server.
+  const mayBeRebound = login.isOpen || (login.isTrusted(ip) && !isIP(host) && isBrowser(headers))
+  if (headers.origin === undefined && (!mayBeRebound || isLoopback(host))) return
   throw refusal(
     errorCodes.forbidden,
     'requests from web pages are refused; without a password, the host must be localhost',
+  )
+}
+
+/**
+ * A page can neither remove `Accept-Language` nor set a header that begins with `Sec-`. Browsers
+ * send all or none of the latter, and Node's `fetch` sends only the mode.
+ */
+function isBrowser(headers: IncomingMessage['headers']): boolean {
+  return (
+    'sec-fetch-site' in headers || ('accept-language' in headers && !('sec-fetch-mode' in headers))
   )
 }
 

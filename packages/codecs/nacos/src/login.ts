@@ -23,7 +23,7 @@ export interface NacosCaller {
   readonly by: string
   /** Undefined if the client has neither a certificate nor a token of its own. */
   readonly caller: Caller | undefined
-  /** Whether the client knows the Nacos password, or none is set. */
+  /** Whether the client knows the Nacos password, or needs none. */
   readonly hasPassword: boolean
 }
 
@@ -46,8 +46,11 @@ export function requirePassword({ caller, hasPassword }: NacosCaller, what: stri
 }
 
 export class Login {
-  /** Whether every client is accepted, because there is no password. */
+  /** Whether every client is accepted, because there is neither a password nor a trusted network. */
   readonly isOpen: boolean
+  /** Whether the client at an address needs no login. */
+  readonly isTrusted: (ip: string) => boolean
+  readonly #hasPassword: boolean
   readonly #username: string
   readonly #password: Secret | undefined
   /** One account and one key for each accepted password. The first key signs new tokens. */
@@ -63,8 +66,11 @@ export class Login {
     password: Secret | undefined,
     clock: Clock,
     identities?: ServiceIdentities,
+    isInTrustedNetwork?: (ip: string) => boolean,
   ) {
-    this.isOpen = password?.isEmpty ?? true
+    this.#hasPassword = password?.isEmpty === false
+    this.isOpen = !this.#hasPassword && isInTrustedNetwork === undefined
+    this.isTrusted = isInTrustedNetwork ?? (() => this.isOpen)
     this.#username = username
     this.#password = password
     this.#updateKeys()
@@ -99,7 +105,7 @@ export class Login {
   authenticate(fields: Fields, ip: string, socket: Socket): NacosCaller {
     this.#updateKeys()
     const service =
-      fields['accessToken'] || fields['password'] || this.isOpen
+      fields['accessToken'] || fields['password'] || this.isTrusted(ip)
         ? this.#services?.findByToken(fields, socket, this.#clock.now())
         : this.#services?.findByCertificate(socket)
     if (service) return { by: `${service.name}@${ip}`, caller: service, hasPassword: false }
@@ -115,14 +121,17 @@ export class Login {
     const expiry = Number.parseInt(token)
     // A revoked service must not become an anonymous client that may change everything.
     const isService = isServiceAccessToken(token) || isServiceToken(textOf(password))
+    if (this.isTrusted(ip) && !isService) return `${this.#username}@${ip}`
+    // Without a password, anyone could sign a token.
+    if (!this.#hasPassword && !this.isOpen && !isService)
+      throw refusal(errorCodes.forbidden, `${ip} is not in --nacos.trusted-networks`)
     const isAuthenticated =
-      (this.isOpen && !isService) ||
       (expiry > this.#clock.now() &&
         this.#keys.some((key) =>
           this.#equalsInConstantTime(token, this.#createToken(expiry, key)),
         )) ||
       (password !== undefined && this.#matchesAccount(JSON.stringify([username, password]), ip))
-    if (isAuthenticated) return `${this.#username}@${ip}`
+    if (isAuthenticated && this.#hasPassword) return `${this.#username}@${ip}`
     throw refusal(
       errorCodes.forbidden,
       'the name or the password is wrong, or the token has expired',

@@ -20,9 +20,12 @@ import { createMethods } from './grpc-methods.ts'
 import { serveHttp } from './http-handler.ts'
 import { Login } from './login.ts'
 import { grpcPortOffset } from './payload.ts'
+import { createNamespaceRoutes } from './server-routes.ts'
 import type { ServiceIdentities } from './service-login.ts'
 import type { SharedState, NacosService } from './service.ts'
+import { parseTrustedNetworks } from './trusted-networks.ts'
 
+export { jsonAnswer, pageOf, resultAnswer } from './answers.ts'
 export { serveConfigs } from './config-service.ts'
 export type { ConfigStore } from './configs.ts'
 export { errorCodes, refusal } from './errors.ts'
@@ -33,7 +36,10 @@ export type { HttpAnswer, HttpCall, NacosService, RequestCall, Session } from '.
 /** The options of {@link startNacosServer}. */
 export interface NacosServerOptions {
   readonly services: readonly NacosService[]
-  /** Default 127.0.0.1. An address that other machines reach needs `allowRemote` and a password. */
+  /**
+   * Default 127.0.0.1. An address that other machines reach needs `allowRemote`, and a password or
+   * `trustedNetworks`.
+   */
   readonly host?: string
   /** The HTTP port; 0 selects any free pair of ports. Default 8848. */
   readonly port?: number
@@ -44,8 +50,10 @@ export interface NacosServerOptions {
   readonly gate?: Admission | undefined
   /** Default `nacos`. */
   readonly username?: string
-  /** Without a password, every client is accepted. */
+  /** Without a password or `trustedNetworks`, every client is accepted. */
   readonly password?: Secret
+  /** The private networks whose clients need no login, such as `10.1.0.0/16,127.0.0.1`. */
+  readonly trustedNetworks?: string
   /** Lets services log in with their own token or certificate. Default: they cannot. */
   readonly identities?: ServiceIdentities
   readonly log: Pick<Logger, 'warn'>
@@ -92,7 +100,9 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
   const shared = createSharedState({ ...options, admission }, clock)
   assertMayBind(name, host, allowRemote)
   if (shared.login.isOpen && !isLoopback(host)) {
-    throw badOption(`on ${host} other machines could change every document; give nacos a password`)
+    throw badOption(
+      `on ${host} other machines could change every document; give nacos a password, or name the clients' private network in --nacos.trusted-networks`,
+    )
   }
   const grpc = new GrpcServer({
     name: 'nacos-grpc',
@@ -139,21 +149,20 @@ function describePort(port: number, server: HttpListener | GrpcServer): NacosSer
   }
 }
 
-function createSharedState(
-  { services, username = 'nacos', password, log, admission, identities }: NacosServerOptions,
-  clock: Clock,
-): SharedState {
+function createSharedState(options: NacosServerOptions, clock: Clock): SharedState {
+  const { services, username = 'nacos', password, log, admission, identities } = options
+  const isInTrustedNetwork = parseTrustedNetworks(options.trustedNetworks ?? '')
   const nextWarningMs = new Map<number, number>([
     [errorCodes.noConfig, Infinity],
     [errorCodes.notFound, Infinity],
     [errorCodes.unregistered, Infinity],
   ])
   return {
-    routes: Object.fromEntries(services.flatMap(({ routes }) => Object.entries(routes))),
+    routes: Object.assign(createNamespaceRoutes(services), ...services.map((one) => one.routes)),
     requests: Object.fromEntries(services.flatMap(({ requests }) => Object.entries(requests))),
     abilities: Object.assign({ fuzzyWatch: false }, ...services.map((one) => one.abilities)),
     clock,
-    login: new Login(username, password, clock, identities),
+    login: new Login(username, password, clock, identities, isInTrustedNetwork),
     freeFormBytes: maxUnfinishedBytes,
     explain(error, ip) {
       const errorCode = errorCodeOf(error)

@@ -2,7 +2,7 @@
  * The interface between the Nacos ports and a service. Only authenticated requests reach a service.
  */
 import type { IncomingHttpHeaders } from 'node:http'
-import type { Clock } from '@settee/kit/internal'
+import type { Caller, Clock } from '@settee/kit/internal'
 import type { Login, NacosCaller } from './login.ts'
 import type { Fields, Payload } from './payload.ts'
 
@@ -61,6 +61,8 @@ export interface NacosService {
   readonly requests: Readonly<Record<Payload['type'], RequestHandler>>
   /** The optional features that the handshake announces to clients. */
   readonly abilities?: Readonly<Record<string, boolean>>
+  /** Returns the ids of the namespaces in use (empty for `public`), with their numbers of documents. */
+  listNamespaces?(caller: Caller | undefined): Iterable<readonly [string, number]>
   /** Called when the server stops, before it closes the connections. */
   stop?(): void
 }

@@ -13,7 +13,7 @@ const lossPeriodMs = 30_000
 
 /** The Nacos module. It must come after `config` and `registry` in the list of modules. */
 export const nacos: Module = createNacosModule(async (ctx, { host, assertWritable }) => {
-  const { serveNaming } = await import('@settee/registry/internal/nacos')
+  const { serveNaming, sharedOf } = await import('@settee/registry/internal/nacos')
   const { cluster, clock, changes } = ctx
   return serveNaming({
     directory: directoryOf(ctx),
@@ -24,6 +24,7 @@ export const nacos: Module = createNacosModule(async (ctx, { host, assertWritabl
       assertWritable,
       access: ctx.access,
     },
+    updates: { store: sharedOf(ctx).instanceUpdates, changes, access: ctx.access },
     ...(cluster !== undefined && { reconnectMs: watchFollowers(cluster, clock) }),
     clock,
   })

@@ -1,6 +1,11 @@
 /** The checks that drains, weights and blocks share. */
 import { bootError } from '@settee/boot/internal'
-import { instanceAddressOf, providerKeyOf, type ProviderName } from '../core/drains.ts'
+import {
+  applicationsOf,
+  instanceAddressOf,
+  providerKeyOf,
+  type ProviderName,
+} from '../core/drains.ts'
 import type { Datum, Publisher } from '../core/registry.ts'
 import { registryError } from '../errors.ts'
 import { parseEndpoint, weightOf } from '../protocol/endpoint.ts'
@@ -48,16 +53,18 @@ export function markRegistered<Entry extends ProviderName>(
   const applications = new Set(entries.map(({ application }) => application))
   const keys = new Set<string>()
   for (const publisher of entries.length === 0 ? [] : publishersOf(data)) {
-    const application = publisher.register.appName
-    if (!applications.has(application)) continue
-    for (const address of addressesOf(publisher)) keys.add(providerKeyOf({ application, address }))
+    for (const application of applicationsOf(publisher.register)) {
+      if (!applications.has(application)) continue
+      for (const address of addressesOf(publisher))
+        keys.add(providerKeyOf({ application, address }))
+    }
   }
   return entries.map((entry) => ({ ...entry, isRegistered: keys.has(providerKeyOf(entry)) }))
 }
 
 /** Returns a filter for the publications of an instance. @throws SETTEE_HTTP_NOT_FOUND. */
 export function requireProvider(data: Data, name: ProviderName): (one: Publisher) => boolean {
-  const isOwn = (one: Publisher): boolean => one.register.appName === name.application
+  const isOwn = (one: Publisher): boolean => applicationsOf(one.register).includes(name.application)
   const isAtAddress = (one: Publisher): boolean => addressesOf(one).includes(name.address)
   const addresses = new Set(publishersOf(data).filter(isOwn).flatMap(addressesOf))
   if (addresses.has(name.address)) return (one) => isOwn(one) && isAtAddress(one)

@@ -65,7 +65,7 @@ export function describeEndpoints(publisher: Publisher, overrides: OverrideTable
       isDrained: overrides.isDrained(register),
       isBlocked: overrides.isBlocked(data),
       protocol: register.protocol ?? 'Settee',
-      weightOverride: overrides.weightOf(register.appName, data) ?? null,
+      weightOverride: overrides.findWeight(register, data) ?? null,
       attributes: Object.fromEntries(new URLSearchParams(data.slice(address.length))),
     }
   })

@@ -10,6 +10,23 @@ export interface ProviderName {
   readonly address: string
 }
 
+/** What clients send, and earlier releases listed, in place of an application that is not named. */
+export const unknownApplication = 'unknown'
+
+/**
+ * Returns the names by which a drain or weight finds a publication. A Nacos instance that names no
+ * application is listed under the name of its service, but earlier releases stored its drains and
+ * weights under `unknown`.
+ */
+export function applicationsOf(register: {
+  readonly appName: string
+  readonly dataId: string
+  readonly protocol?: string | undefined
+}): readonly string[] {
+  const { appName, dataId, protocol } = register
+  return protocol !== undefined && appName === dataId ? [appName, unknownApplication] : [appName]
+}
+
 export function providerKeyOf({ application, address }: ProviderName): string {
   return JSON.stringify([application, instanceAddressOf(address)])
 }

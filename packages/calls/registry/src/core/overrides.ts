@@ -1,7 +1,13 @@
 /** Applies an operator's drains, weights and blocks to publications. */
 import { parseEndpoint } from '../protocol/endpoint.ts'
 import type { DataBox, PublisherRegister } from '../protocol/messages.ts'
-import { addressOf, instanceAddressOf, providerKeyOf, type ProviderName } from './drains.ts'
+import {
+  addressOf,
+  applicationsOf,
+  instanceAddressOf,
+  providerKeyOf,
+  type ProviderName,
+} from './drains.ts'
 
 export interface Overrides {
   readonly drained?: readonly ProviderName[]
@@ -32,13 +38,20 @@ export class OverrideTable {
     )
   }
 
-  isDrained({ appName: application, dataList }: PublisherRegister): boolean {
+  isDrained(register: PublisherRegister): boolean {
     return (
-      this.#applications.has(application) &&
-      dataList.some(({ data }) =>
-        this.#drainedKeys.has(providerKeyOf({ application, address: data })),
+      this.#concerns(register) &&
+      applicationsOf(register).some((application) =>
+        register.dataList.some(({ data }) =>
+          this.#drainedKeys.has(providerKeyOf({ application, address: data })),
+        ),
       )
     )
+  }
+
+  #concerns(register: PublisherRegister): boolean {
+    const applications = this.#applications
+    return applications.size > 0 && applicationsOf(register).some((one) => applications.has(one))
   }
 
   /** @param address an IP address, `ip:port`, or the URL of an endpoint. */
@@ -57,10 +70,17 @@ export class OverrideTable {
     return this.#weights.get(providerKeyOf({ application, address: url }))
   }
 
+  /** Returns the weight that an operator has set for an entry of a publication. */
+  findWeight(register: PublisherRegister, url: string): number | undefined {
+    const weights = applicationsOf(register).map((application) => this.weightOf(application, url))
+    return weights.find((weight) => weight !== undefined)
+  }
+
   /** Returns the entries of a publication as subscribers receive them. */
-  dataListOf({ appName, dataList }: PublisherRegister): readonly DataBox[] {
-    if (!this.#applications.has(appName)) return dataList
-    const weights = dataList.map(({ data }) => this.weightOf(appName, data))
+  dataListOf(register: PublisherRegister): readonly DataBox[] {
+    const { dataList } = register
+    if (!this.#concerns(register)) return dataList
+    const weights = dataList.map(({ data }) => this.findWeight(register, data))
     if (weights.every((weight) => weight === undefined)) return dataList
     return dataList.map(({ data }, i) => ({ data: withWeight(data, weights[i]) }))
   }

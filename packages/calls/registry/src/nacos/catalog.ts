@@ -6,8 +6,10 @@ import {
   type NacosServiceInfo,
 } from '@settee/nacos/internal'
 import { errorCodes, refusal, textOf, type Fields } from '@settee/nacos/internal/server'
+import { unknownApplication } from '../core/drains.ts'
 import { createServiceName, type ServiceName } from '../protocol/names.ts'
-import type { Directory, ServiceList } from '../server/directory.ts'
+import type { Directory, ListedEndpoint, ServiceList } from '../server/directory.ts'
+import { preferRegistered } from '../server/kept-endpoints.ts'
 import { idOf, instanceOf, invalid, quote, readBoolean, readNumber } from './instances.ts'
 
 /** The time after which clients ask for a list again. */
@@ -51,7 +53,7 @@ export function readQuery(fields: Fields): Query {
   }
 }
 
-function namespaceOf(fields: Fields): string {
+export function namespaceOf(fields: Fields): string {
   return textOf(fields['namespace'] || fields['namespaceId'])
 }
 
@@ -60,17 +62,28 @@ export function keyOf({ service, groupName, clusters }: Query): string {
   return JSON.stringify([service.namespace, groupName, service.name, clusters])
 }
 
-/** @param app the name that the client sends, which is `unknown` by default in Java. */
-export function applicationOf(app: unknown, { metadata }: Partial<NacosInstance> = {}): string {
-  const named = metadata?.['application'] || metadata?.['appName'] || textOf(app)
-  return named || 'unknown'
+/**
+ * @param app the name that the client sends, which is `unknown` by default in Java.
+ * @param service that of the instance. Spring Cloud and Dubbo name it after the application.
+ */
+export function applicationOf(
+  app: unknown,
+  instance?: NacosInstance,
+  service?: ServiceName,
+): string {
+  const named = instance?.metadata['application'] || instance?.metadata['appName'] || textOf(app)
+  return named && named !== unknownApplication ? named : (service?.name ?? unknownApplication)
+}
+
+interface Entry extends Pick<ListedEndpoint, 'url' | 'isKept'> {
+  readonly instance: NacosInstance
 }
 
 export class Catalog {
   readonly #directory: Directory
   readonly #clock: Clock
   readonly #startEndMs: number
-  readonly #instances = new WeakMap<ServiceList['endpoints'], readonly NacosInstance[]>()
+  readonly #entries = new WeakMap<ServiceList['endpoints'], readonly Entry[]>()
 
   constructor(directory: Directory, clock: Clock) {
     this.#directory = directory
@@ -90,19 +103,31 @@ export class Catalog {
   find(service: ServiceName, wanted: NacosInstance): NacosInstance | undefined {
     const list = this.#directory.read(service)
     const id = idOf(wanted)
-    return list && this.#instancesOf(list).find((one) => one.ip === wanted.ip && idOf(one) === id)
+    return list && this.listInstances(list, '').find((one) => idOf(one) === id)
   }
 
   /** As in Nacos, the list omits disabled instances, because some clients would call them. */
   describe(query: Query, list: ServiceList, lastRefTime = this.#clock.now()): NacosServiceInfo {
     const { service, groupName, clusters, healthyOnly } = query
     const serviceName = `${groupName}@@${service.name}`
-    const wanted = new Set(clusters.split(',').filter(Boolean))
-    const hosts = this.#instancesOf(list)
+    const hosts = this.listInstances(list, clusters)
       .filter(({ enabled, healthy }) => enabled && (healthy || !healthyOnly))
-      .filter(({ clusterName }) => wanted.size === 0 || wanted.has(clusterName))
       .map((one) => ({ instanceId: `${idOf(one)}#${serviceName}`, ...one, serviceName }))
     return { name: service.name, groupName, clusters, hosts, lastRefTime, cacheMillis }
+  }
+
+  /** Returns the instances of some clusters, also the disabled ones. */
+  listInstances(list: ServiceList, clusters: string): NacosInstance[] {
+    const wanted = new Set(clusters.split(',').filter(Boolean))
+    const entries = this.#entriesOf(list).filter(
+      ({ instance }) => wanted.size === 0 || wanted.has(instance.clusterName),
+    )
+    return preferRegistered(entries).map(({ instance }) => instance)
+  }
+
+  /** Returns the services of a namespace that have a provider. Rejects as {@link read} does. */
+  listServices(namespace: string): Promise<readonly ServiceName[]> {
+    return this.#waitFor(() => this.#directory.listNames(namespace))
   }
 
   /** Returns one page of the names in a group, and the number of all. */
@@ -114,7 +139,7 @@ export class Catalog {
     if (!Number.isInteger(pageNo) || !Number.isInteger(pageSize) || pageSize < 0)
       throw invalid('pageNo and pageSize must be whole numbers')
     const wanted = createServiceName('', textOf(fields['groupName']), namespaceOf(fields))
-    const names = (await this.#waitFor(() => this.#directory.listNames(wanted.namespace)))
+    const names = (await this.listServices(wanted.namespace))
       .filter(({ group }) => group === wanted.group)
       .map(({ name }) => name)
       .toSorted()
@@ -122,14 +147,16 @@ export class Catalog {
     return { count: names.length, names: names.slice(start, start + pageSize) }
   }
 
-  #instancesOf(list: ServiceList): readonly NacosInstance[] {
-    let instances = this.#instances.get(list.endpoints)
-    if (instances === undefined) {
-      const urls = new Set(list.endpoints.map(({ url }) => url))
-      instances = [...urls].flatMap((url) => instanceOf(url) ?? [])
-      this.#instances.set(list.endpoints, instances)
+  #entriesOf({ endpoints }: ServiceList): readonly Entry[] {
+    let entries = this.#entries.get(endpoints)
+    if (entries === undefined) {
+      entries = endpoints.flatMap(({ url, isKept }) => {
+        const instance = instanceOf(url)
+        return instance === undefined ? [] : { url, isKept, instance }
+      })
+      this.#entries.set(endpoints, entries)
     }
-    return instances
+    return entries
   }
 
   #waitFor<Value>(read: () => Value | undefined): Promise<Value> {

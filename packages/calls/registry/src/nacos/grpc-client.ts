@@ -6,7 +6,7 @@ import type { ServiceName } from '../protocol/names.ts'
 import type { Directory, DirectorySession, ServiceList } from '../server/directory.ts'
 import { applicationOf, keyOf, type Catalog, type Query } from './catalog.ts'
 import type { GrpcPublications } from './grpc-publications.ts'
-import { idOf, urlOf } from './instances.ts'
+import { idOf } from './instances.ts'
 
 /**
  * Java clients store the response to a subscription even if a newer push has overtaken it. If the
@@ -41,6 +41,8 @@ export class GrpcClient {
   readonly #published = new Map<string, { service: ServiceName; ids: Set<string> }>()
   readonly #subscriptions = new Map<string, Subscription>()
   #lastRefTime = 0
+  /** The application of the latest registration. */
+  #application: string | undefined
 
   constructor(session: Session, { directory, catalog, publications, clock }: GrpcNaming) {
     this.#session = session
@@ -62,9 +64,13 @@ export class GrpcClient {
     // Dubbo registers one address several times, once for each protocol.
     const wanted = Map.groupBy(instances, publicationIdOf)
     for (const [id, group] of wanted) {
-      const application = applicationOf(app, group[0])
-      const urls = group.map(urlOf)
-      this.#publications.publish(this.#registrations, { service, id, urls, application })
+      const application = (this.#application = applicationOf(app, group[0], service))
+      this.#publications.publish(this.#registrations, {
+        service,
+        id,
+        instances: group,
+        application,
+      })
       this.#published.set(key, { service, ids: ids.add(id) })
     }
     for (const id of ids) {
@@ -90,7 +96,7 @@ export class GrpcClient {
     const { service } = query
     const source = this.#registrations.subscribe({
       service,
-      application: applicationOf(app),
+      application: this.#application ?? applicationOf(app),
       deliver: async (list) => {
         if (!(await this.#push(query, list))) throw new Error('the push was not acknowledged')
       },

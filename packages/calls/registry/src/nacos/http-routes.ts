@@ -1,9 +1,16 @@
 /** Naming over HTTP: v1, which clients before 2.0 use, and the routes of v2 and v3 for instances. */
 import type { NacosInstance, NacosServiceInfo } from '@settee/nacos/internal'
-import { errorCodes, refusal, textOf } from '@settee/nacos/internal/server'
+import {
+  errorCodes,
+  jsonAnswer,
+  refusal,
+  resultAnswer,
+  textOf,
+} from '@settee/nacos/internal/server'
 import type { Fields, HttpAnswer, HttpCall, NacosService } from '@settee/nacos/internal/server'
 import type { Directory } from '../server/directory.ts'
 import { applicationOf, readQuery, type Catalog, type Query } from './catalog.ts'
+import type { GrpcUpdates } from './grpc-updates.ts'
 import { idOf, invalid, parseObject, quote, readBoolean, readInstance } from './instances.ts'
 import { instanceOf, readNumber, urlOf } from './instances.ts'
 import type { PersistentInstances } from './persistent.ts'
@@ -20,31 +27,30 @@ export interface HttpNaming {
   readonly catalog: Catalog
   readonly persistent: PersistentInstances
   readonly pushes: UdpPushes
+  readonly updates: GrpcUpdates
 }
 
 type Handler = (fields: Fields, call: HttpCall) => Promise<unknown>
 
 export function createRoutes(naming: HttpNaming): NacosService['routes'] {
-  const { register, update, deregister, beat } = createWrites(naming)
+  const { register, deregister, beat } = createWrites(naming)
+  const [update, patch] = [createUpdate(naming, false), createUpdate(naming, true)]
   const { list, detail } = createReads(naming)
   const v1 = (handle: Handler) => async (fields: Fields, call: HttpCall) =>
     answerOf(await handle(fields, call))
-  const v2 = (handle: Handler) =>
-    v1(async (fields, call) => ({ code: 0, message: 'success', data: await handle(fields, call) }))
+  const v2 = (handle: Handler) => async (fields: Fields, call: HttpCall) =>
+    resultAnswer(await handle(fields, call))
   return {
     'POST /nacos/v1/ns/instance': v1(register),
     'PUT /nacos/v1/ns/instance': v1(update),
+    'PATCH /nacos/v1/ns/instance': v1(patch),
     'DELETE /nacos/v1/ns/instance': v1(deregister),
     'GET /nacos/v1/ns/instance': v1(detail),
     'PUT /nacos/v1/ns/instance/beat': v1(beat),
     'GET /nacos/v1/ns/instance/list': v1(list),
-    'GET /nacos/v1/ns/service/list': v1(async (fields) => {
-      const { count, names } = await naming.catalog.listNames(fields)
-      return { count, doms: names }
-    }),
-    'GET /nacos/v1/ns/operator/metrics': v1(async () => ({ status: 'UP' })),
     'POST /nacos/v2/ns/instance': v2(register),
     'PUT /nacos/v2/ns/instance': v2(update),
+    'PATCH /nacos/v2/ns/instance': v2(patch),
     'DELETE /nacos/v2/ns/instance': v2(deregister),
     'GET /nacos/v2/ns/instance': v2(detail),
     'PUT /nacos/v2/ns/instance/beat': v1(beat),
@@ -52,16 +58,17 @@ export function createRoutes(naming: HttpNaming): NacosService['routes'] {
     async 'POST /nacos/v3/client/ns/instance'(fields, call) {
       if (!readBoolean(fields, 'heartBeat', false)) return v2(register)(fields, call)
       const isKnown = (await beat(fields, call)).code === beatCodes.ok
-      if (isKnown) return answerOf({ code: 0, message: 'success', data: 'ok' })
+      if (isKnown) return resultAnswer('ok')
       return answerOf({ code: beatCodes.notFoundInV3, message: 'instance not found', data: null })
     },
+    'PUT /nacos/v3/admin/ns/instance': v2(update),
     'DELETE /nacos/v3/client/ns/instance': v2(deregister),
     'GET /nacos/v3/client/ns/instance/list': v2(async (...all) => (await list(...all)).hosts),
   }
 }
 
-function createWrites({ directory: { leases }, persistent }: HttpNaming) {
-  function readRequest(fields: Fields, { ip, caller }: HttpCall) {
+function createReader({ directory: { leases }, persistent }: HttpNaming) {
+  return (fields: Fields, { ip, caller }: HttpCall) => {
     const [{ service }, instance] = [readQuery(fields), readInstance(fields)]
     const client = { address: ip, protocol: 'Nacos HTTP', provider: { caller } }
     // As in Nacos 2, the cluster is no part of the id. Python's SDK 0.1 registers in the cluster
@@ -72,29 +79,56 @@ function createWrites({ directory: { leases }, persistent }: HttpNaming) {
         ? instanceOf(leases.read(key)?.[0] ?? '')
         : persistent.find(service, instance)
     const grant = (granted: NacosInstance): void => {
-      const application = applicationOf(fields['app'], granted)
+      const application = applicationOf(fields['app'], granted, service)
       leases.grant(client, { ...key, urls: [urlOf(granted)], application }, timesOf(granted).ttlMs)
     }
     return { service, instance, client, key, find, grant }
   }
+}
 
+/** @param isPartial whether fields that the request omits keep their value, not get their default. */
+function createUpdate(naming: HttpNaming, isPartial: boolean): Handler {
+  const { persistent, updates } = naming
+  const readRequest = createReader(naming)
+  return async (fields, call) => {
+    const { service, instance, find, grant } = readRequest(fields, call)
+    const complete = ({ weight, enabled }: NacosInstance): NacosInstance => {
+      const hasEnabled = Boolean(fields['enabled'] || fields['enable'])
+      return {
+        ...instance,
+        ...(isPartial && !fields['weight'] && { weight }),
+        ...(isPartial && !hasEnabled && { enabled }),
+      }
+    }
+    const known = find()
+    const updated = known ? applyUpdate(known, complete(known), fields) : instance
+    if (!instance.ephemeral) {
+      await persistent.change('update', service, updated, call)
+      return 'ok'
+    }
+    const overGrpc = updates.find(service, instance, fields)
+    if (known === undefined && overGrpc === undefined) {
+      const advice = 'an operator can drain any instance or change its weight with settee'
+      throw invalid(`${quote(idOf(instance))} is not registered by a Nacos client; ${advice}`)
+    }
+    if (known !== undefined) grant(updated)
+    if (overGrpc !== undefined) {
+      const { registered, listed } = overGrpc
+      const { metadata } = isPartial && !fields['metadata'] ? listed : instance
+      await updates.update(service, { ...complete(listed), metadata }, registered, call)
+    }
+    return 'ok'
+  }
+}
+
+function createWrites(naming: HttpNaming) {
+  const [{ leases }, { persistent }] = [naming.directory, naming]
+  const readRequest = createReader(naming)
   return {
     register: async (fields: Fields, call: HttpCall): Promise<string> => {
       const { service, instance, grant } = readRequest(fields, call)
       if (instance.ephemeral) grant(instance)
       else await persistent.change('register', service, instance, call)
-      return 'ok'
-    },
-    update: async (fields: Fields, call: HttpCall): Promise<string> => {
-      const { service, instance, find, grant } = readRequest(fields, call)
-      const known = find()
-      const updated = known ? applyUpdate(known, instance, fields) : instance
-      if (!instance.ephemeral) await persistent.change('update', service, updated, call)
-      else if (known !== undefined) grant(updated)
-      else {
-        const advice = 'an operator can drain any instance or change its weight with settee'
-        throw invalid(`${quote(idOf(instance))} is not registered over HTTP; ${advice}`)
-      }
       return 'ok'
     },
     deregister: async (fields: Fields, call: HttpCall): Promise<string> => {
@@ -182,7 +216,5 @@ function timesOf({ metadata }: NacosInstance): { intervalMs: number; ttlMs: numb
 }
 
 function answerOf(value: unknown): HttpAnswer {
-  if (typeof value === 'string') return { text: value }
-  const headers = { 'Content-Type': 'application/json;charset=UTF-8' }
-  return { text: JSON.stringify(value), headers }
+  return typeof value === 'string' ? { text: value } : jsonAnswer(value)
 }

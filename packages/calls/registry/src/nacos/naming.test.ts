@@ -272,3 +272,23 @@ test('a client that can get no UDP pushes because of a limit still gets its list
   const fields = { udpPort: socket.address().port }
   assert.match(await http('GET v1/ns/instance/list', fields), /"hosts":\[\]/)
 })
+
+test('instances that are lost together are listed only while no other accepts calls', async (t) => {
+  const { server, connect, http, urls } = await start(t)
+  const [live, subscriber, doomed] = [connect(), connect(), connect()]
+  const instances = [at(1), at(2), at(3, { clusterName: 'B' })]
+  await doomed.request('BatchInstanceRequest', { type: 'batchRegisterInstance', instances })
+  await live.change('registerInstance', at(4))
+  await subscriber.request('SubscribeServiceRequest', { subscribe: true })
+  const list = async (fields = {}) =>
+    portsOf(JSON.parse(await http('GET v1/ns/instance/list', fields))).toSorted((a, b) => a - b)
+  doomed.client.close()
+  await until(() => server.grpc.connectionCount === 2 && subscriber.pushes.at(-1)?.join() === '4')
+  assert.equal(urls().length, 4, 'the registry keeps them for its own clients')
+  assert.deepEqual(await list(), [4])
+  assert.deepEqual(await list({ clusters: 'B' }), [3])
+  await live.change('registerInstance', at(4, { weight: 0 }))
+  assert.deepEqual(await list(), [1, 2, 3, 4])
+  await live.change('registerInstance', at(4, { enabled: false }))
+  assert.deepEqual(await list(), [1, 2, 3])
+})

@@ -4,12 +4,15 @@ import { errorCodes, fieldsOf, refusal } from '@settee/nacos/internal/server'
 import type { Fields, NacosService, RequestCall, Session } from '@settee/nacos/internal/server'
 import type { Directory } from '../server/directory.ts'
 import { Catalog, readQuery } from './catalog.ts'
+import { createCatalogRoutes } from './catalog-routes.ts'
 import { GrpcClient } from './grpc-client.ts'
-import { GrpcPublications } from './grpc-publications.ts'
+import { GrpcUpdates, type UpdateOptions } from './grpc-updates.ts'
 import { createRoutes, withGroupedName } from './http-routes.ts'
 import { invalid, quote, readBoolean, readInstance } from './instances.ts'
 import { PersistentInstances, type PersistentOptions } from './persistent.ts'
 import { UdpPushes } from './udp-pushes.ts'
+
+export { sharedOf } from '../shared-state.ts'
 
 /** The options of {@link serveNaming}. */
 export interface NamingOptions {
@@ -23,6 +26,8 @@ export interface NamingOptions {
   readonly reconnectMs?: () => number
   /** Default: persistent instances are refused. */
   readonly persistent?: PersistentOptions
+  /** Default: instances that have registered over gRPC cannot be updated over HTTP. */
+  readonly updates?: UpdateOptions
   readonly clock?: Clock
 }
 
@@ -37,7 +42,8 @@ export function serveNaming(options: NamingOptions): NacosService {
     host,
     clock,
   )
-  const publications = new GrpcPublications()
+  const updates = new GrpcUpdates(options.updates, clock)
+  const { publications } = updates
   const clients = new WeakMap<Session, GrpcClient>()
   const timers = new Set<Timer>()
   let isStopped = false
@@ -70,18 +76,21 @@ export function serveNaming(options: NamingOptions): NacosService {
     return client
   }
 
-  const routes = createRoutes({ directory, catalog, persistent, pushes })
+  const routes = createRoutes({ directory, catalog, persistent, pushes, updates })
   return {
-    routes: mapValues(routes, withRefusalCodes),
+    routes: mapValues({ ...routes, ...createCatalogRoutes(catalog) }, withRefusalCodes),
     requests: mapValues(createRequests(clientOf, catalog, persistent), (handler) => ({
       response: handler.response,
       handle: withRefusalCodes((body, call) => handler.handle(body, call)),
     })),
     abilities: { supportPersistentInstanceByGrpc: true },
+    listNamespaces: () =>
+      (directory.listNamespaces?.() ?? []).map((id) => [id === 'default' ? '' : id, 0]),
     stop() {
       isStopped = true
       for (const timer of timers) timer.cancel()
       pushes.stop()
+      updates.stop()
     },
   }
 }

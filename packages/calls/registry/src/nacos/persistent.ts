@@ -78,7 +78,7 @@ export class PersistentInstances {
 
   async #apply(action: Action, service: ServiceName, instance: NacosInstance, by: string) {
     const { staticInstances, changes } = this.#options!
-    const wanted = staticInstanceOf(instance)
+    const wanted = staticInstanceOf(service, instance)
     const address = instanceAddressOf(wanted.address)
     const stored = this.#findStored(service, address)
     if (stored === undefined && action === 'update')
@@ -103,11 +103,12 @@ export class PersistentInstances {
 }
 
 function staticInstanceOf(
+  service: ServiceName,
   instance: NacosInstance,
 ): Pick<StaticInstance, 'address' | 'application' | 'weight' | 'metadata'> {
   // The health check decides whether the instance is healthy.
   const { metadata: all, ...endpoint } = parseEndpoint(urlOf({ ...instance, healthy: true }))!
   const { weight, ...metadata } = all
-  const application = applicationOf('', instance)
+  const application = applicationOf('', instance, service)
   return { address: formatEndpoint(endpoint), application, weight: Number(weight), metadata }
 }

@@ -91,6 +91,8 @@ export interface Directory {
   read(service: ServiceName): ServiceList | undefined
   /** Returns the services that have a provider, or undefined in the same cases as `read`. */
   listNames(namespace: string): readonly ServiceName[] | undefined
+  /** Returns the namespaces that have a provider now. */
+  listNamespaces?(): readonly string[]
   /** Calls `listener` after a service has got its first provider or lost its last one. */
   onNamesChange(listener: () => void): { close(): void }
 }

@@ -55,6 +55,11 @@ export class NodeDirectory implements Directory {
     return services.filter((one) => one.instanceId === instanceId).map(serviceNameOf)
   }
 
+  listNamespaces(): readonly string[] {
+    const provided = this.#node.registry.data.values().filter((one) => one.publishers.size > 0)
+    return [...new Set(provided.map((one) => serviceNameOf(one).namespace))]
+  }
+
   onNamesChange(listener: () => void): { close(): void } {
     const { nameListeners } = this.#node.events
     const ownListener = (): void => listener()

@@ -1,6 +1,6 @@
 /**
- * What operators have decided: drains, weights, blocks, a pause, and static instances. Each node
- * reads the documents once a second, and applies them to its server.
+ * What operators have decided: drains, weights, blocks, a pause, static instances, and updates of
+ * Nacos instances. Each node reads the documents once a second, and applies them to its server.
  */
 import type { ApiCall, AppContext, Incident } from '@settee/boot/internal'
 import { runWithContext, type Timer } from '@settee/kit/internal'
@@ -8,6 +8,7 @@ import * as v from 'valibot'
 import type { ProviderName } from '../core/drains.ts'
 import { HealthChecker, type CheckerOptions } from '../health/checker.ts'
 import { staticFormat, StaticInstances, type StaticDocument } from '../health/static-instances.ts'
+import { updateFormat, type UpdateDocument, type UpdateStore } from './instance-updates.ts'
 import type { RegistryServer } from './server.ts'
 import { StoredDocument, type DocumentFormat, type DocumentStore } from './stored-document.ts'
 
@@ -68,7 +69,9 @@ export class OperatorState {
   readonly drains: StoredDocument<DrainDocument>
   readonly overrides: StoredDocument<OverrideDocument>
   readonly staticInstances: StaticInstances
+  readonly instanceUpdates: UpdateStore
   readonly checker: HealthChecker
+  readonly #updates: StoredDocument<UpdateDocument>
   readonly #static: StoredDocument<StaticDocument>
   readonly #clock: Context['clock']
   #timer: Timer | undefined
@@ -106,6 +109,18 @@ export class OperatorState {
       () => this.#static.value,
       (change, call) => this.update(this.#static, call, change),
     )
+    const listeners = new Set<() => void>()
+    this.#updates = open(updateFormat, () => listeners.forEach((notify) => notify()))
+    this.instanceUpdates = {
+      listeners,
+      read: () => {
+        // A new leader must not publish an instance without the latest updates of the previous one.
+        this.#updates.refresh()
+        return this.#updates.value.updates
+      },
+      update: (change, call) =>
+        this.update(this.#updates, call, (value) => ({ ...value, updates: change(value.updates) })),
+    }
   }
 
   /** Whether a push could still contain a drained instance, or lack a healthy static instance. */
@@ -119,7 +134,7 @@ export class OperatorState {
   }
 
   get #documents() {
-    return [this.overrides, this.drains, this.#static]
+    return [this.overrides, this.drains, this.#static, this.#updates]
   }
 
   /** Call it when the journal is loaded. */

@@ -163,6 +163,22 @@ test('subscribers with the same view share the bytes of a list', () => {
   )
 })
 
+test('kept endpoints are pushed only if the subscriber can call no other', () => {
+  const encode = (url: string, zone: string, viewZone?: string) => {
+    const endpoints = [
+      { url: 'lost:1', zone: 'a', isKept: true, application: '' },
+      { url, zone, isKept: false, application: '' },
+    ]
+    return encodeList({ version: 1, endpoints }, { zone: viewZone, form: 'bolt' }).bytes
+  }
+  assert.ok(encode('live:1', 'a').includes('live:1'))
+  assert.ok(!encode('live:1', 'a').includes('lost:1'))
+  assert.ok(!encode('live:1', 'b').includes('lost:1'))
+  assert.ok(encode('live:1', 'b', 'a').includes('lost:1'))
+  assert.ok(encode('live:1?weight=0', 'a').includes('lost:1'))
+  assert.ok(encode('tri://live:1', 'a').includes('lost:1'))
+})
+
 test('an invalid registration is refused for good, and one above a limit may be repeated', async (t) => {
   const { open, warnings, readUrls } = await start(t, { limits: { maxRegistrationsPerData: 1 } })
   const client = await open()

@@ -1,6 +1,7 @@
 /** Selects and encodes the entries that a subscriber of SOFARegistry's protocol gets. */
 import { parseEndpoint } from '../protocol/endpoint.ts'
-import type { ServiceList } from '../server/directory.ts'
+import type { ListedEndpoint, ServiceList } from '../server/directory.ts'
+import { preferRegistered } from '../server/kept-endpoints.ts'
 import { encodePushStart, type SofaDataBox } from './messages.ts'
 
 export interface ListView {
@@ -35,14 +36,17 @@ export function encodeList(list: ServiceList, view: ListView): EncodedList {
 }
 
 function selectEntries({ endpoints }: ServiceList, view: ListView): EncodedList {
-  const byZone = Object.create(null) as Record<string, SofaDataBox[]>
+  const usable: ListedEndpoint[] = []
   let unusableUrl: string | undefined
-  for (const { url, zone } of endpoints) {
+  for (const endpoint of endpoints) {
+    const { url, zone } = endpoint
     if (view.zone !== undefined && zone !== view.zone) continue
     const data = view.form === 'text' ? url : formatForSofaRpc(url, view.form === 'bolt')
     if (data === undefined) unusableUrl ??= url
-    else (byZone[zone] ??= []).push({ data })
+    else usable.push({ ...endpoint, url: data })
   }
+  const byZone = Object.create(null) as Record<string, SofaDataBox[]>
+  for (const { url, zone } of preferRegistered(usable)) (byZone[zone] ??= []).push({ data: url })
   return { bytes: encodePushStart(byZone), unusableUrl }
 }
 

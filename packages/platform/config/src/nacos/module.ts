@@ -35,6 +35,11 @@ const schema = {
     default: '',
     summary: 'Password of Nacos clients; empty uses --token.',
   },
+  'trusted-networks': {
+    type: 'string',
+    default: '',
+    summary: 'Private networks whose Nacos clients need no login, such as 10.1.0.0/16.',
+  },
 } as const
 
 /** Creates a further service for the Nacos ports, when they open. */
@@ -65,9 +70,10 @@ export const nacos: Module = createNacosModule()
 
 function createInstance(
   ctx: AppContext,
-  { enabled, host, port, username, password: nacosPassword }: Settings<typeof schema>,
+  settings: Settings<typeof schema>,
   loadService: LoadNacosService | undefined,
 ): ModuleInstance {
+  const { enabled, host, port, username, password: nacosPassword } = settings
   if (!enabled) return {}
   const { clock, log, allowRemote, admission, token } = ctx
   const password = nacosPassword.isEmpty ? token : nacosPassword
@@ -100,6 +106,7 @@ function createInstance(
         admission,
         username,
         password,
+        trustedNetworks: settings['trusted-networks'],
         identities: ctx,
         log,
         clock,
@@ -119,6 +126,14 @@ function createNacosStore(ctx: AppContext, assertWritable: () => void): ConfigSt
   return {
     idOf: (key) => idOf(keyOf(key)),
     read: (key) => documents.read(keyOf(key)),
+    listKeys: () =>
+      documents.listKeys!()
+        // These groups hold the state of other modules.
+        .filter(({ group }) => !group.startsWith('SETTEE_'))
+        .map(({ namespace, group, dataId }) => {
+          return { tenant: namespace === 'default' ? '' : namespace, group, dataId }
+        }),
+    listVersions: (key) => documents.listVersions!(keyOf(key)),
     checkRead: (key, caller) => ctx.access.permission('read', ownerOf(key)).check(caller),
     async write(key, content, options) {
       assertWritable()

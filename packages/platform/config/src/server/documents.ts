@@ -1,6 +1,6 @@
 /** Access to the documents for other protocols, such as Nacos. */
 import type { Difference } from '@settee/boot/internal'
-import { versionOf, type Document, type DocumentKey } from '../core/store.ts'
+import { versionOf, type Document, type DocumentKey, type Version } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import { publish } from './publish.ts'
 import type { Components } from './components.ts'
@@ -10,6 +10,10 @@ import { showContent } from './values.ts'
 export interface Documents {
   /** Returns the current version with secrets hidden, or undefined if there is none. */
   read(key: DocumentKey): { content: string; type: string; version: number; at: number } | undefined
+  /** Returns the keys of the documents that {@link read} finds. */
+  listKeys?(): DocumentKey[]
+  /** Returns the versions that all instances have had, oldest first, with secrets hidden. */
+  listVersions?(key: DocumentKey): Version[]
   /**
    * Resolves with the new version number once the change is durable. If `content` is null, the
    * document is removed. Rejects with SETTEE_CONFIG_CONFLICT if `ifVersion` (0 means none) is not
@@ -43,6 +47,16 @@ export function createDocuments(components: Components): Documents {
       if (current === undefined || current.content === null) return undefined
       const { content, type, version, at } = current
       return { content: showContent(document, content), type, version, at }
+    },
+    listKeys: () =>
+      [...store.documents.values()]
+        .filter((document) => typeof versionOf(document)?.content === 'string')
+        .map(({ key }) => key),
+    listVersions(key) {
+      const document = store.get(key)
+      return document.versions
+        .filter(({ version, isTakenBack }) => version <= document.version && !isTakenBack)
+        .map((one) => ({ ...one, content: one.content && showContent(document, one.content) }))
     },
     async write({ namespace, group, dataId }, content, { by, why = '', ...options }) {
       const key = { namespace, group, dataId }

@@ -145,6 +145,11 @@ test("a Nacos gRPC client with its token as the password provides Dubbo's interf
     await allow(site, callers)
     await until(() => countEndpoints(site, serviceName) === callers.length)
   }
+  const update = async (password: string) => {
+    const path = `/nacos/v1/ns/instance?serviceName=${serviceName}&ip=127.0.0.1&port=1&weight=2&username=nacos&password=${password}`
+    return (await ask(`http://${addressOf(site, 'nacos')}`, path, { method: 'PUT' })).status
+  }
+  assert.deepEqual([await update(sharedToken), await update(token)], [403, 200])
   await site.post(`/access/tokens/${id}/revoke`)
   assert.equal(countEndpoints(site, serviceName), 0)
   await until(() => client.failure)

@@ -141,6 +141,8 @@ test("a Nacos client reads only the documents of its rights, and a service's tok
         `dataId=payment.yaml&group=DEFAULT_GROUP&content=x&accessToken=${accessToken}`,
       )
     ).status
+  const search = async (accessToken: string) =>
+    (await send('GET', 'cs/configs', `search=blur&accessToken=${accessToken}`)).text
   const poll = async (accessToken: string) =>
     (
       await send(
@@ -150,6 +152,10 @@ test("a Nacos client reads only the documents of its rights, and a service's tok
       )
     ).text
   const [own, foreign] = [await logIn(payment.token), await logIn(other.token)]
+  assert.match(await search(own), /limit: 1/)
+  assert.match(await search(foreign), /"totalCount":0/)
+  const history = `/nacos/v2/cs/history/previous?dataId=payment.yaml&group=DEFAULT_GROUP&accessToken=${foreign}`
+  assert.equal((await ask(`http://${addressOf(site, 'nacos')}`, history)).status, 403)
   const altered = foreign.replace(/\..*\./, /\..*\./.exec(own)![0])
   assert.ok(!own.includes(payment.token))
   for (const [method, accessToken, status] of [
