@@ -10,6 +10,7 @@ import { badOption, mqError } from '../errors.ts'
 import { blankEnvelope } from '../protocol/message.ts'
 import type { Broker } from '../server/broker.ts'
 import type { DamageMonitor } from '../server/damage-monitor.ts'
+import { countAhead } from '../server/recount-ahead.ts'
 import { detailOf, listMessages, offsetOf, readAt } from './messages.ts'
 import { Search } from './search.ts'
 import { timelineOf } from './timeline.ts'
@@ -213,22 +214,25 @@ function groupActions(broker: Broker): Pick<Handlers, 'replay' | 'skip' | 'reviv
     return {
       offset,
       cursor: subscription.cursor,
+      // The messages that the group has committed after its cursor, on either side of the offset.
+      aheadBefore: await countAhead(broker.store, subscription, 0, offset),
+      aheadFrom: await countAhead(broker.store, subscription, offset, Infinity),
       openBefore: openCountBefore,
       openFrom: open.size - openCountBefore,
     }
   }
   return {
     async replay({ topic, group, from, dryRun }, { describe }) {
-      const { offset, cursor, openFrom: openCountFrom } = await locate(topic, group, from)
-      const count = Math.max(cursor - offset, 0) - openCountFrom
+      const { offset, cursor, openFrom, aheadFrom } = await locate(topic, group, from)
+      const count = Math.max(Math.max(cursor - offset, 0) + aheadFrom - openFrom, 0)
       if (!dryRun) await broker.admin.seek(topic, group, 'replayed', offset)
       const text = `replayed up to ${several(count, 'message')} of topic "${topic}" to group "${group}"`
       describe({ message: text, before: `@${cursor}`, after: `@${Math.min(cursor, offset)}` })
       return { offset, count }
     },
     async skip({ topic, group, to, dryRun }, { describe }) {
-      const { offset, cursor, openBefore: openCountBefore } = await locate(topic, group, to)
-      const count = Math.max(offset - cursor, 0) + openCountBefore
+      const { offset, cursor, openBefore, aheadBefore } = await locate(topic, group, to)
+      const count = Math.max(offset - cursor, 0) - aheadBefore + openBefore
       if (!dryRun) await broker.admin.seek(topic, group, 'skipped', offset)
       const text = `skipped up to ${several(count, 'message')} of topic "${topic}" for group "${group}"`
       describe({ message: text, before: `@${cursor}`, after: `@${Math.max(cursor, offset)}` })

@@ -8,11 +8,12 @@ import type { Step } from '../core/history.ts'
 import { selects } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
-import { entryAt, type Page } from '../core/topic-index.ts'
+import { entryAt, queueAt, type Page } from '../core/topic-index.ts'
 import { badOption } from '../errors.ts'
 import { compressionOf, decompress } from '../protocol/compression.ts'
 import { blankEnvelope, maxBodyBytes, type Envelope } from '../protocol/message.ts'
 import type { Store } from '../server/store.ts'
+import { offsetAtTime } from '../server/topic-reader.ts'
 
 /** The location of a message. */
 export type MessageLocation = Pick<MessageView, 'topic' | 'state' | 'offset' | 'at'>
@@ -29,16 +30,7 @@ const maxSteps = 100
 export async function offsetOf(store: Store, topic: Topic, position: string): Promise<number> {
   if (position === 'end') return topic.end
   if (/^@\d{1,15}$/.test(position)) return Number(position.slice(1))
-  const at = parseTime(position, store.clock.now())
-  // No binary search: timestamps need not increase, because the clock may be set back.
-  for (const page of topic.pages.values().filter(({ newestAt }) => newestAt >= at)) {
-    const loadedPage = await store.peek(page)
-    for (let offset = page.offset; loadedPage && offset < topic.endOf(page); offset++) {
-      const entry = entryAt(loadedPage, offset)
-      if (entry.at >= at && entry.segment >= store.state.firstSegment) return offset
-    }
-  }
-  return topic.end
+  return offsetAtTime(store, topic, parseTime(position, store.clock.now()))
 }
 
 function parseTime(position: string, now: number): number {
@@ -207,21 +199,34 @@ export async function detailOf(store: Store, message: MessageView): Promise<Mess
   for (const subscription of message.offset === null ? [] : subscriptions.slice(0, maxGroups)) {
     // Yield to the event loop, because the lookup for each group scans the whole history.
     await nextTurn()
-    groups.push(deliveryOf(store, subscription, message))
+    const finishedEnd = await findFinishedEnd(store, subscription, message.offset!)
+    groups.push(deliveryOf(store, subscription, message, finishedEnd))
   }
   return { ...message, groupCount: subscriptions.length, groups }
+}
+
+/** The offset before which the messages of this message's queue are finished or have a task. */
+async function findFinishedEnd(
+  store: Store,
+  subscription: Subscription,
+  offset: number,
+): Promise<number> {
+  const page = subscription.progress && subscription.topic.pageOf(offset)
+  const loadedPage = page && (await store.peek(page).catch(() => undefined))
+  return loadedPage ? subscription.finishedEndOf(queueAt(loadedPage, offset)) : subscription.cursor
 }
 
 function deliveryOf(
   { state, steadyMs }: Store,
   subscription: Subscription,
   message: MessageView,
+  finishedEnd: number,
 ): GroupDelivery {
   const task = subscription.taskAt(message.offset!)
   const steps = state.history.stepsOf(subscription.id, message.offset!)
   const mayLackSteps = message.at <= state.history.forgottenUntil || steps.length > maxSteps
   const hasDeadline = task?.phase === 'leased' || task?.phase === 'waiting'
-  const status = statusOf(subscription, message, steps.at(-1)?.kind, mayLackSteps)
+  const status = statusOf(subscription, message, steps.at(-1)?.kind, mayLackSteps, finishedEnd)
   return {
     group: subscription.group,
     status,
@@ -243,13 +248,14 @@ function statusOf(
   message: MessageView,
   lastStepKind: Step['kind'] | undefined,
   mayLackSteps: boolean,
+  finishedEnd: number,
 ): GroupDelivery['status'] {
   const { offset, id } = message
   const phase = subscription.taskAt(offset!)?.phase ?? 'done'
   if (phase !== 'done') return phase === 'waiting' ? 'retrying' : phase
   // An unreadable message has an empty id and an unknown tag.
   const matchesFilter = id === '' || selects(subscription.policy, { ...message, trace: [] })
-  if (offset! >= subscription.cursor) return matchesFilter ? 'ready' : 'filtered'
+  if (offset! >= finishedEnd) return matchesFilter ? 'ready' : 'filtered'
   if (
     lastStepKind === 'acknowledged' ||
     lastStepKind === 'discarded' ||

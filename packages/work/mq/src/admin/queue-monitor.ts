@@ -75,7 +75,7 @@ export class QueueMonitor {
   groupOf(subscription: Subscription): GroupView {
     const { topic, group, lag, leases, policy } = subscription
     const now = this.#broker.store.clock.now()
-    const counts = { ready: topic.end - subscription.cursor, leased: 0, waiting: 0 }
+    const counts = { ready: lag - leases.open.size, leased: 0, waiting: 0 }
     let readyAt = Math.min(this.#cursorMessageTime(subscription), now)
     let oldestAt = readyAt
     const failures = []

@@ -176,6 +176,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     subscription.cursor = Math.min(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset < offset)
     subscription.progress &&= moveProgress(subscription.progress, offset)
+    subscription.moveCount++
     state.revivalCount++
   },
   skipped(state, { id, offset }) {
@@ -183,6 +184,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     subscription.cursor = Math.max(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset >= offset || task.phase === 'dead')
     subscription.progress &&= moveProgress(subscription.progress, Infinity)
+    subscription.moveCount++
   },
 
   // ---- storage locations -----------------------------------------------------------------------

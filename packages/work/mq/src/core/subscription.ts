@@ -93,6 +93,8 @@ export class Subscription {
   cursor = 0
   /** Defined once a consumer that commits offsets has joined. */
   progress: QueueProgress | undefined
+  /** The number of replays and skips since the queue started. */
+  moveCount = 0
   /** Counters since the subscription was created. */
   readonly totals = { delivered: 0, deliveredBytes: 0, acknowledged: 0, failed: 0, dead: 0 }
   #policy = defaultPolicy

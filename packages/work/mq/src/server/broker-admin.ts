@@ -5,6 +5,7 @@ import type { Topic } from '../core/topic.ts'
 import { mqError } from '../errors.ts'
 import type { DispatchLoop } from './dispatch-loop.ts'
 import { stalledProblem } from './dispatcher.ts'
+import { recountAhead } from './recount-ahead.ts'
 import type { RetentionManager } from './retention-manager.ts'
 import type { Store } from './store.ts'
 
@@ -86,6 +87,7 @@ export class BrokerAdmin {
     this.#broker.store.append(action, { id: subscription.id, offset })
     this.#broker.retention.forget(stalledProblem(subscription))
     this.#loop.wake(subscription)
+    if (subscription.progress !== undefined) await recountAhead(this.#broker.store, subscription)
     await this.#broker.store.durable()
   }
 

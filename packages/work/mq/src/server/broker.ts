@@ -27,6 +27,7 @@ import { DispatchLoop } from './dispatch-loop.ts'
 import type { Dispatcher, Receiver } from './dispatcher.ts'
 import { Exporter } from './exporter.ts'
 import { NewGroups } from './new-groups.ts'
+import { Pullers } from './pullers.ts'
 import { isIdTaken, refuseOtherContent } from './duplicates.ts'
 import { checkCount, checkCapacity, isBusy } from './capacity.ts'
 import { stopping, Store, type StoreOptions } from './store.ts'
@@ -50,6 +51,7 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly retention: RetentionManager
   readonly admin: BrokerAdmin
   readonly exporter: Exporter
+  readonly pullers: Pullers
   readonly broadcasts: BroadcastReader
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
@@ -76,6 +78,7 @@ export class Broker extends DeprecatedBrokerMembers {
     })
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
+    this.pullers = new Pullers(this, this.#loop, (topic) => this.#forwarder.onReceive(topic))
     this.exporter = new Exporter(this, this.#loop)
     this.broadcasts = new BroadcastReader(this, this.#loop)
   }
@@ -185,11 +188,6 @@ export class Broker extends DeprecatedBrokerMembers {
     const deliveries = await this.#dispatcher.receive(subscription, request, receiver, signal)
     if (deliveries.length === 0) await this.store.durable()
     return deliveries
-  }
-
-  /** Resolves when the topic may have a new message, and at the latest after `waitMs`. */
-  waitForMessage(topic: Topic, waitMs: number): Promise<void> {
-    return this.#loop.waitForMessage(topic, waitMs)
   }
 
   /**
@@ -308,6 +306,7 @@ export class Broker extends DeprecatedBrokerMembers {
       this.newGroups.watch(subscription, consumer)
       return subscription
     }
+    this.pullers.refuseIfPulled(existingSubscription)
     this.#dispatcher.rollouts.join(existingSubscription, consumer, selection)
     if (maxAttempts === 0 || maxAttempts === existingSubscription.policy.maxAttempts)
       return existingSubscription

@@ -19,6 +19,8 @@ const deliveryProblemKey = 'nothing is delivered'
 export class DispatchLoop {
   readonly dispatcher: Dispatcher
   isRunning = false
+  /** Called when a topic has a new message, or is about to get one. */
+  onPublish: ((topic: Topic) => void) | undefined
   readonly #store: Store
   readonly #retention: RetentionManager
   readonly #onTick: () => void
@@ -70,6 +72,7 @@ export class DispatchLoop {
 
   /** Schedules a dispatch for all subscriptions of a topic. */
   wakeTopic(topic: Topic): void {
+    this.onPublish?.(topic)
     const waiters = this.#messageWaiters.get(topic)
     if (waiters !== undefined) for (const end of waiters) end()
     for (const subscription of topic.subscriptions.values())

@@ -54,6 +54,8 @@ const betweenReceivesMs = 30_000
 
 export class Dispatcher {
   readonly rollouts: TagRollouts
+  /** The consumers that pull by offset; see pullers.ts. No set is empty. */
+  readonly pullers = new WeakMap<Subscription, Set<{ readonly name: string }>>()
   readonly #isolator: Isolator
   readonly #store: Store
   readonly #retention: RetentionManager
@@ -105,6 +107,7 @@ export class Dispatcher {
     const waitingReceives = this.#receives.get(subscription) ?? []
     const consumers = new Set(Array.from(waitingReceives, ({ receiver }) => receiver.consumer))
     for (const { consumer } of subscription.leases.leased) consumers.add(consumer)
+    for (const { name } of this.pullers.get(subscription) ?? []) consumers.add(name)
     return consumers
   }
 
@@ -312,7 +315,8 @@ export class Dispatcher {
     const store = this.#store
     const { id, topic, cursor } = subscription
     const end = this.rollouts.endOf(subscription)
-    if (cursor === end) return false
+    // Pullers move the cursor with their commits.
+    if (cursor === end || this.pullers.has(subscription)) return false
     const count = store.taskCapacityFor(subscription, maxCount)
     if (count <= 0) return false
     const page = topic.pageFrom(cursor)
@@ -406,7 +410,8 @@ export class Dispatcher {
   }
 }
 
-function describeMismatch({ filters }: Selection, { tag }: Envelope): string {
+/** The reason of a dead letter that no consumer's filter matches. */
+export function describeMismatch({ filters }: Selection, { tag }: Envelope): string {
   if (filters !== undefined) return mqMessages.format('mq.filterNotMatched')
   return tag === ''
     ? mqMessages.format('mq.untaggedNotConsumed')

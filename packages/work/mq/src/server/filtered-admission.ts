@@ -25,8 +25,11 @@ export async function admitMatches(
   { page, end }: Range,
   read: (work: readonly Work[]) => ReturnType<Store['messagesAt']>,
 ): Promise<void> {
-  const { id, cursor: start } = subscription
-  const isUnmoved = () => store.state.subscriptions.has(id) && subscription.cursor === start
+  const { id, cursor: start, progress } = subscription
+  const isUnmoved = () =>
+    store.state.subscriptions.has(id) &&
+    subscription.cursor === start &&
+    subscription.progress === progress
   const ahead = await store.withPage(page, () =>
     isUnmoved() && subscription.policy.filters !== undefined
       ? subscription.lookAhead(page, store.state.firstSegment, Infinity, end)
@@ -46,7 +49,11 @@ export async function admitMatches(
   })
   const work = matches.slice(0, Math.max(store.taskCapacityFor(subscription, matches.length), 0))
   const firstOmitted = matches[work.length] ?? ahead.work[candidates.length]
-  store.append('admitted', { id, cursor: firstOmitted?.offset ?? ahead.cursor, work })
+  const cursor = firstOmitted?.offset ?? ahead.cursor
+  // The same step without the work tells how many committed messages the cursor passes.
+  const { commit } =
+    page.entries && subscription.progress ? subscription.lookAhead(page, 0, Infinity, cursor) : {}
+  store.append('admitted', { id, cursor, work, ...(commit && { commit }) })
 }
 
 /** Always includes the first item. */

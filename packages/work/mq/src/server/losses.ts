@@ -8,6 +8,7 @@ import type { LostMessage } from '../api.ts'
 import { bytesOf, copyToView, entryBytes, entryOf, missingPlace, readEntry } from '../core/entry.ts'
 import { writeEntry, writePlace, type Entry } from '../core/entry.ts'
 import { decodeRecord, type Content, type LogRecord } from '../core/records.ts'
+import { selectQueue } from '../core/queue-id.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Page } from '../core/topic-index.ts'
 import { mqMessages } from '../message-catalog.ts'
@@ -164,10 +165,16 @@ export class Losses {
   }
 }
 
-function groupsWaitingFor(topic: Topic, offset: number, { segment, tag }: Entry): string[] {
+function groupsWaitingFor(topic: Topic, offset: number, entry: Entry): string[] {
+  const { segment, tag, order, chosenQueue } = entry
+  const queue = selectQueue(order, chosenQueue, offset)
   return [...topic.subscriptions.values()]
     .filter(
-      (one) => one.taskAt(offset) ?? (offset >= one.cursor && (segment === 0 || one.takes(tag))),
+      (one) =>
+        one.taskAt(offset) ??
+        (segment === 0
+          ? offset >= one.cursor
+          : offset >= one.finishedEndOf(queue) && one.takes(tag)),
     )
     .map(({ group }) => group)
 }

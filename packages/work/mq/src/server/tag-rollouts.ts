@@ -59,6 +59,12 @@ interface Rollout {
   marks: WeakMap<Task, Mark>
 }
 
+/**
+ * Who asks for a message: a filter that the group still has, one that it had when the message was
+ * sent, or none.
+ */
+export type Demand = 'current' | 'former' | 'none'
+
 const maxFilters = 8
 /** Retired expressions stay until the cursor has passed their messages, so there may be more. */
 const maxStoredExpressions = 64
@@ -164,6 +170,14 @@ export class TagRollouts {
     this.#select(subscription, unionOf(activeFilters.map(({ selection }) => selection)))
     rollout.narrowAt = undefined
     return subscription.topic.end
+  }
+
+  demandFor(subscription: Subscription, offset: number, message: Filterable): Demand {
+    const rollout = this.#rollouts.get(subscription)
+    if (!selects(subscription.policy, message)) return 'none'
+    const isAsking = ({ isRetired, selection }: Filter) => !isRetired && selects(selection, message)
+    if (rollout === undefined || rollout.filters.some(isAsking)) return 'current'
+    return offset < (rollout.narrowAt ?? Infinity) ? 'former' : 'none'
   }
 
   /** Whether a task is known to be only for other consumers. */

@@ -43,6 +43,19 @@ export function firstOffsetOf(topic: Topic): number {
   return topic.pageFrom(0)?.offset ?? topic.end
 }
 
+/** The offset of the first stored message from the time `at` on, or else the topic's end. */
+export async function offsetAtTime(store: Store, topic: Topic, at: number): Promise<number> {
+  // No binary search: timestamps need not increase, because the clock may be set back.
+  for (const page of topic.pages.values().filter(({ newestAt }) => newestAt >= at)) {
+    const loadedPage = await store.peek(page)
+    for (let offset = page.offset; loadedPage && offset < topic.endOf(page); offset++) {
+      const entry = entryAt(loadedPage, offset)
+      if (entry.at >= at && entry.segment >= store.state.firstSegment) return offset
+    }
+  }
+  return topic.end
+}
+
 /** Omits messages that retention has removed. Rejects after a disk error, or for a damaged page. */
 export async function readTopic(
   store: Store,

@@ -1,0 +1,191 @@
+/**
+ * Stores the offsets that consumers commit. A push consumer repeats its offset in every pull, so
+ * those commits are collected, and stored once a second or before anything depends on them.
+ */
+import { planAdvance, planCommit, planRewind, type CommitStep } from '../../core/commit-steps.ts'
+import type { Subscription } from '../../core/subscription.ts'
+import { ack, release } from '../../protocol/engine.ts'
+import type { Broker } from '../../server/broker.ts'
+import { recountAhead } from '../../server/recount-ahead.ts'
+import type { QueueReader } from './member.ts'
+import { isRetryTask, listQueuedTasks, settleTask } from './tasks.ts'
+
+interface PendingCommit {
+  readonly offset: number
+  readonly isRewind: boolean
+  /** The commit is void once an operator has moved the group. */
+  readonly moveCount: number
+}
+
+export class Committer {
+  readonly #broker: Broker
+  readonly #pending = new Map<Subscription, Map<QueueReader, PendingCommit>>()
+  /** The last flush of each subscription. It never rejects. */
+  readonly #flushes = new WeakMap<Subscription, Promise<void>>()
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** Ignores an offset that the client cannot have reached since the last replay or skip. */
+  add(subscription: Subscription, reader: QueueReader, offset: number): void {
+    if (offset < 0 || offset > subscription.topic.end || isOutdated(subscription, reader)) return
+    if (reader.wasMoved && offset > reader.next && !reader.hasSought) return
+    const commits = this.#pending.get(subscription) ?? new Map<QueueReader, PendingCommit>()
+    const previous = commits.get(reader)
+    // The commits of a push consumer can overtake each other. A pull consumer means a lower one.
+    const isPullConsumer = reader.parent.member.announcement?.isPush === false
+    const isRewind =
+      reader.mayRewind ||
+      (isPullConsumer && offset < reader.lastCommit) ||
+      previous?.isRewind === true
+    // The commit from before the seek may be repeated first.
+    if (offset !== reader.lastCommit && offset <= reader.next) reader.mayRewind = false
+    reader.lastCommit = offset
+    const extended = reader.extend(offset)
+    const { moveCount } = subscription
+    const floor = isRewind || previous?.moveCount !== moveCount ? 0 : previous.offset
+    commits.set(reader, { offset: Math.max(extended, floor), isRewind, moveCount })
+    this.#pending.set(subscription, commits)
+  }
+
+  /** Appends the commits of a subscription. Call `store.durable()` to wait for the disk. */
+  flush(subscription: Subscription): Promise<void> {
+    const previous = this.#flushes.get(subscription) ?? Promise.resolve()
+    if (!this.#pending.has(subscription)) return previous
+    const flush = previous.then(() => this.#storePending(subscription))
+    this.#flushes.set(
+      subscription,
+      flush.catch(() => {}),
+    )
+    return flush
+  }
+
+  /** A failure becomes an incident. Clients repeat their commits every few seconds. */
+  flushInBackground(subscription: Subscription): void {
+    const { group, topic } = subscription
+    this.flush(subscription).catch((error: unknown) => {
+      const problemKey = `the offsets of ${group} in ${topic.name} cannot be stored`
+      this.#broker.retention.report(problemKey, error)
+    })
+  }
+
+  flushAll(): void {
+    for (const subscription of this.#pending.keys()) this.flushInBackground(subscription)
+  }
+
+  /** Where a new owner of the queue starts: at its first unfinished message, or just before it. */
+  async startOf(subscription: Subscription, queue: number): Promise<number> {
+    await this.flush(subscription).catch(() => {})
+    for (;;) {
+      const { moveCount, leases } = subscription
+      // If a page cannot be read, the first task of any queue is early enough.
+      const tasks = await listQueuedTasks(this.#broker.store, subscription, queue).catch(() => [
+        ...leases.open.values(),
+      ])
+      if (moveCount !== subscription.moveCount) continue
+      const end = subscription.finishedEndOf(queue)
+      return tasks.reduce((min, { offset }) => Math.min(min, offset), end)
+    }
+  }
+
+  async #storePending(subscription: Subscription): Promise<void> {
+    const commits = this.#pending.get(subscription) ?? []
+    this.#pending.delete(subscription)
+    for (const [reader, commit] of commits) {
+      const isValid = (): boolean =>
+        commit.moveCount === subscription.moveCount && this.#exists(subscription)
+      if (commit.isRewind && isValid()) await this.#rewind(subscription, reader, commit.offset)
+      await this.#raise(subscription, reader, commit.offset, isValid)
+      if (subscription.leases.open.size > 0)
+        await this.#finishTasks(subscription, reader, commit.offset, isValid)
+    }
+    await this.#advanceCursor(subscription)
+  }
+
+  async #rewind(subscription: Subscription, reader: QueueReader, offset: number): Promise<void> {
+    if (offset >= subscription.finishedEndOf(reader.queue)) return
+    this.#append(subscription, planRewind(subscription, reader.queue, offset))
+    await recountAhead(this.#broker.store, subscription)
+  }
+
+  async #raise(
+    subscription: Subscription,
+    reader: QueueReader,
+    offset: number,
+    isValid: () => boolean,
+  ): Promise<void> {
+    const { state } = this.#broker
+    const { queue, filtered } = reader
+    const commit = { queue, offset, filtered, consumer: reader.parent.member.name }
+    const isNeeded = (): boolean => isValid() && subscription.finishedEndOf(queue) < offset
+    while (isNeeded()) {
+      await this.#withPageAt(subscription, subscription.finishedEndOf(queue), () => {
+        if (isNeeded())
+          this.#append(subscription, planCommit(subscription, commit, state.firstSegment))
+      })
+    }
+    for (const one of filtered) if (one < offset) filtered.delete(one)
+  }
+
+  /**
+   * Acknowledges the tasks that the reader has received. It has passed the others, so they go to
+   * the retry queue, or else to the queue's next owner.
+   */
+  async #finishTasks(
+    subscription: Subscription,
+    reader: QueueReader,
+    offset: number,
+    isValid: () => boolean,
+  ): Promise<void> {
+    const { store } = this.#broker
+    const { member } = reader.parent
+    const tasks = await listQueuedTasks(store, subscription, reader.queue)
+    if (!isValid()) return
+    for (const task of tasks) {
+      if (task.offset >= offset) break
+      const isWaiting = task.phase === 'ready' || task.phase === 'waiting'
+      if (!isWaiting || isRetryTask(task) || subscription.taskAt(task.offset) !== task) continue
+      if (reader.deliveredTasks.delete(task.offset))
+        settleTask(store, subscription, task, member, ack)
+      else if (member.hasRetryQueue) settleTask(store, subscription, task, member, release)
+    }
+  }
+
+  async #advanceCursor(subscription: Subscription): Promise<void> {
+    const { state } = this.#broker
+    for (let hasMoved = true; hasMoved && subscription.progress !== undefined;) {
+      if (subscription.cursor >= Math.max(...subscription.progress.offsets)) return
+      hasMoved = await this.#withPageAt(subscription, subscription.cursor, () => {
+        const step = planAdvance(subscription, state.firstSegment)
+        if (step.cursor === subscription.cursor || !this.#exists(subscription)) return false
+        this.#append(subscription, step)
+        return true
+      })
+    }
+  }
+
+  async #withPageAt<Result>(
+    { topic }: Subscription,
+    offset: number,
+    use: () => Result,
+  ): Promise<Result> {
+    const page = topic.pageFrom(offset)
+    return page === undefined ? use() : this.#broker.store.withPage(page, use)
+  }
+
+  #append({ id }: Subscription, { cursor, commit }: CommitStep): void {
+    this.#broker.store.append('admitted', { id, cursor, work: [], commit })
+  }
+
+  #exists({ id }: Subscription): boolean {
+    return this.#broker.state.subscriptions.has(id)
+  }
+}
+
+/** Whether an operator has moved the group, and the reader has not followed yet. */
+export function isOutdated(subscription: Subscription, reader: QueueReader): boolean {
+  reader.moveCount ??= subscription.moveCount
+  const movedQueues = subscription.progress?.movedQueues ?? 0
+  return reader.moveCount !== subscription.moveCount || (movedQueues & (1 << reader.queue)) !== 0
+}

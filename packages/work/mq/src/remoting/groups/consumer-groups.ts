@@ -1,0 +1,301 @@
+/**
+ * The consumer side of the remoting protocol, without sockets: members, pulls, offsets, locks and
+ * retries. A member of a clustering group reads the same subscription as consumers of the other
+ * protocols. A broadcast consumer only reads the topic, and leaves nothing in the queue.
+ */
+import { siteGroupPrefix } from '../../core/position.ts'
+import { toCommit } from '../../core/queue-progress.ts'
+import type { Subscription } from '../../core/subscription.ts'
+import type { Topic } from '../../core/topic.ts'
+import { badOption } from '../../errors.ts'
+import type { Broker } from '../../server/broker.ts'
+import { firstOffsetOf } from '../../server/topic-reader.ts'
+import { groupOfRetryTopic } from '../queues.ts'
+import { Committer, isOutdated } from './committer.ts'
+import { HeldPulls } from './held-pulls.ts'
+import type { Announcement, Member, PullFilter, QueueReader, TopicReader } from './member.ts'
+import type { PullRequest, PullResult } from './pull-result.ts'
+import { QueueLocks } from './queue-locks.ts'
+import { QueuePull, resultOf, type PullContext } from './queue-pull.ts'
+import { RetryQueue } from './retry-queue.ts'
+import { sendBack, type SendBack } from './send-back.ts'
+
+/** A member that does not announce a topic counts as its consumer for this long after a pull. */
+const idleMs = 60_000
+const warnEveryMs = 60_000
+
+export class ConsumerGroups implements PullContext {
+  readonly broker: Broker
+  readonly committer: Committer
+  readonly heldPulls: HeldPulls
+  readonly locks: QueueLocks
+  readonly #log: (message: string) => void
+  readonly #members = new Set<Member>()
+  readonly #retryQueues = new Map<Member, RetryQueue>()
+  readonly #nextWarningMs = new Map<string, number>()
+
+  constructor(broker: Broker, log: (message: string) => void) {
+    this.broker = broker
+    this.committer = new Committer(broker)
+    this.heldPulls = new HeldPulls(broker)
+    this.locks = new QueueLocks(broker)
+    this.#log = log
+    broker.pullers.onPublish(this.heldPulls.onPublish)
+  }
+
+  readonly warn = (key: string, message: string): void => {
+    const { steadyMs } = this.broker.store
+    if (steadyMs < (this.#nextWarningMs.get(key) ?? steadyMs)) return
+    this.#nextWarningMs.set(key, steadyMs + warnEveryMs)
+    this.#log(message)
+  }
+
+  /** Call this every second. */
+  tick(): void {
+    const { steadyMs } = this.broker.store
+    this.committer.flushAll()
+    for (const { readers, announcement } of this.#members) {
+      for (const reader of readers.values()) {
+        const isIdle = steadyMs - reader.pulledMs >= idleMs
+        if (isIdle && !announcement?.filters.has(reader.topic)) this.#leaveTopic(reader)
+      }
+    }
+    this.heldPulls.review()
+    this.locks.review()
+    for (const retryQueue of this.#retryQueues.values()) retryQueue.review()
+  }
+
+  stop(): void {
+    for (const member of this.#members) this.leave(member)
+  }
+
+  // ---- members ---------------------------------------------------------------------------------
+
+  /** Handles a heartbeat. A member joins the groups that exist, even if it gets no queue. */
+  announce(member: Member, announcement: Announcement): void {
+    const previous = member.announcement
+    member.announcement = announcement
+    this.#members.add(member)
+    for (const reader of member.readers.values()) {
+      const isDropped =
+        previous?.filters.has(reader.topic) && !announcement.filters.has(reader.topic)
+      if (isDropped || announcement.isBroadcast) this.#leaveTopic(reader)
+    }
+    for (const [topic, filter] of announcement.isBroadcast ? [] : announcement.filters) {
+      const subscription = this.broker.state.subscriptionOf(topic, member.group)
+      try {
+        if (subscription === undefined) continue
+        member.client.access.requireSubscription(topic, member.group)
+        this.#join(member.readerOf(topic), subscription, filter)
+      } catch {
+        // The member's pulls get this error. Its other topics must go on.
+      }
+    }
+  }
+
+  /** Its locks stay, because the client may still be handling messages. */
+  leave(member: Member): void {
+    member.hasLeft = true
+    this.#members.delete(member)
+    try {
+      this.#retryQueues.get(member)?.close()
+    } catch {
+      // The log takes no records. The leases end after their grace period.
+    }
+    this.#retryQueues.delete(member)
+    for (const reader of member.readers.values()) this.#leaveTopic(reader)
+    this.heldPulls.review()
+  }
+
+  // ---- offsets ---------------------------------------------------------------------------------
+
+  /**
+   * Returns undefined if the client must choose the start of a new group. As in RocketMQ, it may
+   * not while the topic still has its first message.
+   *
+   * It also answers while another protocol has the group, because a client of release 4 takes an
+   * error for "no offset", and would start at the end.
+   */
+  async readOffset(member: Member, topicName: string, queue: number): Promise<number | undefined> {
+    if (this.#isRetryTopic(member, topicName)) {
+      for (const [other, retryQueue] of this.#retryQueues)
+        if (other.group === member.group) retryQueue.interrupt()
+      return this.#retryQueueOf(member).restart()
+    }
+    const { reader, topic } = this.#open(member, topicName)
+    let subscription = topic.subscriptions.get(member.group)
+    if (subscription === undefined) {
+      const isYoung = topic.end === 0 || (topic.pages.has(0) && (await this.#hasFirst(topic)))
+      subscription = topic.subscriptions.get(member.group)
+      reader.choosesStart = !isYoung || member.announcement?.startsAtTime === true
+      if (subscription === undefined && reader.choosesStart) return undefined
+      subscription ??= this.#create(reader, member.announcement?.filters.get(topicName), 0)
+    }
+    reader.choosesStart = false
+    const offset = await this.committer.startOf(subscription, queue)
+    reader.queues[queue]!.onAnswer(offset, subscription.finishedEndOf(queue))
+    await this.broker.store.durable()
+    return offset
+  }
+
+  /** Resolves when the offset is on disk. */
+  async commit(member: Member, topicName: string, queue: number, offset: number): Promise<void> {
+    if (this.#isRetryTopic(member, topicName)) this.#retryQueueOf(member).commit(offset)
+    else {
+      const { reader, topic } = this.#open(member, topicName)
+      const filter = member.announcement?.filters.get(topicName)
+      const subscription = topic.subscriptions.get(member.group) ?? this.#create(reader, filter, 0)
+      this.broker.pullers.refuseIfLeased(subscription)
+      this.committer.add(subscription, reader.queues[queue]!, offset)
+      await this.committer.flush(subscription)
+    }
+    await this.broker.store.durable()
+  }
+
+  /** Stores the queue's last commit first, so that its next owner starts there. */
+  unlock(group: string, topic: string, queue: number, clientId: string): void {
+    const subscription = this.broker.state.subscriptionOf(topic, group)
+    if (subscription !== undefined) this.committer.flushInBackground(subscription)
+    this.locks.unlock(group, topic, queue, clientId)
+  }
+
+  // ---- messages --------------------------------------------------------------------------------
+
+  async pull(member: Member, request: PullRequest): Promise<PullResult> {
+    if (this.#isRetryTopic(member, request.topic)) return this.#retryQueueOf(member).pull(request)
+    const { offset, commitOffset, followsSeek } = request
+    const { reader, topic } = this.#open(member, request.topic)
+    const queueReader = reader.queues[request.queue]!
+    const subscription = this.#subscribe(reader, topic, request)
+    const isOutside = offset < 0 || offset > topic.end
+    reader.pulledMs = this.broker.store.steadyMs
+    if (subscription === undefined) {
+      if (isOutside) return resultOf(topic, 'moved', offset < 0 ? firstOffsetOf(topic) : topic.end)
+      this.broker.broadcasts.noteReader(topic)
+    } else if (isOutside || isOutdated(subscription, queueReader)) {
+      const start = await this.committer.startOf(subscription, request.queue)
+      if (isOutside || (offset !== start && !followsSeek)) {
+        await this.broker.store.durable()
+        return resultOf(topic, 'moved', start)
+      }
+      this.#follow(subscription, queueReader)
+      // Without this record a restart would move the client back once more.
+      await this.broker.store.durable()
+    }
+    queueReader.onPull(offset, followsSeek)
+    if (subscription !== undefined && commitOffset !== undefined)
+      this.committer.add(subscription, queueReader, commitOffset)
+    return new QueuePull(this, queueReader, request, topic).run()
+  }
+
+  /** Resolves when the retry or the dead letter is on disk. */
+  async sendBack(member: Member, topic: string, request: SendBack): Promise<void> {
+    member.client.access.requireSubscription(topic, member.group)
+    await sendBack(this.broker, this.broker.subscriptionOf(topic, member.group), member, request)
+    await this.broker.store.durable()
+  }
+
+  // ---- subscriptions ---------------------------------------------------------------------------
+
+  #open(member: Member, topicName: string): { reader: TopicReader; topic: Topic } {
+    member.client.access.requireSubscription(topicName, member.group)
+    const topic = this.broker.openTopic(topicName)
+    if (!member.hasLeft) this.#members.add(member)
+    return { reader: member.readerOf(topicName), topic }
+  }
+
+  #isRetryTopic(member: Member, topic: string): boolean {
+    const group = groupOfRetryTopic(topic)
+    if (group === undefined) return false
+    if (group !== member.group)
+      throw badOption(`only the group "${group}" can consume its retry topic`, 'topic')
+    member.client.access.requireGroup(group)
+    return true
+  }
+
+  #retryQueueOf(member: Member): RetryQueue {
+    const retryQueue = this.#retryQueues.get(member) ?? new RetryQueue(this.broker, member)
+    this.#retryQueues.set(member, retryQueue)
+    this.#members.add(member)
+    return retryQueue
+  }
+
+  async #hasFirst(topic: Topic): Promise<boolean> {
+    return this.broker.store.entriesAt(topic, [0]).then(
+      ([entry]) => entry !== undefined,
+      () => true,
+    )
+  }
+
+  /** Returns undefined if the member reads without a group. */
+  #subscribe(reader: TopicReader, topic: Topic, request: PullRequest): Subscription | undefined {
+    const { group, announcement } = reader.member
+    const { filter, offset } = request
+    let subscription = announcement?.isBroadcast ? undefined : topic.subscriptions.get(group)
+    if (subscription === undefined) {
+      const hasGroup = reader.choosesStart || (announcement?.isPush && !announcement.isBroadcast)
+      this.#leaveTopic(reader)
+      if (!hasGroup) return undefined
+      const isFirstPull = reader.queues[request.queue]!.lastOffset < 0
+      const start = reader.choosesStart && isFirstPull && offset <= topic.end ? offset : 0
+      subscription = this.#create(reader, filter, start)
+    }
+    this.#join(reader, subscription, filter)
+    return subscription
+  }
+
+  #create(reader: TopicReader, filter: PullFilter | undefined, start: number): Subscription {
+    const { broker } = this
+    const { group } = reader.member
+    if (group.startsWith(siteGroupPrefix))
+      throw badOption(`the group "${group}" is reserved for a gateway; use another name`, 'group')
+    for (const expression of filter?.selection.filters ?? []) broker.checkNewFilter(expression)
+    const subscription = broker.appendSubscription(
+      reader.topic,
+      group,
+      { ...filter?.selection },
+      false,
+    )
+    if (start > subscription.cursor)
+      broker.store.append('admitted', { id: subscription.id, cursor: start, work: [] })
+    this.locks.save(subscription)
+    for (const other of this.#members) {
+      if (other.group === group && other.announcement !== undefined)
+        this.announce(other, other.announcement)
+    }
+    return subscription
+  }
+
+  #join(reader: TopicReader, subscription: Subscription, filter: PullFilter): void {
+    const { joined, member } = reader
+    if (joined?.subscription !== subscription) this.#leaveTopic(reader)
+    else if (joined.filter === filter && joined.policy === subscription.policy) return
+    this.broker.pullers.join(subscription, member, filter.selection)
+    reader.joined = { subscription, filter, policy: subscription.policy }
+    // This also starts the progress, which remembers a replay until the consumers have followed.
+    this.locks.save(subscription)
+  }
+
+  #leaveTopic(reader: TopicReader): void {
+    if (reader.joined === undefined) return
+    const { subscription } = reader.joined
+    reader.joined = undefined
+    this.committer.flushInBackground(subscription)
+    this.broker.pullers.leave(subscription, reader.member)
+    if (this.broker.state.subscriptions.has(subscription.id)) return
+    for (const queueReader of reader.queues) queueReader.moveCount = undefined
+  }
+
+  /** Records that a reader is at the position to which an operator has moved its queue. */
+  #follow(subscription: Subscription, reader: QueueReader): void {
+    const { id, cursor, progress, moveCount } = subscription
+    const movedQueues = (progress?.movedQueues ?? 0) & ~(1 << reader.queue)
+    if (progress !== undefined && movedQueues !== progress.movedQueues) {
+      const commit = toCommit({ ...progress, movedQueues })
+      if (this.broker.state.subscriptions.has(id))
+        this.broker.store.append('admitted', { id, cursor, work: [], commit })
+    }
+    reader.moveCount = moveCount
+    reader.onMoved()
+  }
+}

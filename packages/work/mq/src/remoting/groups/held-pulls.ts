@@ -1,0 +1,98 @@
+/**
+ * Long polling. A new message wakes only the pulls of its queue, and one check each second replaces
+ * a timer for each pull.
+ */
+import type { Topic } from '../../core/topic.ts'
+import { queueAt } from '../../core/topic-index.ts'
+import { mqError } from '../../errors.ts'
+import type { Broker } from '../../server/broker.ts'
+
+/** A pull that waits for a message. */
+export interface Waiter {
+  readonly queue: number
+  /** Whether it must look at its state again, although its queue has no new message. */
+  isDue(): boolean
+}
+
+interface TopicWaiters {
+  readonly resolvers: Map<Waiter, () => void>
+  /** The waiters have been woken for the messages before this offset. */
+  checkedEnd: number
+  isScheduled: boolean
+}
+
+const allQueues = -1
+const maxCheckedCount = 1024
+
+/** One bit for each queue that may have a message from `from` on. */
+export function queuesWithMessages(topic: Topic, from: number): number {
+  if (topic.end - from > maxCheckedCount) return allQueues
+  let queues = 0
+  for (let offset = from; offset < topic.end;) {
+    const page = topic.pageOf(offset)
+    if (page?.entries === undefined) return allQueues
+    for (const end = topic.endOf(page); offset < end; offset++) queues |= 1 << queueAt(page, offset)
+  }
+  return queues
+}
+
+export class HeldPulls {
+  readonly #broker: Broker
+  readonly #topics = new Map<Topic, TopicWaiters>()
+  #count = 0
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** Resolves after a later message of the queue, or when the waiter is due. Throws SETTEE_MQ_BUSY. */
+  hold(topic: Topic, waiter: Waiter): Promise<void> {
+    if (this.#count >= this.#broker.store.limits.maxReceives)
+      throw mqError('SETTEE_MQ_BUSY', `the limit of ${this.#count} waiting pulls is reached`)
+    let waiters = this.#topics.get(topic)
+    if (waiters === undefined) {
+      waiters = { resolvers: new Map(), checkedEnd: topic.end, isScheduled: false }
+      this.#topics.set(topic, waiters)
+    }
+    const { promise, resolve } = Promise.withResolvers<void>()
+    waiters.resolvers.set(waiter, resolve)
+    this.#count++
+    return promise
+  }
+
+  /** Call this when a topic has a new message, or gets one in this turn of the event loop. */
+  readonly onPublish = (topic: Topic): void => {
+    const waiters = this.#topics.get(topic)
+    if (waiters === undefined || waiters.isScheduled) return
+    waiters.isScheduled = true
+    void this.#wakeAfterFlush(topic, waiters)
+  }
+
+  /** Wakes the waiters that are due. */
+  review(): void {
+    for (const [topic, waiters] of this.#topics) {
+      for (const waiter of waiters.resolvers.keys()) if (waiter.isDue()) this.#wake(waiters, waiter)
+      if (waiters.resolvers.size === 0) this.#topics.delete(topic)
+    }
+  }
+
+  async #wakeAfterFlush(topic: Topic, waiters: TopicWaiters): Promise<void> {
+    try {
+      await this.#broker.store.durable()
+    } catch {
+      // Each woken pull gets this error from its own read.
+    }
+    const queues = queuesWithMessages(topic, waiters.checkedEnd)
+    waiters.checkedEnd = topic.end
+    waiters.isScheduled = false
+    for (const waiter of waiters.resolvers.keys()) {
+      if ((queues & (1 << waiter.queue)) !== 0) this.#wake(waiters, waiter)
+    }
+  }
+
+  #wake({ resolvers }: TopicWaiters, waiter: Waiter): void {
+    resolvers.get(waiter)!()
+    resolvers.delete(waiter)
+    this.#count--
+  }
+}

@@ -1,0 +1,171 @@
+/** One connection's consumer in one group, and what it has read from each queue. */
+import { hash53 } from '@settee/kit/internal'
+import { queueCount } from '../../core/queue-id.ts'
+import type { Selection } from '../../core/selection.ts'
+import type { Policy, Subscription } from '../../core/subscription.ts'
+import { pullerSuffix, type Puller } from '../../server/pullers.ts'
+import { retryTopicOf } from '../queues.ts'
+
+/** The connection of a member. */
+export interface MemberClient {
+  /** Empty before its first heartbeat. */
+  readonly id: string
+  readonly address: string
+  readonly access: {
+    requireGroup(group: string): void
+    requireSubscription(topic: string, group: string): void
+  }
+}
+
+/** What a member's last heartbeat says. */
+export interface Announcement {
+  readonly isBroadcast: boolean
+  readonly isPush: boolean
+  /** Whether a new group starts at a time that only the client knows. */
+  readonly startsAtTime: boolean
+  /** By topic. */
+  readonly filters: ReadonlyMap<string, PullFilter>
+}
+
+export class PullFilter {
+  readonly selection: Selection
+  readonly #tagHashes: ReadonlySet<number>
+
+  constructor(selection: Selection) {
+    this.selection = selection
+    this.#tagHashes = new Set(selection.tags.map(hash53))
+  }
+
+  /** False if no message with this tag hash matches. */
+  mayMatch(tag: number): boolean {
+    return this.#tagHashes.size === 0 || this.#tagHashes.has(tag)
+  }
+}
+
+export class Member implements Puller {
+  readonly client: MemberClient
+  readonly group: string
+  announcement: Announcement | undefined
+  /** By topic. */
+  readonly readers = new Map<string, TopicReader>()
+  hasLeft = false
+
+  constructor(client: MemberClient, group: string) {
+    this.client = client
+    this.group = group
+  }
+
+  get name(): string {
+    return (this.client.id || this.client.address) + pullerSuffix
+  }
+
+  /** Whether it pulls the group's retry queue, as every clustering push consumer does. */
+  get hasRetryQueue(): boolean {
+    return this.announcement?.filters.has(retryTopicOf(this.group)) ?? false
+  }
+
+  readerOf(topic: string): TopicReader {
+    let reader = this.readers.get(topic)
+    if (reader === undefined) this.readers.set(topic, (reader = new TopicReader(this, topic)))
+    return reader
+  }
+}
+
+export class TopicReader {
+  readonly member: Member
+  readonly topic: string
+  readonly queues = Array.from({ length: queueCount }, (_, queue) => new QueueReader(this, queue))
+  /** The subscription that it has joined, with the filter and the policy of that moment. */
+  joined: { subscription: Subscription; filter: PullFilter; policy: Policy } | undefined
+  /** Whether it was told that the group has no offset, so that its first pull is the start. */
+  choosesStart = false
+  /** When it last pulled, in queue time. */
+  pulledMs = 0
+
+  constructor(member: Member, topic: string) {
+    this.member = member
+    this.topic = topic
+  }
+}
+
+/**
+ * The protocol does not say why a client pulls or commits an offset. This class infers it from the
+ * earlier requests of the connection, so that a late commit and a seek are told apart.
+ */
+export class QueueReader {
+  readonly parent: TopicReader
+  readonly queue: number
+  /** The `moveCount` of the subscription when this reader last was at the group's position. */
+  moveCount: number | undefined
+  /** Whether it has followed a replay or a skip, and so may still hold commits from before. */
+  wasMoved = false
+  /** Where its last pull began, and where the next one is expected. */
+  lastOffset = -1
+  next = -1
+  /** Messages without a task before this offset were finished when it began, and are left out. */
+  finishedEnd = 0
+  /** Whether it has gone back on purpose, so that it gets finished messages too. */
+  hasSought = false
+  /** Whether its next lower commit moves the group back. */
+  mayRewind = false
+  /** Its last commit, or the offset that it was last told. */
+  lastCommit = -1
+  /** The offsets after the last delivered and the last omitted message of consecutive pulls. */
+  deliveredEnd = 0
+  omittedEnd = 0
+  /** The uncommitted messages that it has received although they have a task. */
+  readonly deliveredTasks = new Set<number>()
+  /** The uncommitted messages that its SQL filter has left out. */
+  readonly filtered = new Set<number>()
+  #answer: { readonly offset: number; readonly finishedEnd: number } | undefined
+
+  constructor(parent: TopicReader, queue: number) {
+    this.parent = parent
+    this.queue = queue
+  }
+
+  /** Records the answer to its question for the committed offset. */
+  onAnswer(offset: number, finishedEnd: number): void {
+    this.#answer = { offset, finishedEnd }
+    this.lastCommit = offset
+  }
+
+  onPull(offset: number, followsSeek: boolean): void {
+    const answer = this.#answer
+    if (offset === answer?.offset) {
+      this.finishedEnd = answer.finishedEnd
+      this.hasSought = this.mayRewind = false
+    } else if (
+      offset < this.lastOffset ||
+      offset < this.lastCommit ||
+      (offset !== this.next && followsSeek) ||
+      (this.lastOffset < 0 && this.parent.choosesStart)
+    ) {
+      this.finishedEnd = 0
+      this.hasSought = this.mayRewind = true
+    }
+    if (offset !== this.next) {
+      this.deliveredEnd = offset
+      this.omittedEnd = 0
+    }
+    this.#answer = undefined
+    this.lastOffset = this.next = offset
+  }
+
+  /** Forgets its earlier requests, after an operator has moved the group. */
+  onMoved(): void {
+    this.wasMoved = true
+    this.hasSought = this.mayRewind = false
+    this.lastOffset = this.next = this.lastCommit = -1
+    this.deliveredTasks.clear()
+    this.filtered.clear()
+  }
+
+  /**
+   * A pull consumer commits only what it has received. If that is all it was sent, the commit also
+   * covers the later messages that were left out.
+   */
+  extend(offset: number): number {
+    return offset >= this.deliveredEnd ? Math.max(offset, this.omittedEnd) : offset
+  }
+}

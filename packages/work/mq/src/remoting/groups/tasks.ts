@@ -1,0 +1,84 @@
+/**
+ * The tasks of a group that pulls. Most of its messages never get one. There are two kinds:
+ *
+ *     a retry task      was sent back, or is for a consumer with another filter. It is delivered
+ *                       through the retry queue, and commits of its own queue pass over it.
+ *     any other task    was left by a consumer of another protocol, or was redriven. It is delivered
+ *                       through its own queue if the puller has not passed it.
+ *
+ * The name of a task's last consumer tells them apart, so the kind survives a restart.
+ */
+import type { Task } from '@settee/kit/internal'
+import type { Entry } from '../../core/entry.ts'
+import { queueCount, selectQueue } from '../../core/queue-id.ts'
+import { noProgress, toCommit } from '../../core/queue-progress.ts'
+import type { Subscription } from '../../core/subscription.ts'
+import { maxLeaseOrDelayMs, maxReasonLength, type Outcome } from '../../protocol/engine.ts'
+import { isPullerName } from '../../server/pullers.ts'
+import type { Store } from '../../server/store.ts'
+import type { Member } from './member.ts'
+
+/** After a restart of the queue, a consumer may send its retries back for this long. */
+const graceMs = 15_000
+const queuesOfTasks = new WeakMap<Task, number>()
+
+export function isRetryTask({ consumer }: Task): boolean {
+  return isPullerName(consumer)
+}
+
+/**
+ * Returns the task of a message, and creates it if needed; undefined at the limit of tasks. A new
+ * task has no order, because its consumer goes on with the later messages.
+ */
+export function openTask(
+  store: Store,
+  subscription: Subscription,
+  offset: number,
+  { sizeBytes, at }: Entry,
+): Task | undefined {
+  const task = subscription.taskAt(offset)
+  if (task !== undefined || store.taskCapacityFor(subscription, 1) <= 0) return task
+  const { id, cursor, progress = noProgress } = subscription
+  const work = [{ offset, order: 0, sizeBytes, at }]
+  store.append('admitted', { id, cursor, work, commit: toCommit(progress) })
+  return subscription.taskAt(offset)
+}
+
+export function leaseTask(store: Store, { id }: Subscription, task: Task, member: Member): void {
+  const dueMs = store.steadyMs + maxLeaseOrDelayMs
+  store.append('leased', { id, offsets: [task.offset], consumer: member.name, dueMs, graceMs })
+}
+
+/** Leases the task first unless it is leased. It must be open, and not blocked. */
+export function settleTask(
+  store: Store,
+  subscription: Subscription,
+  task: Task,
+  member: Member,
+  { kind, afterMs, reason }: Outcome,
+): void {
+  if (task.phase !== 'leased') leaseTask(store, subscription, task, member)
+  const outcome = { kind, afterMs, reason: reason.slice(0, maxReasonLength) }
+  store.append('settled', { id: subscription.id, offset: task.offset, ...outcome })
+}
+
+/** The open tasks of a queue that are not retry tasks, by ascending offset. */
+export async function listQueuedTasks(
+  store: Store,
+  subscription: Subscription,
+  queue: number,
+): Promise<Task[]> {
+  const tasks = [...subscription.leases.open.values().filter((task) => !isRetryTask(task))]
+  const unknown = tasks.filter((task) => !queuesOfTasks.has(task))
+  const offsets = unknown.map(({ offset }) => offset)
+  const entries = offsets.length === 0 ? [] : await store.entriesAt(subscription.topic, offsets)
+  for (const [i, task] of unknown.entries()) {
+    const { offset } = task
+    const entry = entries[i]
+    const found = entry ? selectQueue(entry.order, entry.chosenQueue, offset) : offset % queueCount
+    queuesOfTasks.set(task, found)
+  }
+  return tasks
+    .filter((task) => queuesOfTasks.get(task) === queue)
+    .toSorted((one, other) => one.offset - other.offset)
+}

@@ -1,0 +1,312 @@
+/** The requests of remoting consumers. Their meaning is in ../groups. */
+import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
+import { ByteWriter } from '@settee/wire/internal'
+import * as v from 'valibot'
+import { checkRange } from '../../core/subscription.ts'
+import { badOption, mqError } from '../../errors.ts'
+import { maxReceiveCount } from '../../protocol/engine.ts'
+import { checkText } from '../../protocol/message.ts'
+import { firstOffsetOf, offsetAtTime } from '../../server/topic-reader.ts'
+import { ConsumerGroups } from '../groups/consumer-groups.ts'
+import type { Member, PullFilter } from '../groups/member.ts'
+import { findOriginal } from '../groups/original.ts'
+import type { PullRequest, PullResult } from '../groups/pull-result.ts'
+import { brokerName, requestCodes, responseCodes } from '../protocol/codes.ts'
+import { decodeJsonBody, encodeJsonBody, readInteger, readText } from '../protocol/frame.ts'
+import type { Command, Fields, Frame } from '../protocol/frame.ts'
+import { encodeProperty, senderIdOf } from '../protocol/properties.ts'
+import type { Send } from '../protocol/send.ts'
+import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
+import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
+import type { Client, RequestApi } from './client.ts'
+import { Members, toFilter } from './members.ts'
+import { refusal } from './refusals.ts'
+import type { ServerContext } from './server-context.ts'
+
+const pullFlags = { commit: 1, wait: 2, hasFilter: 4 } as const
+const pullCodes = {
+  found: responseCodes.SUCCESS,
+  nothing: responseCodes.PULL_NOT_FOUND,
+  more: responseCodes.PULL_RETRY_IMMEDIATELY,
+  moved: responseCodes.PULL_OFFSET_MOVED,
+} as const
+const maxWaitMs = 60_000
+/** Room for everything of a stored message but its body, unless it has long properties. */
+const usualOverheadBytes = 384
+const success: Command = { code: responseCodes.SUCCESS }
+
+const lockSchema = v.object({
+  consumerGroup: v.string(),
+  clientId: v.pipe(v.string(), v.nonEmpty()),
+  mqSet: v.nullish(
+    v.array(
+      v.object({
+        topic: v.string(),
+        brokerName: v.nullish(v.string(), brokerName),
+        queueId: v.pipe(v.number(), v.integer()),
+      }),
+    ),
+    [],
+  ),
+})
+
+export class ConsumerApi implements RequestApi {
+  readonly #context: ServerContext
+  readonly #groups: ConsumerGroups
+  readonly #members: Members
+
+  readonly handlers = {
+    [requestCodes.pull]: this.#pull.bind(this),
+    [requestCodes.litePull]: this.#pull.bind(this),
+    [requestCodes.readOffset]: this.#readOffset.bind(this),
+    [requestCodes.writeOffset]: this.#writeOffset.bind(this),
+    [requestCodes.offsetByTime]: this.#findOffset.bind(this),
+    [requestCodes.firstOffset]: this.#findOffset.bind(this),
+    [requestCodes.lastOffset]: this.#findOffset.bind(this),
+    [requestCodes.sendBack]: this.#sendBack.bind(this),
+    [requestCodes.members]: this.#listMembers.bind(this),
+    [requestCodes.lock]: this.#lock.bind(this),
+    [requestCodes.unlock]: this.#unlock.bind(this),
+  }
+
+  constructor(context: ServerContext) {
+    const { broker, ctx, clients } = context
+    this.#context = context
+    this.#groups = new ConsumerGroups(broker, (message) => ctx.log.warn(message))
+    this.#members = new Members(this.#groups, clients)
+  }
+
+  tick(): void {
+    this.#groups.tick()
+  }
+
+  stop(): void {
+    this.#groups.stop()
+  }
+
+  /** Handles a copy of a failed message that a consumer sends to `%RETRY%GROUP`. */
+  readonly sendToRetry = async (send: Send, client: Client): Promise<Command> => {
+    const { broker } = this.#context
+    const group = groupOfRetryTopic(send.topic)!
+    const { system, body } = send.items[0]!
+    const topic = system.get('RETRY_TOPIC')
+    if (topic === undefined || send.isBatch)
+      throw refusal(
+        'NO_PERMISSION',
+        `"${send.topic}" takes only messages that its group has failed`,
+      )
+    const member = this.#members.of(client, group)
+    // A client with a namespace may have removed it from the topic's name.
+    const name = [topic, `${group.split('%')[0]}%${topic}`].find((one) =>
+      broker.state.subscriptionOf(one, group),
+    )
+    client.access.requireSubscription(name ?? topic, group)
+    const subscription = broker.subscriptionOf(name ?? topic, group)
+    const id = system.get('ORIGIN_MESSAGE_ID') ?? system.get('UNIQ_KEY') ?? ''
+    const copy = { id, tag: system.get('TAGS') ?? '', body }
+    const offset = await findOriginal(broker.store, subscription, copy)
+    if (offset === undefined)
+      throw mqError('SETTEE_MQ_NOT_FOUND', `group "${group}" has not received the message ${id}`)
+    const { reconsumeTimes, maxReconsumeTimes: maxRetries = -1 } = send
+    const delayLevel = maxRetries >= 0 && reconsumeTimes >= maxRetries ? -1 : 0
+    await this.#groups.sendBack(member, subscription.topic.name, { offset, delayLevel, maxRetries })
+    const msgId = formatOffsetId(client.storeHost, subscription.topic.id, offset)
+    return { code: responseCodes.SUCCESS, fields: { msgId, queueId: '0', queueOffset: '0' } }
+  }
+
+  async #pull({ fields }: Frame, client: Client): Promise<Command> {
+    const { cluster } = this.#context.ctx
+    const earlierNode = cluster && describeEarlierNode(cluster.peers)
+    if (earlierNode !== undefined)
+      throw refusal('SERVICE_NOT_AVAILABLE', `remoting clients cannot consume yet: ${earlierNode}`)
+    const member = this.#members.of(client, readText(fields, 'consumerGroup'))
+    const { topic, queue } = readQueue(fields)
+    const flags = readInteger(fields, 'sysFlag', 0)
+    const filter = this.#filterOf(member, client, fields, (flags & pullFlags.hasFilter) !== 0)
+    // This is usual after a reconnect. The client tries again, and sends a heartbeat meanwhile.
+    if (filter === undefined)
+      return { code: responseCodes.SUBSCRIPTION_NOT_EXIST, remark: 'no heartbeat names this topic' }
+    const waitMs =
+      (flags & pullFlags.wait) === 0 ? 0 : readInteger(fields, 'suspendTimeoutMillis', 0)
+    const request: PullRequest = {
+      topic,
+      queue,
+      offset: readInteger(fields, 'queueOffset'),
+      maxCount: Math.min(Math.max(readInteger(fields, 'maxMsgNums'), 1), maxReceiveCount),
+      maxBytes: Math.max(readInteger(fields, 'maxMsgBytes', 0), 0) || Infinity,
+      waitMs: Math.min(Math.max(waitMs, 0), maxWaitMs),
+      commitOffset:
+        (flags & pullFlags.commit) === 0 ? undefined : readInteger(fields, 'commitOffset'),
+      filter,
+      followsSeek: this.#members.takeSeek(client, topic, queue) && !member.announcement?.isPush,
+    }
+    return toPullResponse(await this.#groups.pull(member, request), request, client)
+  }
+
+  #filterOf(
+    member: Member,
+    client: Client,
+    fields: Fields,
+    isInline: boolean,
+  ): PullFilter | undefined {
+    const topic = fields.topic!
+    const subscriptionOf = () =>
+      client.consumers.get(member.group)?.subscriptions.find((one) => one.topic === topic)
+    if (isInline) {
+      // The Go push consumer calls every filter TAG here, and states the type in its heartbeat.
+      const subString = fields.subscription ?? '*'
+      const announced = subscriptionOf()
+      const type = announced?.subString === subString ? announced.expressionType : undefined
+      const expressionType = type ?? (fields.expressionType || 'TAG')
+      return this.#members.inlineFilterOf(member, topic, { subString, expressionType })
+    }
+    const filter = member.announcement?.filters.get(topic)
+    if (filter !== undefined) return filter
+    const invalid = subscriptionOf()
+    return invalid && toFilter(invalid)
+  }
+
+  async #readOffset({ fields }: Frame, client: Client): Promise<Command> {
+    const member = this.#members.of(client, readText(fields, 'consumerGroup'))
+    const { topic, queue } = readQueue(fields)
+    const offset = await this.#groups.readOffset(member, topic, queue)
+    if (offset !== undefined) return offsetResponse(offset)
+    return { code: responseCodes.QUERY_NOT_FOUND, remark: 'the group has no offset yet' }
+  }
+
+  async #writeOffset({ fields }: Frame, client: Client): Promise<Command> {
+    const member = this.#members.of(client, readText(fields, 'consumerGroup'))
+    const { topic, queue } = readQueue(fields)
+    await this.#groups.commit(member, topic, queue, readInteger(fields, 'commitOffset'))
+    return success
+  }
+
+  /** The first and the last offset, and the offset by time, are those of the whole topic. */
+  async #findOffset({ code, fields }: Frame, client: Client): Promise<Command> {
+    const { store, state } = this.#context.broker
+    const { topic: name, queue } = readQueue(fields)
+    if (groupOfRetryTopic(name) !== undefined) return offsetResponse(0)
+    client.access.require('consume', name)
+    const topic = state.topics.get(name)
+    if (topic === undefined) return offsetResponse(0)
+    let offset = topic.end
+    if (code === requestCodes.firstOffset) offset = firstOffsetOf(topic)
+    if (code === requestCodes.offsetByTime) {
+      const isUpper = fields.boundaryType?.toUpperCase() === 'UPPER'
+      offset = await offsetAtTime(store, topic, readInteger(fields, 'timestamp') + Number(isUpper))
+      if (isUpper) offset = Math.max(offset - 1, 0)
+    }
+    if (code !== requestCodes.lastOffset) this.#members.onSeek(client, name, queue)
+    await store.durable()
+    return offsetResponse(offset)
+  }
+
+  async #sendBack({ fields }: Frame, client: Client): Promise<Command> {
+    const member = this.#members.of(client, readText(fields, 'group'))
+    const place = parsePhysicalOffset(readText(fields, 'offset'))
+    const topic = place && this.#context.broker.state.topicsById.get(place.topicId)
+    if (place === undefined || topic === undefined)
+      throw mqError('SETTEE_MQ_NOT_FOUND', 'the offset of the message names no topic')
+    await this.#groups.sendBack(member, topic.name, {
+      offset: place.offset,
+      delayLevel: readInteger(fields, 'delayLevel', 0),
+      maxRetries: readInteger(fields, 'maxReconsumeTimes', -1),
+    })
+    return success
+  }
+
+  /** A client keeps its queues after an error, but would give them up for a list without itself. */
+  #listMembers({ fields }: Frame, client: Client): Command {
+    const group = readText(fields, 'consumerGroup')
+    checkText('group', group)
+    client.access.requireGroup(group)
+    if (!client.consumers.has(group))
+      return { code: responseCodes.SYSTEM_ERROR, remark: 'no heartbeat names this group' }
+    return { ...success, body: encodeJsonBody({ consumerIdList: this.#members.listIds(group) }) }
+  }
+
+  async #lock(request: Frame, client: Client): Promise<Command> {
+    const { consumerGroup, clientId, mqSet } = decodeLocks(request, client)
+    const lockOKMQSet = mqSet.filter(({ topic, queueId }) =>
+      this.#groups.locks.lock(consumerGroup, topic, queueId, clientId),
+    )
+    await this.#context.broker.store.durable()
+    return { ...success, body: encodeJsonBody({ lockOKMQSet }) }
+  }
+
+  async #unlock(request: Frame, client: Client): Promise<Command> {
+    const { consumerGroup, clientId, mqSet } = decodeLocks(request, client)
+    for (const { topic, queueId } of mqSet)
+      this.#groups.unlock(consumerGroup, topic, queueId, clientId)
+    await this.#context.broker.store.durable()
+    return success
+  }
+}
+
+function readQueue(fields: Fields): { topic: string; queue: number } {
+  const topic = readText(fields, 'topic')
+  const queue = readInteger(fields, 'queueId')
+  checkRange('queueId', queue, 0, queueCountOf(topic) - 1)
+  return { topic, queue }
+}
+
+/** Leaves out the queues that do not exist or that the client may not read. */
+function decodeLocks(request: Frame, { access }: Client): v.InferOutput<typeof lockSchema> {
+  const result = v.safeParse(lockSchema, decodeJsonBody(request), { abortEarly: true })
+  if (!result.success)
+    throw badOption(`the request has no valid ${v.getDotPath(result.issues[0]) ?? 'body'}`)
+  const { consumerGroup, clientId, mqSet } = result.output
+  checkText('group', consumerGroup)
+  checkText('client', clientId)
+  access.requireGroup(consumerGroup)
+  const isAllowed = ({ topic, queueId }: (typeof mqSet)[number]): boolean => {
+    if (queueId < 0 || queueId >= queueCountOf(topic)) return false
+    const group = groupOfRetryTopic(topic)
+    if (group !== undefined) return group === consumerGroup
+    checkText('topic', topic)
+    return access.check('consume', topic) === undefined
+  }
+  return { consumerGroup, clientId, mqSet: mqSet.filter(isAllowed) }
+}
+
+function offsetResponse(offset: number): Command {
+  return { code: responseCodes.SUCCESS, fields: { offset: String(offset) } }
+}
+
+function toPullResponse(result: PullResult, request: PullRequest, client: Client): Command {
+  const { status, messages, next, first, end } = result
+  const fields = {
+    nextBeginOffset: String(next),
+    minOffset: String(first),
+    maxOffset: String(end),
+    suggestWhichBrokerId: '0',
+  }
+  if (messages.length === 0) return { code: pullCodes[status], fields }
+  const { topic, queue: queueId } = request
+  const { storeHost } = client
+  let sizeBytes = 0
+  for (const { message } of messages) sizeBytes += message.body.length + usualOverheadBytes
+  const writer = new ByteWriter(sizeBytes)
+  for (const { message, topicId, offset, queueOffset, storedAt, retryCount } of messages) {
+    const extraProperties =
+      message.topic === topic && message.originTopic === ''
+        ? ''
+        : encodeProperty(
+            'RETRY_TOPIC',
+            message.topic === topic ? message.originTopic : message.topic,
+          ) + encodeProperty('ORIGIN_MESSAGE_ID', senderIdOf(message.id))
+    encodeStoredMessage(writer, {
+      message,
+      topicId,
+      offset,
+      topic,
+      queueId,
+      queueOffset,
+      storedAt,
+      storeHost,
+      reconsumeTimes: retryCount,
+      extraProperties,
+    })
+  }
+  return { code: pullCodes[status], fields, body: writer.bytes() }
+}

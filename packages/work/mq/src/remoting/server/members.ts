@@ -1,0 +1,132 @@
+/** Connects the clients of the listener with the members of consumer groups. */
+import { parseFilter } from '../../core/filter/parse.ts'
+import { isSameSelection } from '../../core/selection.ts'
+import { checkText } from '../../protocol/message.ts'
+import { checkCount } from '../../server/capacity.ts'
+import type { ConsumerGroups } from '../groups/consumer-groups.ts'
+import { Member, PullFilter } from '../groups/member.ts'
+import { requestCodes } from '../protocol/codes.ts'
+import type { ConsumerData, SubscriptionData } from '../protocol/heartbeat.ts'
+import type { ClientTable } from './client-table.ts'
+import type { Client } from './client.ts'
+import { refusal } from './refusals.ts'
+
+type Expression = Pick<SubscriptionData, 'subString' | 'expressionType'>
+type InlineFilter = Expression & { readonly filter: PullFilter }
+
+const maxGroupsPerClient = 1000
+const maxSeeksPerClient = 8192
+
+export class Members {
+  readonly #groups: ConsumerGroups
+  readonly #clients: ClientTable
+  readonly #members = new WeakMap<Client, Map<string, Member>>()
+  readonly #seeks = new WeakMap<Client, Set<string>>()
+  /** The last filter that each member has sent with a pull, by topic. */
+  readonly #inlineFilters = new WeakMap<Member, Map<string, InlineFilter>>()
+
+  constructor(groups: ConsumerGroups, clients: ClientTable) {
+    this.#groups = groups
+    this.#clients = clients
+    clients.onGroupChange = (group, client) => this.#onGroupChange(group, client)
+  }
+
+  /** @throws SETTEE_MQ_BAD_OPTION, _FULL. */
+  of(client: Client, group: string): Member {
+    let members = this.#members.get(client)
+    if (members === undefined) {
+      const created = (members = new Map<string, Member>())
+      this.#members.set(client, created)
+      client.signal.addEventListener('abort', () => {
+        for (const member of created.values()) this.#groups.leave(member)
+      })
+    }
+    let member = members.get(group)
+    if (member === undefined) {
+      checkText('group', group)
+      checkCount(members.size, maxGroupsPerClient, 'consumer groups for one connection')
+      members.set(group, (member = new Member(client, group)))
+    }
+    return member
+  }
+
+  /** The requests that precede a seek name no group, so the next pull of the queue claims them. */
+  onSeek(client: Client, topic: string, queue: number): void {
+    const seeks = this.#seeks.get(client) ?? new Set()
+    if (seeks.size < maxSeeksPerClient) this.#seeks.set(client, seeks.add(`${topic} ${queue}`))
+  }
+
+  takeSeek(client: Client, topic: string, queue: number): boolean {
+    return this.#seeks.get(client)?.delete(`${topic} ${queue}`) ?? false
+  }
+
+  /** The ids among which a group's clients divide its queues. */
+  listIds(group: string): string[] {
+    const clients = [...this.#clients.consumersOf(group)]
+    const sharing = clients.filter(({ consumers }) => !consumers.get(group)!.isBroadcast)
+    return [...new Set(sharing.map(({ id }) => id))].toSorted()
+  }
+
+  /** Returns the same object for the same filter. Throws if the filter is not valid. */
+  inlineFilterOf(member: Member, topic: string, expression: Expression): PullFilter {
+    const filters = this.#inlineFilters.get(member) ?? new Map<string, InlineFilter>()
+    const last = filters.get(topic)
+    const { subString, expressionType } = expression
+    if (last?.subString === subString && last.expressionType === expressionType)
+      return reuseAnnounced(member, topic, last.filter)
+    const filter = reuseAnnounced(member, topic, toFilter(expression))
+    if (filters.size >= this.#groups.broker.store.limits.maxTopics) filters.clear()
+    this.#inlineFilters.set(member, filters.set(topic, { subString, expressionType, filter }))
+    return filter
+  }
+
+  #onGroupChange(group: string, client: Client): void {
+    const consumer = client.consumers.get(group)
+    if (consumer !== undefined) this.#announce(this.of(client, group), consumer)
+    else {
+      const member = this.#members.get(client)?.get(group)
+      this.#members.get(client)?.delete(group)
+      if (member !== undefined) this.#groups.leave(member)
+    }
+    if (consumer?.isBroadcast) return
+    const notice = { code: requestCodes.membersChanged, fields: { consumerGroup: group } }
+    for (const other of this.#clients.consumersOf(group)) other.notify(notice)
+  }
+
+  #announce(member: Member, consumer: ConsumerData): void {
+    const filters = new Map<string, PullFilter>()
+    for (const subscription of consumer.subscriptions) {
+      const { topic } = subscription
+      try {
+        filters.set(topic, reuseAnnounced(member, topic, toFilter(subscription)))
+      } catch {
+        // The pulls of this topic report the bad filter.
+      }
+    }
+    this.#groups.announce(member, {
+      isBroadcast: consumer.isBroadcast,
+      isPush: consumer.consumeType === 'CONSUME_PASSIVELY',
+      startsAtTime: consumer.consumeFromWhere === 'CONSUME_FROM_TIMESTAMP',
+      filters,
+    })
+  }
+}
+
+/** Throws SETTEE_MQ_BAD_FILTER, or a refusal. */
+export function toFilter({ subString, expressionType }: Expression): PullFilter {
+  if (expressionType === 'SQL92') {
+    parseFilter(subString)
+    return new PullFilter({ tags: [], filters: [subString] })
+  }
+  if (expressionType !== 'TAG')
+    throw refusal('SUBSCRIPTION_PARSE_FAILED', 'the type of a filter must be TAG or SQL92')
+  const tags = subString.trim() === '*' ? [] : subString.split('||').map((tag) => tag.trim())
+  return new PullFilter({ tags: [...new Set(tags.filter((tag) => tag !== ''))] })
+}
+
+/** A new object would end the member's waiting pulls. */
+function reuseAnnounced(member: Member, topic: string, filter: PullFilter): PullFilter {
+  const known = member.readers.get(topic)?.joined?.filter ?? member.announcement?.filters.get(topic)
+  if (known === undefined || known === filter) return filter
+  return isSameSelection(known.selection, filter.selection) ? known : filter
+}
