@@ -53,6 +53,10 @@ spec:
             {{- end }}
             - { name: SETTEE_CLUSTER_ADVERTISE, value: {{ $address }} }
             - { name: SETTEE_TX_ADVERTISE, value: '{{ $address }}:8091' }
+            {{- if and .Values.extraPorts.remoting (not (hasKey .Values.env "SETTEE_REMOTING_ADVERTISE")) }}
+            # Clients cache a route for 30 s, so it names the Service, which outlives every node.
+            - { name: SETTEE_REMOTING_ADVERTISE, value: '{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.extraPorts.remoting }}' }
+            {{- end }}
             - { name: SETTEE_TLS_CA, value: /etc/settee/node/ca.crt }
             - { name: SETTEE_TLS_CERT, value: /etc/settee/node/tls.crt }
             - { name: SETTEE_TLS_KEY, value: /etc/settee/node/tls.key }

@@ -87,6 +87,11 @@ export interface GrpcServerOptions extends GrpcLimits {
    * reset. Default 30,000.
    */
   readonly maxTransferMs?: number
+  /**
+   * Receives the first bytes of a connection, and again after a TLS handshake that has not selected
+   * HTTP/2, so that a client of another protocol can be reported.
+   */
+  readonly onFirstBytes?: (bytes: Buffer, socket: Socket) => void
   readonly http2?: Http2Options
   readonly clock?: Clock
 }
@@ -130,7 +135,10 @@ export class GrpcServer {
         ...options.tls,
         ALPNProtocols: ['h2'],
       })
-    this.#tls?.on('secureConnection', (socket) => this.#serve(socket, true))
+    this.#tls?.on('secureConnection', (socket) => {
+      if (socket.alpnProtocol === 'h2' || !options.onFirstBytes) this.#serve(socket, true)
+      else this.#onSocket(socket, true)
+    })
     this.#tls?.on('tlsClientError', (_error, socket) => socket.destroy())
   }
 
@@ -228,10 +236,10 @@ export class GrpcServer {
     await new Promise((resolve) => this.#server.close(resolve))
   }
 
-  #onSocket(socket: Socket): void {
+  #onSocket(socket: Socket, isDecrypted = false): void {
     const { clock, keepaliveMs, tls } = this.#options
     const firstByteTimer = clock.after(keepaliveMs, () => socket.destroy())
-    this.#sockets.add(socket)
+    if (!isDecrypted) this.#sockets.add(socket)
     socket.on('error', ignore).once('close', () => {
       firstByteTimer.cancel()
       this.#sockets.delete(socket)
@@ -243,7 +251,9 @@ export class GrpcServer {
       if (start >= firstBytes.length) return
       firstByteTimer.cancel()
       socket.off('data', onData).pause().unshift(firstBytes.subarray(start))
-      if (firstBytes[start] === tlsHandshake && this.#tls) this.#tls.emit('connection', socket)
+      this.#options.onFirstBytes?.(firstBytes.subarray(start), socket)
+      if (isDecrypted) this.#serve(socket, true)
+      else if (firstBytes[start] === tlsHandshake && this.#tls) this.#tls.emit('connection', socket)
       else if (tls?.requestCert === true) socket.destroy()
       else this.#serve(socket, originOf(socket).isSecure === true)
     }

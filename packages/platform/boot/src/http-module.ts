@@ -26,6 +26,9 @@ export interface HttpModuleOptions {
   readonly acceptsApplications?: boolean
 }
 
+/** A module's instance has this to learn of clients that speak another protocol to the HTTP port. */
+export type NonHttpHook = Pick<HttpServerOptions, 'onNonHttp'>
+
 /**
  * Gives a process an HTTP port, with `/health`, `/ready` and `/actuator/…` for its supervisor.
  * Add it last, so that it starts after all other modules.
@@ -75,6 +78,10 @@ export function http(options: HttpModuleOptions): Module {
         login: () => ctx.modules.find(({ instance }) => instance.login)?.instance.login,
         actuate: async (target, showsDetails) =>
           (await import('./actuator.ts')).answerActuator(ctx, target, { showsDetails }),
+        onNonHttp(bytes, socket) {
+          for (const { instance } of ctx.modules)
+            (instance as NonHttpHook).onNonHttp?.(bytes, socket)
+        },
         textAt: (path) =>
           ctx.modules.find(({ instance }) => instance.texts?.[path])?.instance.texts?.[path],
         compat,

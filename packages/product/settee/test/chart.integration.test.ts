@@ -112,6 +112,7 @@ test('passwords and variables keep every character', () => {
   assert.equal(admin['admin-password'], awkwardText)
   const expected = { zone: awkwardText, 'state.max-size': 200_000_000, 'nacos.enabled': true }
   assert.partialDeepStrictEqual(configOf(postgres, 'postgres'), expected)
+  assert.equal(configOf(postgres, 'postgres')['remoting.advertise'], 'postgres.test.svc:9876')
   assert.match(journalOf(raft, 'raft'), /^raft:\/\/(raft-(\d)=raft-\2\.raft-nodes\S+?:7097,?){5}$/)
 })
 

@@ -69,6 +69,7 @@ const withSecret = new Set([
   'state',
   'nacos',
   'rocketmq',
+  'remoting',
   'xxl',
 ])
 const portAt = (node: RunningApp, listener: string) =>

@@ -1,8 +1,9 @@
-/** Access rules and service identity at the level of the queue's two protocols. */
+/** Access rules and service identity at the level of the queue's protocols. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { connect } from 'node:tls'
 import { TestAccess } from '@settee/access/internal/testing'
 import { Caller } from '@settee/bolt/internal'
 import { createApp, openAdmission } from '@settee/boot'
@@ -10,13 +11,17 @@ import { GrpcClient } from '@settee/grpc'
 import { processLogger, Secret, systemClock, systemRandom } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
+import { parseAddress } from '@settee/wire/internal'
 import { createCertificate, type Certificate } from '@settee/wire/internal/secure'
 import { brokerOf, mq } from '../src/module.ts'
 import { ack } from '../src/protocol/engine.ts'
 import { exchanges, protocol } from '../src/protocol/frames.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
+import { remoting } from '../src/remoting/module.ts'
+import { requestCodes, responseCodes } from '../src/remoting/protocol/codes.ts'
 import { rocketmq } from '../src/rocketmq/module.ts'
 import { sign } from '../src/rocketmq/protocol/signature.ts'
+import { endOf, RemotingClient, sendFields } from './support/remoting-fixture.ts'
 import { createCaller, names, pushReceive } from './support/rocketmq-fixture.ts'
 
 const rules = { topics: { orders: { send: ['order'], consume: ['mail', 'audit'] } } }
@@ -49,9 +54,16 @@ async function startQueue(t: TestContext) {
   const access = new TestAccess(rules)
   const tls = Object.entries(await write(issue('settee'))).map((pair) => `--${pair.join('=')}`)
   const app = await createApp({ name: 'settee' })
-    .use([access.module, mq, rocketmq])
+    .use([access.module, mq, rocketmq, remoting])
     .start({
-      argv: [...tls, '--rocketmq.enabled', '--rocketmq.port=0', '--mq.min-free=0'],
+      argv: [
+        ...tls,
+        '--rocketmq.enabled',
+        '--rocketmq.port=0',
+        '--remoting.enabled',
+        '--remoting.port=0',
+        '--mq.min-free=0',
+      ],
       env: { SETTEE_TOKEN: sharedToken },
     })
   stack.defer(() => app.stop())
@@ -73,6 +85,18 @@ async function startQueue(t: TestContext) {
       })
       stack.defer(() => caller.close())
       return caller
+    },
+    classic(this: void, accessKey?: string, certificateName = 'host', secretKey = 'unused') {
+      const { cert, key } = issue(certificateName)
+      const socket = connect({
+        ...parseAddress(addressOf('remoting'))!,
+        cert,
+        key,
+        ca: issuer.cert,
+      })
+      const client = new RemotingClient(socket, { secretKey, ...(accessKey && { accessKey }) })
+      stack.defer(() => client.close())
+      return client
     },
     rocket(this: void, accessKey: string, certificateName = 'host', secret = 'unused') {
       const { cert, key } = issue(certificateName)
@@ -163,6 +187,37 @@ test('a RocketMQ client finishes accepted work without the right, until its toke
   access.revoke(id)
   await assert.rejects(mail.code('Heartbeat', names))
   assert.equal(await rocket(token).code('Heartbeat', names), 'UNAUTHORIZED')
+})
+
+test('a remoting producer has the rights of its token or certificate', async (t) => {
+  const { classic, tokenOf, access, broker } = await startQueue(t)
+  const { SUCCESS, NO_PERMISSION } = responseCodes
+  const { token, id } = access.createToken('order')
+  const [order, other] = [classic(token), classic(tokenOf('other'))]
+  assert.equal((await order.send('1')).code, SUCCESS)
+  assert.equal((await classic(undefined, 'order').send('2')).code, SUCCESS)
+  assert.equal((await classic(undefined, 'unnamed').send('3')).code, NO_PERMISSION)
+  assert.equal((await classic('rocketmq', 'host', sharedToken).send('3')).code, NO_PERMISSION)
+  assert.match((await other.send('3')).remark, /"other".*"orders"/)
+  assert.equal((await other.send('3', {}, { b: 'news' })).code, SUCCESS)
+  const recall = { topic: 'orders', recallHandle: 'x' }
+  assert.equal((await other.call(requestCodes.recall, recall)).code, NO_PERMISSION)
+  const borrowed = classic()
+  assert.equal(
+    (await borrowed.send('3', {}, { b: 'news', AccessKey: tokenOf('other') })).code,
+    SUCCESS,
+  )
+  const asOrder = sendFields({ UNIQ_KEY: '3' }, { AccessKey: token })
+  assert.equal((await borrowed.call(requestCodes.send, asOrder, message.body)).code, NO_PERMISSION)
+
+  const half = await order.send('half', { TRAN_MSG: true, PGROUP: 'shop' })
+  access.setRules({ topics: { orders: { send: [] } } })
+  assert.equal((await other.call(requestCodes.endTransaction, endOf(half, 8))).code, NO_PERMISSION)
+  assert.equal((await order.call(requestCodes.endTransaction, endOf(half, 8))).code, SUCCESS)
+  assert.equal(broker.topicOf('orders').end, 3)
+  access.revoke(id)
+  await order.closed
+  assert.equal((await classic(token).send('4', {}, { b: 'news' })).code, NO_PERMISSION)
 })
 
 test('a group of the same name on another topic gives no power over a protected one', async (t) => {

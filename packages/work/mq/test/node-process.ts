@@ -3,9 +3,10 @@ import { createApp } from '@settee/boot'
 import { cluster } from '@settee/cluster/internal/module'
 import type { ReplicaView } from '../src/api.ts'
 import { mq } from '../src/module.ts'
+import { remoting } from '../src/remoting/module.ts'
 import { rocketmq } from '../src/rocketmq/module.ts'
 
-const app = createApp({ name: 'settee' }).use(cluster).use(mq).use(rocketmq)
+const app = createApp({ name: 'settee' }).use(cluster).use(mq).use(rocketmq).use(remoting)
 const node = await app.start({ argv: process.argv.slice(2) })
 
 async function reportStatus(): Promise<void> {
@@ -16,6 +17,7 @@ async function reportStatus(): Promise<void> {
     : []
   process.send!({
     address: node.listeners.find(({ name }) => name === 'mq')?.address ?? '',
+    remotingAddress: node.listeners.find(({ name }) => name === 'remoting')?.address ?? '',
     epoch: node.context.cluster!.epoch,
     isWaiting: leads && instance.incidents!().some(({ kind }) => kind === 'noCopy'),
     inSyncCount: replicas.filter(({ state }) => state === 'complete').length,

@@ -9,9 +9,17 @@ import { openBroadcast } from '../src/client/broadcast.ts'
 import { planOf } from '../src/client/consume.ts'
 import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
+import { requestCodes, responseCodes } from '../src/remoting/protocol/codes.ts'
 import { NodeProcesses, receiveSome } from './support/nodes.ts'
+import { connectRemoting, type RemotingClient } from './support/remoting-fixture.ts'
+
+interface Broker {
+  readonly brokerName: string
+  readonly brokerAddrs: Readonly<Record<number, string>>
+}
 
 const topic = 'orders'
+const flags = ['--remoting.enabled', '--remoting.port=0']
 const bodyOf = (id: string): Buffer => Buffer.alloc(2000, id)
 
 /** Sends and consumes until it is stopped, and records the queue's responses. */
@@ -20,7 +28,10 @@ class TrafficRecorder {
   readonly offsets = new Map<string, number>()
   readonly finished = new Set<string>()
   readonly repeated: string[] = []
+  readonly routes = new Set<string>()
   isStopped = false
+  #remotingCount = 0
+  #failedAttempts = 0
   readonly #engine: Engine
 
   constructor(engine: Engine) {
@@ -33,6 +44,37 @@ class TrafficRecorder {
       const sent = this.#engine.send({ ...blankEnvelope, topic, id, body: bodyOf(id) })
       const stored = await sent.catch(() => {})
       if (stored) this.#note(id, stored.offset)
+    }
+  }
+
+  /** Sends through the route that one node gives, and turns to the next node after a failure. */
+  async produceByRemoting(nodes: NodeProcesses): Promise<void> {
+    for (let attempt = 0; !this.isStopped; attempt++, await sleep(10)) {
+      const { remotingAddress = '' } = nodes.all[attempt % nodes.all.length]!.status
+      const client = await connectRemoting(remotingAddress).catch(() => {})
+      if (client === undefined) continue
+      // A paused node neither answers nor closes the connection.
+      const timer = setTimeout(() => void client.close(), 1000 + 100 * this.#failedAttempts++)
+      await this.#sendSome(client, remotingAddress, `r${attempt}`).catch(() => {})
+      clearTimeout(timer)
+      await client.close()
+    }
+  }
+
+  async #sendSome(client: RemotingClient, address: string, name: string): Promise<void> {
+    const { body } = await client.call(requestCodes.route, { topic })
+    const { brokerDatas } = JSON.parse(body.toString()) as { brokerDatas: Broker[] }
+    const [{ brokerName, brokerAddrs }] = brokerDatas as [Broker]
+    this.routes.add(
+      `${brokerName} at ${brokerAddrs[0] === address ? 'the asked node' : brokerAddrs[0]}`,
+    )
+    for (let queue = 0; queue < 4; queue++) {
+      const id = `${name}-${queue}`
+      const { code, fields } = await client.send(id, {}, { e: queue }, bodyOf(id))
+      if (code !== responseCodes.SUCCESS) return
+      this.#note(id, Number(fields.queueOffset))
+      this.#remotingCount++
+      this.#failedAttempts = 0
     }
   }
 
@@ -52,7 +94,11 @@ class TrafficRecorder {
   async makesProgress(shouldGiveUp = () => false): Promise<boolean> {
     const count = this.offsets.size + 50
     const finishedCount = this.finished.size + 20
-    const hasProgressed = () => this.offsets.size >= count && this.finished.size >= finishedCount
+    const remotingCount = this.#remotingCount + 12
+    const hasProgressed = () =>
+      this.offsets.size >= count &&
+      this.#remotingCount >= remotingCount &&
+      this.finished.size >= finishedCount
     await until(() => hasProgressed() || shouldGiveUp())
     return hasProgressed()
   }
@@ -97,14 +143,15 @@ test('no confirmed message is lost, and no acknowledged message is delivered aga
   const database = await sharePostgres()
   t.after(() => database.stop())
   await using nodes = new NodeProcesses(database.url)
-  await nodes.start(0)
-  await Promise.all([nodes.start(1), nodes.start(2)])
+  await nodes.start(0, flags)
+  await Promise.all([nodes.start(1, flags), nodes.start(2, flags)])
   await nodes.leader(3)
   const engine = nodes.connect()
   await using broadcast = await startBroadcast(nodes.connect())
   const recorder = new TrafficRecorder(engine)
   t.after(() => void (recorder.isStopped = true))
   const traffic = [recorder.consume(), ...['a', 'b', 'c'].map((name) => recorder.produce(name))]
+  traffic.push(recorder.produceByRemoting(nodes))
   await recorder.makesProgress()
 
   const waits: string[] = []
@@ -122,7 +169,7 @@ test('no confirmed message is lost, and no acknowledged message is delivered aga
     if (!hasProgressed) waits.push(fate)
     if (dead.length === 0) victim.child.kill('SIGCONT')
     if (dead.length === 1 && hasProgressed) await rm(victim.dir, { recursive: true })
-    await Promise.all(dead.map(({ index }) => nodes.start(index)))
+    await Promise.all(dead.map(({ index }) => nodes.start(index, flags)))
   }
 
   recorder.isStopped = true
@@ -142,4 +189,5 @@ test('no confirmed message is lost, and no acknowledged message is delivered aga
   assert.equal(new Set(broadcast.ids).size, broadcast.ids.length)
   assert.ok(waits.length < 3, `the queue has waited after: ${waits.join(', ')}`)
   assert.deepEqual(recorder.repeated, [])
+  assert.deepEqual([...recorder.routes], ['settee at the asked node'])
 })

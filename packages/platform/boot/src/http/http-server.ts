@@ -10,6 +10,7 @@
  *                     ─► anything else   the files of the site
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import {
   durationRange,
@@ -96,6 +97,8 @@ export interface HttpServerOptions {
    * Returns the login, if it is enabled. Users then have roles, and the token is only for services.
    */
   readonly login?: () => Login | undefined
+  /** Receives the bytes of a client that are not HTTP. Its connection is being closed. */
+  readonly onNonHttp?: (bytes: Buffer, socket: Socket) => void
   readonly site?: StaticSite | Promise<StaticSite | undefined> | undefined
   readonly compat?: Compat | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
@@ -130,6 +133,15 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
   return new NodeHttpServer(options)
 }
 
+/** Node destroys the socket with its parser's error, which holds the bytes. */
+function reportNonHttp(socket: Socket, { onNonHttp }: HttpServerOptions): void {
+  // A socket keeps its peer's address after it is destroyed only if that has been read before.
+  if (socket.remoteAddress === undefined) return
+  socket.once('error', ({ rawPacket }: Error & { rawPacket?: Buffer }) => {
+    if (rawPacket !== undefined) onNonHttp?.(rawPacket, socket)
+  })
+}
+
 class NodeHttpServer implements HttpServer {
   readonly #options: HttpServerOptions
   readonly #streams: EventStreams
@@ -157,6 +169,7 @@ class NodeHttpServer implements HttpServer {
         this.#handleRequest(request, response).catch((error: unknown) => sendError(response, error))
       },
     })
+    this.#listener.server.on('connection', (socket) => reportNonHttp(socket, options))
     this.#pushedStreams = new PushedStreams(clock, () => {
       this.#listener.server.maxConnections = maxConnections + this.#pushedStreams.count
     })

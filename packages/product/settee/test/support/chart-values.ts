@@ -16,8 +16,9 @@ export const valueSets = {
       SETTEE_ZONE: awkwardText,
       SETTEE_STATE_MAX_SIZE: 200_000_000,
       SETTEE_NACOS_ENABLED: true,
+      SETTEE_REMOTING_ENABLED: true,
     },
-    extraPorts: { nacos: 8848, 'nacos-grpc': 9848 },
+    extraPorts: { nacos: 8848, 'nacos-grpc': 9848, remoting: 9876 },
   },
   mysql: {
     journal: { url: 'mysql://ada@db/settee?ssl-mode=VERIFY_CA', password: awkwardText, ca },

@@ -2,8 +2,10 @@
  * Serves the embedded queue over RocketMQ's remoting protocol. The protocol code is loaded only when
  * this is enabled.
  */
-import { defineModule, type Module } from '@settee/boot/internal'
+import { defineModule } from '@settee/boot/internal'
+import type { Module, ModuleInstance, NonHttpHook } from '@settee/boot/internal'
 import { brokerOf, queueListenersOf } from '../module.ts'
+import { createRemotingDetector } from '../server/wrong-protocol.ts'
 import type { RemotingServer } from './server/remoting-server.ts'
 import { settings } from './server/settings.ts'
 
@@ -13,7 +15,8 @@ export const remoting: Module = defineModule({
   summary: "Serves the queue to clients of RocketMQ's remoting protocol.",
   settings,
   create(ctx, config) {
-    if (!config.enabled) return {}
+    const httpHook: NonHttpHook = { onNonHttp: createRemotingDetector(ctx, 'http') }
+    if (!config.enabled) return httpHook as ModuleInstance
     let server: RemotingServer | undefined
     const listener = {
       async start() {
@@ -29,6 +32,7 @@ export const remoting: Module = defineModule({
       },
     }
     return {
+      ...httpHook,
       leaderPorts: [{ name: 'remoting', host: config.host, port: config.port }],
       start: () => queueListenersOf(ctx).add(listener),
       stop: () => listener.stop(),

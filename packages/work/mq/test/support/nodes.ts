@@ -31,6 +31,7 @@ export interface NodeProcess {
   /** As the node last reported it; `inSyncCount` is 0 unless the node leads. */
   status: {
     readonly address: string
+    readonly remotingAddress?: string
     readonly inSyncCount: number
     readonly epoch: number
     readonly isWaiting?: boolean

@@ -2,8 +2,9 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
+import { createApp, defineModule, http } from '@settee/boot'
 import { createManualClock, Secret } from '@settee/kit'
+import { silentMeter, type Logger, type Meter } from '@settee/kit/internal'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { ByteReader, ByteWriter, FrameSplitter, parseAddress } from '@settee/wire/internal'
 import { brokerOf, mq } from '../../src/module.ts'
@@ -23,7 +24,13 @@ export interface ClientOptions {
   readonly secretKey?: string
 }
 
-export async function startRemotingFixture(t: TestContext, ...flags: string[]) {
+/** @param options flags, and environment variables for secrets. */
+export async function startRemotingFixture(
+  t: TestContext,
+  ...options: (string | Record<string, string>)[]
+) {
+  const flags = options.filter((one) => typeof one === 'string')
+  const env = options.find((one) => typeof one !== 'string') ?? {}
   const clock = createManualClock(1e12)
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
@@ -33,12 +40,11 @@ export async function startRemotingFixture(t: TestContext, ...flags: string[]) {
     `--${name}.port=0`,
   ])
   const argv = [...listeners, '--mq.min-free=0', ...flags]
+  const { recorder, logLines, readMetric } = createRecorder()
   const start = () =>
     createApp({ name: 'settee', dataDir })
-      .use(mq)
-      .use(rocketmq)
-      .use(remoting)
-      .start({ argv, clock })
+      .use([recorder, mq, rocketmq, remoting, http({ port: 0 })])
+      .start({ argv, env, clock })
   let app = await start()
   stack.defer(() => app.stop())
   const addressOf = (module: string) => app.listeners.find(({ name }) => name === module)!.address
@@ -47,6 +53,8 @@ export async function startRemotingFixture(t: TestContext, ...flags: string[]) {
     app: () => app,
     broker: () => brokerOf(app.context),
     addressOf,
+    logLines,
+    readMetric,
     async connect(options?: ClientOptions): Promise<RemotingClient> {
       const client = await connectRemoting(addressOf('remoting'), options)
       stack.defer(() => client.close())
@@ -56,6 +64,29 @@ export async function startRemotingFixture(t: TestContext, ...flags: string[]) {
       await app.stop()
       app = await start()
     },
+  }
+}
+
+/** A module that keeps the warnings, errors and metrics of its process. */
+function createRecorder() {
+  const logLines: string[] = []
+  const gauges = new Map<string, () => number>()
+  const record = (line: unknown): void => void logLines.push(String(line))
+  const log: Logger = { debug() {}, info() {}, warn: record, error: record, component: () => log }
+  const meter: Meter = {
+    ...silentMeter,
+    gauge: (name, { labels }, read) =>
+      gauges.set([name, ...Object.values(labels ?? {})].join(' '), read),
+  }
+  return {
+    recorder: defineModule({
+      name: 'recorder',
+      summary: 'Records.',
+      create: () => ({ log, meter }),
+    }),
+    logLines,
+    /** @param series the name and the values of the labels, separated by spaces. */
+    readMetric: (series: string) => gauges.get(series)?.(),
   }
 }
 
@@ -83,7 +114,15 @@ export class RemotingClient {
       this.#pending.get(frame.opaque)!.resolve(frame)
       this.#pending.delete(frame.opaque)
     })
-    socket.on('data', (chunk: Buffer) => splitter.push(chunk)).on('error', () => {})
+    socket
+      .on('error', () => {})
+      .on('data', (chunk: Buffer) => {
+        try {
+          splitter.push(chunk)
+        } catch {
+          socket.destroy()
+        }
+      })
     this.closed = new Promise((resolve) => {
       socket.once('close', () => {
         for (const { reject } of this.#pending.values()) reject(new Error('the connection closed'))
@@ -169,4 +208,11 @@ export function decodeMessages(bytes: Uint8Array) {
     messages.push({ ...position, flag, bornAt, storedAt, reconsumeTimes, body, properties })
   }
   return messages
+}
+
+/** The fields with which a 4.9 client ends the half message that got this response. */
+export function endOf({ fields }: Frame, commitOrRollback: number): FieldValues {
+  const commitLogOffset = BigInt(`0x${fields.msgId!.slice(16)}`).toString()
+  const transactionId = fields.transactionId!
+  return { producerGroup: 'shop', commitLogOffset, transactionId, commitOrRollback }
 }

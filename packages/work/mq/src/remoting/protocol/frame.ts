@@ -54,11 +54,6 @@ const ownVersion = 413
 const languages = 'JAVA CPP DOTNET PYTHON DELPHI ERLANG RUBY OTHER HTTP GO PHP OMS RUST'.split(' ')
 const noFields: Fields = Object.freeze(Object.create(null) as Fields)
 
-/** Whether a connection that starts with these bytes speaks this protocol. */
-export function isRemoting(firstBytes: Uint8Array): boolean {
-  return firstBytes[0] === 0 && firstBytes.length >= prefixBytes && firstBytes[4]! <= 1
-}
-
 /** @throws SETTEE_WIRE_BAD_FRAME, with the first four bytes as text in `details.start`. */
 export function frameLength(bytes: Buffer, offset: number, available: number): number {
   if (available < prefixBytes) return 0

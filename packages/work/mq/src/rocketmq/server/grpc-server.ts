@@ -12,6 +12,7 @@ import { badOption } from '../../errors.ts'
 import { maxBodyBytes } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
 import { tickMs } from '../../server/dispatch-loop.ts'
+import { createRemotingDetector } from '../../server/wrong-protocol.ts'
 import { codes } from '../protocol/codes.ts'
 import { calls, pathOf } from '../protocol/messages.ts'
 import type { CallName, RequestOf, ResponseDraft } from '../protocol/messages.ts'
@@ -91,6 +92,7 @@ export async function startRocketMqServer(
     admission: ctx.admission,
     clock,
     onError: log.error,
+    onFirstBytes: createRemotingDetector(ctx, 'rocketmq'),
     ...limits,
   })
   const port = await server.start(config.port, host)
