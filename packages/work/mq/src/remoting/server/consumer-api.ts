@@ -1,5 +1,4 @@
 /** The requests of remoting consumers. Their meaning is in ../groups. */
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { ByteWriter } from '@settee/wire/internal'
 import * as v from 'valibot'
 import { checkRange } from '../../core/subscription.ts'
@@ -19,6 +18,7 @@ import type { Send } from '../protocol/send.ts'
 import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
+import { checkNodesForPull } from './earlier-nodes.ts'
 import { Members, toFilter } from './members.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
@@ -115,10 +115,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #pull({ fields }: Frame, client: Client): Promise<Command> {
-    const { cluster } = this.#context.ctx
-    const earlierNode = cluster && describeEarlierNode(cluster.peers)
-    if (earlierNode !== undefined)
-      throw refusal('SERVICE_NOT_AVAILABLE', `remoting clients cannot consume yet: ${earlierNode}`)
+    checkNodesForPull(this.#context.ctx.cluster?.peers, this.#context.broker.state)
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(fields)
     const flags = readInteger(fields, 'sysFlag', 0)

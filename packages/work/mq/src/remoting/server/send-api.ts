@@ -1,5 +1,4 @@
 /** Stores the messages of producers, in the order in which each connection has sent them. */
-import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { producerGroupHeader } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Topic } from '../../core/topic.ts'
@@ -14,6 +13,7 @@ import type { Send, SentMessage } from '../protocol/send.ts'
 import { formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, noOffset, placeMessage, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
+import { checkNodesForSend } from './earlier-nodes.ts'
 import { chooseId, type IncomingMessage } from './message-ids.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
@@ -72,9 +72,7 @@ export class SendApi implements RequestApi {
     if (send.topic === templateTopic)
       throw refusal('NO_PERMISSION', `${templateTopic} is only a template; send to another topic`)
     client.access.require('send', send.topic)
-    const earlierNode = ctx.cluster && describeEarlierNode(ctx.cluster.peers)
-    if (earlierNode !== undefined)
-      throw refusal('SERVICE_NOT_AVAILABLE', `remoting clients cannot send yet: ${earlierNode}`)
+    checkNodesForSend(ctx.cluster?.peers)
     // After a failover, a producer's first heartbeat may be 30 s away.
     clients.addProducer(client, send.producerGroup)
     if (send.isBatch) {
