@@ -20,6 +20,7 @@ import { chown, mkdtemp, open, readFile, rename, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { delimiter, extname, join } from 'node:path'
 import { defineErrors, messageOf, sleep, type ErrorFactory } from '@settee/kit'
+import { watchSockets, type SocketWatch } from './closing-sockets.ts'
 import { freePort, host } from './free-port.ts'
 import { findIdentity } from './identity.ts'
 
@@ -151,6 +152,7 @@ class OwnServer implements DatabaseServer {
   readonly #log: string
   readonly #identity = findIdentity()
   readonly #cleaner: ChildProcess
+  readonly #sockets: SocketWatch
   #process: ChildProcess | undefined
 
   constructor(kind: ServerKind, options: ServerOptions, folder: string, port: number) {
@@ -161,6 +163,7 @@ class OwnServer implements DatabaseServer {
     this.port = port
     this.password = (kind.twinOf ?? templates)?.password ?? randomBytes(18).toString('hex')
     this.#cleaner = startCleaner(folder, kind.endSignal)
+    this.#sockets = watchSockets(port)
   }
 
   get url(): string {
@@ -213,6 +216,7 @@ class OwnServer implements DatabaseServer {
   }
 
   async stop(): Promise<void> {
+    await this.#sockets.finish()
     const children = [this.#cleaner, this.#process].filter((child) => child !== undefined)
     const ended = children.map(ending)
     this.#cleaner.stdin!.end()

@@ -1,6 +1,7 @@
 /** The tables of the forms in MySQL or MariaDB: under AT mode, and a twin without. */
 import type { MysqlFlavour } from '@settee/databases/mysql-flavour'
 import { runWithContext } from '@settee/kit'
+import type { Resource } from '@settee/tx/internal/resource'
 import * as mariadb from 'mariadb'
 import mysql, { type Pool, type PoolConnection } from 'mysql2/promise'
 import { MemoryCoordinator } from '../support/coordinator.ts'
@@ -37,7 +38,8 @@ export async function openMysqlDatabase(flavour: MysqlFlavour): Promise<FormData
     : await shareTestMysqlOnly()
   const forServer = (sql: string): string => (isMariadb ? sql : sql.replaceAll(mariadbLines, ''))
   const coordinator = new MemoryCoordinator()
-  const pools = await openPools(server, coordinator, forServer(schema))
+  const resources: Resource[] = []
+  const pools = await openPools(server, coordinator, forServer(schema), resources)
   const { plain, twin } = pools
   const tables = await tablesOf(twin)
   const startOf = (some: readonly string[], rows: string): string =>
@@ -77,6 +79,7 @@ export async function openMysqlDatabase(flavour: MysqlFlavour): Promise<FormData
       return (rows as { n: number }[])[0]!.n
     },
     async stop() {
+      await Promise.all(resources.map((resource) => resource.close()))
       await Promise.allSettled(Object.values(pools).map((pool: Pool | mariadb.Pool) => pool.end()))
       await server.stop()
     },
@@ -87,6 +90,7 @@ async function openPools(
   server: TestMysql,
   coordinator: MemoryCoordinator,
   tablesSql: string,
+  resources: Resource[],
 ): Promise<Pools> {
   const { host, port, user, password } = server
   const optionsOf = (database: string) => ({
@@ -105,14 +109,17 @@ async function openPools(
   const pool = createMysqlResource({
     pool: mysql.createPool(optionsOf('forms')),
     port: coordinator,
-    register: (resource) => coordinator.add(resource),
+    register(resource) {
+      resources.push(resource)
+      coordinator.add(resource)
+    },
     lockWaitMs: 20,
   })
   const batches = createMysqlResource({
     pool: mariadb.createPool({ ...optionsOf('forms'), connectionLimit: 1 }),
     port: coordinator,
     // The same database: what it changes is undone by the resource of the other pool.
-    register: () => {},
+    register: (resource) => void resources.push(resource),
   })
   const batchTwin = mariadb.createPool({ ...optionsOf('twin'), connectionLimit: 1 })
   return { pool, batches, plain, twin, batchTwin }

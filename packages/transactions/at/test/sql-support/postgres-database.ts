@@ -66,7 +66,7 @@ export async function openPostgresDatabase(): Promise<FormDatabase> {
       const found = await plain.query<{ n: number }>('SELECT count(*)::int AS n FROM undo_log')
       return found.rows[0]!.n
     },
-    stop: () => server.stop(),
+    stop: () => resource.close().then(() => server.stop()),
   }
 }
 
