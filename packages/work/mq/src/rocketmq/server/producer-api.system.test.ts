@@ -46,7 +46,7 @@ test("an invalid request gets RocketMQ's status code, and stores nothing", async
     ['UNSUPPORTED', send('1', { priority: 1 })],
     ['UNSUPPORTED', ada.code('SyncLiteSubscription', {})],
     [
-      'UNSUPPORTED',
+      'ILLEGAL_FILTER_EXPRESSION',
       ada.code('ReceiveMessage', { ...pushReceive, filterExpression: { type: 'SQL' } }),
     ],
     [
