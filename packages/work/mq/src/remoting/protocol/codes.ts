@@ -5,6 +5,7 @@ export const requestCodes = {
   pull: 11,
   readOffset: 14,
   writeOffset: 15,
+  createTopic: 17,
   offsetByTime: 29,
   lastOffset: 30,
   firstOffset: 31,
@@ -61,3 +62,6 @@ export const sysFlags = { compressed: 1, half: 4, commit: 8, rollback: 12 } as c
  * offsets and locks under it.
  */
 export const brokerName = 'settee'
+
+/** The topic whose route a producer uses for a topic that has none. It holds no messages. */
+export const templateTopic = 'TBW102'

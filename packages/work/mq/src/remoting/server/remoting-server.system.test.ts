@@ -30,7 +30,7 @@ function expectRoute(address: string, count: number): object {
   }
 }
 
-test('every valid name has a route to the address that was reached, and nothing is created', async (t) => {
+test('every valid name has a route to the address that was reached, which creates nothing', async (t) => {
   const fixture = await startRemotingFixture(t)
   const address = fixture.addressOf('remoting')
   for (const isBinary of [false, true]) {
@@ -45,6 +45,10 @@ test('every valid name has a route to the address that was reached, and nothing 
   assert.equal(fixture.broker().state.topics.size, 0)
   assert.equal(fixture.readMetric('settee_mq_remoting_requests_total'), 14)
   assert.equal(fixture.readMetric('settee_mq_remoting_connections'), 2)
+  const admin = await fixture.connect()
+  for (const topic of ['news', 'TBW102', '%RETRY%mail'])
+    assert.equal((await admin.call(requestCodes.createTopic, { topic })).code, SUCCESS)
+  assert.deepEqual([...fixture.broker().state.topics.keys()], ['news'])
 })
 
 test('with a secret each request is verified, over TLS on the same port', async (t) => {
@@ -73,6 +77,13 @@ test('with a secret each request is verified, over TLS on the same port', async 
   assert.match((await (await fixture.connect(credentials)).send('4')).remark, /requires TLS/)
   assert.equal(fixture.broker().topicOf('orders').end, 1)
   assert.equal(fixture.readMetric('settee_mq_remoting_refusals_total NO_PERMISSION'), 8)
+
+  const poller = connectSecurely({})
+  await poller.call(requestCodes.route, { topic: 'orders', padding: 'x'.repeat(40_000) })
+  await client.send('5', {}, {}, Buffer.alloc(40_000))
+  fixture.clock.advance(15_000)
+  await poller.closed
+  assert.equal((await client.send('6')).code, SUCCESS)
 })
 
 test('a client at the wrong port is logged once a minute, with the right port', async (t) => {

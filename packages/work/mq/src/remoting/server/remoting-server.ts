@@ -23,6 +23,9 @@ import { SocketRouter } from './socket-router.ts'
 
 /** The limit of unanswered requests per connection. It equals the Java client's own limit. */
 const maxPendingRequests = 65_535
+const maxAnonymousBytes = 32 * 1024
+/** Well below the 30 s between two polls of routes. */
+const pollPauseMs = 10_000
 /** At most one refusal per request code and response code is logged in this time. */
 const logIntervalMs = 60_000
 /**
@@ -117,7 +120,7 @@ export class RemotingServer {
     const nowMs = clock.monotonic()
     for (const [client, activeMs] of this.#activeMs) {
       if (client.connection.takeSignOfLife()) this.#activeMs.set(client, nowMs)
-      else if (nowMs - activeMs >= maxSilenceMs)
+      else if (nowMs - activeMs >= this.#maxSilenceMsOf(client))
         client.connection.destroy(wireError('SETTEE_WIRE_CLOSED', 'the client is silent'))
     }
     for (const api of this.#apis) {
@@ -127,6 +130,17 @@ export class RemotingServer {
         if (this.#mayLog('tick')) log.error(error)
       }
     }
+  }
+
+  /**
+   * A connection that only asks for routes never authenticates, and would in time use up the bytes
+   * that all unauthenticated connections share. So it is closed between two polls.
+   */
+  #maxSilenceMsOf({ connection }: Client): number {
+    const isAnonymous = !connection.isKnown && !this.#authenticator.secret.isEmpty
+    return isAnonymous && connection.socket.bytesRead > maxAnonymousBytes
+      ? pollPauseMs
+      : maxSilenceMs
   }
 
   #accept(connection: Connection): ConnectionHandler {

@@ -1,8 +1,8 @@
-/** The requests that clients send to a name server. */
+/** The requests for routes and topics. */
 import { isValid } from '../../protocol/message.ts'
-import { brokerName, requestCodes, responseCodes } from '../protocol/codes.ts'
+import { brokerName, requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { encodeJsonBody, readText } from '../protocol/frame.ts'
-import { queueCountOf } from '../queues.ts'
+import { groupOfRetryTopic, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import type { ServerContext } from './server-context.ts'
 
@@ -13,7 +13,7 @@ const readAndWrite = 6
  * Every valid name has a route, and asking for one creates nothing. The broker is the address that
  * the client has reached, because every node of a cluster forwards this port to the leader.
  */
-export function createRouteApi({ config }: ServerContext): RequestApi {
+export function createRouteApi({ broker, config }: ServerContext): RequestApi {
   const brokerOf = ({ origin }: Client) => {
     const address = config.advertise || origin.entry.replace(/^\[::ffff:([\d.]+)\]/, '$1')
     return { cluster, brokerName, brokerAddrs: { 0: address } }
@@ -33,6 +33,15 @@ export function createRouteApi({ config }: ServerContext): RequestApi {
           filterServerTable: {},
         })
         return { code: responseCodes.SUCCESS, body }
+      },
+      // The requested number of queues is ignored, because all topics have the same.
+      async [requestCodes.createTopic]({ fields }, client) {
+        const topic = readText(fields, 'topic')
+        client.access.require('send', topic)
+        if (topic !== templateTopic && groupOfRetryTopic(topic) === undefined)
+          broker.openTopic(topic)
+        await broker.store.durable()
+        return { code: responseCodes.SUCCESS }
       },
       [requestCodes.clusterInfo]: (_request, client) => ({
         code: responseCodes.SUCCESS,

@@ -5,7 +5,7 @@ import type { Topic } from '../../core/topic.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { checkEnvelope, checkText, type Envelope } from '../../protocol/message.ts'
 import { isIdTaken } from '../../server/duplicates.ts'
-import { requestCodes, responseCodes } from '../protocol/codes.ts'
+import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
 import { decodeSend, readNumber, toEnvelope } from '../protocol/send.ts'
@@ -36,7 +36,6 @@ interface Appended {
   readonly location: number
 }
 
-const templateTopic = 'TBW102'
 const traceTopic = 'RMQ_SYS_TRACE_TOPIC'
 /** The start of the groups that send a client's own traces, to any topic. */
 const traceGroupPrefix = '_INNER_TRACE_PRODUCER'
