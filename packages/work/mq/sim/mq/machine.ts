@@ -245,7 +245,7 @@ function drawLimits(chance: Chance): QueueLimits {
     maxHalves: chance.pick([2, 100]),
     maxTasks: chance.pick([3, 8, 50]),
     maxTotalTasks: chance.pick([16, 1000]),
-    maxSubscriptions: 8,
+    maxSubscriptions: 10,
     recentIdCount: 512,
     maxUnflushedBytes: chance.pick([600, 100_000]),
     maxReceiveBytes: chance.pick([400, 100_000]),

@@ -10,7 +10,9 @@ for (const name in mutants) {
   it(`the deliberate bug ${name} breaks an invariant, in a seed that passes without it`, async () => {
     const simulate = await loadSimulation(name)
     for (let seed = 1; seed <= maxSeeds; seed++) {
-      if (!new World(seed).faults.has('deployments')) continue
+      const { faults, hasRemotingConsumers } = new World(seed)
+      if (!(name.startsWith('remoting-') ? hasRemotingConsumers : faults.has('deployments')))
+        continue
       const { violation } = await simulate(seed)
       if (violation === undefined) continue
       // A patch that merely throws would prove nothing.

@@ -1,6 +1,7 @@
 /** A simulated producer of all kinds of messages. It retries every send that gets no response. */
 import type { Stored } from '../../src/protocol/engine.ts'
 import { blankEnvelope, type Envelope } from '../../src/protocol/message.ts'
+import { placeMessage } from '../../src/remoting/queues.ts'
 import type { Broker } from '../../src/server/broker.ts'
 import type { Machine } from './machine.ts'
 import type { Sent, TopicModel } from './topic-model.ts'
@@ -17,8 +18,11 @@ export class Producer {
   readonly #world: World
   readonly #machine: Machine
   readonly #topic: TopicModel
+  readonly #queues: readonly number[]
 
-  constructor(world: World, machine: Machine, topic: TopicModel) {
+  /** @param queues the queues from which it chooses, as a remoting producer does. */
+  constructor(world: World, machine: Machine, topic: TopicModel, queues: readonly number[] = []) {
+    this.#queues = queues
     this.#world = world
     this.#machine = machine
     this.#topic = topic
@@ -52,7 +56,7 @@ export class Producer {
   #draw(id: string, kind: string, now: number): Envelope {
     const { chance } = this.#world
     const delayMs = chance.integer(1, chance.pick([300, 9000]))
-    return {
+    const message = {
       ...blankEnvelope,
       topic: this.#topic.name,
       id,
@@ -61,6 +65,9 @@ export class Producer {
       ...(kind === 'ordered' && { orderKey: chance.pick(['a', 'b']) }),
       ...(kind === 'delayed' && chance.pick([{ delayMs }, { deliverAt: now + delayMs }])),
     }
+    if (this.#queues.length === 0 || kind === 'ordered') return message
+    const queueId = chance.pick(this.#queues)
+    return placeMessage(message, { queueId, flag: 0, shardingKey: '', isOrderedTopic: false })
   }
 
   /** Returns undefined if it gave up, which it does only after a definite rejection. */

@@ -7,6 +7,7 @@
  *            ─► billing    receives some tags ─ dead letters ─► %DLQ%billing ─► repair
  *     mails  ─► post       shares the log with them
  *     payments ─► ledger   is deployed in a new version: see deployment.ts
+ *     trades ─► journal, clearing   pull over the remoting protocol: see remoting/trading.ts
  */
 import type { SeedResult } from '@settee/sim/seeded-world'
 import type { Delivery } from '../../src/protocol/engine.ts'
@@ -18,6 +19,7 @@ import { GroupModel } from './group-model.ts'
 import { Machine } from './machine.ts'
 import { endDead, move } from './operator.ts'
 import { Producer } from './producer.ts'
+import { Trading } from './remoting/trading.ts'
 import { TopicModel } from './topic-model.ts'
 import { World } from './world.ts'
 
@@ -36,6 +38,7 @@ class Scenario {
   goal = 'every call is answered'
   readonly #world: World
   readonly #machine: Machine
+  readonly #trading: Trading | undefined
   readonly #topics: readonly [orders: TopicModel, mails: TopicModel, deadLetters: TopicModel]
   readonly #groups: readonly [search: GroupModel, billing: GroupModel, ...GroupModel[]]
 
@@ -57,8 +60,11 @@ class Scenario {
       group(deadLetters, 'repair'),
     ]
     machine.onDown = () => this.#groups.forEach((one) => one.onLeave())
-    machine.onClockJump = () =>
-      this.#topics.forEach((one) => one.seeClock(machine.process.clock.now()))
+    this.#trading = world.hasRemotingConsumers ? new Trading(world, machine) : undefined
+    machine.onClockJump = () => {
+      for (const one of [...this.#topics, this.#trading?.topic])
+        one?.seeClock(machine.process.clock.now())
+    }
   }
 
   async live(): Promise<void> {
@@ -77,6 +83,7 @@ class Scenario {
     const producers = [orders, orders, mails].map((topic) => new Producer(world, machine, topic))
     const deployment = world.strikes('deployments', 1) ? new Deployment(world, machine) : undefined
     await Promise.all([
+      this.#trading?.run(),
       deployment?.run(),
       this.#runOperator(),
       ...producers.map((one, i) => one.run(`p${i}`)),
@@ -138,6 +145,7 @@ class Scenario {
     const [, billing] = this.#groups
     for (const topic of this.#topics) topic.checkEnd(broker.topicOf(topic.name).end)
     for (const one of this.#groups) one.checkEnd(one === billing ? this.#topics[2] : undefined)
+    this.#trading?.checkEnd(broker.topicOf(this.#trading.topic.name).end)
   }
 }
 

@@ -22,6 +22,7 @@ it(`the queue keeps its invariants under each fault, from ${seedCount} seeds`, a
     'poisoned processes',
     'resends',
     'changed filters',
+    'pulled retries',
   ]
   assert.deepEqual(
     wanted.filter((name) => !met.has(name)),

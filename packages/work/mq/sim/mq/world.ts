@@ -22,7 +22,11 @@ const faults = [
 const stormMs = 12_000
 
 export class World extends SeededWorld<(typeof faults)[number]> {
+  /** True in every fourth seed, because these runs take longer. */
+  readonly hasRemotingConsumers: boolean
+
   constructor(seed: number) {
     super(seed, 'mq', faults, stormMs)
+    this.hasRemotingConsumers = seed % 4 === 0
   }
 }
