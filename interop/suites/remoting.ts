@@ -8,3 +8,5 @@ export const testSets: Suite['testSets'] = {
   cluster: () => import('./remoting/on-cluster.ts'),
 }
 export const shortTestSets = ['settee']
+/** The clients have fixed timeouts of 1 to 3 s, which they miss beside another test set. */
+export const runsInTurn = true

@@ -7,7 +7,7 @@ export const secret = 'night-shift'
 /** The directory for installed clients and for logs. */
 export const target = join(import.meta.dirname, '../../target/mq')
 
-export interface Queue extends AsyncDisposable, Pick<JavaProgram, 'request'> {
+export interface Queue extends AsyncDisposable, Pick<JavaProgram, 'request' | 'logFile'> {
   readonly address: string
   /** Kills the queue with SIGKILL, and starts a new process with the same folder and port. */
   restart(): Promise<void>
@@ -28,6 +28,7 @@ export async function startQueue(dir: string, name: string, ...flags: string[]):
   let program = await start()
   return {
     address: `127.0.0.1:${port}`,
+    logFile: program.logFile,
     request: (op, parameters) => program.request(op, parameters),
     async restart() {
       await program.stop()

@@ -13,7 +13,7 @@ export const accessScenarios: readonly Scenario[] = [
         { accessKey: null },
       ]) {
         const producer = await fixture.startProducer(credentials)
-        await assert.rejects(producer.sendToQueue(0, [{ body: 'refused' }]))
+        await assert.rejects(producer.sendToQueue(0, [{ body: 'refused' }]), /CODE: 16/)
         await producer.close()
       }
       await (await fixture.startProducer()).sendToQueue(0, [{ body: 'signed' }])

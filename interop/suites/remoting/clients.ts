@@ -1,5 +1,6 @@
 /** Controls producers and consumers in the process of a peer. */
 import type { JavaProgram } from '@settee/interop/java'
+import { sleep } from '@settee/kit'
 
 export interface ClientOptions {
   readonly address?: string
@@ -61,6 +62,8 @@ export interface Receipt {
   readonly id: string
   readonly queueId: number
   readonly offset: number
+  /** Only for a message with a timer, from Java 5. */
+  readonly recallHandle?: string
 }
 
 export interface Received
@@ -74,6 +77,11 @@ export interface Received
 
 /** The time limit of a scenario. The Go client refreshes its routes only every 30 s. */
 export const scenarioLimitMs = 240_000
+
+/** The clients wait only 3 s for a route, whatever their options are. A busy machine needs more. */
+const missingRoute = /No route info|route info not found|Can not find Message Queue/
+const routeLimitMs = 120_000
+const routePauseMs = 200
 
 let lastClientId = 0
 
@@ -90,7 +98,18 @@ class Client {
     return this.#closed !== undefined
   }
 
+  /** Repeats a request that has failed for lack of a route, and so has had no effect. */
   async ask<Answer = void>(op: string, parameters: object = {}): Promise<Answer> {
+    for (const endMs = Date.now() + routeLimitMs; ; await sleep(routePauseMs)) {
+      try {
+        return await this.askOnce<Answer>(op, parameters)
+      } catch (error) {
+        if (!missingRoute.test(String(error)) || Date.now() > endMs) throw error
+      }
+    }
+  }
+
+  async askOnce<Answer = void>(op: string, parameters: object = {}): Promise<Answer> {
     const request = { name: this.#name, ...parameters }
     return (await this.#program.request(op, request, scenarioLimitMs)) as Answer
   }
@@ -108,10 +127,10 @@ export class Producer extends Client {
     this.#topic = defaultTopic
   }
 
-  /** A one-way send has an empty receipt. */
+  /** A one-way send has an empty receipt. `twice` sends the same object of Java again. */
   send(
     message: TestMessage,
-    mode: 'sync' | 'async' | 'oneWay' | 'transaction' = 'sync',
+    mode: 'sync' | 'async' | 'oneWay' | 'transaction' | 'twice' = 'sync',
   ): Promise<Receipt> {
     return this.#send([message], { mode })
   }

@@ -10,6 +10,8 @@ export const consumerScenarios: readonly Scenario[] = [
   },
   {
     name: 'orderly consumers hand their queues over without disorder',
+    // A client that renews its locks while it stops leaves them behind for 60 s.
+    isLong: true,
     play: (fixture) => rebalance(fixture, true),
   },
   {

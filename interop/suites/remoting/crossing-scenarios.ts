@@ -157,7 +157,7 @@ async function startTypeScriptSide(fixture: Fixture<SingleNode>, name: string): 
 }
 
 async function startApplication(fixture: Fixture<SingleNode>, module: typeof queueSettings) {
-  const argv = [`--url=${fixture.server.url}`, '--mq.timeout=60s', '--log.level=warn']
+  const argv = [`--url=${fixture.server.url}`, '--mq.timeout=60s']
   const app = await createApp({ name: `${fixture.group}-typescript` })
     .use(module)
     .start({ argv })

@@ -66,7 +66,16 @@ export const filterScenarios: readonly Scenario[] = [
     name: 'a bad SQL92 filter is refused when the consumer starts',
     needs: 'Java API',
     async play(fixture) {
-      await assert.rejects(fixture.startPushConsumer({ sql: 'amount > AND' }), /CODE: 23/)
+      await fixture.until('the filter is refused', async () => {
+        try {
+          // The client skips the check if its route is late.
+          await (await fixture.startPushConsumer({ sql: 'amount > AND' })).close()
+          return false
+        } catch (error) {
+          assert.match(String(error), /CODE: 23/)
+          return true
+        }
+      })
     },
   },
 ]

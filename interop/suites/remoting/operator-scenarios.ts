@@ -1,5 +1,6 @@
 /** What Settee's operators see and do for the groups of remoting clients. */
 import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import type { DeadLetter, TopicView } from '../../../packages/work/mq/src/api.ts'
 import { attemptsOf, bodiesOf, numbered } from './clients.ts'
 import { sendToAllQueues } from './consumer-scenarios.ts'
@@ -82,6 +83,20 @@ export const operatorScenarios: readonly Scenario<SingleNode>[] = [
       await (await fixture.startProducer(allowed)).sendToQueue(0, [message])
       const consumer = await fixture.startPushConsumer({ ...allowed, retryLevel: 1 })
       assert.deepEqual(attemptsOf(await consumer.waitFor(2)), ['allowed#0', 'allowed#1'])
+    },
+  },
+  {
+    name: 'a client at the gRPC port is logged with the right port',
+    isLong: true,
+    async play(fixture) {
+      const { address, queue } = fixture.server
+      const producer = await fixture.startProducer({ address: queue.address })
+      const messages = [{ topic: fixture.topic, body: 'lost' }]
+      await assert.rejects(producer.askOnce('send', { mode: 'sync', messages }))
+      const advice = `give it port ${address.split(':')[1]}`
+      await fixture.until(advice, async () =>
+        (await readFile(queue.logFile, 'utf8')).includes(advice),
+      )
     },
   },
   {

@@ -12,7 +12,7 @@ import {
 } from '@settee/interop/java'
 
 /** What only some clients can do. */
-export type Feature = 'timers' | 'relative timers' | 'codecs' | 'sharding keys' | 'Java API'
+export type Feature = 'timers' | 'Java 5 API' | 'codecs' | 'sharding keys' | 'Java API'
 
 export interface Peer {
   readonly name: string
@@ -49,9 +49,10 @@ function defineJavaPeer(version: string, features: Feature[], headerFormat: stri
           'user.home': home,
           'rocketmq.serialize.type': headerFormat,
           'rocketmq.client.rebalance.waitInterval': '3000',
-          'rocketmq.client.rebalance.lockInterval': '3000',
           'rocketmq.client.unlockDelayTimeMills': '1000',
           'com.rocketmq.remoting.client.connect.timeout': '60000',
+          // A late answer to a lock request, which has 1 s, would also fail all other requests.
+          'com.rocketmq.remoting.client.closeSocketIfTimeout': 'false',
         },
         logFile: join(home, 'peer.log'),
       }),
@@ -60,7 +61,7 @@ function defineJavaPeer(version: string, features: Feature[], headerFormat: stri
 
 export const newestJava = defineJavaPeer(
   javaVersion,
-  ['timers', 'relative timers', 'codecs', 'Java API'],
+  ['timers', 'Java 5 API', 'codecs', 'Java API'],
   'JSON',
 )
 

@@ -1,9 +1,10 @@
-/** Runs a list of scenarios concurrently, with each client. */
+/** Runs a list of scenarios concurrently, with one client after the other. */
 import type { Report } from '@settee/interop/report'
 import type { TestSetOptions } from '@settee/interop/suite'
 import { accessScenarios } from './access-scenarios.ts'
 import { scenarioLimitMs } from './clients.ts'
 import { consumerScenarios } from './consumer-scenarios.ts'
+import { differences } from './differences.ts'
 import { filterScenarios } from './filter-scenarios.ts'
 import { Fixture, type Scenario, type Server } from './fixture.ts'
 import { newestJava, peers, startPeer, type Peer } from './peers.ts'
@@ -17,10 +18,11 @@ export const sharedScenarios: readonly Scenario[] = [
   ...producerScenarios,
   ...filterScenarios,
   ...accessScenarios,
+  ...differences,
 ]
 
 /** Scenarios mostly wait. More than this at once would starve each other's timers. */
-const maxConcurrentScenarios = 16
+const maxConcurrentScenarios = 12
 
 export function choosePeers({ short, only }: TestSetOptions): readonly Peer[] {
   if (short) return [newestJava]
@@ -56,9 +58,5 @@ export async function playScenarios<Kind extends Server>(
     }
     await Promise.all(Array.from({ length: maxConcurrentScenarios }, work))
   }
-  await Promise.all(
-    choosePeers(options).map((peer) =>
-      playWith(peer).catch((error: unknown) => report.fail(`${server.name}, ${peer.name}`, error)),
-    ),
-  )
+  for (const peer of choosePeers(options)) await playWith(peer)
 }

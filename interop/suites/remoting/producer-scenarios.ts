@@ -98,9 +98,24 @@ export const producerScenarios: readonly Scenario[] = [
   },
   {
     name: 'a delay in ms holds a message back',
-    needs: 'relative timers',
+    needs: 'Java 5 API',
     isLong: true,
     play: (fixture) => sendDelayed(fixture, 4000, () => ({ delayMs: 5000 })),
+  },
+  {
+    name: 'a recalled message is not delivered',
+    needs: 'Java 5 API',
+    isLong: true,
+    async play(fixture) {
+      const [producer, consumer] = await startPair(fixture, { isOrderly: true })
+      const deliverAt = Date.now() + 60_000
+      const [recalled] = await producer.sendToQueue(0, [
+        { body: 'recalled', deliverAt },
+        { body: 'kept', deliverAt: deliverAt + 3000 },
+      ])
+      await producer.ask('recall', { topic: fixture.topic, handle: recalled!.recallHandle })
+      assert.deepEqual(bodiesOf(await consumer.waitFor(1)), ['kept'])
+    },
   },
   {
     name: 'a transaction delivers its message only after a commit, also one found by a check',

@@ -34,7 +34,7 @@ export class SetteeServer implements Server {
   /** Calls a route below `/api/v1/mq`, with POST if there is a body. */
   async call<Answer>(path: string, body?: object): Promise<Answer> {
     const post = { method: 'POST', headers: { 'content-type': 'application/json' } }
-    const init = body && { ...post, body: JSON.stringify(body) }
+    const init = body && { ...post, body: JSON.stringify({ by: 'interop', ...body }) }
     const response = await fetch(`${this.url}/api/v1/mq/${path}`, init)
     const text = await response.text()
     assert.ok(response.ok, `${path}: ${text}`)

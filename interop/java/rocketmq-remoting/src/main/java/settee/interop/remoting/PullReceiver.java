@@ -20,7 +20,12 @@ final class PullReceiver implements Receiver {
     boolean isAssigned = request.path("isAssigned").asBoolean();
     if (!isAssigned) consumer.subscribe(topic, Receiver.selectorOf(request));
     consumer.start();
-    if (isAssigned) consumer.assign(consumer.fetchMessageQueues(topic));
+    try {
+      if (isAssigned) consumer.assign(consumer.fetchMessageQueues(topic));
+    } catch (Exception noRoute) {
+      consumer.shutdown();
+      throw noRoute;
+    }
   }
 
   @Override

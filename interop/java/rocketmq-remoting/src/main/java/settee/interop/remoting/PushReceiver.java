@@ -43,7 +43,13 @@ final class PushReceiver implements Receiver {
     } else {
       consumer.registerMessageListener((MessageListenerConcurrently) this::consumeConcurrently);
     }
-    consumer.start();
+    try {
+      consumer.start();
+    } catch (Exception refused) {
+      // The client would otherwise go on pulling.
+      consumer.shutdown();
+      throw refused;
+    }
   }
 
   /** Returns a consumer with its subscriptions, but without a listener. */

@@ -22,6 +22,7 @@ public final class RemotingPeer {
     control.on("push", request -> add(request, new PushReceiver(request)));
     control.on("pull", request -> add(request, new PullReceiver(request)));
     control.on("send", request -> find(request, Sender.class).send(request));
+    control.on("recall", request -> find(request, Sender.class).recall(request));
     control.on("take", request -> Map.of("messages", find(request, Receiver.class).take()));
     control.on("seek", request -> find(request, PullReceiver.class).seek(request));
     control.on("commit", request -> find(request, PullReceiver.class).commit());

@@ -50,6 +50,10 @@ final class Sender implements AutoCloseable, TransactionListener {
     SendResult result =
         switch (request.get("mode").asText()) {
           case "sync" -> producer.send(first);
+          case "twice" -> {
+            producer.send(first, BY_NUMBER, 0);
+            yield producer.send(first, BY_NUMBER, 0);
+          }
           case "batch" -> producer.send(messages);
           case "selector" -> producer.send(first, BY_NUMBER, request.get("queue").asInt());
           case "transaction" -> producer.sendMessageInTransaction(first, null);
@@ -65,7 +69,22 @@ final class Sender implements AutoCloseable, TransactionListener {
         "status", result.getSendStatus().name(),
         "id", result.getMsgId(),
         "queueId", result.getMessageQueue().getQueueId(),
-        "offset", (int) result.getQueueOffset());
+        "offset", (int) result.getQueueOffset(),
+        "recallHandle", recallHandleOf(result));
+  }
+
+  private static Object recallHandleOf(SendResult result) throws Exception {
+    try {
+      return String.valueOf(SendResult.class.getMethod("getRecallHandle").invoke(result));
+    } catch (NoSuchMethodException inRelease4) {
+      return "";
+    }
+  }
+
+  Object recall(JsonNode request) throws Exception {
+    var recall = producer.getClass().getMethod("recallMessage", String.class, String.class);
+    recall.invoke(producer, request.get("topic").asText(), request.get("handle").asText());
+    return null;
   }
 
   private SendResult sendAsync(Message message) throws Exception {
