@@ -31,7 +31,7 @@ class TrafficRecorder {
   readonly routes = new Set<string>()
   isStopped = false
   #remotingCount = 0
-  #failedAttempts = 0
+  #timeoutCount = 0
   readonly #engine: Engine
 
   constructor(engine: Engine) {
@@ -53,8 +53,14 @@ class TrafficRecorder {
       const { remotingAddress = '' } = nodes.all[attempt % nodes.all.length]!.status
       const client = await connectRemoting(remotingAddress).catch(() => {})
       if (client === undefined) continue
-      // A paused node neither answers nor closes the connection.
-      const timer = setTimeout(() => void client.close(), 1000 + 100 * this.#failedAttempts++)
+      // A paused node neither answers nor closes the connection. The wait grows for a slow machine.
+      const timer = setTimeout(
+        () => {
+          this.#timeoutCount++
+          void client.close()
+        },
+        500 * (1 + this.#timeoutCount),
+      )
       await this.#sendSome(client, remotingAddress, `r${attempt}`).catch(() => {})
       clearTimeout(timer)
       await client.close()
@@ -74,7 +80,7 @@ class TrafficRecorder {
       if (code !== responseCodes.SUCCESS) return
       this.#note(id, Number(fields.queueOffset))
       this.#remotingCount++
-      this.#failedAttempts = 0
+      this.#timeoutCount = 0
     }
   }
 
