@@ -79,7 +79,7 @@ const reservedPorts = new Set<number>()
  * Returns five free ports. The port 1000 above the last one is free too, for Nacos's gRPC. They are
  * below the range of port 0, so that no connection takes one while its node is down.
  */
-async function reservePorts(): Promise<readonly number[]> {
+export async function reservePorts(): Promise<readonly number[]> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const first = randomInt(20_000, 30_000)
     const ports = [0, 1, 2, 3, 4, 1004].map((offset) => first + offset)
