@@ -10,6 +10,7 @@
  */
 import { wireError, type ByteReader, type ByteWriter } from '@settee/wire/internal'
 import { badOption } from '../../errors.ts'
+import { parseSendHeader } from './send-header.ts'
 
 /** The `extFields` of a header. Numbers are strings too. */
 export type Fields = Readonly<Record<string, string | undefined>>
@@ -97,7 +98,7 @@ function decodeJsonFrame(reader: ByteReader, headerBytes: number): Frame {
 function parseHeader(text: string): Record<string, unknown> {
   let header: unknown
   try {
-    header = JSON.parse(text)
+    header = parseSendHeader(text) ?? JSON.parse(text)
   } catch {
     throw badFrame('is not JSON')
   }
@@ -111,7 +112,7 @@ function toFields(extFields: unknown): Fields {
   const fields = extFields as Record<string, unknown>
   for (const name in fields) {
     const value = fields[name]
-    if (typeof value === 'string') continue
+    if (typeof value === 'string' || value === undefined) continue
     const isScalar = typeof value === 'number' || typeof value === 'boolean'
     fields[name] = isScalar ? String(value) : undefined
   }

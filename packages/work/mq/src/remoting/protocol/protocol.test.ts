@@ -8,6 +8,7 @@ import { blankEnvelope, checkEnvelope } from '../../protocol/message.ts'
 import { decodeFrame, encodeFrame, type Frame } from './frame.ts'
 import { decodeHeartbeat } from './heartbeat.ts'
 import { decodeProperties } from './properties.ts'
+import { parseSendHeader } from './send-header.ts'
 import { isSigned } from './signature.ts'
 import { encodeStoredMessage, hostOf } from './stored-message.ts'
 
@@ -55,6 +56,26 @@ test('a damaged frame is decoded or refused with a typed error', () => {
     } catch (error) {
       assert.match((error as { code: string }).code, /^SETTEE_WIRE_(BAD_FRAME|TRUNCATED)$/)
     }
+  })
+  fc.assert(property, options)
+})
+
+test("the Java client's send header is parsed as JSON.parse does, or left to it", () => {
+  const awkward = fc.string({
+    unit: fc.constantFrom('"', '\\', '\u0001', '\n', ',', ':', 'j', '东'),
+  })
+  const groups = fc.oneof(fc.constant('shop'), awkward)
+  const property = fc.property(groups, awkward, fc.boolean(), fc.nat(), (a, i, hasKey, opaque) => {
+    const extFields = {
+      AccessKey: hasKey ? 'key' : undefined,
+      ...{ a, b: 'orders', c: 'TBW102', d: '4', e: '6', f: '0', g: '17', h: '-7', i },
+      ...{ j: '1', k: 'true', m: 'false', n: hasKey ? undefined : 'settee' },
+      Signature: hasKey ? 's/8=' : undefined,
+    }
+    const header = { code: 310, extFields, flag: 2, language: 'JAVA', opaque }
+    const json = JSON.stringify({ ...header, serializeTypeCurrentRPC: 'JSON', version: 513 })
+    const hasEscape = JSON.stringify(a).includes('\\')
+    assert.deepEqual(parseSendHeader(json), hasEscape ? undefined : { ...header, version: 513 })
   })
   fc.assert(property, options)
 })
