@@ -68,8 +68,19 @@ test("the Java client's send header is parsed as JSON.parse does, or left to it"
   const property = fc.property(groups, awkward, fc.boolean(), fc.nat(), (a, i, hasKey, opaque) => {
     const extFields = {
       AccessKey: hasKey ? 'key' : undefined,
-      ...{ a, b: 'orders', c: 'TBW102', d: '4', e: '6', f: '0', g: '17', h: '-7', i },
-      ...{ j: '1', k: 'true', m: 'false', n: hasKey ? undefined : 'settee' },
+      a,
+      b: 'orders',
+      c: 'TBW102',
+      d: '4',
+      e: '6',
+      f: '0',
+      g: '17',
+      h: '-7',
+      i,
+      j: '1',
+      k: 'true',
+      m: 'false',
+      n: hasKey ? undefined : 'settee',
       Signature: hasKey ? 's/8=' : undefined,
     }
     const header = { code: 310, extFields, flag: 2, language: 'JAVA', opaque }
@@ -103,8 +114,15 @@ test("the largest names and properties fit the stored form, and cannot pose as t
   checkEnvelope({ ...message, body: Buffer.from('a') })
   const writer = new ByteWriter()
   encodeStoredMessage(writer, {
-    ...{ message, topic, topicId: 3, offset: 2 ** 33 + 5, queueId: 1, queueOffset: 7 },
-    ...{ storedAt: 1, storeHost: hostOf('10.0.0.1:9876'), reconsumeTimes: 0 },
+    message,
+    topic,
+    topicId: 3,
+    offset: 2 ** 33 + 5,
+    queueId: 1,
+    queueOffset: 7,
+    storedAt: 1,
+    storeHost: hostOf('10.0.0.1:9876'),
+    reconsumeTimes: 0,
     extraProperties: `last\u0001${'x'.repeat(1000)}\u0002`,
   })
   const [decoded] = decodeMessages(writer.bytes())

@@ -23,6 +23,7 @@ import { SocketRouter } from './socket-router.ts'
 
 /** The limit of unanswered requests per connection. It equals the Java client's own limit. */
 const maxPendingRequests = 65_535
+const drainLimitMs = 1000
 const maxAnonymousBytes = 32 * 1024
 /** Well below the 30 s between two polls of routes. */
 const pollPauseMs = 10_000
@@ -107,8 +108,12 @@ export class RemotingServer {
   async stop(): Promise<void> {
     this.#timer?.cancel()
     for (const api of this.#apis) api.stop?.()
-    // Answer the sends that are being flushed, so that their producers need not repeat them.
-    await this.#broker.store.durable().catch(() => {})
+    // Answer the sends that are being flushed, so that their producers need not repeat them. The
+    // wait is limited, because the flush of a node that has lost the lead never ends.
+    const limit = Promise.withResolvers<void>()
+    const timer = this.#ctx.clock.after(drainLimitMs, limit.resolve)
+    await Promise.race([limit.promise, this.#broker.store.durable().catch(() => {})])
+    timer.cancel()
     await new Promise(setImmediate)
     this.#router.stop()
     await this.#listener.stop()
