@@ -12,14 +12,14 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
   'remoting-commit-covers-other-queues': ['core/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))'],
-  'remoting-commit-acknowledges-retries': ['remoting/groups/committer', 'reader.deliveredTasks.delete(task.offset)', 'true'],
+  'remoting-commit-acknowledges-retries': ['remoting/groups/committer', 'reader.deliveredTasks.has(task)', 'true'],
   'remoting-late-commit-rewinds': ['remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()'],
   'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= subscription.moveCount', 'if (reader.queue >= 0) return false'],
   'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]'],
   'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this'],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined"],
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'member, request)\n    await this.broker.store.durable()', 'member, request)'],
-  'remoting-pull-is-not-flushed': ['server/topic-reader', 'await store.durable()', ''],
+  'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false'],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)'],
 }
 

@@ -287,7 +287,10 @@ export class Broker extends DeprecatedBrokerMembers {
   /** Like {@link appendMessage}, but also if the id is known. */
   appendNew(topic: Topic, content: Content<'message'>): void {
     checkCapacity(this.store, this.retention, topic, content)
-    this.retention.onStored(topic, weightOf(this.store.append('message', content)))
+    const { end } = topic
+    const sizeBytes = weightOf(this.store.append('message', content))
+    if (topic.end > end) this.pullers.onAppend?.(topic, end, content.message, sizeBytes)
+    this.retention.onStored(topic, sizeBytes)
     this.#loop.wakeTopic(topic)
   }
 

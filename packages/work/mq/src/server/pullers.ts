@@ -10,6 +10,7 @@ import type { Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { mqError } from '../errors.ts'
+import type { Envelope } from '../protocol/message.ts'
 import type { DispatchLoop } from './dispatch-loop.ts'
 import type { Demand } from './tag-rollouts.ts'
 
@@ -31,6 +32,10 @@ export function isPullerName(consumer: string): boolean {
 }
 
 export class Pullers {
+  /** Called after a new message has got its offset. Its body may be a view into a socket's chunk. */
+  onAppend:
+    | ((topic: Topic, offset: number, message: Envelope, sizeBytes: number) => void)
+    | undefined
   readonly #broker: Host
   readonly #loop: DispatchLoop
   readonly #onJoin: (topic: string) => void

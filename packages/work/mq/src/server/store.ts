@@ -90,6 +90,11 @@ export class Store {
     return Math.floor(this.#steadyBaseMs + this.clock.monotonic())
   }
 
+  /** Whether {@link durable} would resolve at once. */
+  get isDurable(): boolean {
+    return this.#failure === undefined && this.#durableIndex === this.#lastIndex
+  }
+
   get unflushedBytes(): number {
     return this.#appendedBytes - this.#durableBytes
   }

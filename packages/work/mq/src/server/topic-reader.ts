@@ -6,6 +6,7 @@ import type { Entry } from '../core/entry.ts'
 import type { Topic } from '../core/topic.ts'
 import { entryAt, queueAt, type Page } from '../core/topic-index.ts'
 import type { Envelope } from '../protocol/message.ts'
+import type { MessageCache } from './message-cache.ts'
 import { isLost, type Store } from './store.ts'
 
 export interface ReadRequest {
@@ -18,6 +19,13 @@ export interface ReadRequest {
   readonly queue?: number | undefined
   /** Selects messages before their bodies are read. Default: all. */
   readonly accepts?: ((entry: Entry, offset: number) => boolean) | undefined
+  /** If a message is not in this cache, the following ones with these tags are read into it. */
+  readonly readAhead?: ReadAhead | undefined
+}
+
+export interface ReadAhead {
+  readonly cache: MessageCache
+  readonly filter: { mayMatch(tag: number): boolean }
 }
 
 export interface ReadItem {
@@ -37,6 +45,7 @@ export interface ReadResult {
 
 /** The most pages that one read looks at, because a filter may skip millions of messages. */
 const maxScannedPages = 32
+const readAheadLimits = { maxCount: 256, maxBytes: 256 * 1024, maxPages: 8 }
 
 /** The offset of the first message that may still be stored. */
 export function firstOffsetOf(topic: Topic): number {
@@ -63,58 +72,106 @@ export async function readTopic(
   request: ReadRequest,
 ): Promise<ReadResult> {
   const { end } = topic
-  const scan = new Scan(store, request, end)
-  await store.durable()
+  const scan = new Scan(store, topic, request, end)
+  if (!store.isDurable) await store.durable()
   const { firstSegment } = store.state
-  for (let count = 0; count < maxScannedPages && !scan.isComplete; count++) {
-    const page = topic.pageFrom(scan.next)
-    if (page === undefined || page.offset >= end) scan.next = end
-    else if (page.entries !== undefined) scan.add(topic, page)
-    else await store.withPage(page, () => scan.add(topic, page))
-  }
-  const contents = scan.entries.length === 0 ? [] : await store.read(scan.entries)
+  if (!scan.addLoaded(maxScannedPages)) await scan.load(maxScannedPages)
+  const { offsets, entries, next } = scan
+  const messages: (Envelope | Error | undefined)[] = []
+  for (const offset of offsets) messages.push(request.readAhead?.cache.take(topic, offset))
+  if (messages.includes(undefined)) await readMissing(store, scan, messages)
   const items: ReadItem[] = []
-  for (const [i, content] of contents.entries()) {
-    if (content instanceof Error) {
+  for (let i = 0; i < offsets.length; i++) {
+    const message = messages[i]!
+    if (message instanceof Error) {
       // Retention may have moved or removed the message after its page was read.
       if (firstSegment !== store.state.firstSegment) return readTopic(store, topic, request)
-      if (!isLost(content)) throw content
+      if (!isLost(message)) throw message
     }
-    const message = content instanceof Error ? content : content.message
-    items.push({ offset: scan.offsets[i]!, entry: scan.entries[i]!, message })
+    items.push({ offset: offsets[i]!, entry: entries[i]!, message })
   }
-  return { items, next: scan.next, end }
+  return { items, next, end }
+}
+
+/** Fills the gaps in `messages`, which has one place for each entry of the scan. */
+async function readMissing(
+  store: Store,
+  scan: Scan,
+  messages: (Envelope | Error | undefined)[],
+): Promise<void> {
+  const { topic, request, next, end } = scan
+  const { queue, readAhead } = request
+  const accepts = ({ tag }: Entry): boolean => readAhead!.filter.mayMatch(tag)
+  const ahead = new Scan(store, topic, { ...readAheadLimits, offset: next, queue, accepts }, end)
+  // A page that cannot be read is an error only for the read that needs it.
+  if (readAhead !== undefined) await ahead.load(readAheadLimits.maxPages).catch(() => {})
+  const missing = scan.entries.filter((_, i) => messages[i] === undefined)
+  const contents = await store.read([...missing, ...ahead.entries])
+  let position = 0
+  for (let i = 0; i < messages.length; i++) {
+    if (messages[i] !== undefined) continue
+    const content = contents[position++]!
+    messages[i] = content instanceof Error ? content : content.message
+  }
+  for (const [i, { sizeBytes }] of ahead.entries.entries()) {
+    const content = contents[position + i]!
+    if (content instanceof Error) continue
+    const cached = { message: content.message, sizeBytes, isForOne: true }
+    readAhead!.cache.add(topic, ahead.offsets[i]!, cached)
+  }
 }
 
 /** Collects the entries that a request asks for. */
 class Scan {
   readonly offsets: number[] = []
   readonly entries: Entry[] = []
+  readonly topic: Topic
+  readonly request: ReadRequest
+  readonly end: number
   next: number
   readonly #store: Store
-  readonly #request: ReadRequest
-  readonly #end: number
   #remainingBytes: number
+  #pageCount = 0
 
-  constructor(store: Store, request: ReadRequest, end: number) {
+  constructor(store: Store, topic: Topic, request: ReadRequest, end: number) {
     this.#store = store
-    this.#request = request
-    this.#end = end
+    this.topic = topic
+    this.request = request
+    this.end = end
     this.next = request.offset
     this.#remainingBytes = Math.min(request.maxBytes ?? Infinity, store.limits.maxReceiveBytes)
   }
 
-  get isComplete(): boolean {
-    if (this.next >= this.#end) return true
-    const { length } = this.offsets
-    return length >= this.#request.maxCount || (this.#remainingBytes <= 0 && length > 0)
+  /** Returns false if it has stopped at a page that is not in memory. */
+  addLoaded(maxPages: number): boolean {
+    while (this.#pageCount < maxPages && !this.#isComplete) {
+      const page = this.topic.pageFrom(this.next)
+      if (page === undefined || page.offset >= this.end) this.next = this.end
+      else if (page.entries === undefined) return false
+      else this.#add(page)
+    }
+    return true
   }
 
-  add(topic: Topic, page: Page): void {
-    const { queue, accepts } = this.#request
-    const pageEnd = topic.endOf(page)
+  async load(maxPages: number): Promise<void> {
+    while (!this.addLoaded(maxPages)) {
+      const page = this.topic.pageFrom(this.next)!
+      await this.#store.withPage(page, () => this.#add(page))
+    }
+  }
+
+  get #isComplete(): boolean {
+    if (this.next >= this.end) return true
+    const { length } = this.offsets
+    return length >= this.request.maxCount || (this.#remainingBytes <= 0 && length > 0)
+  }
+
+  #add(page: Page): void {
+    const { queue, accepts } = this.request
+    const pageEnd = this.topic.endOf(page)
+    this.#pageCount++
     for (this.next = Math.max(this.next, page.offset); this.next < pageEnd; this.next++) {
-      if (this.isComplete) return
+      if (this.#isComplete) return
       if (queue !== undefined && queueAt(page, this.next) !== queue) continue
       const entry = entryAt(page, this.next)
       if (entry.segment < this.#store.state.firstSegment) continue

@@ -146,8 +146,7 @@ export class Committer {
       if (task.offset >= offset) break
       const isWaiting = task.phase === 'ready' || task.phase === 'waiting'
       if (!isWaiting || isRetryTask(task) || subscription.taskAt(task.offset) !== task) continue
-      if (reader.deliveredTasks.delete(task.offset))
-        settleTask(store, subscription, task, member, ack)
+      if (reader.deliveredTasks.has(task)) settleTask(store, subscription, task, member, ack)
       else if (member.hasRetryQueue) settleTask(store, subscription, task, member, release)
     }
   }

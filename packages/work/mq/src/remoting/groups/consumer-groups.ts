@@ -9,6 +9,7 @@ import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
 import { badOption } from '../../errors.ts'
 import type { Broker } from '../../server/broker.ts'
+import { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf } from '../../server/topic-reader.ts'
 import { groupOfRetryTopic } from '../queues.ts'
 import { Committer, isOutdated } from './committer.ts'
@@ -23,16 +24,21 @@ import { sendBack, type SendBack } from './send-back.ts'
 /** A member that does not announce a topic counts as its consumer for this long after a pull. */
 const idleMs = 60_000
 const warnEveryMs = 60_000
+/** A larger new message is read from the disk, which then costs little beside its size. */
+const maxCachedBytes = 64 * 1024
+const ticksPerCacheGeneration = 10
 
 export class ConsumerGroups implements PullContext {
   readonly broker: Broker
   readonly committer: Committer
   readonly heldPulls: HeldPulls
   readonly locks: QueueLocks
+  readonly cache = new MessageCache()
   readonly #log: (message: string) => void
   readonly #members = new Set<Member>()
   readonly #retryQueues = new Map<Member, RetryQueue>()
   readonly #nextWarningMs = new Map<string, number>()
+  #tickCount = 0
 
   constructor(broker: Broker, log: (message: string) => void) {
     this.broker = broker
@@ -41,6 +47,11 @@ export class ConsumerGroups implements PullContext {
     this.locks = new QueueLocks(broker)
     this.#log = log
     broker.pullers.onPublish(this.heldPulls.onPublish)
+    broker.pullers.onAppend = (topic, offset, sent, sizeBytes) => {
+      if (sizeBytes > maxCachedBytes || !this.heldPulls.isFollowed(topic)) return
+      const message = { ...sent, body: Buffer.from(sent.body) }
+      this.cache.add(topic, offset, { message, sizeBytes, isForOne: false })
+    }
   }
 
   readonly warn = (key: string, message: string): void => {
@@ -53,6 +64,7 @@ export class ConsumerGroups implements PullContext {
   /** Call this every second. */
   tick(): void {
     const { steadyMs } = this.broker.store
+    if (++this.#tickCount % ticksPerCacheGeneration === 0) this.cache.age()
     this.committer.flushAll()
     for (const { readers, announcement } of this.#members) {
       for (const reader of readers.values()) {

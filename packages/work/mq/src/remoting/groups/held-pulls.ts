@@ -60,6 +60,11 @@ export class HeldPulls {
     return promise
   }
 
+  /** Whether a pull has recently waited at the end of the topic. */
+  isFollowed(topic: Topic): boolean {
+    return this.#topics.has(topic)
+  }
+
   /** Call this when a topic has a new message, or gets one in this turn of the event loop. */
   readonly onPublish = (topic: Topic): void => {
     const waiters = this.#topics.get(topic)

@@ -1,5 +1,5 @@
 /** One connection's consumer in one group, and what it has read from each queue. */
-import { hash53 } from '@settee/kit/internal'
+import { hash53, type Task } from '@settee/kit/internal'
 import { queueCount } from '../../core/queue-id.ts'
 import type { Selection } from '../../core/selection.ts'
 import type { Policy, Subscription } from '../../core/subscription.ts'
@@ -113,8 +113,8 @@ export class QueueReader {
   /** The offsets after the last delivered and the last omitted message of consecutive pulls. */
   deliveredEnd = 0
   omittedEnd = 0
-  /** The uncommitted messages that it has received although they have a task. */
-  readonly deliveredTasks = new Set<number>()
+  /** The tasks whose messages it has received. A redrive makes a new task, which is not in here. */
+  readonly deliveredTasks = new WeakSet<Task>()
   /** The uncommitted messages that its SQL filter has left out. */
   readonly filtered = new Set<number>()
   #answer: { readonly offset: number; readonly finishedEnd: number } | undefined
@@ -157,7 +157,6 @@ export class QueueReader {
     this.wasMoved = true
     this.hasSought = this.mayRewind = false
     this.lastOffset = this.next = this.lastCommit = -1
-    this.deliveredTasks.clear()
     this.filtered.clear()
   }
 

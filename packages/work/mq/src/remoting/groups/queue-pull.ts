@@ -15,6 +15,7 @@ import { release, type Outcome } from '../../protocol/engine.ts'
 import type { Envelope } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
 import { describeMismatch } from '../../server/dispatcher.ts'
+import type { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf, readTopic, type ReadItem } from '../../server/topic-reader.ts'
 import { isOutdated, type Committer } from './committer.ts'
 import { queuesWithMessages, type HeldPulls, type Waiter } from './held-pulls.ts'
@@ -26,6 +27,7 @@ import { isRetryTask, openTask, settleTask } from './tasks.ts'
 /** What all pulls share. */
 export interface PullContext {
   readonly broker: Broker
+  readonly cache: MessageCache
   readonly committer: Committer
   readonly heldPulls: HeldPulls
   readonly locks: QueueLocks
@@ -48,6 +50,8 @@ export class QueuePull implements Waiter {
   readonly #deadlineMs: number
   readonly #messages: PulledMessage[] = []
   #next: number
+  /** The offset after the last message that it has left out. */
+  #omittedEnd = 0
   #isStalled = false
 
   constructor(context: PullContext, reader: QueueReader, request: PullRequest, topic: Topic) {
@@ -118,11 +122,12 @@ export class QueuePull implements Waiter {
   /** Returns whether it has looked at all messages. */
   async #read(): Promise<boolean> {
     const { store } = this.#context.broker
-    const { maxCount, maxBytes } = this.#request
+    const { maxCount, maxBytes, filter } = this.#request
+    const readAhead = { cache: this.#context.cache, filter }
     const { queue } = this
     const accepts = this.#accepts
     const policy = this.#subscription?.policy
-    const request = { offset: this.#next, maxCount, maxBytes, queue, accepts }
+    const request = { offset: this.#next, maxCount, maxBytes, queue, accepts, readAhead }
     const { items, next, end } = await readTopic(store, this.#topic, request)
     // The tags of the group may have changed, so that too few messages were read.
     if (this.#isOver || policy !== this.#subscription?.policy) return false
@@ -141,9 +146,6 @@ export class QueuePull implements Waiter {
     this.#recordOmissions()
     return this.#next >= end
   }
-
-  /** The offset after the last message that `#accepts` or `#handle` has left out. */
-  #omittedEnd = 0
 
   readonly #accepts = ({ tag }: Entry, offset: number): boolean => {
     const isAccepted = this.#isWorthReading(tag, offset)
@@ -174,7 +176,8 @@ export class QueuePull implements Waiter {
         storedAt,
         retryCount: 0,
       })
-      if (this.#subscription?.leases.open.has(offset)) this.#reader.deliveredTasks.add(offset)
+      const task = this.#subscription?.leases.open.get(offset)
+      if (task !== undefined) this.#reader.deliveredTasks.add(task)
       return true
     }
     this.#isStalled = !this.#keep(offset, entry, message)
