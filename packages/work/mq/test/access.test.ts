@@ -21,6 +21,7 @@ import { remoting } from '../src/remoting/module.ts'
 import { requestCodes, responseCodes } from '../src/remoting/protocol/codes.ts'
 import { rocketmq } from '../src/rocketmq/module.ts'
 import { sign } from '../src/rocketmq/protocol/signature.ts'
+import { startConsumer } from './support/remoting-consumer.ts'
 import { endOf, RemotingClient, sendFields } from './support/remoting-fixture.ts'
 import { createCaller, names, pushReceive } from './support/rocketmq-fixture.ts'
 
@@ -218,6 +219,36 @@ test('a remoting producer has the rights of its token or certificate', async (t)
   access.revoke(id)
   await order.closed
   assert.equal((await classic(token).send('4', {}, { b: 'news' })).code, NO_PERMISSION)
+})
+
+test('a remoting consumer needs the right to its topic for every request', async (t) => {
+  const { classic, tokenOf, access, broker } = await startQueue(t)
+  const { NO_PERMISSION } = responseCodes
+  const order = classic(tokenOf('order'))
+  await order.send('1')
+  const mail = await startConsumer(classic(tokenOf('mail')), 'mail', subscription)
+  const other = await startConsumer(classic(tokenOf('other')), 'other', subscription)
+  const [received] = (await mail.take(0)).messages
+  const lastOffset = await other.client.call(requestCodes.lastOffset, {
+    ...subscription,
+    queueId: 0,
+  })
+  assert.deepEqual(
+    [(await other.pull(0, 0)).code, await other.commit(0, 1), await other.sendBack(received!)],
+    [NO_PERMISSION, NO_PERMISSION, NO_PERMISSION],
+  )
+  assert.deepEqual([lastOffset.code, await other.readOffset(0)], [NO_PERMISSION, 'code 16'])
+  assert.deepEqual([await other.lock(0), await mail.members()], [[], ['mail']])
+  assert.equal(broker.subscriptionOf('orders', 'mail').lag, 1)
+
+  const held = mail.pull(0, 1, { waitMs: 60_000 })
+  await mail.members()
+  access.setRules({ topics: { orders: { send: ['order'], consume: ['other'] } } })
+  await order.send('2')
+  assert.equal((await held).code, NO_PERMISSION)
+  // After its refused question an older client starts at the end.
+  const moved = await other.pull(0, 2)
+  assert.deepEqual([moved.code, moved.next], [responseCodes.PULL_OFFSET_MOVED, 0])
 })
 
 test('a group of the same name on another topic gives no power over a protected one', async (t) => {

@@ -8,7 +8,7 @@ import type { Task, Work } from '@settee/kit/internal'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
 import { exportKeyOf } from './position.ts'
-import { moveProgress, type Commit } from './queue-progress.ts'
+import type { Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
 import { endOf, nameOf, type QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -175,16 +175,14 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const subscription = state.subscriptions.get(id)!
     subscription.cursor = Math.min(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset < offset)
-    subscription.progress &&= moveProgress(subscription.progress, offset)
-    subscription.moveCount++
+    subscription.onMoved(offset)
     state.revivalCount++
   },
   skipped(state, { id, offset }) {
     const subscription = state.subscriptions.get(id)!
     subscription.cursor = Math.max(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset >= offset || task.phase === 'dead')
-    subscription.progress &&= moveProgress(subscription.progress, Infinity)
-    subscription.moveCount++
+    subscription.onMoved(Infinity)
   },
 
   // ---- storage locations -----------------------------------------------------------------------

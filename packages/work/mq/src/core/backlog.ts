@@ -5,7 +5,7 @@
 import { entryBytes, weightOf } from './entry.ts'
 import { queueCount } from './queue-id.ts'
 import type { Topic } from './topic.ts'
-import { entryAt, queueAt, type Page } from './topic-index.ts'
+import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
 /** The weight of a full page's messages by queue, kept from when the page was in memory. */
 const queueWeights = new WeakMap<Page, readonly number[]>()
@@ -39,15 +39,20 @@ function finishedEndsOf({ subscriptions, end }: Topic): number[] {
   )
 }
 
+/** Call this for a page in memory that a queue commits ahead of the cursor. */
+export function rememberQueueWeights(topic: TopicIndex, page: Page): void {
+  if (topic.isFull(page) && !queueWeights.has(page))
+    queueWeights.set(page, weighQueues(page, topic.endOf(page), []))
+}
+
 function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): number {
   const pageEnd = topic.endOf(page)
-  let weights = queueWeights.get(page)
   if (page.entries !== undefined) {
-    if (ends.some((end) => end > page.offset && end < pageEnd))
+    rememberQueueWeights(topic, page)
+    if (!topic.isFull(page) || ends.some((end) => end > page.offset && end < pageEnd))
       return weighQueues(page, pageEnd, ends).reduce((sum, weight) => sum + weight)
-    weights ??= weighQueues(page, pageEnd, [])
-    if (topic.isFull(page)) queueWeights.set(page, weights)
   }
+  const weights = queueWeights.get(page)
   if (weights === undefined) return page.weightBytes
   return weights.reduce((sum, weight, queue) => (ends[queue]! < pageEnd ? sum + weight : sum), 0)
 }

@@ -2,6 +2,7 @@
  * Computes the records for a group that commits offsets. Each step looks only at pages that are in
  * memory, so the caller loads the page that a step needs, and repeats it.
  */
+import { rememberQueueWeights } from './backlog.ts'
 import { queueCount } from './queue-id.ts'
 import { noProgress, toCommit, type Commit } from './queue-progress.ts'
 import type { Subscription } from './subscription.ts'
@@ -38,6 +39,7 @@ export function planCommit(
     const page = topic.pageFrom(offset)
     offset = Math.min(Math.max(offset, page?.offset ?? target), target)
     if (page?.entries === undefined) break
+    rememberQueueWeights(topic, page)
     for (const end = Math.min(topic.endOf(page), target); offset < end; offset++) {
       if (queueAt(page, offset) !== queue) continue
       aheadCount++

@@ -13,7 +13,7 @@ import { hash53, Leases, type Task, type Work } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
-import { toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
+import { moveProgress, toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
 import type { Selection } from './selection.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
@@ -93,11 +93,10 @@ export class Subscription {
   cursor = 0
   /** Defined once a consumer that commits offsets has joined. */
   progress: QueueProgress | undefined
-  /** The number of replays and skips since the queue started. */
-  moveCount = 0
   /** Counters since the subscription was created. */
   readonly totals = { delivered: 0, deliveredBytes: 0, acknowledged: 0, failed: 0, dead: 0 }
   #policy = defaultPolicy
+  #moveCount = 0
   #tagHashes = new Set<number>()
 
   constructor(id: number, topic: SubscribedTopic, group: string) {
@@ -129,6 +128,17 @@ export class Subscription {
       if (page?.entries && offset >= progress.offsets[queueAt(page, offset)]!) countedTwice++
     }
     return lag - progress.aheadCount - countedTwice
+  }
+
+  /** The number of replays and skips since the queue started. It is not stored. */
+  get moveCount(): number {
+    return this.#moveCount
+  }
+
+  /** Applies a replay or a skip to the committed offsets: none stays beyond `maxOffset`. */
+  onMoved(maxOffset: number): void {
+    this.progress &&= moveProgress(this.progress, maxOffset)
+    this.#moveCount++
   }
 
   /** The messages of `queue` before this offset are finished, unless they have a task. */

@@ -36,14 +36,15 @@ export class Pullers {
   onAppend:
     | ((topic: Topic, offset: number, message: Envelope, sizeBytes: number) => void)
     | undefined
+  /** Call this for each pull of a group that the access rules have allowed. */
+  readonly onPull: (topic: string) => void
   readonly #broker: Host
   readonly #loop: DispatchLoop
-  readonly #onJoin: (topic: string) => void
 
-  constructor(broker: Host, loop: DispatchLoop, onJoin: (topic: string) => void) {
+  constructor(broker: Host, loop: DispatchLoop, onPull: (topic: string) => void) {
     this.#broker = broker
     this.#loop = loop
-    this.#onJoin = onJoin
+    this.onPull = onPull
   }
 
   /** Also call it for a new filter. Throws SETTEE_MQ_REFUSED, _CONFLICT, _BAD_FILTER. */
@@ -55,7 +56,6 @@ export class Pullers {
     }
     rollouts.join(subscription, puller.name, selection)
     pullers.set(subscription, (pullers.get(subscription) ?? new Set()).add(puller))
-    this.#onJoin(subscription.topic.name)
   }
 
   leave(subscription: Subscription, puller: Puller): void {

@@ -24,17 +24,20 @@ export interface ClientOptions {
   readonly secretKey?: string
 }
 
+/** An option for a test that does not restart the queue. A new data directory costs 0.2 s. */
+export const inMemory = 'in memory'
+
 /** @param options flags, and environment variables for secrets. */
 export async function startRemotingFixture(
   t: TestContext,
   ...options: (string | Record<string, string>)[]
 ) {
-  const flags = options.filter((one) => typeof one === 'string')
+  const flags = options.filter((one): one is string => typeof one === 'string' && one !== inMemory)
   const env = options.find((one) => typeof one !== 'string') ?? {}
   const clock = createManualClock(1e12)
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const dataDir = createTemporaryFolder(stack)
+  const storage = options.includes(inMemory) ? {} : { dataDir: createTemporaryFolder(stack) }
   const listeners = ['rocketmq', 'remoting'].flatMap((name) => [
     `--${name}.enabled`,
     `--${name}.port=0`,
@@ -42,7 +45,7 @@ export async function startRemotingFixture(
   const argv = [...listeners, '--mq.min-free=0', ...flags]
   const { recorder, logLines, readMetric } = createRecorder()
   const start = () =>
-    createApp({ name: 'settee', dataDir })
+    createApp({ name: 'settee', ...storage })
       .use([recorder, mq, rocketmq, remoting, http({ port: 0 })])
       .start({ argv, env, clock })
   let app = await start()

@@ -2,6 +2,7 @@
  * A model of a group of remoting consumers. Duplicates are allowed, because the protocol has them
  * whenever a queue changes its owner before a commit.
  */
+import type { Subscription } from '../../../src/core/subscription.ts'
 import type { Envelope } from '../../../src/protocol/message.ts'
 import type { PulledMessage } from '../../../src/remoting/groups/pull-result.ts'
 import { queueOf } from '../../../src/remoting/queues.ts'
@@ -12,6 +13,8 @@ export class PulledGroup {
   readonly topic: TopicModel
   readonly name: string
   readonly isOrderly: boolean
+  /** Whether a replay has been requested. Committed offsets may then go back. */
+  isReplayed = false
   /** The offsets that need no further delivery: handled, or shown to an operator as dead letters. */
   readonly done = new Set<number>()
   readonly #world: World
@@ -80,13 +83,10 @@ export class PulledGroup {
     return () => this.#confirmed.set(queue, Math.max(this.#confirmed.get(queue) ?? 0, offset))
   }
 
-  /** Returns the callback for the response. Only a group without tasks is checked. */
-  onReadOffset(queue: number): (offset: number) => void {
-    const confirmed = this.#confirmed.get(queue) ?? 0
-    const subject = `queue ${queue} of ${this.name}`
-    return (offset) => {
-      if (this.isOrderly)
-        this.#world.check(offset >= confirmed, 'a confirmed commit is kept', subject)
+  checkCommits(subscription: Subscription): void {
+    for (const [queue, confirmed] of this.isReplayed ? [] : this.#confirmed) {
+      const isKept = subscription.finishedEndOf(queue) >= confirmed
+      this.#world.check(isKept, 'a confirmed commit is kept', `queue ${queue} of ${this.name}`)
     }
   }
 

@@ -102,12 +102,10 @@ export class PushConsumer {
       isDropped: false,
     }
     if (!(await this.#lock(owned))) return
-    const onAnswer = this.#isMain(owned) ? this.#group.onReadOffset(owned.queue) : undefined
     const answer = await this.#connection.call(({ groups }, member) =>
       groups.readOffset(member, owned.topic, owned.queue),
     )
     if (answer?.value === undefined) return this.#forgetLock(owned)
-    onAnswer?.(answer.value)
     owned.committed = owned.end = answer.value
     this.#note(owned, `is taken at ${answer.value}`)
     this.#owned.set(key, owned)
@@ -151,9 +149,10 @@ export class PushConsumer {
   async #persist(owned: OwnedQueue): Promise<void> {
     const { topic, queue, committed } = owned
     const onAnswer = this.#isMain(owned) ? this.#group.onCommit(queue, committed) : undefined
-    const answer = await this.#connection.call(({ groups }, member) =>
-      groups.commit(member, topic, queue, committed),
-    )
+    const answer = await this.#connection.call(async ({ groups }, member) => {
+      this.#group.checkCommits(groups.broker.subscriptionOf(this.#group.topic.name, member.group))
+      await groups.commit(member, topic, queue, committed)
+    })
     if (answer !== undefined) onAnswer?.()
   }
 

@@ -132,6 +132,7 @@ export class Trading {
     const offset = world.chance.integer(0, this.topic.log.length)
     const { name } = this.topic
     const { done } = this.#clearing
+    this.#clearing.isReplayed = true
     // Retention may have removed a message before it was replayed.
     const mayBeGone = new Set<number>()
     const kept = await this.#machine.retryUntilDone(async (broker) => {

@@ -125,8 +125,7 @@ export class ConsumerGroups implements PullContext {
    * Returns undefined if the client must choose the start of a new group. As in RocketMQ, it may
    * not while the topic still has its first message.
    *
-   * It also answers while another protocol has the group, because a client of release 4 takes an
-   * error for "no offset", and would start at the end.
+   * It also answers while another protocol has the group; see {@link distrustPosition}.
    */
   async readOffset(member: Member, topicName: string, queue: number): Promise<number | undefined> {
     if (this.#isRetryTopic(member, topicName)) {
@@ -148,6 +147,15 @@ export class ConsumerGroups implements PullContext {
     reader.queues[queue]!.onAnswer(offset, subscription.finishedEndOf(queue))
     await this.broker.store.durable()
     return offset
+  }
+
+  /**
+   * Call this if {@link readOffset} has failed. Older Java clients take an error for "no offset" and
+   * start at the end, so the next pull is sent to the group's position, as after a replay.
+   */
+  distrustPosition(member: Member, topic: string, queue: number): void {
+    if (this.broker.state.subscriptionOf(topic, member.group) !== undefined)
+      member.readerOf(topic).queues[queue]!.moveCount = -1
   }
 
   /** Resolves when the offset is on disk. */
@@ -253,6 +261,7 @@ export class ConsumerGroups implements PullContext {
       subscription = this.#create(reader, filter, start)
     }
     this.#join(reader, subscription, filter)
+    this.broker.pullers.onPull(topic.name)
     return subscription
   }
 

@@ -42,10 +42,15 @@ export function hostOf(text: string): Host {
   return { ip, port: Number(match[5] ?? 0) & 0xffff }
 }
 
+/** Consecutive messages mostly have the same producer. */
+let lastProducer = { name: '', host: loopback }
+
 export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): void {
   const { message, topic, offset, storeHost } = stored
   const { body } = message
-  const bornHost = hostOf(message.producer)
+  if (message.producer !== lastProducer.name)
+    lastProducer = { name: message.producer, host: hostOf(message.producer) }
+  const bornHost = lastProducer.host
   const start = writer.length
   writer.u32(0)
   writer.u32(magic)

@@ -5,15 +5,15 @@ import { until } from '@settee/test-support/until'
 import { messageWith } from '../../../test/support/core/state.ts'
 import { RemotingConsumer, startConsumer } from '../../../test/support/remoting-consumer.ts'
 import type { ConsumerOptions } from '../../../test/support/remoting-consumer.ts'
-import { startRemotingFixture } from '../../../test/support/remoting-fixture.ts'
+import { inMemory, startRemotingFixture } from '../../../test/support/remoting-fixture.ts'
 import { createHandlers } from '../../admin/handlers.ts'
 import { detailOf, readAt } from '../../admin/messages.ts'
 import { QueueMonitor } from '../../admin/queue-monitor.ts'
 import { ack, release } from '../../protocol/engine.ts'
 import { requestCodes } from '../protocol/codes.ts'
 
-async function start(t: TestContext) {
-  const fixture = await startRemotingFixture(t)
+async function start(t: TestContext, { onDisk = false } = {}) {
+  const fixture = await (onDisk ? startRemotingFixture(t) : startRemotingFixture(t, inMemory))
   let producer = await fixture.connect()
   const { broker, clock } = fixture
   const group = () => broker().subscriptionOf('orders', 'billing')
@@ -50,7 +50,7 @@ async function start(t: TestContext) {
 }
 
 it('a commit acknowledges exactly the messages of its queue below it, also after a restart', async (t) => {
-  const f = await start(t)
+  const f = await start(t, { onDisk: true })
   for (const [i, id] of ['a', 'b', 'c', 'd', 'e', 'f'].entries()) await f.send(id, i % 2)
   const ann = await f.join('ann')
   const pulled = await ann.take(1)
@@ -175,16 +175,18 @@ it('members learn of each other, and a pull without a heartbeat is not served', 
   const f = await start(t)
   const bob = await f.join('bob')
   const ann = await f.join('ann')
+  // It would take a share of the queues, and not read it.
+  await f.join('tom', { topic: 'mails' })
   assert.deepEqual(await bob.members(), ['ann', 'bob'])
   await ann.client.close()
-  await until(() => bob.client.requests.length === 3)
-  assert.deepEqual([bob.client.requests[2]!.code, await bob.members()], [40, ['bob']])
+  await until(() => bob.client.requests.length === 4)
+  assert.deepEqual([bob.client.requests[3]!.code, await bob.members()], [40, ['bob']])
   const unknown = new RemotingConsumer(await f.connect(), 'eve')
   assert.deepEqual([await unknown.members(), (await unknown.pull(0, 0)).code], [undefined, 24])
 })
 
 it('a lock has one holder, survives a restart, and ends with an unlock or after a minute', async (t) => {
-  const f = await start(t)
+  const f = await start(t, { onDisk: true })
   const [ann, bob] = [await f.join('ann'), await f.join('bob')]
   assert.deepEqual([await ann.lock(0, 1, 2, 8), await bob.lock(2, 3)], [[0, 1, 2], [3]])
   await ann.take(0)
@@ -200,7 +202,7 @@ it('a lock has one holder, survives a restart, and ends with an unlock or after 
 })
 
 it('a failed message returns through the retry queue, and ends as an ordinary dead letter', async (t) => {
-  const f = await start(t)
+  const f = await start(t, { onDisk: true })
   await f.send('x', 0, { TAGS: 'paid' })
   await f.broker().admin.subscribe('other', 'billing', {})
   const first = await f.join('ann')
@@ -236,6 +238,31 @@ it('a failed message returns through the retry queue, and ends as an ordinary de
   await ann.commit(0, redriven.next, topic)
   assert.deepEqual([f.view().lag, await f.statusOf(0)], [0, 'acknowledged'])
   assert.deepEqual([...f.broker().state.topics.keys()], ['orders', 'other'])
+})
+
+it('a commit does not acknowledge a redriven dead letter that it has received before', async (t) => {
+  const f = await start(t)
+  await f.send('x', 0)
+  const [leased] = await f.receive()
+  await f.broker().settle('orders', 'billing', leased!.receipt, release)
+  f.broker().leave('ts')
+  const ann = await f.join('ann')
+  await ann.sendBack((await ann.take(0)).messages[0]!, -1)
+  await f.broker().admin.endDead('orders', 'billing', 'revived')
+  await ann.commit(0, 1)
+  assert.deepEqual([f.group().lag, (await ann.take(0, ann.retryTopic)).ids], [1, 'x'])
+})
+
+it('names with a namespace work for pulls, retries and the copy that lacks the namespace', async (t) => {
+  const f = await start(t)
+  const ann = await f.join('ann', { topic: 'eu%orders|v2', group: 'eu%billing' })
+  await ann.client.send('x', {}, { b: ann.topic })
+  await ann.take(0)
+  const copy = { b: '%RETRY%eu%billing', j: 1, l: 16 }
+  assert.equal((await ann.client.send('x', { RETRY_TOPIC: 'orders|v2' }, copy)).code, 0)
+  f.pass(10)
+  const [retry] = (await ann.take(0, ann.retryTopic)).messages
+  assert.deepEqual([retry!.topic, retry!.properties.RETRY_TOPIC], [copy.b, ann.topic])
 })
 
 it('a retry that its consumer has not committed goes to the next owner of the retry queue', async (t) => {
@@ -281,7 +308,7 @@ it("an orderly consumer's copy makes the original a dead letter, which %DLQ% con
 })
 
 it('after a replay or a skip the clients must follow, and their old commits undo nothing', async (t) => {
-  const f = await start(t)
+  const f = await start(t, { onDisk: true })
   await f.send('abc', 0)
   await f.send('de', 1)
   const ann = await f.join('ann')

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { checkRange } from '../../core/subscription.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { maxReceiveCount } from '../../protocol/engine.ts'
-import { checkText } from '../../protocol/message.ts'
+import { checkText, type Envelope } from '../../protocol/message.ts'
 import { firstOffsetOf, offsetAtTime } from '../../server/topic-reader.ts'
 import { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { Member, PullFilter } from '../groups/member.ts'
@@ -166,7 +166,10 @@ export class ConsumerApi implements RequestApi {
   async #readOffset({ fields }: Frame, client: Client): Promise<Command> {
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(fields)
-    const offset = await this.#groups.readOffset(member, topic, queue)
+    const offset = await this.#groups.readOffset(member, topic, queue).catch((error: unknown) => {
+      this.#groups.distrustPosition(member, topic, queue)
+      throw error
+    })
     if (offset !== undefined) return offsetResponse(offset)
     return { code: responseCodes.QUERY_NOT_FOUND, remark: 'the group has no offset yet' }
   }
@@ -219,13 +222,19 @@ export class ConsumerApi implements RequestApi {
     client.access.requireGroup(group)
     if (!client.consumers.has(group))
       return { code: responseCodes.SYSTEM_ERROR, remark: 'no heartbeat names this group' }
-    return { ...success, body: encodeJsonBody({ consumerIdList: this.#members.listIds(group) }) }
+    return {
+      ...success,
+      body: encodeJsonBody({ consumerIdList: this.#members.listIds(client, group) }),
+    }
   }
 
   async #lock(request: Frame, client: Client): Promise<Command> {
     const { consumerGroup, clientId, mqSet } = decodeLocks(request, client)
-    const lockOKMQSet = mqSet.filter(({ topic, queueId }) =>
-      this.#groups.locks.lock(consumerGroup, topic, queueId, clientId),
+    // The retry queue needs no lock, because its messages are leased.
+    const lockOKMQSet = mqSet.filter(
+      ({ topic, queueId }) =>
+        groupOfRetryTopic(topic) !== undefined ||
+        this.#groups.locks.lock(consumerGroup, topic, queueId, clientId),
     )
     await this.#context.broker.store.durable()
     return { ...success, body: encodeJsonBody({ lockOKMQSet }) }
@@ -285,13 +294,7 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
   for (const { message } of messages) sizeBytes += message.body.length + usualOverheadBytes
   const writer = new ByteWriter(sizeBytes)
   for (const { message, topicId, offset, queueOffset, storedAt, retryCount } of messages) {
-    const extraProperties =
-      message.topic === topic && message.originTopic === ''
-        ? ''
-        : encodeProperty(
-            'RETRY_TOPIC',
-            message.topic === topic ? message.originTopic : message.topic,
-          ) + encodeProperty('ORIGIN_MESSAGE_ID', senderIdOf(message.id))
+    const extraProperties = describeOrigin(message, topic)
     encodeStoredMessage(writer, {
       message,
       topicId,
@@ -306,4 +309,14 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
     })
   }
   return { code: pullCodes[status], fields, body: writer.bytes() }
+}
+
+/** A retry and a forwarded dead letter name the topic to which they were sent. */
+function describeOrigin(message: Envelope, pulledTopic: string): string {
+  const origin = message.topic === pulledTopic ? message.originTopic : message.topic
+  if (origin === '') return ''
+  return (
+    encodeProperty('RETRY_TOPIC', origin) +
+    encodeProperty('ORIGIN_MESSAGE_ID', senderIdOf(message.id))
+  )
 }

@@ -1,12 +1,13 @@
 /** Connects the clients of the listener with the members of consumer groups. */
 import { parseFilter } from '../../core/filter/parse.ts'
 import { isSameSelection } from '../../core/selection.ts'
-import { checkText } from '../../protocol/message.ts'
+import { checkText, isValid } from '../../protocol/message.ts'
 import { checkCount } from '../../server/capacity.ts'
 import type { ConsumerGroups } from '../groups/consumer-groups.ts'
 import { Member, PullFilter } from '../groups/member.ts'
 import { requestCodes } from '../protocol/codes.ts'
 import type { ConsumerData, SubscriptionData } from '../protocol/heartbeat.ts'
+import { groupOfRetryTopic } from '../queues.ts'
 import type { ClientTable } from './client-table.ts'
 import type { Client } from './client.ts'
 import { refusal } from './refusals.ts'
@@ -60,11 +61,26 @@ export class Members {
     return this.#seeks.get(client)?.delete(`${topic} ${queue}`) ?? false
   }
 
-  /** The ids among which a group's clients divide its queues. */
-  listIds(group: string): string[] {
-    const clients = [...this.#clients.consumersOf(group)]
-    const sharing = clients.filter(({ consumers }) => !consumers.get(group)!.isBroadcast)
-    return [...new Set(sharing.map(({ id }) => id))].toSorted()
+  /**
+   * The ids among which `client` divides its queues. It lacks the members that would leave their
+   * share unread, because they have none of its topics, or no right to one.
+   */
+  listIds(client: Client, group: string): string[] {
+    const topicsOf = ({ consumers }: Client): string[] => {
+      const { isBroadcast, subscriptions } = consumers.get(group)!
+      const topics = isBroadcast ? [] : subscriptions.map(({ topic }) => topic)
+      return topics.filter((topic) => groupOfRetryTopic(topic) === undefined)
+    }
+    const mayRead = ({ access }: Client, topic: string) => !access.check('consume', topic)
+    const own = topicsOf(client).filter(
+      (topic) => isValid('topic', topic) && mayRead(client, topic),
+    )
+    const others = [...this.#clients.consumersOf(group)].filter(
+      (other) =>
+        topicsOf(other).some((topic) => own.includes(topic)) &&
+        own.every((topic) => mayRead(other, topic)),
+    )
+    return [...new Set([client, ...others].map(({ id }) => id))].toSorted()
   }
 
   /** Returns the same object for the same filter. Throws if the filter is not valid. */

@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { startBroker, type BrokerFixture } from '../../../test/support/broker-fixture.ts'
+import { messageWith } from '../../../test/support/core/state.ts'
+import { backlogBytesOf } from '../../core/backlog.ts'
+import { queueCount } from '../../core/queue-id.ts'
+import { placeMessage } from '../queues.ts'
+import { ConsumerGroups } from './consumer-groups.ts'
+import { Member, PullFilter } from './member.ts'
+
+const filter = new PullFilter({ tags: [] })
+const access = { requireGroup() {}, requireSubscription() {} }
+
+/** A push consumer of the group `billing`. Make a new one after a restart. */
+function join({ broker }: BrokerFixture) {
+  const groups = new ConsumerGroups(broker, () => {})
+  const member = new Member({ id: 'ann', address: '', access }, 'billing')
+  const filters = new Map([['orders', filter]])
+  groups.announce(member, { isBroadcast: false, isPush: true, startsAtTime: false, filters })
+  const terms = { topic: 'orders', maxBytes: Infinity, waitMs: 0, followsSeek: false, filter }
+  return {
+    groups,
+    member,
+    readOffset: (queue: number) => groups.readOffset(member, 'orders', queue),
+    commit: (queue: number, offset: number) => groups.commit(member, 'orders', queue, offset),
+    async pull(queue: number, offset: number, maxCount = 32): Promise<number[]> {
+      const request = { ...terms, queue, offset, maxCount, commitOffset: undefined }
+      return (await groups.pull(member, request)).messages.map((one) => one.offset)
+    },
+  }
+}
+
+async function sendAll({ broker }: BrokerFixture, queues: readonly number[], bodyBytes = 1) {
+  const sends = queues.map((queueId, i) => {
+    const message = messageWith(`m${i}`, { body: Buffer.alloc(bodyBytes) })
+    const placement = { queueId, flag: 0, shardingKey: '', isOrderedTopic: false }
+    return broker.send(placeMessage(message, placement))
+  })
+  await Promise.all(sends)
+}
+
+it('a stuck queue keeps only its own messages, and holds back no commit of another', async () => {
+  const f = await startBroker({ maxTasks: 2, maxCachedPages: 2 })
+  await f.subscribe()
+  await sendAll(
+    f,
+    Array.from({ length: 60 }, (_, i) => Number(i % 30 !== 1)),
+    2000,
+  )
+  await join(f).commit(1, 60)
+  assert.deepEqual([f.group.lag, f.group.cursor], [2, 1])
+  f.limits.retentionMs = 1
+  await f.fill(f.broker.store.journal.last.segment + 1)
+  await f.pass(3000)
+  await f.restart()
+  const stored = await f.broker.store.entriesAt(f.group.topic, [0, 1, 2, 30, 31, 32])
+  assert.deepEqual(stored.map(Boolean), [false, true, false, false, true, false])
+  const ann = join(f)
+  assert.deepEqual([f.group.lag, await ann.readOffset(1), await ann.pull(0, 0)], [2, 60, [1, 31]])
+  await ann.commit(0, 2)
+  assert.deepEqual([f.group.lag, f.group.cursor], [1, 31])
+})
+
+it('the backlog does not count what a queue has committed ahead of the cursor', async () => {
+  const f = await startBroker()
+  await f.subscribe()
+  await sendAll(f, [0, ...Array.from({ length: 11 }, () => 1)], 1000)
+  await join(f).commit(1, 11)
+  assert.equal(Math.floor(backlogBytesOf(f.group.topic, 1) / 1000), 2)
+})
+
+it('a new group of a topic that has lost its first message starts where its client pulls', async () => {
+  const f = await startBroker({ retentionMs: 1 })
+  await f.fill(4, 'orders')
+  await f.pass(3000)
+  const ann = join(f)
+  const { end } = f.broker.topicOf('orders')
+  assert.equal(await ann.readOffset(0), undefined)
+  await f.send('a')
+  assert.deepEqual([await ann.pull(end % queueCount, end), f.group.lag], [[end], 1])
+})
+
+it('with evenly used queues a client can hold 250 messages within its span of 2000 offsets', async () => {
+  const f = await startBroker({ pageLength: 256, segmentBytes: 2 ** 20 })
+  await sendAll(
+    f,
+    Array.from({ length: 2000 }, (_, i) => i),
+  )
+  const offsets = await join(f).pull(3, 0, 1000)
+  assert.equal(offsets.length, 250)
+  assert.ok(offsets.at(-1)! - offsets[0]! <= 2000)
+})
+
+it('small pulls of a backlog share one read, and a waiting pull needs none', async () => {
+  const f = await startBroker({ pageLength: 64 })
+  await sendAll(
+    f,
+    Array.from({ length: 20 }, () => 0),
+  )
+  const ann = join(f)
+  await ann.pull(0, 0, 1)
+  f.fail('read')
+  for (let offset = 1; offset < 20; offset++)
+    assert.deepEqual(await ann.pull(0, offset, 1), [offset])
+  const terms = { topic: 'orders', maxCount: 1, maxBytes: 1, followsSeek: false, filter }
+  const request = { ...terms, queue: 4, offset: 20, waitMs: 15_000, commitOffset: undefined }
+  const held = ann.groups.pull(ann.member, request)
+  await f.idle()
+  await f.send('a')
+  assert.equal((await held).messages[0]!.message.id, 'a')
+})
+
+it('a damaged message becomes a dead letter, and a disk error passes no message', async () => {
+  const f = await startBroker()
+  await f.subscribe()
+  await sendAll(f, [0, 0, 0])
+  await f.damage(1)
+  const ann = join(f)
+  f.fail('read')
+  await assert.rejects(ann.pull(0, 0), { code: 'EIO' })
+  f.clearFaults()
+  assert.deepEqual([await ann.pull(0, 0), [...f.group.leases.dead.keys()]], [[0, 2], [1]])
+})
+
+it('at the limit of tasks a send-back is refused, so that the client keeps the message', async () => {
+  const f = await startBroker({ maxTasks: 1, maxTotalTasks: 1 })
+  await f.subscribe()
+  await sendAll(f, [0, 0])
+  const { groups, member } = join(f)
+  const sendBack = (offset: number) =>
+    groups.sendBack(member, 'orders', { offset, delayLevel: 0, maxRetries: 16 })
+  await sendBack(0)
+  await assert.rejects(sendBack(1), { code: 'SETTEE_MQ_FULL' })
+})
