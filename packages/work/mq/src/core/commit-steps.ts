@@ -73,7 +73,8 @@ export function planRewind(subscription: Subscription, queue: number, offset: nu
     one === queue ? offset : subscription.finishedEndOf(one),
   )
   const commit = toCommit({ ...progress, offsets, aheadCount: 0 })
-  return { cursor: Math.min(cursor, offset), commit }
+  const leavesTaskAhead = subscription.hasTaskFrom(Math.min(cursor, offset))
+  return { cursor: Math.min(cursor, offset), commit: { ...commit, leavesTaskAhead } }
 }
 
 function advanceCursor(

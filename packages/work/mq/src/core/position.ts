@@ -46,12 +46,20 @@ export const lastDiscontinuity: Field<LastDiscontinuity | undefined> = optional(
   struct({ kind: oneOf(['diverged', 'gap'] as const), at: uint }),
 )
 export const storedPosition: Field<StoredPosition> = struct({
-  format: formatVersion('the position of a transfer between sites', 1),
+  format: formatVersion('the position of a transfer between sites', 2),
   key: text,
   topic: text,
   ...positionFields,
   lastDiscontinuity,
 })
+
+/**
+ * Fills the place where release 0.2.0 expects a position, so that later fields can follow. Version 2
+ * has the same fields, and makes that release refuse data that it would apply wrongly.
+ */
+export function blankPosition(isRefused: boolean): StoredPosition {
+  return { ...noPosition, format: isRefused ? 2 : 1, key: '', topic: '' }
+}
 
 /** The prefix of the groups that hold the messages that have not crossed to a site. */
 export const siteGroupPrefix = '%SITE%'

@@ -7,7 +7,8 @@
  *              ✓ ✓ ✓ │   ✓   ✓           a has committed 7, b has committed 2
  *                    cursor              two messages are finished ahead of the cursor
  *
- * Release 0.2.0 ignores all of this, and delivers the messages ahead of the cursor again.
+ * Release 0.2.0 ignores all of this, and delivers the messages ahead of the cursor again. It would
+ * add a second task for a message that has one there, so it is made to refuse such a state.
  */
 import { formatVersion, list, struct, text, uint, type Field } from '@settee/kit/internal/fields'
 import { queueCount } from './queue-id.ts'
@@ -30,6 +31,8 @@ export interface Commit {
   readonly consumer: string
   readonly acknowledged: readonly number[]
   readonly acknowledgedBytes: number
+  /** Set if the record puts a task at or after the cursor. It is only written. */
+  readonly leavesTaskAhead?: boolean
 }
 
 export const queueProgress: Field<QueueProgress> = struct({
@@ -40,7 +43,7 @@ export const queueProgress: Field<QueueProgress> = struct({
   lockHolders: list(text, queueCount),
 })
 
-export const commit: Field<Commit> = struct({
+export const commit: Field<Omit<Commit, 'leavesTaskAhead'>> = struct({
   progress: queueProgress,
   consumer: text,
   acknowledged: list(uint),

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
-import { decodeRecord, encodeRecord } from './records.ts'
+import { storedPosition } from './position.ts'
+import { noProgress, toCommit } from './queue-progress.ts'
+import { decodeRecord, encodeRecord, type Content } from './records.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
 import { appendEveryKind } from '../../test/support/core/state.ts'
 
@@ -28,4 +30,23 @@ it('the outcomes of dead letters keep their stored numbers', () => {
 it('a record kind without golden bytes is treated as one of a newer release', () => {
   const next = Object.keys(goldenRecords).length.toString(16)
   assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_FIELD_FORMAT' })
+})
+
+it('a commit follows a position that release 0.2.0 reads, or refuses if a task is ahead', () => {
+  const commit = { ...toCommit(noProgress), acknowledged: [3], consumer: 'ann' }
+  const encode = (content: Content<'admitted'>): Buffer => {
+    const writer = new ByteWriter()
+    encodeRecord(writer, { kind: 'admitted', at: 1, steadyMs: 2, content })
+    return Buffer.from(writer.bytes())
+  }
+  const admission = { id: 2, cursor: 1, work: [] }
+  for (const [leavesTaskAhead, format] of [
+    [false, 1],
+    [true, 2],
+  ] as const) {
+    const bytes = encode({ ...admission, commit: { ...commit, leavesTaskAhead } })
+    const position = storedPosition.read(new ByteReader(bytes.subarray(encode(admission).length)))
+    assert.deepEqual([position.format, position.key], [format, ''])
+    assert.deepEqual(decode(bytes.toString('hex')).content, { ...admission, commit })
+  }
 })

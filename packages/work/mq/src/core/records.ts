@@ -19,7 +19,7 @@ import {
 import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
-import { storedPosition, type StoredPosition } from './position.ts'
+import { blankPosition, storedPosition, type StoredPosition } from './position.ts'
 import { commit, type Commit } from './queue-progress.ts'
 import type { Selection } from './selection.ts'
 
@@ -50,11 +50,9 @@ function withPosition<Value extends object>(
   }
 }
 
-/** Follows the fields of `admitted` in place of a position, whose first byte is its version. */
-const commitMark = 255
 const admission = struct({ id: uint, cursor: uint, work: list(struct(workFields)) })
 
-/** Its optional last field is either a position or a commit. Earlier releases ignore both. */
+/** It may end with a position, or with a blank position and a commit, which 0.2.0 ignores. */
 const admitted: Field<
   ValueOf<typeof admission> & {
     readonly position?: StoredPosition | undefined
@@ -65,7 +63,7 @@ const admitted: Field<
     admission.write(writer, value)
     if (value.position !== undefined) storedPosition.write(writer, value.position)
     else if (value.commit !== undefined) {
-      writer.u8(commitMark)
+      storedPosition.write(writer, blankPosition(value.commit.leavesTaskAhead === true))
       commit.write(writer, value.commit)
     }
   },
@@ -73,9 +71,10 @@ const admitted: Field<
     const reader = fieldReader as ByteReader
     const value = admission.read(reader)
     if (reader.remaining === 0) return value
-    if (reader.u8() === commitMark) return { ...value, commit: commit.read(reader) }
-    reader.enter(reader.offset - 1, reader.offset + reader.remaining)
-    return { ...value, position: storedPosition.read(reader) }
+    const position = storedPosition.read(reader)
+    return reader.remaining === 0
+      ? { ...value, position }
+      : { ...value, commit: commit.read(reader) }
   },
 }
 

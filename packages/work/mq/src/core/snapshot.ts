@@ -15,7 +15,7 @@ import {
 } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
-import { storedPosition } from './position.ts'
+import { blankPosition, storedPosition } from './position.ts'
 import { queueProgress } from './queue-progress.ts'
 import { place, policy, storedFilters, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
@@ -130,7 +130,11 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   )
   const laterCount = state.positions.size + committed.length + filtered.length
   if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
-  if (laterCount > 0) positions.write(writer, [...state.positions.values()])
+  const hasTaskAhead = state.subscriptions
+    .values()
+    .some((one) => one.progress !== undefined && one.hasTaskFrom(one.cursor))
+  const guards = hasTaskAhead ? [blankPosition(true)] : []
+  if (laterCount > 0) positions.write(writer, [...state.positions.values(), ...guards])
   if (committed.length + filtered.length > 0) progresses.write(writer, committed)
   if (filtered.length > 0) groupFilters.write(writer, filtered)
 }
@@ -151,7 +155,7 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   for (const { id, finishedCount } of reader.remaining > 0 ? appendix.read(reader).topics : [])
     state.topicsById.get(id)!.finishedCount = finishedCount
   for (const one of reader.remaining > 0 ? positions.read(reader) : [])
-    state.positions.set(one.key, one)
+    if (one.key !== '') state.positions.set(one.key, one)
   for (const { id, progress } of reader.remaining > 0 ? progresses.read(reader) : [])
     state.subscriptions.get(id)!.progress = progress
   for (const { id, stored } of reader.remaining > 0 ? groupFilters.read(reader) : []) {

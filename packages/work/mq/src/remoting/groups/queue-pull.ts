@@ -32,7 +32,7 @@ export interface PullContext {
   readonly heldPulls: HeldPulls
   readonly locks: QueueLocks
   /** Logs a warning, unless one with this key was logged recently. */
-  warn(key: string, message: string): void
+  readonly warn: (key: string, message: string) => void
 }
 
 /** Held pulls are checked once a second, so they end up to this much early. */

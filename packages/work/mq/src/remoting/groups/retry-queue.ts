@@ -130,7 +130,7 @@ export class RetryQueue {
   async #take(request: PullRequest, pullNumber: number): Promise<PulledMessage[]> {
     const { store, state } = this.#broker
     const { readers, client, group } = this.#member
-    for (const reader of [...readers.values()]) {
+    for (const reader of readers.values()) {
       if (reader.joined === undefined) continue
       const { subscription, filter } = reader.joined
       const tasks = this.#listDue(subscription, filter, request)

@@ -40,7 +40,8 @@ export function openTask(
   if (task !== undefined || store.taskCapacityFor(subscription, 1) <= 0) return task
   const { id, cursor, progress = noProgress } = subscription
   const work = [{ offset, order: 0, sizeBytes, at }]
-  store.append('admitted', { id, cursor, work, commit: toCommit(progress) })
+  const commit = { ...toCommit(progress), leavesTaskAhead: offset >= cursor }
+  store.append('admitted', { id, cursor, work, commit })
   return subscription.taskAt(offset)
 }
 
@@ -68,7 +69,7 @@ export async function listQueuedTasks(
   subscription: Subscription,
   queue: number,
 ): Promise<Task[]> {
-  const tasks = [...subscription.leases.open.values().filter((task) => !isRetryTask(task))]
+  const tasks = [...subscription.leases.open.values()].filter((task) => !isRetryTask(task))
   const unknown = tasks.filter((task) => !queuesOfTasks.has(task))
   const offsets = unknown.map(({ offset }) => offset)
   const entries = offsets.length === 0 ? [] : await store.entriesAt(subscription.topic, offsets)

@@ -86,6 +86,7 @@ export class ConsumerApi implements RequestApi {
 
   /** Handles a copy of a failed message that a consumer sends to `%RETRY%GROUP`. */
   readonly sendToRetry = async (send: Send, client: Client): Promise<Command> => {
+    this.#checkNodes()
     const { broker } = this.#context
     const group = groupOfRetryTopic(send.topic)!
     const { system, body } = send.items[0]!
@@ -115,7 +116,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #pull({ fields }: Frame, client: Client): Promise<Command> {
-    checkNodesForPull(this.#context.ctx.cluster?.peers, this.#context.broker.state)
+    this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(fields)
     const flags = readInteger(fields, 'sysFlag', 0)
@@ -138,6 +139,10 @@ export class ConsumerApi implements RequestApi {
       followsSeek: this.#members.takeSeek(client, topic, queue) && !member.announcement?.isPush,
     }
     return toPullResponse(await this.#groups.pull(member, request), request, client)
+  }
+
+  #checkNodes(): void {
+    checkNodesForPull(this.#context.ctx.cluster?.peers, this.#context.broker.state)
   }
 
   #filterOf(
@@ -175,6 +180,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #writeOffset({ fields }: Frame, client: Client): Promise<Command> {
+    this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(fields)
     await this.#groups.commit(member, topic, queue, readInteger(fields, 'commitOffset'))
@@ -202,6 +208,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #sendBack({ fields }: Frame, client: Client): Promise<Command> {
+    this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'group'))
     const place = parsePhysicalOffset(readText(fields, 'offset'))
     const topic = place && this.#context.broker.state.topicsById.get(place.topicId)
