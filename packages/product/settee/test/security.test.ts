@@ -299,6 +299,7 @@ test('guesses are limited at each listener that has a secret', async (t) => {
   await until(async () => {
     await Promise.allSettled([
       askForRoute(node),
+      sendUnsignedHeartbeat(node),
       ...Object.entries(paths).map(([listener, path]) =>
         anonymous.fetch(urlAt(node, listener) + path, guess),
       ),
@@ -324,4 +325,16 @@ async function askForRoute(node: RunningApp): Promise<string> {
   const answer = await closed(call.end(Buffer.alloc(5)))
   session.destroy()
   return `${session.alpnProtocol} ${answer}`
+}
+
+/** Resolves when the remoting listener has answered, or has closed the connection. */
+function sendUnsignedHeartbeat(node: RunningApp): Promise<unknown> {
+  const header = Buffer.from('{"code":34,"opaque":1,"flag":0,"language":"JAVA","version":0}')
+  const lengths = Buffer.alloc(8)
+  lengths.writeUInt32BE(header.length + 4, 0)
+  lengths.writeUInt32BE(header.length, 4)
+  const socket = anonymous.connect({ host, port: portAt(node, 'remoting') })
+  socket.on('error', () => {}).on('data', () => socket.destroy())
+  socket.write(Buffer.concat([lengths, header]))
+  return new Promise((resolve) => socket.once('close', resolve))
 }
