@@ -13,7 +13,7 @@
  *     waiting    memory use with a backlog of a million messages
  *     recovery   time from a restart after a kill, with 10 GB, until the oldest message is handled
  *
- * Without a case the first three run, and with `--quick` all but `remoting-alone`.
+ * Without a case the first four run, and with `--quick` all but `remoting-alone`.
  */
 import {
   casesOf,
@@ -36,8 +36,8 @@ const alone = { delayed: measureDelayed, waiting: measureWaiting, recovery: meas
 const ways = ['gRPC', 'frames'] as const
 
 export async function run(options: BenchOptions): Promise<Row[]> {
-  const usual = [...Object.keys(compared), 'grpc-512']
-  const all = [...usual, 'remoting', ...Object.keys(alone)]
+  const usual = [...Object.keys(compared), 'grpc-512', 'remoting']
+  const all = [...usual, ...Object.keys(alone)]
   const wanted = casesOf(options, [...all, 'remoting-alone'], options.quick ? all : usual)
   const report = createReport('mq', options)
   const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }

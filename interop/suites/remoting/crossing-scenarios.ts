@@ -63,7 +63,6 @@ export const crossingScenarios: readonly Scenario<SingleNode>[] = [
   },
   {
     name: 'a sharding key is the order key for TypeScript',
-    needs: 'sharding keys',
     async play(fixture) {
       const orderKeys: string[] = []
       const handler = consume(

@@ -1,4 +1,4 @@
-/** Where the servers differ on purpose. docs/java/rocketmq-remoting.md lists each of these. */
+/** Where the servers differ on purpose. docs/java/rocketmq.md lists each of these. */
 import assert from 'node:assert/strict'
 import { bodiesOf, numbered } from './clients.ts'
 import type { Fixture, Scenario, Server } from './fixture.ts'
@@ -36,7 +36,6 @@ const known: readonly Difference[] = [
   },
   {
     subject: 'the number of queues for one sharding key',
-    needs: 'sharding keys',
     expected: { RocketMQ: 2, Settee: 1 },
     async observe(fixture) {
       const producer = await fixture.startProducer()

@@ -12,7 +12,7 @@ import {
 } from '@settee/interop/java'
 
 /** What only some clients can do. */
-export type Feature = 'timers' | 'Java 5 API' | 'codecs' | 'sharding keys' | 'Java API'
+export type Feature = 'timers' | 'Java 5 API' | 'codecs' | 'Java API'
 
 export interface Peer {
   readonly name: string
@@ -72,7 +72,7 @@ export const peers: readonly Peer[] = [
   {
     name: 'Go',
     version: 'v2.1.3-0.20251226070945-2173d070fd1b',
-    features: ['timers', 'sharding keys'],
+    features: ['timers'],
     build: () =>
       execFileSync('go', ['build', '-buildvcs=false', '-o', goProgram, '.'], {
         cwd: join(import.meta.dirname, 'go'),

@@ -117,6 +117,9 @@ final class Sender implements AutoCloseable, TransactionListener {
         .path("properties")
         .fields()
         .forEachRemaining(one -> message.putUserProperty(one.getKey(), one.getValue().asText()));
+    if (fields.has("shardingKey")) {
+      message.putUserProperty("__SHARDINGKEY", fields.get("shardingKey").asText());
+    }
     if (fields.has("delayLevel")) message.setDelayTimeLevel(fields.get("delayLevel").asInt());
     // Release 4 does not have these methods.
     var timers = Map.of("deliverAt", "setDeliverTimeMs", "delayMs", "setDelayTimeMs");
