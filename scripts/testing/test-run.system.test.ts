@@ -122,6 +122,20 @@ test('a process that ends with an error after its tests fails', async () => {
   assert.match(result!.reports[0]!, /ended early \(exit code 9\)/)
 })
 
+test('an error that arrives after its file has ended names that file', async () => {
+  const results = await runSources(
+    `const { promise, resolve } = Promise.withResolvers()
+     globalThis.proceed = resolve
+     test('a', () => void promise.then(() => Promise.reject(new Error('too late'))))`,
+    `test('b', () => new Promise((done) => setImmediate(done, proceed())))`,
+  )
+  assert.deepEqual(countsOf(results), [
+    [1, 0, 0],
+    [1, 1, 0],
+  ])
+  assert.match(results[1]!.reports[0]!, /file-0.mts" .*too late/)
+})
+
 test('a hanging test is killed after the silence limit and named', async () => {
   const [result] = await runWithin(
     { ...defaultLimits, silenceMs: 4000 },

@@ -6,11 +6,22 @@
  * The header has a fixed size, so a `copy` record is exactly as large as the original message.
  */
 import { taskOutcomeKinds } from '@settee/kit/internal'
-import { bytes, flag, list, oneOf, struct, text, uint } from '@settee/kit/internal/fields'
+import {
+  bytes,
+  flag,
+  formatVersion,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+} from '@settee/kit/internal/fields'
 import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
-import { storedPosition, type StoredPosition } from './position.ts'
+import { blankPosition, storedPosition, type StoredPosition } from './position.ts'
+import { commit, type Commit } from './queue-progress.ts'
+import type { Selection } from './selection.ts'
 
 export const policy = struct({
   tags: list(text),
@@ -39,11 +50,63 @@ function withPosition<Value extends object>(
   }
 }
 
+const admission = struct({ id: uint, cursor: uint, work: list(struct(workFields)) })
+
+/** It may end with a position, or with a blank position and a commit, which 0.2.0 ignores. */
+const admitted: Field<
+  ValueOf<typeof admission> & {
+    readonly position?: StoredPosition | undefined
+    readonly commit?: Commit | undefined
+  }
+> = {
+  write(writer, value) {
+    admission.write(writer, value)
+    if (value.position !== undefined) storedPosition.write(writer, value.position)
+    else if (value.commit !== undefined) {
+      storedPosition.write(writer, blankPosition(value.commit.leavesTaskAhead === true))
+      commit.write(writer, value.commit)
+    }
+  },
+  read(fieldReader) {
+    const reader = fieldReader as ByteReader
+    const value = admission.read(reader)
+    if (reader.remaining === 0) return value
+    const position = storedPosition.read(reader)
+    return reader.remaining === 0
+      ? { ...value, position }
+      : { ...value, commit: commit.read(reader) }
+  },
+}
+
 /**
  * A `checkAfterMs` above 0 marks a half message, whose producers are asked for its outcome after
  * that time.
  */
 const message = withPosition(struct({ message: envelope, checkAfterMs: uint }))
+
+export const storedFilters = struct({
+  format: formatVersion('the filters of a group', 1),
+  filters: list(text),
+})
+
+const subscribedFields = struct({ topicId: uint, group: text, policy, startsAtEnd: flag })
+
+/**
+ * The group's filters are an optional last field. Releases up to 0.2.0 ignore it and see no tags, so
+ * they keep every message for the group.
+ */
+const subscribed: Field<ValueOf<typeof subscribedFields> & { readonly policy: Selection }> = {
+  write(writer, value) {
+    const { filters } = value.policy
+    subscribedFields.write(writer, value)
+    if (filters !== undefined) storedFilters.write(writer, { format: 1, filters })
+  },
+  read(reader) {
+    const value = subscribedFields.read(reader)
+    if ((reader as ByteReader).remaining === 0) return value
+    return { ...value, policy: { ...value.policy, filters: storedFilters.read(reader).filters } }
+  },
+}
 
 /** A kind is stored as its position in this list, so add new kinds at the end. */
 const fields = {
@@ -58,9 +121,9 @@ const fields = {
   due: struct({ rows: list(uint) }),
   recalled: struct({ row: uint, id: text }),
   halfEnded: struct({ name: text, isCommit: flag }),
-  subscribed: struct({ topicId: uint, group: text, policy, startsAtEnd: flag }),
+  subscribed,
   unsubscribed: struct({ id: uint }),
-  admitted: withPosition(struct({ id: uint, cursor: uint, work: list(struct(workFields)) })),
+  admitted,
   leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
   settled: struct({
     id: uint,

@@ -5,16 +5,19 @@
  *     offset   0 1 2 3 4 5 6 7 8 9 …
  *              ✓ ✓ t ✓ ✓ t t │ not read yet        t: a task, open or dead
  *                            cursor
+ *
+ * A group that commits offsets may also have finished messages after the cursor; see
+ * queue-progress.ts.
  */
 import { hash53, Leases, type Task, type Work } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
-import { entryAt, type Page, type TopicIndex } from './topic-index.ts'
+import { moveProgress, toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
+import type { Selection } from './selection.ts'
+import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
-export interface Policy {
-  /** An empty list matches all messages. */
-  readonly tags: readonly string[]
+export interface Policy extends Selection {
   readonly maxAttempts: number
   /**
    * The range of the retry delay, which doubles after each attempt. It applies to consumers that
@@ -42,6 +45,7 @@ const maxTargetLength = 2000
 /** @throws SETTEE_MQ_BAD_OPTION. */
 export function checkPolicy({
   tags,
+  filters,
   maxAttempts,
   minBackoffMs,
   maxBackoffMs,
@@ -49,6 +53,8 @@ export function checkPolicy({
 }: Policy): void {
   for (const tag of tags) checkText('tag', tag)
   if (tags.join('').length > maxPropertyBytes) throw badOption('there are too many tags', 'tag')
+  if (filters !== undefined && target !== '')
+    throw badOption('a group with a target cannot have a filter; set its tags instead', 'target')
   checkRange('maxAttempts', maxAttempts, 1, 1_000_000)
   checkRange('minBackoffMs', minBackoffMs, 1, maxLeaseOrDelayMs)
   checkRange('maxBackoffMs', maxBackoffMs, minBackoffMs, maxLeaseOrDelayMs)
@@ -65,15 +71,6 @@ export function checkPolicy({
 export function checkRange(name: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return
   throw badOption(`${name} must be a whole number from ${min} to ${max}, not ${value}`, name)
-}
-
-export function haveSameTags(leftTags: readonly string[], rightTags: readonly string[]): boolean {
-  if (leftTags.length + rightTags.length === 0) return true
-  return new Set(leftTags).symmetricDifference(new Set(rightTags)).size === 0
-}
-
-export function describeTags(tags: readonly string[]): string {
-  return tags.length === 0 ? 'all messages' : `the tags ${tags.join(', ').slice(0, 200)}`
 }
 
 /** The index that a subscription reads, with the state that all groups of the topic share. */
@@ -94,9 +91,12 @@ export class Subscription {
   readonly group: string
   readonly leases = new Leases()
   cursor = 0
+  /** Defined once a consumer that commits offsets has joined. */
+  progress: QueueProgress | undefined
   /** Counters since the subscription was created. */
   readonly totals = { delivered: 0, deliveredBytes: 0, acknowledged: 0, failed: 0, dead: 0 }
   #policy = defaultPolicy
+  #moveCount = 0
   #tagHashes = new Set<number>()
 
   constructor(id: number, topic: SubscribedTopic, group: string) {
@@ -119,11 +119,40 @@ export class Subscription {
    * not receive are counted until the cursor has moved past them.
    */
   get lag(): number {
-    return this.topic.end - this.cursor + this.leases.open.size
+    const { topic, cursor, leases, progress } = this
+    const lag = topic.end - cursor + leases.open.size
+    if (progress === undefined) return lag
+    let countedTwice = 0
+    for (const offset of [...leases.open.keys(), ...leases.dead.keys()]) {
+      const page = offset >= cursor ? topic.pageOf(offset) : undefined
+      if (page?.entries && offset >= progress.offsets[queueAt(page, offset)]!) countedTwice++
+    }
+    return lag - progress.aheadCount - countedTwice
+  }
+
+  /** The number of replays and skips since the queue started. It is not stored. */
+  get moveCount(): number {
+    return this.#moveCount
+  }
+
+  /** Applies a replay or a skip to the committed offsets: none stays beyond `maxOffset`. */
+  onMoved(maxOffset: number): void {
+    this.progress &&= moveProgress(this.progress, maxOffset)
+    this.#moveCount++
+  }
+
+  /** The messages of `queue` before this offset are finished, unless they have a task. */
+  finishedEndOf(queue: number): number {
+    return Math.max(this.cursor, this.progress?.offsets[queue] ?? 0)
   }
 
   taskAt(offset: number): Task | undefined {
     return this.leases.open.get(offset) ?? this.leases.dead.get(offset)
+  }
+
+  hasTaskFrom(start: number): boolean {
+    const { open, dead } = this.leases
+    return [open, dead].some((tasks) => tasks.keys().some((offset) => offset >= start))
   }
 
   /**
@@ -133,7 +162,7 @@ export class Subscription {
     return task.phase === 'ready' && this.leases.open.get(task.offset) === task
   }
 
-  /** Whether the group's filter matches a tag hash. */
+  /** Whether the group's tags include a tag hash. A group with SQL92 filters takes all tags. */
   takes(tag: number): boolean {
     return this.#tagHashes.size === 0 || this.#tagHashes.has(tag)
   }
@@ -146,15 +175,25 @@ export class Subscription {
     firstSegment: number,
     maxCount: number,
     before = Infinity,
-  ): { cursor: number; work: Work[] } {
+  ): { cursor: number; work: Work[]; commit?: Commit } {
+    const { progress } = this
     const work: Work[] = []
+    let passedCount = 0
     const end = Math.min(this.topic.endOf(page), before)
     let offset = Math.max(this.cursor, page.offset)
     for (; offset < end && work.length < maxCount; offset++) {
+      if (progress !== undefined) {
+        const isCommitted = offset < progress.offsets[queueAt(page, offset)]!
+        if (isCommitted) passedCount++
+        if (isCommitted || this.taskAt(offset) !== undefined) continue
+      }
       const { segment, tag, order, sizeBytes, at } = entryAt(page, offset)
       if (segment >= firstSegment && this.takes(tag)) work.push({ offset, order, sizeBytes, at })
     }
-    return { cursor: offset, work }
+    if (progress === undefined || progress.aheadCount === 0) return { cursor: offset, work }
+    const isPastAll = offset >= Math.max(...progress.offsets)
+    const aheadCount = isPastAll ? 0 : Math.max(progress.aheadCount - passedCount, 0)
+    return { cursor: offset, work, commit: toCommit({ ...progress, aheadCount }) }
   }
 
   /** A receipt stays the same for the whole lease, including across renewals and restarts. */

@@ -1,0 +1,98 @@
+/** The binary form in which a broker sends messages to clients, and the ids that locate them. */
+import { crc32 } from 'node:zlib'
+import type { ByteWriter } from '@settee/wire/internal'
+import type { Envelope } from '../../protocol/message.ts'
+import { flagOf, physicalOffsetHigh } from '../queues.ts'
+import { encodeProperties } from './properties.ts'
+
+/** An IPv4 address as a 32-bit number, and a port. */
+export interface Host {
+  readonly ip: number
+  readonly port: number
+}
+
+export interface StoredMessage {
+  /** Its body must not be compressed. */
+  readonly message: Envelope
+  /** The id of the message's topic and its offset there, which make its physical offset. */
+  readonly topicId: number
+  readonly offset: number
+  /** The topic, queue and offset under which the client gets it. They differ for a retry. */
+  readonly topic: string
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly storedAt: number
+  readonly storeHost: Host
+  readonly reconsumeTimes: number
+  /** Results of `encodeProperty`, at most 1 KiB. */
+  readonly extraProperties: string
+}
+
+const magic = 0xdaa3_20a7
+const ipv4Pattern =
+  /(?:^|[^\d.])(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})\]?(?::(\d{1,5}))?(?![\d.])/
+const loopback: Host = { ip: 0x7f00_0001, port: 0 }
+
+/** Finds an IPv4 address, with or without a port, in a text. Without one it returns 127.0.0.1. */
+export function hostOf(text: string): Host {
+  const match = ipv4Pattern.exec(text)
+  if (match === null) return loopback
+  let ip = 0
+  for (let i = 1; i <= 4; i++) ip = ip * 256 + (Number(match[i]) & 255)
+  return { ip, port: Number(match[5] ?? 0) & 0xffff }
+}
+
+/** Consecutive messages mostly have the same producer. */
+let lastProducer = { name: '', host: loopback }
+
+export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): void {
+  const { message, topic, offset, storeHost } = stored
+  const { body } = message
+  if (message.producer !== lastProducer.name)
+    lastProducer = { name: message.producer, host: hostOf(message.producer) }
+  const bornHost = lastProducer.host
+  const start = writer.length
+  writer.u32(0)
+  writer.u32(magic)
+  writer.u32(crc32(body) & 0x7fff_ffff)
+  writer.u32(stored.queueId)
+  writer.u32(flagOf(message))
+  writer.i64(stored.queueOffset)
+  writer.u32(physicalOffsetHigh(stored.topicId, offset))
+  writer.u32(offset >>> 0)
+  // The sysFlag: not compressed, no transaction, IPv4 hosts.
+  writer.u32(0)
+  writer.i64(message.bornAt)
+  writer.u32(bornHost.ip)
+  writer.u32(bornHost.port)
+  writer.i64(Math.floor(stored.storedAt))
+  writer.u32(storeHost.ip)
+  writer.u32(storeHost.port)
+  writer.u32(stored.reconsumeTimes)
+  // The offset of the half message.
+  writer.i64(0)
+  writer.u32(body.length)
+  writer.raw(body)
+  // Topic names are ASCII, and have at most 127 characters.
+  writer.u8(topic.length)
+  writer.utf8(topic)
+  const propertiesStart = writer.length
+  writer.u16(0)
+  writer.patchU16(propertiesStart, writer.utf8(encodeProperties(message) + stored.extraProperties))
+  writer.patchU32(start, writer.length - start)
+}
+
+const idBytes = Buffer.alloc(16)
+const idView = new DataView(idBytes.buffer, idBytes.byteOffset)
+
+/**
+ * The `msgId` of a send's response: the host and the physical offset. Clients parse it, so it must
+ * have exactly this form.
+ */
+export function formatOffsetId({ ip, port }: Host, topicId: number, offset: number): string {
+  idView.setUint32(0, ip)
+  idView.setUint32(4, port)
+  idView.setUint32(8, physicalOffsetHigh(topicId, offset))
+  idView.setUint32(12, offset >>> 0)
+  return idBytes.toString('hex').toUpperCase()
+}
