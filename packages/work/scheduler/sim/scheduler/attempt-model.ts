@@ -35,7 +35,7 @@ export class AttemptModel {
   readonly #records = new Map<Run, RunRecord>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
-  /** The stand-ins of the runs that were reserved before the journal had created them, by token. */
+  /** The placeholders of the runs that were reserved before the journal had created them, by token. */
   readonly reserved = new Map<number, Run>()
 
   constructor(world: World) {
@@ -72,10 +72,10 @@ export class AttemptModel {
 
   /** Called after each command `start`, with the run that it names. */
   checkReserved(token: number, run: Run | undefined): void {
-    const standIn = this.reserved.get(token)
-    if (standIn === undefined) return
+    const placeholder = this.reserved.get(token)
+    if (placeholder === undefined) return
     this.reserved.delete(token)
-    const { job, key } = standIn.firing
+    const { job, key } = placeholder.firing
     const isSame = run?.firing.job.name === job.name && run.firing.key === key
     this.#world.check(isSame && run.token === token, 'a reserved run has the forecast id', job.name)
     this.#world.count('runs started with their trigger')

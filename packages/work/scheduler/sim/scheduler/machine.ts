@@ -174,6 +174,8 @@ export class Machine {
       dispatcher.reserve.bind(dispatcher),
       dispatcher.withdraw.bind(dispatcher),
     ]
+    // A token that a crash has lost can be used again, if the clock has gone back.
+    this.auditor.attempts.reserved.clear()
     dispatcher.reserve = (run, starter) => {
       const start = reserve(run, starter)
       if (start === undefined) return undefined

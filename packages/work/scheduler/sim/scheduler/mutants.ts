@@ -6,7 +6,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'sent-before-durable': ['server/worker-registry', 'if (run.token !== token) continue', 'if (run.attempts.length === 0) continue'],
   'answered-before-durable': ['server/worker-registry', 'if (outcomes.length > 0) await writer.durable(', 'void ('],
   'lingering-end-answered': ['server/journal-writer', 'batch.batchWaiters.push({ resolve, reject })', 'if (batch.isUrgent) batch.batchWaiters.push({ resolve, reject }); else resolve(0)'],
-  'stand-in-is-sent': ['server/worker-registry', 'if (run.token !== token) continue', 'if (run.token === 0 && run.attempt === 0 && !held.has(token)) starts.push({ token, job: run.firing.job.name } as Start); if (run.token !== token) continue'],
+  'placeholder-is-sent': ['server/worker-registry', 'if (run.token !== token) continue', 'if (run.token === 0 && run.attempt === 0 && !held.has(token)) starts.push({ token, job: run.firing.job.name } as Start); if (run.token !== token) continue'],
   'forecast-always-certain': ['core/forecast', 'return this.#uncertainCount === 0', 'return true'],
   'forecast-replaces': ['core/forecast', "overlap === 'beside' && ", ''],
   'reserved-despite-pause': ['core/dispatcher', "(job.isPaused && cause !== 'person') || isLimited", 'isLimited'],

@@ -56,23 +56,23 @@ export class PlaceModel {
     seen.takesRuns = false
   }
 
-  /** @param standIn has the values of the run, which the state does not have yet. */
-  onReserved(start: Content<'start'>, standIn: Run): void {
+  /** @param placeholder has the values of the run, which the state does not have yet. */
+  onReserved(start: Content<'start'>, placeholder: Run): void {
     for (const other of this.#state.leases.open.values()) {
       const isOvertaken = this.#waits(other) && this.#obstacleOf(other, start.worker) === ''
       this.#world.check(!isOvertaken, 'a new run overtakes no older one', other.firing.job.name)
     }
-    this.onStart(start, standIn)
+    this.onStart(start, placeholder)
   }
 
   onWithdrawn(token: number): void {
     this.#places.delete(token)
   }
 
-  onStart({ run: id, token, worker }: Content<'start'>, standIn?: Run): void {
+  onStart({ run: id, token, worker }: Content<'start'>, placeholder?: Run): void {
     const world = this.#world
     const { open } = this.#state.leases
-    const run = standIn ?? open.get(id)!
+    const run = placeholder ?? open.get(id)!
     const { name } = run.firing.job
     // Runs that were cancelled before their start was applied.
     for (const [one, place] of this.#places)

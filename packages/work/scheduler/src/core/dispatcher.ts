@@ -113,7 +113,7 @@ export class Dispatcher {
    * it. Returns undefined if a pause, a limit or older work would keep the run waiting. Call
    * {@link admitReady} before, and {@link confirm} or {@link withdraw} afterwards.
    *
-   * @param run a stand-in with the id that the run will have.
+   * @param run a placeholder with the id that the run will have.
    * @param starter the only worker that may get the run. It needs no open poll.
    */
   reserve(run: Run, starter?: Member): Content<'start'> | undefined {
@@ -132,7 +132,7 @@ export class Dispatcher {
     return { run: run.offset, token, worker: member.id, silenceMs: member.silenceMs }
   }
 
-  /** Call this when a run has been leased. It replaces the stand-in, if the run was reserved. */
+  /** Call this when a run has been leased. It replaces the placeholder, if the run was reserved. */
   confirm(run: Run): void {
     const ticket = this.#reserved.get(run.token)
     if (ticket === undefined) return
@@ -213,15 +213,15 @@ export class Dispatcher {
 
   #pickAtOnce(job: Job, starter: Member | undefined): Member | undefined {
     const members = this.#ports.roster.workersOf(job)
-    const needs = { policy: job.policy, home: '', isolation: 'none' } as const
+    const requirements = { policy: job.policy, home: '', isolation: 'none' } as const
     if (starter !== undefined)
       return members.includes(starter)
-        ? pickWorker([starter], needs, this.#suspects, false)
+        ? pickWorker([starter], requirements, this.#suspects, false)
         : undefined
     // No other worker could take the run, so it need not wait for the poll that is on its way.
     const isPollDue =
       members.length === 1 && this.#suspects.nowMs < members[0]!.suppliedMs + repollMs
-    return pickWorker(members, needs, this.#suspects, !isPollDue)
+    return pickWorker(members, requirements, this.#suspects, !isPollDue)
   }
 
   /** Whether a waiting run could use this worker, or a slot of this job's group. */

@@ -60,7 +60,7 @@ export class Forecast {
   }
 
   /**
-   * Returns a stand-in for the run that the command will create, or undefined unless exactly one
+   * Returns a placeholder for the run that the command will create, or undefined unless exactly one
    * ready run is certain. The command must be the next one in the journal.
    */
   findRun(trigger: Trigger): Run | undefined {

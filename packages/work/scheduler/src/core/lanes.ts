@@ -7,7 +7,7 @@ import type { Suspects } from './suspects.ts'
 
 /** A run that is being dispatched. Heaps may still contain stale tickets, whose phase is `over`. */
 export interface Ticket {
-  /** A stand-in while the ticket is reserved. */
+  /** A placeholder while the ticket is reserved. */
   run: Run
   readonly policy: Policy
   readonly isolation: Isolation
@@ -47,7 +47,7 @@ export interface Lane {
 }
 
 /** What a run requires of its worker. */
-type Needs = Pick<Lane, 'policy' | 'home' | 'isolation'>
+type Requirements = Pick<Lane, 'policy' | 'home' | 'isolation'>
 
 /** Greater than any run id, so that the priority outweighs the id in a run's rank. */
 const priorityWeight = 2 ** 48
@@ -56,7 +56,10 @@ const priorityWeight = 2 ** 48
  * A run that is bound to a worker can be assigned only to that worker. If that worker is
  * unavailable, any worker may take the run.
  */
-export function candidatesOf(members: readonly Member[], { home }: Needs): readonly Member[] {
+export function candidatesOf(
+  members: readonly Member[],
+  { home }: Requirements,
+): readonly Member[] {
   const boundWorker = home === '' ? undefined : members.find(({ id }) => id === home)
   return boundWorker === undefined ? members : [boundWorker]
 }
@@ -67,7 +70,7 @@ export function candidatesOf(members: readonly Member[], { home }: Needs): reado
  */
 export function pickWorker(
   members: readonly Member[],
-  lane: Needs,
+  lane: Requirements,
   suspects: Suspects,
   needsPoll = true,
 ): Member | undefined {
