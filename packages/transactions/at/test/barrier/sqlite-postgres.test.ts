@@ -141,6 +141,24 @@ suite('one statement on pg', () => {
     assert.equal(await once('k', add('x')), true)
   })
 
+  counts('it commits although the pool has a connection with an open transaction', 2, async () => {
+    const pool = server.openPool('shipping')
+    const once = barrier(pool)
+    for (const [key, isFirst] of [
+      ['k', true],
+      ['k', false],
+      ['other', true],
+    ] as const) {
+      const client = await pool.connect()
+      await client.query('BEGIN')
+      client.release()
+      assert.equal(await once(key, add('x')), isFirst)
+      // A later user of that connection cannot undo the work.
+      await pool.query('ROLLBACK')
+    }
+    assert.equal(pool.totalCount, 1)
+  })
+
   counts('a statement that ends the transaction is refused', 0, () =>
     assert.rejects(barrier(plain)('k', { sql: 'ROLLBACK' }), /has ended its transaction/),
   )

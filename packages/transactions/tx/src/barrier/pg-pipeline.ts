@@ -11,6 +11,16 @@ interface PgConnection {
   parse(message: { text: string; name: string }): void
   bind(message: object): void
   execute(message: object): void
+  prependOnceListener(event: 'readyForQuery', listener: (message: { status: string }) => void): void
+}
+
+interface Progress {
+  isClaimed: boolean
+  /**
+   * The Sync commits nothing if an earlier user has returned the connection to the pool with an
+   * open transaction.
+   */
+  isInTransaction: boolean
 }
 
 interface PgQuery {
@@ -28,7 +38,7 @@ interface PgClient {
   readonly connection?: Partial<PgConnection>
   readonly pipeline?: boolean
   readonly constructor: { readonly Query?: new (config: object) => PgQuery }
-  query(query: PgQuery): unknown
+  query(query: PgQuery | string): unknown
 }
 
 /** These cannot end the transaction, or leave it open. */
@@ -57,16 +67,19 @@ export async function claimAndRun(
       query.callback = (error) => (error ? reject(error as Error) : resolve())
       client.query(query)
     })
-    return true
   } catch (error) {
-    const isClaimRefused = !progress.isClaimed && isOrdinaryServerError(error)
-    if (error === intercepted || isClaimRefused) return false
-    throw error
+    if (error === intercepted) return false
+    if (progress.isClaimed || !isOrdinaryServerError(error)) throw error
+    // The driver reports the error before it knows whether a transaction is open.
+    await client.query('ROLLBACK')
+    return false
   }
+  if (progress.isInTransaction) await client.query('COMMIT')
+  return true
 }
 
-function sendClaimFirst(query: PgQuery, claim: string): { readonly isClaimed: boolean } {
-  const progress = { isClaimed: false }
+function sendClaimFirst(query: PgQuery, claim: string): Progress {
+  const progress = { isClaimed: false, isInTransaction: false }
   const submit = query.submit.bind(query)
   const handleError = query.handleError.bind(query)
   const handleCommandComplete = query.handleCommandComplete.bind(query)
@@ -82,6 +95,9 @@ function sendClaimFirst(query: PgQuery, claim: string): { readonly isClaimed: bo
   query.submit = (connection) => {
     const { stream } = connection
     let isComplete = false
+    connection.prependOnceListener('readyForQuery', ({ status }) => {
+      progress.isInTransaction = status !== 'I'
+    })
     stream.cork!()
     try {
       connection.parse({ text: claim, name: '' })
