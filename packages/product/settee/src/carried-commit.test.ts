@@ -5,7 +5,7 @@ import { runWithContext } from '@settee/kit'
 import { brokerOf } from '@settee/mq/internal/module'
 import { findCoordinator } from '@settee/tx/internal/module'
 import { until } from '@settee/test-support/until'
-import { createApp, jobs, producer, topic, transactions } from './index.ts'
+import { consume, createApp, jobs, producer, topic, transactions } from './index.ts'
 import { testApp, type TestedApp } from './testing.ts'
 
 let tested: TestedApp
@@ -79,6 +79,24 @@ for (const [limit, bodies, storedCount] of [
     assert.deepEqual(await readIds(limit), sent)
   })
 }
+
+test('a carried message keeps its delay, and is delivered once', async () => {
+  const reminders = topic<string>('reminders')
+  const received: string[] = []
+  await tested.add(
+    createApp({ name: 'mail' }).use(consume(reminders, (body) => void received.push(body))),
+  )
+  await shop.tx.run({ name: 'remind' }, async () => {
+    await shop.send(reminders, 'later', { delayMs: 60_000 })
+    await shop.send(reminders, 'now')
+    assert.equal(countStored(), 0)
+  })
+  await until(() => received.length > 0)
+  assert.deepEqual(received, ['now'])
+  await tested.advance(60_000)
+  await until(() => received.length > 1)
+  assert.deepEqual(received, ['now', 'later'])
+})
 
 test('a send that is not awaited rolls the transaction back', async () => {
   const run = shop.tx.run({ name: 'careless' }, () => void shop.send(topic('connect'), 1))

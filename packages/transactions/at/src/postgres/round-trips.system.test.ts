@@ -77,6 +77,32 @@ describe('round trips of a statement of its own, when its table is known', () =>
     client.release()
   })
 
+  test('a first statement that fails after BEGIN ends the transaction, and is not taken for prepared', async () => {
+    const { coordinator, pool, plain } = await createFixture(server, schema)
+    const client = (await pool.connect()) as pg.PoolClient
+    const named = { name: 'set', text: 'UPDATE t SET w = $1 WHERE id = 1', values: [5] }
+    const circular: { self?: object } = {}
+    circular.self = circular
+    await coordinator.run(async () => {
+      await client.query(update, [0])
+      for (const [query, error] of [
+        [named, { code: '42703' }],
+        [{ text: update, values: ['one'] }, { code: '22P02' }],
+        [{ text: update, values: [circular] }, /circular/],
+      ] as const) {
+        await client.query('BEGIN')
+        await assert.rejects(client.query({ ...query, values: [...query.values] }), error)
+        await assert.rejects(client.query(update, [1]))
+        assert.equal((await client.query('COMMIT')).command, 'ROLLBACK')
+        assert.equal(client.getTransactionStatus(), 'I')
+      }
+      await plain.query('ALTER TABLE t ADD w int')
+      for (const query of [{ text: 'BEGIN' }, named, { text: 'COMMIT' }]) await client.query(query)
+    })
+    client.release()
+    assert.deepEqual((await plain.query('SELECT v, w FROM t')).rows, [{ v: 1, w: 5 }])
+  })
+
   test('only a table that has triggers or foreign keys has its triggers listed', async () => {
     const texts: string[] = []
     const withChild = `${schema}; CREATE TABLE u (id int PRIMARY KEY REFERENCES t)`

@@ -121,6 +121,22 @@ it('a stopping worker finishes its runs, and accepts no new ones', async () => {
   assert.deepEqual(cluster.timelineOf('pay'), ['succeeded: succeeded', 'active:'])
 })
 
+it('a stopping worker waits until its lingering outcomes are durable, failures too', async () => {
+  const cluster = await TestCluster.start({}, 50)
+  const fail = () => sleep(3000, cluster.clock).then(() => Promise.reject(new Error('declined')))
+  const worker = await cluster.addWorker('a', {
+    pay: [{}, () => sleep(3010, cluster.clock)],
+    refund: [{ maxAttempts: 1 }, fail],
+  })
+  await cluster.call('pay')
+  await cluster.call('refund')
+  const timelines = worker
+    .stop(10_000)
+    .then(() => ['pay', 'refund'].map((job) => cluster.timelineOf(job)))
+  await cluster.pass(4000)
+  assert.deepEqual(await timelines, [['succeeded: succeeded'], ['dead: failed']])
+})
+
 it('a failure that a retry cannot fix makes the run dead immediately', async () => {
   const cluster = await TestCluster.start()
   await cluster.addWorker('a', {
