@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { createManualClock, createSeededRandom } from '@settee/kit'
+import { createManualClock, createSeededRandom, systemClock, type Clock } from '@settee/kit'
 import { TimerWheel, WheelEntry } from './timer-wheel.ts'
 
 class Alarm extends WheelEntry {
@@ -14,6 +14,76 @@ class Alarm extends WheelEntry {
     this.#onExpire(this)
   }
 }
+
+/** A manual clock whose timers have `keepAlive`, like those of the system's clock. */
+function createKeepingClock() {
+  const clock = createManualClock()
+  const aliveTimers = new Set<object>()
+  const counts = { timers: 0 }
+  const after: Clock['after'] = (delayMs, callback) => {
+    const timer = clock.after(delayMs, () => (aliveTimers.delete(timer), callback()))
+    aliveTimers.add(timer)
+    counts.timers++
+    return {
+      cancel: () => (aliveTimers.delete(timer), timer.cancel()),
+      keepAlive: (isOn) => void (isOn ? aliveTimers.add(timer) : aliveTimers.delete(timer)),
+    }
+  }
+  return { clock: { ...clock, after }, aliveTimers, counts }
+}
+
+describe('timer wheel with timers that need not keep the process alive', () => {
+  test('calls in a row share a timer, which keeps the process alive only during a call', () => {
+    const { clock, aliveTimers, counts } = createKeepingClock()
+    const wheel = new TimerWheel({ clock })
+    const call = new Alarm(() => assert.fail('expired'))
+    for (let i = 0; i < 300; i++) {
+      wheel.arm(call, 3000)
+      assert.equal(aliveTimers.size, 1)
+      clock.advance(15)
+      wheel.disarm(call)
+      assert.equal(aliveTimers.size, 0)
+      clock.advance(15)
+    }
+    assert.ok(counts.timers <= 5, `${counts.timers} timers`)
+  })
+
+  test('expires never early and at most one tick late, while the wheel is often empty', () => {
+    const { clock } = createKeepingClock()
+    const wheel = new TimerWheel({ clock, slotCount: 16 })
+    const random = createSeededRandom(5)
+    const dueTimes = new Map<Alarm, number>()
+    const arm = (alarm: Alarm): void => {
+      const delayMs = random.below(random.below(2) === 0 ? 50 : 500)
+      wheel.arm(alarm, delayMs)
+      dueTimes.set(alarm, clock.monotonic() + delayMs)
+    }
+    const onExpire = (alarm: Alarm): void => {
+      assert.ok(clock.monotonic() >= dueTimes.get(alarm)!)
+      dueTimes.delete(alarm)
+      if (random.below(3) === 0) arm(alarm)
+    }
+    const alarms = [new Alarm(onExpire), new Alarm(onExpire), new Alarm(onExpire)]
+    for (let i = 0; i < 20_000; i++) {
+      const alarm = alarms[random.below(3)]!
+      const dice = random.below(20)
+      if (dice === 0) arm(alarm)
+      else if (dice === 1 && dueTimes.delete(alarm)) wheel.disarm(alarm)
+      clock.advance(random.below(10))
+      for (const dueMs of dueTimes.values()) assert.ok(clock.monotonic() < dueMs + 20)
+    }
+  })
+
+  test("the system's timers stop and resume keeping the process alive", () => {
+    const countTimers = () =>
+      process.getActiveResourcesInfo().filter((one) => one === 'Timeout').length
+    const otherCount = countTimers()
+    const timer = systemClock.after(60_000, () => {})
+    const counts = [false, true].map((isOn) => (timer.keepAlive!(isOn), countTimers() - otherCount))
+    timer.cancel()
+    assert.deepEqual(counts, [0, 1])
+  })
+})
 
 describe('timer wheel', () => {
   test('expires never early and at most one tick late, also beyond one revolution', () => {

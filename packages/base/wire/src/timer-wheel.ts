@@ -4,7 +4,7 @@
  * A `setTimeout` per call costs half a microsecond and a heap operation; here arming and disarming
  * are two pointer writes. The list is intrusive: an object with a timeout extends
  * {@link WheelEntry}. The cost is precision: an entry expires up to one tick late, never early.
- * The timer skips empty slots, so a long poll does not wake an idle process at every tick.
+ * The timer skips empty slots and outlasts the calls, so it wakes the process about once per timeout.
  * The algorithm is from Varghese and Lauck 1987. Netty's equivalent: HashedWheelTimer.
  *
  *        slot 0     slot 1     slot 2   ...   slot 511
@@ -61,6 +61,8 @@ export class TimerWheel {
   #timer: Timer | undefined
   /** The tick until which the timer skips empty slots; 0 if it is set to the next tick. */
   #sleepEndTick = 0
+  /** Whether the clock's timers can stay set without keeping the process alive. */
+  #canKeepTimer = false
 
   /** @throws SETTEE_WIRE_BAD_OPTION if a numeric option is out of range. */
   constructor(options: TimerWheelOptions) {
@@ -96,10 +98,9 @@ export class TimerWheel {
     entry.following = head
     head.previous!.following = entry
     head.previous = entry
-    this.#armedCount++
+    if (this.#armedCount++ === 0) this.#timer?.keepAlive?.(true)
     if (entry.dueTick < this.#sleepEndTick) this.#cancelSleep()
-    // One tick, whatever the delay: most calls end before it, and then share this timer.
-    this.#timer ??= this.#clock.after(this.#tickMs, this.#onTick)
+    if (this.#timer === undefined) this.#startTimer()
   }
 
   /** Time until an armed entry expires, in whole ms and at least 1. */
@@ -115,8 +116,17 @@ export class TimerWheel {
     entry.following.previous = entry.previous
     entry.previous = undefined
     entry.following = undefined
-    // A long timer would keep the process alive.
-    if (--this.#armedCount === 0 && this.#sleepEndTick > 0) this.#cancelSleep()
+    if (--this.#armedCount > 0 || this.#sleepEndTick === 0) return
+    // The next call can use this timer, but it must not keep the process alive.
+    if (this.#timer!.keepAlive === undefined) this.#cancelSleep()
+    else this.#timer!.keepAlive(false)
+  }
+
+  #startTimer(): void {
+    if (this.#canKeepTimer) return this.#sleep()
+    // One tick, whatever the delay: most calls end before it, and then share this timer.
+    this.#timer = this.#clock.after(this.#tickMs, this.#onTick)
+    this.#canKeepTimer = this.#timer.keepAlive !== undefined
   }
 
   #cancelSleep(): void {

@@ -6,6 +6,8 @@
 /** A callback that a {@link Clock} will call later, unless it is cancelled. */
 export interface Timer {
   cancel(): void
+  /** Sets whether the timer keeps the process alive. Only the system's clock has this method. */
+  keepAlive?(isOn: boolean): void
 }
 
 /** The source of time and timers. Code that takes one can run with a manual clock in tests. */
@@ -33,7 +35,10 @@ export const systemClock: Clock = {
   monotonic: () => performance.now(),
   after(delayMs, callback) {
     const handle = setTimeout(callback, Math.min(Math.max(delayMs, 0), maxDelayMs))
-    return { cancel: () => clearTimeout(handle) }
+    return {
+      cancel: () => clearTimeout(handle),
+      keepAlive: (isOn) => void (isOn ? handle.ref() : handle.unref()),
+    }
   },
 }
 
