@@ -1,5 +1,8 @@
-// covers: cluster raft kv
-/** Real nodes that are paused, during their start, for longer than the time limit of any call. */
+// covers: cluster raft kv tx
+/**
+ * Real nodes that are paused, during their start, for longer than the time limit of any call, and
+ * leaders that are killed during commits.
+ */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, test, type TestContext } from 'node:test'
@@ -10,6 +13,7 @@ import { createTemporaryFolder } from '@settee/test-support/folder'
 import { commandFile, startNode, type TestProcess } from '@settee/test-support/process'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
+import { consume, createApp, jobs, producer, schedule, topic, transactions } from '../src/index.ts'
 import { anyPorts, runSettee } from './process.ts'
 import { createRaftUrl } from './support/raft-nodes.ts'
 
@@ -43,7 +47,7 @@ async function startServer(t: TestContext, ...flags: string[]) {
     await until(isReady, { timeoutMs: 300_000 })
     assert.equal(node.child.exitCode, null, node.output)
   }
-  return Object.assign(node, { whenReady })
+  return Object.assign(node, { whenReady, url: `http://127.0.0.1:${port}` })
 }
 
 test('control planes on Raft start although one is paused at each stage', async (t) => {
@@ -92,3 +96,106 @@ test('nodes of the key-value store start although one is paused at each stage', 
   const { code, stderr } = await runSettee(['kv', 'put', 'k', 'v', `--kv.url=${url}`])
   assert.deepEqual([code, a.child.exitCode, b.child.exitCode], [0, null, null], stderr)
 })
+
+type Server = Awaited<ReturnType<typeof startServer>>
+
+async function get<Body>({ url }: Server, path: string): Promise<Body> {
+  return until(async () => {
+    const response = await fetch(`${url}/api/v1/${path}`)
+    const body = (await response.json()) as Body
+    return response.ok ? body : undefined
+  })
+}
+
+/** Starts an application whose transactions each send a message and enqueue a job. */
+async function startPayments(stack: AsyncDisposableStack, nodes: readonly Server[]) {
+  const paid = topic<string>('paid')
+  const handled = { messages: new Set<string>(), jobs: [] as string[] }
+  const urls = nodes.map(({ url }) => url).join()
+  const app = await createApp({ name: 'shop' })
+    .use(consume(paid, (xid) => void handled.messages.add(xid)))
+    .use(
+      schedule<string>('invoice', {}, ({ payload, attempt }) => {
+        if (attempt === 1) handled.jobs.push(payload)
+      }),
+    )
+    .start({ argv: [`--url=${urls}`, '--log.level=error', '--observe.traces=false'] })
+  const { context } = stack.adopt(app, (one) => one.stop())
+  const [tx, { send }, { enqueue }] = [transactions(context), producer(context), jobs(context)]
+  const xids: string[] = []
+  const pay = (beforeCommit: (xid: string) => unknown): Promise<unknown> =>
+    tx.run({ name: 'pay', timeoutMs: 300_000 }, async () => {
+      const xid = tx.currentXid()!
+      xids.push(xid)
+      await Promise.all([send(paid, xid), enqueue('invoice', xid)])
+      await beforeCommit(xid)
+    })
+  /** Waits until a commit carries its branches: the coordinator knows none before it. */
+  const untilCarried = (node: Server) =>
+    until(async () => {
+      let shown = ''
+      await pay(async (xid) => {
+        shown = JSON.stringify(await get(node, `tx/transactions/${encodeURIComponent(xid)}`))
+      })
+      return shown.includes('"branches":[]')
+    })
+  return { tx, xids, handled, pay, untilCarried }
+}
+
+for (const kind of ['PostgreSQL', 'Raft']) {
+  test(`${kind}: carried messages and jobs follow their commits when the leader is killed`, async (t) => {
+    const names = kind === 'Raft' ? 'abc' : 'ab'
+    const journal =
+      kind === 'Raft' ? await createRaftUrl(names) : `${database.url}?cluster=${randomUUID()}`
+    const flags = [`--journal=${journal}`, '--observe.traces=false', '--cluster.lease=10s']
+    if (kind !== 'Raft') flags.push('--cluster.accept-risks=unflushed,asynchronous')
+    const nodes: Server[] = []
+    for (const name of names) nodes.push(await startServer(t, ...flags, `--cluster.name=${name}`))
+    await Promise.all(nodes.map((node) => node.whenReady()))
+    await using stack = new AsyncDisposableStack()
+    const { tx, xids, handled, pay, untilCarried } = await startPayments(stack, nodes)
+    await untilCarried(nodes[0]!)
+    const leader = await until(async () => {
+      for (const node of nodes) {
+        const own = await get<{ node: { role: string } }>(node, 'system/overview?own=true')
+        if (own.node.role === 'leader') return node
+      }
+      return undefined
+    })
+    const survivor = nodes.find((node) => node !== leader)!
+
+    const acknowledged: string[] = []
+    let count = 0
+    const payInTurn = async (): Promise<void> => {
+      while (count < 120) {
+        let ownXid = ''
+        const paying = pay((xid) => {
+          ownXid = xid
+          // The other lanes are then at every stage of their commits.
+          if (++count === 60) leader.child.kill('SIGKILL')
+        })
+        await paying.then(
+          () => acknowledged.push(ownXid),
+          (error: unknown) => assert.match((error as { code: string }).code, /^SETTEE_/),
+        )
+      }
+    }
+    await Promise.all(Array.from({ length: 8 }, payInTurn))
+    await leader.ended
+    await untilCarried(survivor)
+
+    const committed: string[] = []
+    for (const xid of xids) if ((await tx.status(xid)).status === 'committed') committed.push(xid)
+    assert.deepEqual(new Set(acknowledged).difference(new Set(committed)), new Set())
+    await until(() =>
+      committed.every((xid) => handled.messages.has(xid) && handled.jobs.includes(xid)),
+    )
+    assert.deepEqual(handled.messages, new Set(committed))
+    assert.deepEqual(handled.jobs.toSorted(), committed.toSorted())
+    const { messageTotal } = await get<{ messageTotal: number }>(survivor, 'mq/topics/paid')
+    assert.equal(messageTotal, committed.length)
+    t.diagnostic(
+      `${xids.length} begun, ${acknowledged.length} acknowledged, ${committed.length} committed`,
+    )
+  })
+}
