@@ -46,11 +46,13 @@ export const latestTime = 253_402_300_799_999
 
 const properties = list(struct({ name: text, value: text }), maxPropertyCount)
 
-export const envelope: Field<Envelope> = struct({
+const keyList = list(text, maxPropertyBytes)
+
+const envelopeFields: Field<Envelope> = struct({
   topic: text,
   id: text,
   tag: text,
-  keys: list(text, maxPropertyBytes),
+  keys: keyList,
   orderKey: text,
   deliverAt: uint,
   delayMs: uint,
@@ -63,6 +65,28 @@ export const envelope: Field<Envelope> = struct({
   isGzip: flag,
   body: bytes,
 })
+
+/** Every delivery reads a message, and a literal is faster than the loop of `struct`. */
+export const envelope: Field<Envelope> = {
+  write: (writer, message) => envelopeFields.write(writer, message),
+  read: (reader) => ({
+    topic: text.read(reader),
+    id: text.read(reader),
+    tag: text.read(reader),
+    keys: keyList.read(reader),
+    orderKey: text.read(reader),
+    deliverAt: uint.read(reader),
+    delayMs: uint.read(reader),
+    properties: properties.read(reader),
+    trace: properties.read(reader),
+    xid: text.read(reader),
+    producer: text.read(reader),
+    bornAt: uint.read(reader),
+    originTopic: text.read(reader),
+    isGzip: flag.read(reader),
+    body: bytes.read(reader),
+  }),
+}
 
 /** Default values; spread a message's own fields over them. */
 export const blankEnvelope: Envelope = {

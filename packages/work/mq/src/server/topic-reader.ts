@@ -19,13 +19,7 @@ export interface ReadRequest {
   readonly queue?: number | undefined
   /** Selects messages before their bodies are read. Default: all. */
   readonly accepts?: ((entry: Entry, offset: number) => boolean) | undefined
-  /** If a message is not in this cache, the following ones with these tags are read into it. */
-  readonly readAhead?: ReadAhead | undefined
-}
-
-export interface ReadAhead {
-  readonly cache: MessageCache
-  readonly filter: { mayMatch(tag: number): boolean }
+  readonly cache?: MessageCache | undefined
 }
 
 export interface ReadItem {
@@ -41,11 +35,12 @@ export interface ReadResult {
   readonly next: number
   /** The end of the topic when the read began. */
   readonly end: number
+  /** Whether a message was not in the cache. */
+  readonly isFromDisk: boolean
 }
 
 /** The most pages that one read looks at, because a filter may skip millions of messages. */
 const maxScannedPages = 32
-const readAheadLimits = { maxCount: 256, maxBytes: 256 * 1024, maxPages: 8 }
 
 /** The offset of the first message that may still be stored. */
 export function firstOffsetOf(topic: Topic): number {
@@ -78,8 +73,9 @@ export async function readTopic(
   if (!scan.addLoaded(maxScannedPages)) await scan.load(maxScannedPages)
   const { offsets, entries, next } = scan
   const messages: (Envelope | Error | undefined)[] = []
-  for (const offset of offsets) messages.push(request.readAhead?.cache.take(topic, offset))
-  if (messages.includes(undefined)) await readMissing(store, scan, messages)
+  for (const offset of offsets) messages.push(request.cache?.take(topic, offset))
+  const isFromDisk = messages.includes(undefined)
+  if (isFromDisk) await readMissing(store, entries, messages)
   const items: ReadItem[] = []
   for (let i = 0; i < offsets.length; i++) {
     const message = messages[i]!
@@ -90,34 +86,21 @@ export async function readTopic(
     }
     items.push({ offset: offsets[i]!, entry: entries[i]!, message })
   }
-  return { items, next, end }
+  return { items, next, end, isFromDisk }
 }
 
-/** Fills the gaps in `messages`, which has one place for each entry of the scan. */
+/** Fills the gaps in `messages`, which has one place for each entry. */
 async function readMissing(
   store: Store,
-  scan: Scan,
+  entries: readonly Entry[],
   messages: (Envelope | Error | undefined)[],
 ): Promise<void> {
-  const { topic, request, next, end } = scan
-  const { queue, readAhead } = request
-  const accepts = ({ tag }: Entry): boolean => readAhead!.filter.mayMatch(tag)
-  const ahead = new Scan(store, topic, { ...readAheadLimits, offset: next, queue, accepts }, end)
-  // A page that cannot be read is an error only for the read that needs it.
-  if (readAhead !== undefined) await ahead.load(readAheadLimits.maxPages).catch(() => {})
-  const missing = scan.entries.filter((_, i) => messages[i] === undefined)
-  const contents = await store.read([...missing, ...ahead.entries])
+  const contents = await store.read(entries.filter((_, i) => messages[i] === undefined))
   let position = 0
   for (let i = 0; i < messages.length; i++) {
     if (messages[i] !== undefined) continue
     const content = contents[position++]!
     messages[i] = content instanceof Error ? content : content.message
-  }
-  for (const [i, { sizeBytes }] of ahead.entries.entries()) {
-    const content = contents[position + i]!
-    if (content instanceof Error) continue
-    const cached = { message: content.message, sizeBytes, isForOne: true }
-    readAhead!.cache.add(topic, ahead.offsets[i]!, cached)
   }
 }
 
@@ -125,19 +108,19 @@ async function readMissing(
 class Scan {
   readonly offsets: number[] = []
   readonly entries: Entry[] = []
-  readonly topic: Topic
-  readonly request: ReadRequest
-  readonly end: number
   next: number
+  readonly #topic: Topic
+  readonly #request: ReadRequest
+  readonly #end: number
   readonly #store: Store
   #remainingBytes: number
   #pageCount = 0
 
   constructor(store: Store, topic: Topic, request: ReadRequest, end: number) {
     this.#store = store
-    this.topic = topic
-    this.request = request
-    this.end = end
+    this.#topic = topic
+    this.#request = request
+    this.#end = end
     this.next = request.offset
     this.#remainingBytes = Math.min(request.maxBytes ?? Infinity, store.limits.maxReceiveBytes)
   }
@@ -145,8 +128,8 @@ class Scan {
   /** Returns false if it has stopped at a page that is not in memory. */
   addLoaded(maxPages: number): boolean {
     while (this.#pageCount < maxPages && !this.#isComplete) {
-      const page = this.topic.pageFrom(this.next)
-      if (page === undefined || page.offset >= this.end) this.next = this.end
+      const page = this.#topic.pageFrom(this.next)
+      if (page === undefined || page.offset >= this.#end) this.next = this.#end
       else if (page.entries === undefined) return false
       else this.#add(page)
     }
@@ -155,20 +138,20 @@ class Scan {
 
   async load(maxPages: number): Promise<void> {
     while (!this.addLoaded(maxPages)) {
-      const page = this.topic.pageFrom(this.next)!
+      const page = this.#topic.pageFrom(this.next)!
       await this.#store.withPage(page, () => this.#add(page))
     }
   }
 
   get #isComplete(): boolean {
-    if (this.next >= this.end) return true
+    if (this.next >= this.#end) return true
     const { length } = this.offsets
-    return length >= this.request.maxCount || (this.#remainingBytes <= 0 && length > 0)
+    return length >= this.#request.maxCount || (this.#remainingBytes <= 0 && length > 0)
   }
 
   #add(page: Page): void {
-    const { queue, accepts } = this.request
-    const pageEnd = this.topic.endOf(page)
+    const { queue, accepts } = this.#request
+    const pageEnd = this.#topic.endOf(page)
     this.#pageCount++
     for (this.next = Math.max(this.next, page.offset); this.next < pageEnd; this.next++) {
       if (this.#isComplete) return

@@ -99,6 +99,7 @@ it('small pulls of a backlog share one read, and a waiting pull needs none', asy
   )
   const ann = join(f)
   await ann.pull(0, 0, 1)
+  await f.idle()
   f.fail('read')
   for (let offset = 1; offset < 20; offset++)
     assert.deepEqual(await ann.pull(0, offset, 1), [offset])

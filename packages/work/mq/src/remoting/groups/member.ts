@@ -81,6 +81,9 @@ export class TopicReader {
   choosesStart = false
   /** When it last pulled, in queue time. */
   pulledMs = 0
+  /** The running read of read-ahead.ts, and how many offsets the last one covered. */
+  readingAhead: Promise<void> | undefined
+  aheadLength = 0
 
   constructor(member: Member, topic: string) {
     this.member = member
@@ -102,6 +105,8 @@ export class QueueReader {
   /** Where its last pull began, and where the next one is expected. */
   lastOffset = -1
   next = -1
+  /** Its messages before this offset have been read ahead. */
+  aheadEnd = 0
   /** Messages without a task before this offset were finished when it began, and are left out. */
   finishedEnd = 0
   /** Whether it has gone back on purpose, so that it gets finished messages too. */
@@ -146,7 +151,7 @@ export class QueueReader {
     }
     if (offset !== this.next) {
       this.deliveredEnd = offset
-      this.omittedEnd = 0
+      this.omittedEnd = this.aheadEnd = 0
     }
     this.#answer = undefined
     this.lastOffset = this.next = offset

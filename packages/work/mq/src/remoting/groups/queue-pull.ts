@@ -22,6 +22,7 @@ import { queuesWithMessages, type HeldPulls, type Waiter } from './held-pulls.ts
 import type { QueueReader } from './member.ts'
 import { toPlain, type PulledMessage, type PullRequest, type PullResult } from './pull-result.ts'
 import type { QueueLocks } from './queue-locks.ts'
+import { readAhead } from './read-ahead.ts'
 import { isRetryTask, openTask, settleTask } from './tasks.ts'
 
 /** What all pulls share. */
@@ -53,6 +54,8 @@ export class QueuePull implements Waiter {
   /** The offset after the last message that it has left out. */
   #omittedEnd = 0
   #isStalled = false
+  /** Whether its messages came from the disk, directly or by an earlier read ahead. */
+  #isBacklog = false
 
   constructor(context: PullContext, reader: QueueReader, request: PullRequest, topic: Topic) {
     this.queue = request.queue
@@ -115,20 +118,32 @@ export class QueuePull implements Waiter {
   }
 
   #finish(status: PullResult['status']): PullResult {
+    const { broker, cache } = this.#context
     if (this.#isCurrent) this.#reader.next = this.#next
+    if (this.#isCurrent && this.#isBacklog)
+      readAhead({ store: broker.store, cache }, this.#topic, this.#reader, this.#request.filter)
     return resultOf(this.#topic, status, this.#next, this.#messages)
   }
 
   /** Returns whether it has looked at all messages. */
   async #read(): Promise<boolean> {
     const { store } = this.#context.broker
-    const { maxCount, maxBytes, filter } = this.#request
-    const readAhead = { cache: this.#context.cache, filter }
+    const { maxCount, maxBytes } = this.#request
+    const { readingAhead } = this.#reader.parent
+    if (readingAhead !== undefined && this.#next >= this.#reader.aheadEnd) await readingAhead
     const { queue } = this
     const accepts = this.#accepts
     const policy = this.#subscription?.policy
-    const request = { offset: this.#next, maxCount, maxBytes, queue, accepts, readAhead }
-    const { items, next, end } = await readTopic(store, this.#topic, request)
+    const request = {
+      offset: this.#next,
+      maxCount,
+      maxBytes,
+      queue,
+      accepts,
+      cache: this.#context.cache,
+    }
+    const { items, next, end, isFromDisk } = await readTopic(store, this.#topic, request)
+    this.#isBacklog = isFromDisk || this.#next < this.#reader.aheadEnd
     // The tags of the group may have changed, so that too few messages were read.
     if (this.#isOver || policy !== this.#subscription?.policy) return false
     this.#isStalled = false

@@ -23,6 +23,8 @@ export interface Command {
   readonly fields?: Fields | undefined
   /** A list is sent as its concatenation. */
   readonly body?: Uint8Array | readonly Uint8Array[] | undefined
+  /** Writes the body straight into the connection's buffer, which saves a copy. */
+  readonly writeBody?: ((writer: ByteWriter) => void) | undefined
 }
 
 /** How a command is framed. A response has the `opaque` and the format of its request. */
@@ -157,6 +159,7 @@ export function encodeFrame(writer: ByteWriter, frame: OutgoingFrame): void {
   const { body } = frame.command
   if (body instanceof Uint8Array) writer.raw(body)
   else if (body !== undefined) for (const piece of body) writer.raw(piece)
+  frame.command.writeBody?.(writer)
   writer.patchU32(start, writer.length - start - 4)
   writer.patchU32(start + 4, (Number(frame.isBinary) << 24) | headerBytes)
 }

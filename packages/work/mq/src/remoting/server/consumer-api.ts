@@ -1,5 +1,5 @@
 /** The requests of remoting consumers. Their meaning is in ../groups. */
-import { ByteWriter } from '@settee/wire/internal'
+import type { ByteWriter } from '@settee/wire/internal'
 import * as v from 'valibot'
 import { checkRange } from '../../core/subscription.ts'
 import { badOption, mqError } from '../../errors.ts'
@@ -31,8 +31,6 @@ const pullCodes = {
   moved: responseCodes.PULL_OFFSET_MOVED,
 } as const
 const maxWaitMs = 60_000
-/** Room for everything of a stored message but its body, unless it has long properties. */
-const usualOverheadBytes = 384
 const success: Command = { code: responseCodes.SUCCESS }
 
 const lockSchema = v.object({
@@ -295,11 +293,16 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
     suggestWhichBrokerId: '0',
   }
   if (messages.length === 0) return { code: pullCodes[status], fields }
-  const { topic, queue: queueId } = request
-  const { storeHost } = client
-  let sizeBytes = 0
-  for (const { message } of messages) sizeBytes += message.body.length + usualOverheadBytes
-  const writer = new ByteWriter(sizeBytes)
+  const writeBody = (writer: ByteWriter): void => encodeMessages(writer, messages, request, client)
+  return { code: pullCodes[status], fields, writeBody }
+}
+
+function encodeMessages(
+  writer: ByteWriter,
+  messages: PullResult['messages'],
+  { topic, queue: queueId }: PullRequest,
+  { storeHost }: Client,
+): void {
   for (const { message, topicId, offset, queueOffset, storedAt, retryCount } of messages) {
     const extraProperties = describeOrigin(message, topic)
     encodeStoredMessage(writer, {
@@ -315,7 +318,6 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
       extraProperties,
     })
   }
-  return { code: pullCodes[status], fields, body: writer.bytes() }
 }
 
 /** A retry and a forwarded dead letter name the topic to which they were sent. */

@@ -1,0 +1,49 @@
+/**
+ * Reads a backlog into the cache before a member asks for it. The messages of its queues lie mixed
+ * in the log, so one read serves all queues that are at about the same offset.
+ */
+import type { Entry } from '../../core/entry.ts'
+import { selectQueue } from '../../core/queue-id.ts'
+import type { Topic } from '../../core/topic.ts'
+import type { MessageCache } from '../../server/message-cache.ts'
+import type { Store } from '../../server/store.ts'
+import { readTopic } from '../../server/topic-reader.ts'
+import type { PullFilter, QueueReader } from './member.ts'
+
+const limits = { maxCount: 1024, maxBytes: 768 * 1024 }
+/** A queue that has this many reads waiting in the cache is left behind. */
+const maxUnusedReads = 4
+
+/** Starts a read in the background, unless enough is cached or a read is running. */
+export function readAhead(
+  { store, cache }: { readonly store: Store; readonly cache: MessageCache },
+  topic: Topic,
+  reader: QueueReader,
+  filter: PullFilter,
+): void {
+  const { parent } = reader
+  const startOf = ({ next, aheadEnd }: QueueReader): number => Math.max(next, aheadEnd)
+  const { aheadLength } = parent
+  if (parent.readingAhead !== undefined || startOf(reader) >= topic.end) return
+  if (reader.aheadEnd - reader.next > aheadLength / 2) return
+  const starts = parent.queues.map((one) => {
+    const isNear = one.next >= 0 && startOf(one) >= startOf(reader) - aheadLength / 2
+    const isFollowing = startOf(one) - one.next <= maxUnusedReads * aheadLength
+    return isNear && isFollowing ? startOf(one) : Infinity
+  })
+  const accepts = ({ order, chosenQueue, tag }: Entry, offset: number): boolean =>
+    offset >= starts[selectQueue(order, chosenQueue, offset)]! && filter.mayMatch(tag)
+  const read = async (offset: number): Promise<void> => {
+    const { items, next } = await readTopic(store, topic, { ...limits, offset, accepts })
+    for (const { offset: at, entry, message } of items) {
+      if (!(message instanceof Error))
+        cache.add(topic, at, { message, sizeBytes: entry.sizeBytes, isForOne: true })
+    }
+    parent.aheadLength = next - offset
+    for (const one of parent.queues) if (starts[one.queue]! < next) one.aheadEnd = next
+  }
+  // An error is left to the pull that needs the message.
+  parent.readingAhead = read(Math.min(...starts))
+    .catch(() => {})
+    .finally(() => (parent.readingAhead = undefined))
+}
