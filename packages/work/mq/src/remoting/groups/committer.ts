@@ -89,18 +89,35 @@ export class Committer {
     }
   }
 
+  /** A commit that fails stays pending, so that the request which waits for it fails too. */
   async #storePending(subscription: Subscription): Promise<void> {
     const commits = this.#pending.get(subscription) ?? []
+    const errors: unknown[] = []
     this.#pending.delete(subscription)
     for (const [reader, commit] of commits) {
-      const isValid = (): boolean =>
-        commit.moveCount === subscription.moveCount && this.#exists(subscription)
-      if (commit.isRewind && isValid()) await this.#rewind(subscription, reader, commit.offset)
-      await this.#raise(subscription, reader, commit.offset, isValid)
-      if (subscription.leases.open.size > 0)
-        await this.#finishTasks(subscription, reader, commit.offset, isValid)
+      try {
+        await this.#store(subscription, reader, commit)
+      } catch (error) {
+        const later = this.#pending.get(subscription) ?? new Map<QueueReader, PendingCommit>()
+        if (!later.has(reader)) this.#pending.set(subscription, later.set(reader, commit))
+        errors.push(error)
+      }
     }
+    if (errors.length > 0) throw errors[0]
     await this.#advanceCursor(subscription)
+  }
+
+  async #store(
+    subscription: Subscription,
+    reader: QueueReader,
+    commit: PendingCommit,
+  ): Promise<void> {
+    const isValid = (): boolean =>
+      commit.moveCount === subscription.moveCount && this.#exists(subscription)
+    if (commit.isRewind && isValid()) await this.#rewind(subscription, reader, commit.offset)
+    await this.#raise(subscription, reader, commit.offset, isValid)
+    if (subscription.leases.open.size > 0)
+      await this.#finishTasks(subscription, reader, commit.offset, isValid)
   }
 
   async #rewind(subscription: Subscription, reader: QueueReader, offset: number): Promise<void> {

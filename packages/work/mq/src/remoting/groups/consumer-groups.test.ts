@@ -123,6 +123,22 @@ it('a damaged message becomes a dead letter, and a disk error passes no message'
   assert.deepEqual([await ann.pull(0, 0), [...f.group.leases.dead.keys()]], [[0, 2], [1]])
 })
 
+it('a commit that cannot be stored fails, also if another request has tried to store it', async () => {
+  const f = await startBroker({ maxCachedPages: 1 })
+  await f.subscribe()
+  await sendAll(f, [0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1])
+  await f.idle()
+  const ann = join(f)
+  f.fail('read')
+  const results = await Promise.allSettled([ann.commit(0, 12), ann.commit(1, 12)])
+  assert.deepEqual(
+    results.map(({ status }) => status),
+    ['rejected', 'rejected'],
+  )
+  f.clearFaults()
+  assert.deepEqual([await ann.readOffset(1), f.group.lag], [12, 0])
+})
+
 it('at the limit of tasks a send-back is refused, so that the client keeps the message', async () => {
   const f = await startBroker({ maxTasks: 1, maxTotalTasks: 1 })
   await f.subscribe()
