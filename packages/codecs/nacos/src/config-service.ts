@@ -1,6 +1,6 @@
 /** The configuration protocol: read, publish, remove and listen, over HTTP and over gRPC. */
 import { systemClock, type Clock } from '@settee/kit/internal'
-import { resultAnswer } from './answers.ts'
+import { jsonAnswer, resultAnswer } from './answers.ts'
 import { answerQuery, createQueryRoutes, withTenant } from './config-queries.ts'
 import {
   Configs,
@@ -54,6 +54,9 @@ function createDocumentRoutes(configs: Configs): NacosService['routes'] {
       return { text: 'true' }
     },
     async 'DELETE /nacos/v1/cs/configs'(fields, call) {
+      // This stops a beta release and keeps the document. No document has one here.
+      if (fields['beta'] === 'true')
+        return jsonAnswer({ code: 200, message: 'stop beta ok', data: true })
       await configs.write(fields, null, call)
       return { text: 'true' }
     },

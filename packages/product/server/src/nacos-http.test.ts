@@ -113,6 +113,16 @@ test('an update survives a restart, and ends a minute after its instance', async
   assert.equal(await registerOnce(0), '10.0.0.7:80')
 })
 
+test('an instance that was taken offline and online again can change its own metadata', async (t) => {
+  const { send, register, endpoints } = await start(t)
+  await register({ metadata: { v: '1' } })
+  for (const enabled of [false, true])
+    await send(`PUT v1/ns/instance?${at}&enabled=${enabled}&weight=2&metadata=v=1`)
+  await register({ metadata: { v: '2' } })
+  assert.equal((await send(`DELETE v1/ns/instance?${at}`)).text, 'ok', 'it is for HTTP instances')
+  assert.match(endpoints()[0]!.url, /\?v=2&weight=200&/)
+})
+
 test('an instance without an application is listed under its service, and can be drained', async (t) => {
   const { plane, register, send, endpoints } = await start(t)
   const { instance } = plane.context.modules.find(({ module }) => module === registry)!
@@ -127,6 +137,8 @@ test('an instance without an application is listed under its service, and can be
   await send(`POST v1/ns/instance?${at}3&app=cart`)
   const applications = () => endpoints().map(({ application }) => application)
   assert.deepEqual(applications(), ['pay', 'bank', 'pay', 'cart'])
+  await send(`PUT v1/ns/instance?${at}3&weight=2`)
+  assert.ok(applications().includes('cart'), 'an update keeps the application, and so its drains')
   // Release 0.2.0 stored its drains and weights under `unknown`.
   for (const application of ['pay', 'unknown']) {
     await call('drain', application)
@@ -167,6 +179,17 @@ test('documents are published, read and removed through v2, which has their hist
     data: { content: 'two' },
   })
   assert.deepEqual(await json('GET v2/cs/history/configs?namespaceId=test'), success([]))
+})
+
+test('the request that stops a beta release leaves the document', async (t) => {
+  const { send, json } = await start(t)
+  const path = 'v1/cs/configs?dataId=a&group=G'
+  await send(`POST ${path}&content=one`)
+  const response = await json(`DELETE ${path}&beta=true`)
+  assert.equal((await send(`GET ${path}`)).text, 'one')
+  assert.partialDeepStrictEqual(response, { code: 200, data: true })
+  await send(`DELETE ${path}&beta=false`)
+  assert.equal((await send(`GET ${path}`)).status, 404)
 })
 
 test('a search finds documents by name, type and content, one page at a time', async (t) => {

@@ -78,8 +78,8 @@ function createReader({ directory: { leases }, persistent }: HttpNaming) {
       instance.ephemeral
         ? instanceOf(leases.read(key)?.[0] ?? '')
         : persistent.find(service, instance)
-    const grant = (granted: NacosInstance): void => {
-      const application = applicationOf(fields['app'], granted, service)
+    const grant = (granted: NacosInstance, app = fields['app']): void => {
+      const application = applicationOf(app, granted, service)
       leases.grant(client, { ...key, urls: [urlOf(granted)], application }, timesOf(granted).ttlMs)
     }
     return { service, instance, client, key, find, grant }
@@ -88,10 +88,10 @@ function createReader({ directory: { leases }, persistent }: HttpNaming) {
 
 /** @param isPartial whether fields that the request omits keep their value, not get their default. */
 function createUpdate(naming: HttpNaming, isPartial: boolean): Handler {
-  const { persistent, updates } = naming
+  const { directory, persistent, updates } = naming
   const readRequest = createReader(naming)
   return async (fields, call) => {
-    const { service, instance, find, grant } = readRequest(fields, call)
+    const { service, instance, key, find, grant } = readRequest(fields, call)
     const complete = ({ weight, enabled }: NacosInstance): NacosInstance => {
       const hasEnabled = Boolean(fields['enabled'] || fields['enable'])
       return {
@@ -111,7 +111,8 @@ function createUpdate(naming: HttpNaming, isPartial: boolean): Handler {
       const advice = 'an operator can drain any instance or change its weight with settee'
       throw invalid(`${quote(idOf(instance))} is not registered by a Nacos client; ${advice}`)
     }
-    if (known !== undefined) grant(updated)
+    // Under another application the instance would escape its drain.
+    if (known !== undefined) grant(updated, directory.leases.readApplication?.(key))
     if (overGrpc !== undefined) {
       const { registered, listed } = overGrpc
       const { metadata } = isPartial && !fields['metadata'] ? listed : instance

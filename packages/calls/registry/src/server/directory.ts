@@ -77,6 +77,8 @@ export interface Leases {
   renew(client: ClientInfo, key: PublicationKey, ttlMs: number): boolean
   /** Returns the URLs as they were granted, without operators' decisions; undefined if unknown. */
   read(key: PublicationKey): readonly string[] | undefined
+  /** Returns the application for which the lease was granted; undefined if unknown. */
+  readApplication?(key: PublicationKey): string | undefined
   /** Unregisters the publication. It is no error if there is none. */
   revoke(client: ClientInfo, key: PublicationKey): void
 }

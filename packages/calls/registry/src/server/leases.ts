@@ -64,10 +64,11 @@ export class LeaseTable implements Leases {
   }
 
   read(key: PublicationKey): readonly string[] | undefined {
-    const own = this.#findOwn(this.#leases.get(nameOf(key)))
-    if (own !== undefined) return own.register.dataList.map(({ data }) => data)
-    const claim = this.#node.presence.nodeStates.verdict(registrationKeyOf(key))
-    return claim?.state === 'live' ? claim.register.dataList.map(({ data }) => data) : undefined
+    return this.#findRegister(key)?.dataList.map(({ data }) => data)
+  }
+
+  readApplication(key: PublicationKey): string | undefined {
+    return this.#findRegister(key)?.appName
   }
 
   revoke(client: ClientInfo, key: PublicationKey): void {
@@ -79,6 +80,13 @@ export class LeaseTable implements Leases {
   /** The next tick may be imminent, so a lease lasts up to one tick longer than it must. */
   #expiryOf(ttlMs: number): number {
     return this.#node.presence.nodeStates.ageMs + Math.ceil(ttlMs / tickMs) * tickMs
+  }
+
+  #findRegister(key: PublicationKey): Publisher['register'] | undefined {
+    const own = this.#findOwn(this.#leases.get(nameOf(key)))
+    if (own !== undefined) return own.register
+    const claim = this.#node.presence.nodeStates.verdict(registrationKeyOf(key))
+    return claim?.state === 'live' ? claim.register : undefined
   }
 
   /** Returns the publication of a lease, unless another node or connection has taken it over. */
