@@ -51,10 +51,9 @@ function propertyOf(message: Filterable, name: string): string | null {
   if (name === 'TAGS') return message.tag || null
   if (name === 'KEYS') return message.keys.join(' ') || null
   if (name === 'UNIQ_KEY') return message.id
-  if (name === '__SHARDINGKEY' && message.orderKey !== '') return message.orderKey
   for (const property of message.properties) if (property.name === name) return property.value
   for (const property of message.trace) if (property.name === name) return property.value
-  return null
+  return name === '__SHARDINGKEY' ? message.orderKey || null : null
 }
 
 function applyUnary(kind: 'not' | 'truth' | 'minus', operand: Result): Result {

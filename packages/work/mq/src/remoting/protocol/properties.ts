@@ -13,6 +13,8 @@ const systemNames = `UNIQ_KEY TAGS KEYS WAIT DELAY TIMER_DELAY_SEC TIMER_DELAY_M
   SHARDING_KEY INSTANCE_ID MIN_OFFSET MAX_OFFSET CONSUME_START_TIME REAL_TOPIC REAL_QID RETRY_TOPIC
   RECONSUME_TIME MAX_RECONSUME_TIMES ORIGIN_MESSAGE_ID MSG_REGION TRACE_ON`
 const systemNameSet = new Set(systemNames.split(/\s+/))
+/** Java's name and Go's. They are stored as properties if the order key cannot restore them. */
+export const shardingKeyNames: readonly string[] = ['__SHARDINGKEY', 'SHARDING_KEY']
 /** Marks a message that is stored under another id than its sender's; see server/message-ids.ts. */
 const idSuffixPattern = /~[\da-f]{16}$/
 /** The stored form has a signed 16-bit length. The rest is for what a pull adds. */
@@ -64,7 +66,8 @@ export function encodeProperties(message: Envelope): string {
   if (orderKey !== '') text += encodeProperty('__SHARDINGKEY', orderKey)
   if (xid !== '') text += encodeProperty(xidName, xid)
   for (const { name, value } of message.properties) {
-    if (!systemNameSet.has(name)) text += encodeProperty(name, value)
+    if (!systemNameSet.has(name) || shardingKeyNames.includes(name))
+      text += encodeProperty(name, value)
   }
   for (const { name, value } of message.trace) {
     if (!isPlacementHeader(name)) text += encodeProperty(name, value)

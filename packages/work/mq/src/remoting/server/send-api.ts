@@ -3,10 +3,11 @@ import { producerGroupHeader } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Topic } from '../../core/topic.ts'
 import { badOption, mqError } from '../../errors.ts'
-import { checkEnvelope, checkText, type Envelope } from '../../protocol/message.ts'
+import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
 import { isIdTaken } from '../../server/duplicates.ts'
 import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
+import { shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
 import { decodeSend, readNumber, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
@@ -96,6 +97,7 @@ export class SendApi implements RequestApi {
       shardingKey: system.get('__SHARDINGKEY') ?? system.get('SHARDING_KEY') ?? '',
       isOrderedTopic: this.#isOrdered(send.topic),
     })
+    message = keepShardingKey(message, item)
     let checkAfterMs = 0
     if (system.get('TRAN_MSG')?.toLowerCase() === 'true') {
       const group = system.get('PGROUP') || send.producerGroup
@@ -211,6 +213,18 @@ export class SendApi implements RequestApi {
       throw refusal('ILLEGAL_OPERATION', `it is too late to recall ${id}`)
     return { code: responseCodes.SUCCESS, fields: { msgId: id } }
   }
+}
+
+/** Consumers get the order key as `__SHARDINGKEY`. A delayed message has none, and a long key is hashed. */
+function keepShardingKey(message: Envelope, { system }: SentMessage): Envelope {
+  let { properties } = message
+  for (const name of shardingKeyNames) {
+    const value = system.get(name)
+    const isRestored = name === '__SHARDINGKEY' && value === message.orderKey
+    if (value && !isRestored && isValid('property', value))
+      properties = [...properties, { name, value }]
+  }
+  return properties === message.properties ? message : { ...message, properties }
 }
 
 function isTrace({ topic, producerGroup }: Send): boolean {
