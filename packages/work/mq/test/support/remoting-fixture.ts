@@ -20,9 +20,13 @@ type FieldValues = Readonly<Record<string, string | number | boolean>>
 
 export interface ClientOptions {
   readonly isBinary?: boolean
+  /** Writes the header of the Go client, which is binary. */
+  readonly isGo?: boolean
   readonly accessKey?: string
   readonly secretKey?: string
 }
+
+const goLanguage = { position: 10, code: 9 }
 
 /** An option for a test that does not restart the queue. A new data directory costs 0.2 s. */
 export const inMemory = 'in memory'
@@ -158,7 +162,7 @@ export class RemotingClient {
   }
 
   #write(code: number, values: FieldValues, content: object | undefined, flag: number): number {
-    const { isBinary = false, accessKey, secretKey = 'unused' } = this.#options
+    const { isGo = false, isBinary = isGo, accessKey, secretKey = 'unused' } = this.#options
     const body = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content) ?? '')
     const fields = Object.fromEntries(Object.entries(values).map(([name, one]) => [name, `${one}`]))
     if (accessKey !== undefined) {
@@ -168,7 +172,9 @@ export class RemotingClient {
     const writer = new ByteWriter()
     const opaque = ++this.#lastOpaque
     encodeFrame(writer, { command: { code, fields, body }, opaque, flag, isBinary })
-    this.#socket.write(writer.bytes())
+    const bytes = writer.bytes()
+    if (isGo) bytes[goLanguage.position] = goLanguage.code
+    this.#socket.write(bytes)
     return opaque
   }
 }

@@ -88,6 +88,10 @@ export class ConsumerGroups implements PullContext {
     const previous = member.announcement
     member.announcement = announcement
     this.#members.add(member)
+    if (announcement.isPush) {
+      const { filters, isBroadcast } = announcement
+      member.starts.onHeartbeat(filters.keys(), isBroadcast, this.broker.state)
+    }
     for (const reader of member.readers.values()) {
       const isDropped =
         previous?.filters.has(reader.topic) && !announcement.filters.has(reader.topic)
@@ -139,10 +143,14 @@ export class ConsumerGroups implements PullContext {
       const isYoung = topic.end === 0 || (topic.pages.has(0) && (await this.#hasFirst(topic)))
       subscription = topic.subscriptions.get(member.group)
       reader.choosesStart = !isYoung || member.announcement?.startsAtTime === true
-      if (subscription === undefined && reader.choosesStart) return undefined
+      if (subscription === undefined && reader.choosesStart) {
+        member.starts.open(topicName, queue)
+        return undefined
+      }
       subscription ??= this.#create(reader, member.announcement?.filters.get(topicName), 0)
     }
     reader.choosesStart = false
+    member.starts.close(topicName, queue)
     const offset = await this.committer.startOf(subscription, queue)
     reader.queues[queue]!.onAnswer(offset, subscription.finishedEndOf(queue))
     await this.broker.store.durable()
@@ -189,6 +197,7 @@ export class ConsumerGroups implements PullContext {
     const subscription = this.#subscribe(reader, topic, request)
     const isOutside = offset < 0 || offset > topic.end
     reader.pulledMs = this.broker.store.steadyMs
+    member.starts.close(request.topic, request.queue)
     if (subscription === undefined) {
       if (isOutside) return resultOf(topic, 'moved', offset < 0 ? firstOffsetOf(topic) : topic.end)
       this.broker.broadcasts.noteReader(topic)

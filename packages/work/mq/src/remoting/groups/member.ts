@@ -5,6 +5,7 @@ import type { Selection } from '../../core/selection.ts'
 import type { Policy, Subscription } from '../../core/subscription.ts'
 import { pullerSuffix, type Puller } from '../../server/pullers.ts'
 import { retryTopicOf } from '../queues.ts'
+import { StartOffsets } from './start-offsets.ts'
 
 /** The connection of a member. */
 export interface MemberClient {
@@ -48,6 +49,7 @@ export class Member implements Puller {
   announcement: Announcement | undefined
   /** By topic. */
   readonly readers = new Map<string, TopicReader>()
+  readonly starts = new StartOffsets()
   hasLeft = false
 
   constructor(client: MemberClient, group: string) {

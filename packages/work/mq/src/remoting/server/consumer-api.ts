@@ -19,6 +19,7 @@ import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import { checkNodesForPull } from './earlier-nodes.ts'
+import { describeConflict } from './member-conflicts.ts'
 import { Members, toFilter } from './members.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
@@ -193,7 +194,7 @@ export class ConsumerApi implements RequestApi {
     client.access.require('consume', name)
     const topic = state.topics.get(name)
     if (topic === undefined) return offsetResponse(0)
-    let offset = topic.end
+    let offset = Math.min(topic.end, this.#members.startOf(client, name, queue))
     if (code === requestCodes.firstOffset) offset = firstOffsetOf(topic)
     if (code === requestCodes.offsetByTime) {
       const isUpper = fields.boundaryType?.toUpperCase() === 'UPPER'
@@ -227,6 +228,8 @@ export class ConsumerApi implements RequestApi {
     client.access.requireGroup(group)
     if (!client.consumers.has(group))
       return { code: responseCodes.SYSTEM_ERROR, remark: 'no heartbeat names this group' }
+    const conflict = describeConflict(client, group, this.#context.clients)
+    if (conflict !== undefined) this.#groups.warn('conflict', conflict)
     return {
       ...success,
       body: encodeJsonBody({ consumerIdList: this.#members.listIds(client, group) }),

@@ -61,23 +61,24 @@ export class Members {
     return this.#seeks.get(client)?.delete(`${topic} ${queue}`) ?? false
   }
 
+  /** The request for the end names no group either. Returns Infinity if no member is starting. */
+  startOf(client: Client, topic: string, queue: number): number {
+    const members = [...(this.#members.get(client)?.values() ?? [])]
+    return Math.min(...members.map(({ starts }) => starts.find(topic, queue) ?? Infinity))
+  }
+
   /**
    * The ids among which `client` divides its queues. It lacks the members that would leave their
    * share unread, because they have none of its topics, or no right to one.
    */
   listIds(client: Client, group: string): string[] {
-    const topicsOf = ({ consumers }: Client): string[] => {
-      const { isBroadcast, subscriptions } = consumers.get(group)!
-      const topics = isBroadcast ? [] : subscriptions.map(({ topic }) => topic)
-      return topics.filter((topic) => groupOfRetryTopic(topic) === undefined)
-    }
     const mayRead = ({ access }: Client, topic: string) => !access.check('consume', topic)
-    const own = topicsOf(client).filter(
+    const own = sharedTopicsOf(client, group).filter(
       (topic) => isValid('topic', topic) && mayRead(client, topic),
     )
     const others = [...this.#clients.consumersOf(group)].filter(
       (other) =>
-        topicsOf(other).some((topic) => own.includes(topic)) &&
+        sharedTopicsOf(other, group).some((topic) => own.includes(topic)) &&
         own.every((topic) => mayRead(other, topic)),
     )
     return [...new Set([client, ...others].map(({ id }) => id))].toSorted()
@@ -126,6 +127,13 @@ export class Members {
       filters,
     })
   }
+}
+
+/** The topics whose queues a consumer divides with the other members of its group. */
+export function sharedTopicsOf({ consumers }: Client, group: string): string[] {
+  const { isBroadcast, subscriptions } = consumers.get(group)!
+  const topics = isBroadcast ? [] : subscriptions.map(({ topic }) => topic)
+  return topics.filter((topic) => groupOfRetryTopic(topic) === undefined)
 }
 
 /** Throws SETTEE_MQ_BAD_FILTER, or a refusal. */

@@ -207,7 +207,10 @@ export class RemotingServer {
   #refuse(request: Frame, client: Client, error: unknown): void {
     const { name, remark } = describeError(error)
     this.#counts.countRefusal(name)
-    client.respond(request, { code: responseCodes[name], remark })
+    // The Go client up to 2.1.2 takes any response to a send-back for a success, and commits past
+    // the message. After a timeout it keeps the message.
+    if (request.code !== requestCodes.sendBack || request.language !== 'GO')
+      client.respond(request, { code: responseCodes[name], remark })
     if (!this.#mayLog(this.#handlers.has(request.code) ? `${request.code} ${name}` : name)) return
     const { log } = this.#ctx
     if (!isSetteeError(error)) return log.error(error)
