@@ -13,7 +13,7 @@ export interface ConsumerOptions {
   readonly from?: string
 }
 
-export type Pulled = Awaited<ReturnType<RemotingConsumer['pull']>>
+type Pulled = Awaited<ReturnType<RemotingConsumer['pull']>>
 
 /** Sends the first heartbeat. The topic is `orders` and the group `billing` by default. */
 export async function startConsumer(client: RemotingClient, id: string, options?: ConsumerOptions) {

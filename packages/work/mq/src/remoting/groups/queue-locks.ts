@@ -16,7 +16,7 @@ interface Lock {
 }
 
 /** As in RocketMQ. Clients renew their locks every 20 s. */
-export const lockMs = 60_000
+const lockMs = 60_000
 
 export class QueueLocks {
   readonly #broker: Broker
