@@ -99,6 +99,7 @@ it('small pulls of a backlog share one read, and a waiting pull needs none', asy
   )
   const ann = join(f)
   await ann.pull(0, 0, 1)
+  await f.idle()
   f.fail('read')
   for (let offset = 1; offset < 20; offset++)
     assert.deepEqual(await ann.pull(0, offset, 1), [offset])
@@ -120,6 +121,22 @@ it('a damaged message becomes a dead letter, and a disk error passes no message'
   await assert.rejects(ann.pull(0, 0), { code: 'EIO' })
   f.clearFaults()
   assert.deepEqual([await ann.pull(0, 0), [...f.group.leases.dead.keys()]], [[0, 2], [1]])
+})
+
+it('a commit that cannot be stored fails, also if another request has tried to store it', async () => {
+  const f = await startBroker({ maxCachedPages: 1 })
+  await f.subscribe()
+  await sendAll(f, [0, 1, 0, 1, 0, 1, 0, 1, 0, 1, 0, 1])
+  await f.idle()
+  const ann = join(f)
+  f.fail('read')
+  const results = await Promise.allSettled([ann.commit(0, 12), ann.commit(1, 12)])
+  assert.deepEqual(
+    results.map(({ status }) => status),
+    ['rejected', 'rejected'],
+  )
+  f.clearFaults()
+  assert.deepEqual([await ann.readOffset(1), f.group.lag], [12, 0])
 })
 
 it('at the limit of tasks a send-back is refused, so that the client keeps the message', async () => {

@@ -5,6 +5,7 @@ import type { Selection } from '../../core/selection.ts'
 import type { Policy, Subscription } from '../../core/subscription.ts'
 import { pullerSuffix, type Puller } from '../../server/pullers.ts'
 import { retryTopicOf } from '../queues.ts'
+import { StartOffsets } from './start-offsets.ts'
 
 /** The connection of a member. */
 export interface MemberClient {
@@ -48,6 +49,7 @@ export class Member implements Puller {
   announcement: Announcement | undefined
   /** By topic. */
   readonly readers = new Map<string, TopicReader>()
+  readonly starts = new StartOffsets()
   hasLeft = false
 
   constructor(client: MemberClient, group: string) {
@@ -81,6 +83,9 @@ export class TopicReader {
   choosesStart = false
   /** When it last pulled, in queue time. */
   pulledMs = 0
+  /** The running read of read-ahead.ts, and how many offsets the last one covered. */
+  readingAhead: Promise<void> | undefined
+  aheadLength = 0
 
   constructor(member: Member, topic: string) {
     this.member = member
@@ -102,6 +107,8 @@ export class QueueReader {
   /** Where its last pull began, and where the next one is expected. */
   lastOffset = -1
   next = -1
+  /** Its messages before this offset have been read ahead. */
+  aheadEnd = 0
   /** Messages without a task before this offset were finished when it began, and are left out. */
   finishedEnd = 0
   /** Whether it has gone back on purpose, so that it gets finished messages too. */
@@ -146,7 +153,7 @@ export class QueueReader {
     }
     if (offset !== this.next) {
       this.deliveredEnd = offset
-      this.omittedEnd = 0
+      this.omittedEnd = this.aheadEnd = 0
     }
     this.#answer = undefined
     this.lastOffset = this.next = offset

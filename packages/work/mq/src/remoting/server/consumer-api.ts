@@ -1,5 +1,5 @@
 /** The requests of remoting consumers. Their meaning is in ../groups. */
-import { ByteWriter } from '@settee/wire/internal'
+import type { ByteWriter } from '@settee/wire/internal'
 import * as v from 'valibot'
 import { checkRange } from '../../core/subscription.ts'
 import { badOption, mqError } from '../../errors.ts'
@@ -19,6 +19,7 @@ import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import { checkNodesForPull } from './earlier-nodes.ts'
+import { describeConflict } from './member-conflicts.ts'
 import { Members, toFilter } from './members.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
@@ -31,8 +32,6 @@ const pullCodes = {
   moved: responseCodes.PULL_OFFSET_MOVED,
 } as const
 const maxWaitMs = 60_000
-/** Room for everything of a stored message but its body, unless it has long properties. */
-const usualOverheadBytes = 384
 const success: Command = { code: responseCodes.SUCCESS }
 
 const lockSchema = v.object({
@@ -195,7 +194,7 @@ export class ConsumerApi implements RequestApi {
     client.access.require('consume', name)
     const topic = state.topics.get(name)
     if (topic === undefined) return offsetResponse(0)
-    let offset = topic.end
+    let offset = Math.min(topic.end, this.#members.startOf(client, name, queue))
     if (code === requestCodes.firstOffset) offset = firstOffsetOf(topic)
     if (code === requestCodes.offsetByTime) {
       const isUpper = fields.boundaryType?.toUpperCase() === 'UPPER'
@@ -229,6 +228,8 @@ export class ConsumerApi implements RequestApi {
     client.access.requireGroup(group)
     if (!client.consumers.has(group))
       return { code: responseCodes.SYSTEM_ERROR, remark: 'no heartbeat names this group' }
+    const conflict = describeConflict(client, group, this.#context.clients)
+    if (conflict !== undefined) this.#groups.warn('conflict', conflict)
     return {
       ...success,
       body: encodeJsonBody({ consumerIdList: this.#members.listIds(client, group) }),
@@ -295,11 +296,16 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
     suggestWhichBrokerId: '0',
   }
   if (messages.length === 0) return { code: pullCodes[status], fields }
-  const { topic, queue: queueId } = request
-  const { storeHost } = client
-  let sizeBytes = 0
-  for (const { message } of messages) sizeBytes += message.body.length + usualOverheadBytes
-  const writer = new ByteWriter(sizeBytes)
+  const writeBody = (writer: ByteWriter): void => encodeMessages(writer, messages, request, client)
+  return { code: pullCodes[status], fields, writeBody }
+}
+
+function encodeMessages(
+  writer: ByteWriter,
+  messages: PullResult['messages'],
+  { topic, queue: queueId }: PullRequest,
+  { storeHost }: Client,
+): void {
   for (const { message, topicId, offset, queueOffset, storedAt, retryCount } of messages) {
     const extraProperties = describeOrigin(message, topic)
     encodeStoredMessage(writer, {
@@ -315,7 +321,6 @@ function toPullResponse(result: PullResult, request: PullRequest, client: Client
       extraProperties,
     })
   }
-  return { code: pullCodes[status], fields, body: writer.bytes() }
 }
 
 /** A retry and a forwarded dead letter name the topic to which they were sent. */
