@@ -51,7 +51,13 @@ import { createServer } from 'node:http'
 writeFileSync('listening', 'the server was first')
 createServer((_, response) => response.writeHead(404).end()).listen(process.env.APP_PORT, '127.0.0.1')`,
     )
+    mkdirSync(join(dir, 'app/.dapr/resources'), { recursive: true })
+    writeFileSync(
+      join(dir, 'app/.dapr/resources/bus.yaml'),
+      'apiVersion: v1\nkind: Component\nmetadata: {name: bus}\nspec: {type: pubsub.rediss}',
+    )
     const all = start('run', '-f', '.')
+    await all.waitFor(/settee: server: .*"pubsub.rediss" is not supported/, 'output')
     await all.waitFor(/== APP - client == the server was first/, 'output')
     const logs = join(dir, 'app/.dapr/logs')
     const log = readdirSync(logs).find((name) => name.startsWith('client_app_'))!
@@ -59,7 +65,9 @@ createServer((_, response) => response.writeHead(404).end()).listen(process.env.
 
     const single = start('run', '--app-id=single', 'sleep', '600')
     await single.waitFor(/up and running/, 'output')
-    assert.equal((await start('stop', '-f', 'dapr.yaml').ended).code, 0)
+    const stop = start('stop', '-f', 'dapr.yaml')
+    assert.equal((await stop.ended).code, 0)
+    assert.match(stop.output, /Dapr and app processes stopped successfully/)
     assert.equal((await all.ended).code, 0, all.output)
     assert.equal((await fetch(`${url}/health`)).status, 200)
     single.child.kill('SIGINT')
@@ -88,6 +96,7 @@ test('a command that cannot start stops the others, and is named', options, asyn
   )
   const all = start('run', '-f', '.')
   assert.equal((await all.ended).code, 1, all.output)
-  assert.match(all.output, /"second" has exited with 127.*no program has this name/s)
+  assert.match(all.output, /"second" has exited with 127/)
+  assert.match(all.output, /^settee: second: .*no program has this name/m)
   await until(hasEnded)
 })

@@ -73,6 +73,41 @@ upstreams: { shop: { endpoints: ${appPort} } }`,
   assert.match(output(), /released\n(.*\n)*after 204/)
 })
 
+test('invoke, publish and stop reach an application by its id, with the flags of Dapr', async (t) => {
+  writeFileSync(join(dir, 'order.json'), '{"id":9007199254740993}')
+  writeFileSync(
+    join(dir, 'echo.mjs'),
+    `import { createServer } from 'node:http'
+import { text } from 'node:stream/consumers'
+createServer(async (request, response) => {
+  if (request.url === '/dapr/subscribe')
+    return response.end('[{"pubsubname":"pubsub","topic":"paid","route":"/paid"}]')
+  const line = [request.method, request.url, await text(request)].join(' ')
+  console.log(line)
+  response.writeHead(request.url === '/missing' ? 404 : 200).end(request.url === '/paid' ? '' : line)
+}).listen(process.env.APP_PORT, '127.0.0.1')`,
+  )
+  const variables = { APP_PORT: await freePort(), DAPR_API_TOKEN: 'a-token-for-this-test' }
+  const runtime = run(t, ['-a', 'echo', process.execPath, 'echo.mjs'], variables)
+  await runtime.waitFor(/echo is ready/)
+  const env = { ...process.env, XDG_STATE_HOME: dir, DAPR_API_TOKEN: variables.DAPR_API_TOKEN }
+  const check = async (line: string, code: number, pattern: RegExp) => {
+    const command = startNode(t, [commandFile, 'runtime', ...line.split(' ')], { cwd: dir, env })
+    assert.equal((await command.ended).code, code, command.output)
+    assert.match(command.output, pattern)
+  }
+  await check(
+    'invoke --app-id echo --method orders?a=1 --verb PUT --data-file order.json',
+    0,
+    /PUT \/orders\?a=1 \{"id":9007199254740993\}\nApp invoked successfully/,
+  )
+  await check('invoke -a echo -m missing', 1, /status 404 POST \/missing/)
+  await check('publish -i echo -p pubsub -t paid -d 7 -m {"cloudevent.id":"a&b"}', 0, /published/)
+  await runtime.waitFor(/POST \/paid (?=.*"id":"a&b").*"data":7/)
+  await check('stop --app-id echo', 0, /^app stopped successfully: echo$/m)
+  assert.equal(await runtime.exitCode, 0, runtime.output())
+})
+
 test('an application does not outlive a runtime that is killed', async (t) => {
   const port = await freePort()
   const script = `require('net').createServer().listen(${port}, '127.0.0.1')`

@@ -38,8 +38,30 @@ const stop: UnparsedCommand = {
   main: async (argv) => (await import('./run/stop.ts')).stopRuns(argv),
 }
 
+const invoke: UnparsedCommand = {
+  words: 'runtime invoke',
+  arguments: '--app-id ID --method PATH',
+  summary: 'Call a method of an application that you have started on this machine.',
+  details: `Takes the flags of "dapr invoke", and prints the response. --verb is POST by
+default. --data JSON or --data-file FILE gives the body.
+
+  settee runtime invoke --app-id orders --method orders/7 --verb GET`,
+  main: async (argv) => (await import('./run/requests.ts')).invokeMethod(argv),
+}
+
+const publish: UnparsedCommand = {
+  words: 'runtime publish',
+  arguments: '--publish-app-id ID --pubsub NAME --topic TOPIC',
+  summary: 'Publish an event as an application that you have started on this machine.',
+  details: `Takes the flags of "dapr publish". --data JSON or --data-file FILE gives the
+event, and --metadata JSON its metadata.
+
+  settee runtime publish -i orders -p pubsub -t paid --data '{"order":7}'`,
+  main: async (argv) => (await import('./run/requests.ts')).publishEvent(argv),
+}
+
 export const cli: ModuleCli<typeof runtimeApi.methods> = {
   summary: 'Runtimes: the APIs of Dapr and Layotto for any language.',
   methods: { list: { render: renderList }, show: { render: renderList } },
-  commands: [run, stop],
+  commands: [run, stop, invoke, publish],
 }

@@ -26,12 +26,17 @@ export async function runApplication(args: readonly string[], parent?: Parent): 
     ...parent?.launch,
   })
   let stop = (): void => void process.kill(process.pid, 'SIGTERM')
-  await registerRun({ appId, appPort }, () => stop())
+  let apiAddress: string | undefined
+  await registerRun(
+    () => ({ appId, appPort, apiAddress }),
+    () => stop(),
+  )
   const release = await useControlPlane(url, isLocal && parent === undefined)
   await runUntilStopped(app, argv, (running) => {
     const instance = running.context.modules
       .map((one) => one.instance)
       .find((one) => one instanceof RuntimeInstance)!
+    apiAddress = instance.listeners[0]?.address
     // A second signal would end the process without draining.
     stop = () => instance.runtime.requestStop()
     const stopModules = running.stop.bind(running)

@@ -1,4 +1,4 @@
-/** The lines of `dapr run` that scripts and tests wait for. */
+/** The lines of `dapr run` and `dapr stop` that scripts and tests wait for. */
 
 export const statusLines = {
   starting: (appId: string): string => `Validating config and starting app "${appId}"`,
@@ -7,6 +7,8 @@ export const statusLines = {
     `Started Dapr with app id "${appId}". HTTP Port: ${httpPort}. gRPC Port: ${grpcPort}`,
   running: (hasCommand: boolean): string =>
     `You're up and running! ${hasCommand ? 'Both Dapr and your app logs' : 'Dapr logs'} will appear here.`,
+  stopped: (appId: string): string => `app stopped successfully: ${appId}`,
+  runFileStopped: 'Dapr and app processes stopped successfully',
   applicationExited: 'Exited App successfully',
   runtimeExited: 'Exited Dapr successfully',
 }

@@ -12,19 +12,37 @@ const maxLineLength = 65_536
 /** A line without a line break is written after this time. */
 const partialLineMs = 250
 const recentLineCount = 10
+/** Further warnings are only in the file. */
+const maxShownWarnings = 100
 
 export function logFolderOf({ folder }: RunFileApp): string {
   return join(folder, '.dapr', 'logs')
 }
 
+/** Returns the message of a remark of the command, or of a log line of level `warn` or `error`. */
+function readWarning(line: string): string | undefined {
+  if (line.startsWith('settee: ')) return line.slice('settee: '.length)
+  if (!/^\{"level":"(warn|error)"/.test(line)) return undefined
+  try {
+    return (JSON.parse(line) as { readonly message: string }).message
+  } catch {
+    // It is a piece of a long line.
+    return undefined
+  }
+}
+
 export class Log {
   /** The last lines that the console has not shown. */
   readonly hiddenLines: string[] = []
+  /** The application's id, if this is the log of its runtime. */
+  readonly #runtimeOf: string | undefined
+  readonly #shownWarnings = new Set<string>()
   #file: number | undefined
   #hasConsole: boolean
 
   /** @param kind is part of the file's name. */
   constructor(app: RunFileApp, kind: 'app' | 'daprd', destination: LogDestination) {
+    this.#runtimeOf = kind === 'daprd' ? app.appId : undefined
     this.#hasConsole = destination !== 'file'
     if (destination === 'console') return
     const time = new Date().toISOString().replaceAll(/\D/g, '').slice(0, 14)
@@ -47,7 +65,7 @@ export class Log {
     }
     // Colour codes would be shown as escaped text.
     if (this.#hasConsole) return print(stripVTControlCharacters(text))
-    this.hiddenLines.push(...lines.slice(-recentLineCount))
+    for (const line of lines) if (!this.#showWarning(line)) this.hiddenLines.push(line)
     this.hiddenLines.splice(0, this.hiddenLines.length - recentLineCount)
   }
 
@@ -69,6 +87,19 @@ export class Log {
     return new Promise((resolve) => {
       source.on('error', () => {}).on('close', () => resolve(flush()))
     })
+  }
+
+  /** Shows each warning of a runtime once. Returns whether the console has the line's message. */
+  #showWarning(line: string): boolean {
+    const message = this.#runtimeOf === undefined ? undefined : readWarning(line)
+    if (message === undefined) return false
+    if (this.#shownWarnings.has(message)) return true
+    if (this.#shownWarnings.size === maxShownWarnings) return false
+    this.#shownWarnings.add(message)
+    const isLast = this.#shownWarnings.size === maxShownWarnings
+    printError(`${this.#runtimeOf}: ${message}`)
+    if (isLast) printError(`${this.#runtimeOf}: further warnings are only in .dapr/logs`)
+    return true
   }
 
   #useConsole(error: unknown): void {

@@ -22,7 +22,10 @@ export async function runAll(path: string, { flags, command }: CommandLine): Pro
   // It resolves with the reason if the start has failed.
   const end = Promise.withResolvers<string | void>()
   onStopSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], () => end.resolve())
-  await registerRun({ runFile }, () => end.resolve())
+  await registerRun(
+    () => ({ runFile }),
+    () => end.resolve(),
+  )
   const members = apps.map((app) => new Member(app, flags, end.resolve))
   void Promise.all(members.map(({ exited }) => exited)).then(() => end.resolve())
   void launchInOrder(members).catch((error: Error) => end.resolve(error.message))

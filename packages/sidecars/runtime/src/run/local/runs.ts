@@ -14,6 +14,8 @@ export interface RunDescription {
   /** Of a command that runs one application. */
   readonly appId?: string
   readonly appPort?: number
+  /** Of its HTTP API, as soon as that listens. */
+  readonly apiAddress?: string | undefined
   /** The real path, of a command that runs a file. */
   readonly runFile?: string
 }
@@ -31,13 +33,13 @@ const staleSocketMs = 60_000
 const ownName = `run-${randomBytes(8).toString('hex')}`
 
 /** Lists this process until it exits. Without a folder for sockets, it stays unlisted. */
-export async function registerRun(description: RunDescription, stop: () => void): Promise<void> {
+export async function registerRun(describe: () => RunDescription, stop: () => void): Promise<void> {
   const folder = openSocketFolder()
   if (folder === undefined) return
   const path = join(folder, ownName)
   const server = createServer((socket) => {
     const peer = new LineSocket(socket.unref())
-    peer.write(JSON.stringify(description))
+    peer.write(JSON.stringify(describe()))
     void peer.read().then((line) => line === 'stop' && stop())
   })
   process.once('exit', () => rmSync(path, { force: true }))
