@@ -18,8 +18,7 @@ export function checkGuide(): void {
       .join('\n')
   assert.equal(sideOf('-'), readFileSync(configFile, 'utf8'), 'the diff shows another file')
   const [before, after] = ['+', '-'].map((sign) => sideOf(sign).replaceAll(/\w+\.example/g, 'HOST'))
-  const withoutKeys = after!.replaceAll(/^ +(?:access-key: .*|secret-key: .*|consumer:)\n/gm, '')
-  assert.equal(before, withoutKeys, 'the diff changes more than host names and keys')
+  assert.equal(before, after, 'the diff changes more than host names')
   for (const file of globSync(['pom.xml', 'src/**/*.*'], { cwd: projectFolder })) {
     const path = join(projectFolder, file)
     if (path !== configFile) assert.doesNotMatch(readFileSync(path, 'utf8'), /settee/i, file)

@@ -25,7 +25,6 @@ export interface OrderServiceOptions {
   readonly port: number
   readonly nacos: string
   readonly nameServer: string
-  readonly queueSecret: string
   readonly database: TestDatabase
 }
 
@@ -36,7 +35,7 @@ export function buildOrderService(): JavaBuild {
 /** Resolves when the application answers. Its logs are in `interop/target/spring`. */
 export async function startOrderService(
   stack: AsyncDisposableStack,
-  { port, nacos, nameServer, queueSecret, database }: OrderServiceOptions,
+  { port, nacos, nameServer, database }: OrderServiceOptions,
 ): Promise<void> {
   const folder = createTemporaryFolder(stack)
   const config = readFileSync(configFile, 'utf8')
@@ -53,7 +52,6 @@ export async function startOrderService(
     'spring.datasource.username': database.user,
     'spring.datasource.password': database.password,
     'spring.cloud.nacos.discovery.ip': '127.0.0.1',
-    ROCKETMQ_SECRET: queueSecret,
     'server.address': '127.0.0.1',
     'server.port': port,
     'user.home': folder,

@@ -13,7 +13,6 @@ import { createStockService, type Order } from './stock-service.ts'
 
 export const skuCount = 40
 export const initialStock = 100_000
-const queueSecret = 'night-shift'
 
 /** `unknown` also covers a request that has failed. */
 export type Outcome = 'placed' | 'declined' | 'unknown'
@@ -39,7 +38,8 @@ export class Shop {
       '--observe.port=0',
       '--remoting.enabled',
       `--remoting.port=${remotingPort}`,
-      `--remoting.secret=${queueSecret}`,
+      '--remoting.secret=only-for-others',
+      '--remoting.trusted-networks=127.0.0.1',
       '--remoting.check-every=10s',
       '--nacos.password=only-for-others',
       '--nacos.trusted-networks=127.0.0.1',
@@ -52,7 +52,6 @@ export class Shop {
     await startOrderService(stack, {
       port: this.orderPort,
       ...addresses,
-      queueSecret,
       database: this.orders,
     })
   }

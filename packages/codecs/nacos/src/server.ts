@@ -15,6 +15,7 @@ import {
   isLoopback,
   type Admission,
 } from '@settee/wire/internal'
+import { parseTrustedNetworks } from '@settee/wire/internal/secure'
 import { badOption, errorCodeOf, errorCodes } from './errors.ts'
 import { createMethods } from './grpc-methods.ts'
 import { serveHttp } from './http-handler.ts'
@@ -23,7 +24,6 @@ import { grpcPortOffset } from './payload.ts'
 import { createNamespaceRoutes } from './server-routes.ts'
 import type { ServiceIdentities } from './service-login.ts'
 import type { SharedState, NacosService } from './service.ts'
-import { parseTrustedNetworks } from './trusted-networks.ts'
 
 export { jsonAnswer, pageOf, resultAnswer } from './answers.ts'
 export { serveConfigs } from './config-service.ts'
@@ -151,7 +151,11 @@ function describePort(port: number, server: HttpListener | GrpcServer): NacosSer
 
 function createSharedState(options: NacosServerOptions, clock: Clock): SharedState {
   const { services, username = 'nacos', password, log, admission, identities } = options
-  const isInTrustedNetwork = parseTrustedNetworks(options.trustedNetworks ?? '')
+  const isInTrustedNetwork = parseTrustedNetworks(
+    options.trustedNetworks ?? '',
+    '--nacos.trusted-networks',
+    badOption,
+  )
   const nextWarningMs = new Map<number, number>([
     [errorCodes.noConfig, Infinity],
     [errorCodes.notFound, Infinity],

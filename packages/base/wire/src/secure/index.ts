@@ -12,4 +12,5 @@ export {
   type Refusal,
   type StrictAdmissionOptions,
 } from './strict-admission.ts'
+export { parseTrustedNetworks } from './trusted-networks.ts'
 export { StrictGate, type StrictGateOptions } from './deprecated.ts'

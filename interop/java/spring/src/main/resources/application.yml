@@ -27,8 +27,3 @@ rocketmq:
   name-server: settee.example:9876
   producer:
     group: order
-    access-key: rocketmq
-    secret-key: ${ROCKETMQ_SECRET}
-  consumer:
-    access-key: rocketmq
-    secret-key: ${ROCKETMQ_SECRET}

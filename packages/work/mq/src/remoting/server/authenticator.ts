@@ -2,7 +2,9 @@
 import type { AppContext } from '@settee/boot/internal'
 import { isServiceToken, type Secret } from '@settee/kit/internal'
 import { authenticate, callerOfSocket, type Authentication } from '@settee/wire/internal'
+import { parseTrustedNetworks } from '@settee/wire/internal/secure'
 import type { QueueState } from '../../core/state.ts'
+import { badOption } from '../../errors.ts'
 import { TopicAccess } from '../../server/topic-access.ts'
 import type { Frame } from '../protocol/frame.ts'
 import { isSigned } from '../protocol/signature.ts'
@@ -11,19 +13,30 @@ import { refusal } from './refusals.ts'
 import type { RemotingConfig } from './settings.ts'
 
 export class Authenticator {
-  /** If it is empty, clients need no credentials. */
-  readonly secret: Secret
+  /** Whether every client is accepted, because there is neither a secret nor a trusted network. */
+  readonly isOpen: boolean
+  readonly #secret: Secret
+  /** Whether the client at an address needs no credentials. */
+  readonly #isTrusted: (ip: string) => boolean
   readonly #ctx: AppContext
   readonly #config: RemotingConfig
   readonly #state: QueueState
   /**
-   * Without a secret, the access key that each connection was admitted with. Such a key
+   * The access key that each connection from a trusted address was admitted with. Such a key
    * is checked once, because its revocation closes the connection.
    */
   readonly #admittedKeys = new WeakMap<Client, string>()
 
+  /** @throws SETTEE_MQ_BAD_OPTION. */
   constructor(ctx: AppContext, config: RemotingConfig, state: QueueState) {
-    this.secret = config.secret.isEmpty ? ctx.token : config.secret
+    const isInTrustedNetwork = parseTrustedNetworks(
+      config['trusted-networks'],
+      '--remoting.trusted-networks',
+      badOption,
+    )
+    this.#secret = config.secret.isEmpty ? ctx.token : config.secret
+    this.isOpen = this.#secret.isEmpty && isInTrustedNetwork === undefined
+    this.#isTrusted = isInTrustedNetwork ?? (() => this.isOpen)
     this.#ctx = ctx
     this.#config = config
     this.#state = state
@@ -32,23 +45,24 @@ export class Authenticator {
   /** Throws unless the sender of the request may use the queue. */
   authenticate(request: Frame, client: Client): void {
     const key = request.fields.AccessKey ?? ''
-    if (this.secret.isEmpty && this.#admittedKeys.get(client) === key) return
+    if (this.#admittedKeys.get(client) === key) return
     if (this.#config['tls-only'] && client.origin.isSecure !== true)
       throw refusal('NO_PERMISSION', 'this port requires TLS (--remoting.tls-only)')
-    const authentication = this.#verify(request, client, key)
+    const isTrusted = (client.isTrusted ??= this.#isTrusted(client.origin.remoteAddress))
+    const authentication =
+      isTrusted && !isServiceToken(key)
+        ? { caller: callerOfSocket(client.connection.socket) }
+        : this.#verify(request, client, key)
     if (authentication === undefined) {
       this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
-      throw refusal(
-        'NO_PERMISSION',
-        "access key or secret key is wrong (--remoting.access-key, --remoting.secret), or the access key is not a service's valid token",
-      )
+      throw refusal('NO_PERMISSION', this.#describeFailure(key))
     }
     const { caller } = authentication
     client.access ??= new TopicAccess(this.#ctx.access, this.#state, caller)
     if (client.access.caller?.name !== caller?.name)
       throw refusal('NO_PERMISSION', 'another service uses this connection; set an instanceName')
     client.connection.isKnown = true
-    if (this.secret.isEmpty) this.#admittedKeys.set(client, key)
+    if (isTrusted) this.#admittedKeys.set(client, key)
   }
 
   /**
@@ -57,12 +71,24 @@ export class Authenticator {
    */
   #verify({ fields, body }: Frame, client: Client, key: string): Authentication | undefined {
     const { socket } = client.connection
-    const context = { token: this.secret, access: this.#ctx.access }
+    const context = { token: this.#secret, access: this.#ctx.access }
     if (isServiceToken(key)) return authenticate(context, socket, key)
-    if (this.secret.isEmpty || key === '') return authenticate(context, socket, '')
+    if (this.#secret.isEmpty || key === '') {
+      const caller = callerOfSocket(socket)
+      const isNamed = caller !== undefined && this.#ctx.access.isNamed(caller)
+      return isNamed ? { caller, hasSharedToken: false } : undefined
+    }
     const isValid =
       key === this.#config['access-key'] &&
-      this.secret.accepted.some((secret) => isSigned(secret, fields, body))
+      this.#secret.accepted.some((secret) => isSigned(secret, fields, body))
     return isValid ? { caller: callerOfSocket(socket), hasSharedToken: true } : undefined
+  }
+
+  #describeFailure(key: string): string {
+    if (isServiceToken(key)) return "the access key is not a service's valid token"
+    if (this.#secret.isEmpty) return "the client's address is not in --remoting.trusted-networks"
+    return key === ''
+      ? 'the client has no access key and secret key (--remoting.access-key, --remoting.secret), and its address is not in --remoting.trusted-networks'
+      : 'access key or secret key is wrong (--remoting.access-key, --remoting.secret)'
   }
 }

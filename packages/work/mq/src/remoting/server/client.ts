@@ -32,6 +32,8 @@ export class Client {
   readonly signal: AbortSignal
   /** Set before the first handler runs, except for requests to the name server. */
   access!: TopicAccess
+  /** Whether its address needs no credentials. Set by its first request that is authenticated. */
+  isTrusted: boolean | undefined
   /** The `clientID` of its heartbeats; empty before the first. */
   id = ''
   readonly producerGroups = new Set<string>()

@@ -3,10 +3,12 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
+import { serviceTokenPrefix } from '@settee/kit/internal'
 import { until } from '@settee/test-support/until'
 import { parseAddress } from '@settee/wire/internal'
 import {
   connectRemoting,
+  inMemory,
   RemotingClient,
   startRemotingFixture,
 } from '../../../test/support/remoting-fixture.ts'
@@ -84,6 +86,36 @@ test('with a secret each request is verified, over TLS on the same port', async 
   fixture.clock.advance(15_000)
   await poller.closed
   assert.equal((await client.send('6')).code, SUCCESS)
+})
+
+test('a client in a trusted network needs no key, but a token must be valid', async (t) => {
+  const flag = '--remoting.trusted-networks=10.1.0.0/16,127.0.0.1'
+  const fixture = await startRemotingFixture(t, inMemory, flag, { SETTEE_REMOTING_SECRET: 'a' })
+  for (const options of [{}, { accessKey: 'old' }, { accessKey: 'rocketmq', secretKey: 'b' }])
+    assert.equal((await (await fixture.connect(options)).send('1')).code, SUCCESS)
+  const revoked = await fixture.connect({ accessKey: `${serviceTokenPrefix}revoked` })
+  assert.match((await revoked.send('2')).remark, /not a service's valid token/)
+})
+
+test('other clients need the secret, and are refused if there is none', async (t) => {
+  const start = (networks: string, env = {}) =>
+    startRemotingFixture(t, inMemory, `--remoting.trusted-networks=${networks}`, env)
+  const withSecret = await start('10.1.0.0/16', { SETTEE_REMOTING_SECRET: 'a' })
+  const withoutSecret = await start('10.1.0.0/16')
+  const accessKey = 'rocketmq'
+  for (const [fixture, options, code, remark] of [
+    [withSecret, { accessKey, secretKey: 'a' }, SUCCESS, /^$/],
+    [withSecret, { accessKey, secretKey: 'b' }, NO_PERMISSION, /secret key is wrong/],
+    [withSecret, {}, NO_PERMISSION, /has no access key/],
+    [withoutSecret, {}, NO_PERMISSION, /not in --remoting.trusted-networks/],
+    [withoutSecret, { accessKey, secretKey: '' }, NO_PERMISSION, /not in --remoting.trusted/],
+  ] as const) {
+    const response = await (await fixture.connect(options)).send('1')
+    assert.equal(response.code, code)
+    assert.match(response.remark, remark)
+  }
+  for (const networks of ['0.0.0.0/0', '203.0.113.0/24', 'lan'])
+    await assert.rejects(start(networks), /--remoting.trusted-networks/, networks)
 })
 
 test('a client at the wrong port is logged once a minute, with the right port', async (t) => {

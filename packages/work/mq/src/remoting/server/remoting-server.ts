@@ -58,9 +58,9 @@ export class RemotingServer {
     this.#broker = broker
     this.#ctx = ctx
     this.#authenticator = new Authenticator(ctx, config, broker.state)
-    if (allowRemote && !isLoopback(host) && this.#authenticator.secret.isEmpty) {
+    if (allowRemote && !isLoopback(host) && this.#authenticator.isOpen) {
       throw badOption(
-        `on ${host} other machines could read and send all messages; set --remoting.secret`,
+        `on ${host} other machines could read and send all messages; set --remoting.secret, or name the clients' private network in --remoting.trusted-networks`,
       )
     }
     this.#logWrongProtocol = createWrongProtocolLog(ctx, 'remoting')
@@ -73,7 +73,7 @@ export class RemotingServer {
       admission,
       maxConnections: config['max-clients'],
       maxFrameBytes,
-      hasGreeting: !this.#authenticator.secret.isEmpty,
+      hasGreeting: !this.#authenticator.isOpen,
       frameLength,
       route: (socket, serve) => this.#router.route(socket, serve),
       accept: (connection) => this.#accept(connection),
@@ -142,7 +142,7 @@ export class RemotingServer {
    * that all unauthenticated connections share. So it is closed between two polls.
    */
   #maxSilenceMsOf({ connection }: Client): number {
-    const isAnonymous = !connection.isKnown && !this.#authenticator.secret.isEmpty
+    const isAnonymous = !connection.isKnown && !this.#authenticator.isOpen
     return isAnonymous && connection.socket.bytesRead > maxAnonymousBytes
       ? pollPauseMs
       : maxSilenceMs

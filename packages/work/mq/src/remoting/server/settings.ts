@@ -37,6 +37,11 @@ export const settings = {
   },
   'access-key': inherit('access-key'),
   secret: inherit('secret'),
+  'trusted-networks': {
+    type: 'string',
+    default: '',
+    summary: 'Private networks whose remoting clients need no key, such as 10.1.0.0/16.',
+  },
   'tls-only': inherit('tls-only'),
   'check-after': inherit('check-after'),
   'check-every': inherit('check-every'),

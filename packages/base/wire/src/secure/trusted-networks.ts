@@ -1,7 +1,6 @@
-/** The private networks whose clients need no login. */
+/** The private networks whose clients need no credentials. */
 import { BlockList, isIPv6 } from 'node:net'
-import { addNetwork, isListed } from '@settee/wire/internal/secure'
-import { badOption } from './errors.ts'
+import { addNetwork, isListed } from './networks.ts'
 
 const privateNetworks = [
   '10.0.0.0/8',
@@ -16,18 +15,23 @@ const privateNetworks = [
 /**
  * Returns a test for a client's IP address, or undefined if the text names no network.
  * @param text such as `10.1.0.0/16,127.0.0.1`.
- * @throws SETTEE_NACOS_BAD_OPTION.
+ * @param flag the setting's name, for errors.
+ * @param badOption creates the error that is thrown for an invalid text.
  */
-export function parseTrustedNetworks(text: string): ((ip: string) => boolean) | undefined {
+export function parseTrustedNetworks(
+  text: string,
+  flag: string,
+  badOption: (message: string) => Error,
+): ((ip: string) => boolean) | undefined {
   const networks = text.split(/[\s,]+/).filter(Boolean)
   if (networks.length === 0) return undefined
   const list = new BlockList()
   for (const network of networks) {
     if (!addNetwork(list, network))
-      throw badOption(`--nacos.trusted-networks takes a list like 10.1.0.0/16, not "${network}"`)
+      throw badOption(`${flag} takes a list like 10.1.0.0/16, not "${network}"`)
     if (privateNetworks.some((outer) => contains(outer, network))) continue
     throw badOption(
-      `"${network}" of --nacos.trusted-networks is not a private network; name a part of ${privateNetworks.join(', ')}`,
+      `"${network}" of ${flag} is not a private network; name a part of ${privateNetworks.join(', ')}`,
     )
   }
   return (ip) => isListed(list, ip)
