@@ -221,6 +221,19 @@ test('a remoting producer has the rights of its token or certificate', async (t)
   assert.equal((await classic(token).send('4', {}, { b: 'news' })).code, NO_PERMISSION)
 })
 
+test('a reply needs the right to the reply topic, and goes only to the service that has asked', async (t) => {
+  const { classic, tokenOf, access } = await startQueue(t)
+  const [order, other] = [classic(tokenOf('order')), classic(tokenOf('other'))]
+  for (const client of [order, other])
+    await client.call(requestCodes.heartbeat, {}, { clientID: 'order@1' })
+  const fields = sendFields({ REPLY_TO_CLIENT: 'order@1' })
+  access.setRules({ topics: { DefaultCluster_REPLY_TOPIC: { send: ['other'] } } })
+  assert.equal((await order.call(requestCodes.reply, fields)).code, responseCodes.NO_PERMISSION)
+  assert.equal((await other.call(requestCodes.reply, fields)).code, responseCodes.SUCCESS)
+  await order.call(requestCodes.clusterInfo)
+  assert.deepEqual([order.requests.length, other.requests.length], [1, 0])
+})
+
 test('a remoting consumer needs the right to its topic for every request', async (t) => {
   const { classic, tokenOf, access, broker } = await startQueue(t)
   const { NO_PERMISSION } = responseCodes

@@ -27,6 +27,10 @@ export const requestCodes = {
   resetOffsets: 220,
   send: 310,
   sendBatch: 320,
+  replyLongForm: 324,
+  reply: 325,
+  /** To the client. */
+  pushReply: 326,
   litePull: 361,
   recall: 370,
 } as const
@@ -62,6 +66,8 @@ export const sysFlags = { compressed: 1, half: 4, commit: 8, rollback: 12 } as c
  * offsets and locks under it.
  */
 export const brokerName = 'settee'
+
+export const clusterName = 'DefaultCluster'
 
 /** The topic whose route a producer uses for a topic that has none. It holds no messages. */
 export const templateTopic = 'TBW102'

@@ -5,6 +5,7 @@
 import { isPlacementHeader } from '../../core/queue-id.ts'
 import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
 import type { Envelope, Property } from '../../protocol/message.ts'
+import { clusterName } from './codes.ts'
 
 /** The properties that the protocol itself uses. They are never stored as an application's. */
 const systemNames = `UNIQ_KEY TAGS KEYS WAIT DELAY TIMER_DELAY_SEC TIMER_DELAY_MS TIMER_DELIVER_MS
@@ -15,6 +16,8 @@ const systemNames = `UNIQ_KEY TAGS KEYS WAIT DELAY TIMER_DELAY_SEC TIMER_DELAY_M
 const systemNameSet = new Set(systemNames.split(/\s+/))
 /** Java's name and Go's. They are stored as properties if the order key cannot restore them. */
 export const shardingKeyNames: readonly string[] = ['__SHARDINGKEY', 'SHARDING_KEY']
+/** The id of the client that waits for the reply to a request message. */
+const requesterName = 'REPLY_TO_CLIENT'
 /** Marks a message that is stored under another id than its sender's; see server/message-ids.ts. */
 const idSuffixPattern = /~[\da-f]{16}$/
 /** The stored form has a signed 16-bit length. The rest is for what a pull adds. */
@@ -69,6 +72,9 @@ export function encodeProperties(message: Envelope): string {
     if (!systemNameSet.has(name) || shardingKeyNames.includes(name))
       text += encodeProperty(name, value)
   }
+  // A client makes the topic of its reply from this.
+  if (findRequester(message.properties) !== undefined)
+    text += encodeProperty('CLUSTER', clusterName)
   for (const { name, value } of message.trace) {
     if (!isPlacementHeader(name)) text += encodeProperty(name, value)
   }
@@ -84,6 +90,12 @@ function joinKeys(keys: readonly string[], otherText: string): string {
   return bytes.length <= freeBytes
     ? text
     : bytes.toString('utf8', 0, bytes.lastIndexOf(' ', freeBytes))
+}
+
+/** The id of the client that has sent a request message. The reply names it too. */
+export function findRequester(properties: readonly Property[]): string | undefined {
+  for (const { name, value } of properties) if (name === requesterName) return value
+  return undefined
 }
 
 /** The id that the producer gave to a message. */

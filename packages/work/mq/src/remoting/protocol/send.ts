@@ -56,7 +56,8 @@ const noKeys: readonly string[] = []
 
 /** @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE. */
 export function decodeSend({ code, fields, body: sentBody }: Frame): Send {
-  const names = code === requestCodes.sendLongForm ? longNames : shortNames
+  const isLongForm = code === requestCodes.sendLongForm || code === requestCodes.replyLongForm
+  const names = isLongForm ? longNames : shortNames
   const isBatch = code === requestCodes.sendBatch || fields[names.batch] === 'true'
   const isCompressed = (readInteger(fields, names.sysFlag, 0) & sysFlags.compressed) !== 0
   const body = isCompressed ? decompress(sentBody, maxBodyBytes) : sentBody

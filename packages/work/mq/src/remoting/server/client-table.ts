@@ -19,6 +19,7 @@ export class ClientTable implements RequestApi {
   onGroupChange: (group: string, client: Client) => void = () => {}
   readonly #consumers = new Map<string, Set<Client>>()
   readonly #producers = new Map<string, Set<Client>>()
+  readonly #byReplyId = new Map<string, Set<Client>>()
 
   readonly handlers = {
     [requestCodes.heartbeat]: (request: Frame, client: Client): Command =>
@@ -39,6 +40,19 @@ export class ClientTable implements RequestApi {
     return this.#producers.get(group) ?? noClients
   }
 
+  /** The connections that get a client's replies. Another service cannot join them by using its id. */
+  connectionsOf(replyId: string): Client[] {
+    const all = [...(this.#byReplyId.get(replyId) ?? noClients)]
+    return all.filter(({ access }) => access.caller?.name === all[0]!.access.caller?.name)
+  }
+
+  setReplyId(client: Client, replyId: string): void {
+    if (replyId === client.replyId || !client.isOpen) return
+    removeMember(this.#byReplyId, client.replyId, client)
+    client.replyId = replyId
+    addMember(this.#byReplyId, replyId, client)
+  }
+
   /** The consumer groups that have members. */
   listConsumerGroups(): string[] {
     return [...this.#consumers.keys()]
@@ -55,6 +69,7 @@ export class ClientTable implements RequestApi {
 
   /** Removes a client whose connection has closed. */
   remove(client: Client): void {
+    removeMember(this.#byReplyId, client.replyId, client)
     for (const group of client.producerGroups) this.#removeProducer(client, group)
     for (const group of client.consumers.keys()) this.#removeConsumer(client, group)
   }
@@ -66,6 +81,7 @@ export class ClientTable implements RequestApi {
     if (Math.max(producerGroups.length, consumers.length) > maxGroupsPerClient)
       throw tooManyGroups()
     client.id = clientId
+    this.setReplyId(client, clientId)
     for (const group of producerGroups) this.addProducer(client, group)
     const errors: unknown[] = []
     for (const consumer of consumers) {

@@ -36,6 +36,8 @@ export class Client {
   isTrusted: boolean | undefined
   /** The `clientID` of its heartbeats; empty before the first. */
   id = ''
+  /** The id under which it gets replies: `id`, or before a heartbeat that of its request message. */
+  replyId = ''
   readonly producerGroups = new Set<string>()
   /** By group, from the last heartbeat. */
   readonly consumers = new Map<string, ConsumerData>()

@@ -2,6 +2,7 @@
 import type { RequestApi } from './client.ts'
 import { ConsumerApi } from './consumer-api.ts'
 import { filterApi } from './filter-api.ts'
+import { createReplyApi } from './reply-api.ts'
 import { createRouteApi } from './route-api.ts'
 import { SendApi } from './send-api.ts'
 import type { ServerContext } from './server-context.ts'
@@ -11,5 +12,12 @@ export function createRequestApis(context: ServerContext): RequestApi[] {
   const transactions = new TransactionApi(context)
   const consumers = new ConsumerApi(context)
   const sends = new SendApi(context, transactions, consumers.sendToRetry)
-  return [createRouteApi(context), sends, transactions, filterApi, consumers]
+  return [
+    createRouteApi(context),
+    createReplyApi(context),
+    sends,
+    transactions,
+    filterApi,
+    consumers,
+  ]
 }

@@ -1,12 +1,17 @@
 /** The requests for routes and topics. */
 import { isValid } from '../../protocol/message.ts'
-import { brokerName, requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
+import {
+  brokerName,
+  clusterName,
+  requestCodes,
+  responseCodes,
+  templateTopic,
+} from '../protocol/codes.ts'
 import { encodeJsonBody, readText } from '../protocol/frame.ts'
 import { groupOfRetryTopic, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import type { ServerContext } from './server-context.ts'
 
-const cluster = 'DefaultCluster'
 const readAndWrite = 6
 
 /**
@@ -16,7 +21,7 @@ const readAndWrite = 6
 export function createRouteApi({ broker, config }: ServerContext): RequestApi {
   const brokerOf = ({ origin }: Client) => {
     const address = config.advertise || origin.entry.replace(/^\[::ffff:([\d.]+)\]/, '$1')
-    return { cluster, brokerName, brokerAddrs: { 0: address } }
+    return { cluster: clusterName, brokerName, brokerAddrs: { 0: address } }
   }
   return {
     handlers: {
@@ -47,7 +52,7 @@ export function createRouteApi({ broker, config }: ServerContext): RequestApi {
         code: responseCodes.SUCCESS,
         body: encodeJsonBody({
           brokerAddrTable: { [brokerName]: brokerOf(client) },
-          clusterAddrTable: { [cluster]: [brokerName] },
+          clusterAddrTable: { [clusterName]: [brokerName] },
         }),
       }),
     },

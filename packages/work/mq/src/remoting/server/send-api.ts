@@ -7,7 +7,7 @@ import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol
 import { isIdTaken } from '../../server/duplicates.ts'
 import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
-import { shardingKeyNames } from '../protocol/properties.ts'
+import { findRequester, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
 import { decodeSend, readNumber, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
@@ -75,6 +75,8 @@ export class SendApi implements RequestApi {
     checkNodesForSend(ctx.cluster?.peers)
     // After a failover, a producer's first heartbeat may be 30 s away.
     clients.addProducer(client, send.producerGroup)
+    const requester = client.id === '' ? findRequester(send.items[0]!.properties) : undefined
+    if (requester !== undefined) clients.setReplyId(client, requester)
     if (send.isBatch) {
       const batch = send.items.map((item) => this.#prepare(send, item, client))
       return this.#storeInOrder(batch, client)
