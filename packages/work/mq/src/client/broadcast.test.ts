@@ -42,6 +42,15 @@ test('every instance gets what is sent after its start, and the queue stores no 
   assert.equal(broker.state.subscriptions.size, 0)
 })
 
+test('one application can consume a topic in its group and with several broadcast handlers', async (t) => {
+  const { send, start, until } = await startQueueFixture(t)
+  const handlers = [listen({ broadcast: false }), listen(), listen()]
+  await start('cache', ...handlers.map(({ module }) => module))
+  for (const body of ['first', 'last']) await send(prices, body)
+  await until(() => handlers.every(({ seen }) => seen.includes('last')))
+  for (const { seen } of handlers) assert.deepEqual(seen, ['first', 'last'])
+})
+
 test('a failed message is retried by its instance, holds back only its order key, and is finally logged', async (t) => {
   const { send, start, until, lines } = await startQueueFixture(t)
   await send(prices, 'fails 9', { orderKey: 'tea' })

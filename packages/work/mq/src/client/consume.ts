@@ -118,7 +118,8 @@ export function consume<Body>(
     settings,
     create(ctx, { 'drain-limit': drainLimitMs }) {
       const { group = ctx.identity.name } = options
-      claimSubscription(ctx, topic.name, group)
+      checkGroup(ctx, group)
+      if (options.broadcast !== true) claimSubscription(ctx, topic.name, group)
       const queueConnection = linkOf(ctx)
       const handle =
         typeof handler === 'function' ? handler : handler.create(applicationContext(ctx))
@@ -174,11 +175,7 @@ export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
   }
 }
 
-/**
- * Rejects a second handler for the same topic and group, because each would get half of the
- * messages.
- */
-function claimSubscription(ctx: AppContext, topic: string, group: string): void {
+function checkGroup(ctx: AppContext, group: string): void {
   if (group === ctx.identity.name && !isValid('group', group)) {
     throw badOption(
       `the application name "${group}" is not a valid group name; pass consume() a { group } of letters, digits, _ or -`,
@@ -186,6 +183,13 @@ function claimSubscription(ctx: AppContext, topic: string, group: string): void 
     )
   }
   checkText('group', group)
+}
+
+/**
+ * Rejects a second handler for the same topic and group, because each would get half of the
+ * messages.
+ */
+function claimSubscription(ctx: AppContext, topic: string, group: string): void {
   const claimedSubscriptions = ctx.share(subscriptionsKey, () => ({
     value: new Set<string>(),
     instance: {},
