@@ -118,6 +118,24 @@ test('other clients need the secret, and are refused if there is none', async (t
     await assert.rejects(start(networks), /--remoting.trusted-networks/, networks)
 })
 
+test('the log names a refused request, and one mistake does not hide another', async (t) => {
+  const fixture = await startRemotingFixture(t, inMemory, { SETTEE_REMOTING_SECRET: 'a' })
+  for (const options of [{}, {}, { accessKey: 'rocketmq' }])
+    await (await fixture.connect(options)).send('1')
+  assert.equal(fixture.logLines.length, 2)
+  assert.match(
+    fixture.logLines[0]!,
+    /310 \(send, topic "orders", group "shop"\).* has no access key/,
+  )
+  assert.match(fixture.logLines[1]!, /secret key is wrong/)
+  const client = await fixture.connect({ accessKey: 'rocketmq', secretKey: 'a' })
+  for (let code = 9000; code < 9020; code++) await client.call(code)
+  assert.equal(fixture.logLines.length, 2 + 5)
+  fixture.clock.advance(60_000)
+  await client.call(9000)
+  assert.equal(fixture.logLines.length, 2 + 5 + 1)
+})
+
 test('a client at the wrong port is logged once a minute, with the right port', async (t) => {
   const fixture = await startRemotingFixture(t)
   const addressOf = (name: string) => fixture.addressOf(name).replace('http://', '')

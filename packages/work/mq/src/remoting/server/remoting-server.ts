@@ -1,7 +1,7 @@
 /** The listener for remoting clients. It is both name server and broker. */
 import { setMaxListeners } from 'node:events'
 import type { AppContext } from '@settee/boot/internal'
-import { isSetteeError, type SetteeError, type Timer } from '@settee/kit/internal'
+import type { SetteeError, Timer } from '@settee/kit/internal'
 import { isLoopback, Listener, wireError } from '@settee/wire/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
 import { badOption } from '../../errors.ts'
@@ -16,6 +16,7 @@ import { Authenticator } from './authenticator.ts'
 import { ClientTable } from './client-table.ts'
 import { Client, type Handler, type RequestApi } from './client.ts'
 import { Counts } from './counts.ts'
+import { RefusalLog } from './refusal-log.ts'
 import { describeError, refusal } from './refusals.ts'
 import { createRequestApis } from './request-apis.ts'
 import type { RemotingConfig } from './settings.ts'
@@ -27,7 +28,7 @@ const drainLimitMs = 1000
 const maxAnonymousBytes = 32 * 1024
 /** Well below the 30 s between two polls of routes. */
 const pollPauseMs = 10_000
-/** At most one refusal per request code and response code is logged in this time. */
+/** At most one failure of each kind is logged in this time. */
 const logIntervalMs = 60_000
 /**
  * These need no credentials, as with RocketMQ's name server. Clients report a refused route as a
@@ -42,6 +43,7 @@ export class RemotingServer {
   readonly #router: SocketRouter
   readonly #authenticator: Authenticator
   readonly #counts: Counts
+  readonly #refusalLog: RefusalLog
   readonly #table = new ClientTable()
   readonly #apis: readonly RequestApi[]
   readonly #handlers = new Map<number, Handler>()
@@ -64,6 +66,7 @@ export class RemotingServer {
       )
     }
     this.#logWrongProtocol = createWrongProtocolLog(ctx, 'remoting')
+    this.#refusalLog = new RefusalLog(ctx)
     this.#router = new SocketRouter(ctx.clock, maxSilenceMs)
     this.#listener = new Listener({
       name: 'remoting',
@@ -200,10 +203,6 @@ export class RemotingServer {
     client.pendingCount--
   }
 
-  /**
-   * Refusals are logged, because a one-way request gets no response, and consumers report errors
-   * only to a file in their home directory.
-   */
   #refuse(request: Frame, client: Client, error: unknown): void {
     const { name, remark } = describeError(error)
     this.#counts.countRefusal(name)
@@ -211,11 +210,7 @@ export class RemotingServer {
     // the message. After a timeout it keeps the message.
     if (request.code !== requestCodes.sendBack || request.language !== 'GO')
       client.respond(request, { code: responseCodes[name], remark })
-    if (!this.#mayLog(this.#handlers.has(request.code) ? `${request.code} ${name}` : name)) return
-    const { log } = this.#ctx
-    if (!isSetteeError(error)) return log.error(error)
-    const kind = (request.flag & frameFlags.oneWay) === 0 ? 'request' : 'one-way request'
-    log.warn(`refused ${kind} ${request.code} of ${client.name} with ${name}: ${remark}`)
+    this.#refusalLog.report(request, client, error)
   }
 
   #reportClose(client: Client, reason: SetteeError): void {
