@@ -77,7 +77,7 @@ export const consumerScenarios: readonly Scenario[] = [
   },
   {
     name: 'a pull consumer seeks to the start, a time and the end',
-    needs: 'Java API',
+    feature: 'Java API',
     async play(fixture) {
       const producer = await fixture.startProducer()
       const { queueId } = (await producer.sendToQueue(2, numbered(2, 'early')))[0]!
@@ -98,7 +98,7 @@ export const consumerScenarios: readonly Scenario[] = [
   },
   {
     name: 'a pull consumer continues after its last commit',
-    needs: 'Java API',
+    feature: 'Java API',
     async play(fixture) {
       const producer = await fixture.startProducer()
       await producer.sendToQueue(0, numbered(3, 'committed'))

@@ -6,7 +6,7 @@ import type { Feature } from './peers.ts'
 
 interface Difference {
   readonly subject: string
-  readonly needs?: Feature
+  readonly feature?: Feature
   readonly expected: Readonly<Record<Server['name'], unknown>>
   observe(fixture: Fixture): Promise<unknown>
 }
@@ -24,7 +24,7 @@ const known: readonly Difference[] = [
   },
   {
     subject: 'a repeated send',
-    needs: 'Java API',
+    feature: 'Java API',
     expected: { RocketMQ: ['twice', 'twice', 'last'], Settee: ['twice', 'last'] },
     async observe(fixture) {
       const producer = await fixture.startProducer()
@@ -47,7 +47,7 @@ const known: readonly Difference[] = [
   },
   {
     subject: 'a new group that starts at a time, on a young topic',
-    needs: 'Java API',
+    feature: 'Java API',
     expected: { RocketMQ: ['early', 'late'], Settee: ['late'] },
     async observe(fixture) {
       const producer = await fixture.startProducer()
@@ -76,7 +76,7 @@ const known: readonly Difference[] = [
 
 export const differences: readonly Scenario[] = known.map((difference) => ({
   name: `differs: ${difference.subject}`,
-  needs: difference.needs,
+  feature: difference.feature,
   isLong: true,
   async play(fixture) {
     assert.deepEqual(await difference.observe(fixture), difference.expected[fixture.server.name])

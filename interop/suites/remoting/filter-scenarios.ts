@@ -53,7 +53,7 @@ export const filterScenarios: readonly Scenario[] = [
   },
   {
     name: 'an SQL92 filter applies to a pull consumer and to broadcast',
-    needs: 'Java API',
+    feature: 'Java API',
     async play(fixture) {
       await sendOrders(fixture)
       const sql = "region = 'west' OR TAGS = 'last'"
@@ -64,7 +64,7 @@ export const filterScenarios: readonly Scenario[] = [
   },
   {
     name: 'a bad SQL92 filter is refused when the consumer starts',
-    needs: 'Java API',
+    feature: 'Java API',
     async play(fixture) {
       await fixture.until('the filter is refused', async () => {
         try {

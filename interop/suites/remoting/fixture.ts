@@ -23,7 +23,8 @@ export interface Server {
 
 export interface Scenario<Kind extends Server = Server> {
   readonly name: string
-  readonly needs?: Feature
+  /** Only clients with this feature run it. */
+  readonly feature?: Feature
   /** Whether `--short` leaves it out, because it waits for a long timer or repeats another. */
   readonly isLong?: boolean
   play(fixture: Fixture<Kind>): Promise<void>

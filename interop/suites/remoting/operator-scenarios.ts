@@ -101,7 +101,7 @@ export const operatorScenarios: readonly Scenario<SingleNode>[] = [
   },
   {
     name: "the client's message trace creates no topic",
-    needs: 'Java API',
+    feature: 'Java API',
     isLong: true,
     async play(fixture) {
       const producer = await fixture.startProducer({ isTraced: true })

@@ -39,7 +39,7 @@ export async function playScenarios<Kind extends Server>(
   async function playWith(peer: Peer): Promise<void> {
     const title = `${server.name}, ${peer.name}`
     const wanted = scenarios
-      .filter(({ needs }) => needs === undefined || peer.features.includes(needs))
+      .filter(({ feature }) => feature === undefined || peer.features.includes(feature))
       .filter(
         ({ name, isLong }) => !(isLong && options.short) && report.isWanted(`${title}: ${name}`),
       )

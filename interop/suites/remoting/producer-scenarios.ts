@@ -70,7 +70,7 @@ export const producerScenarios: readonly Scenario[] = [
   },
   {
     name: 'bodies are compressed with LZ4 and zstd',
-    needs: 'codecs',
+    feature: 'codecs',
     async play(fixture) {
       await sendCompressed(fixture, 'LZ4', 200_000)
       await sendCompressed(fixture, 'ZSTD', 200_000)
@@ -93,18 +93,18 @@ export const producerScenarios: readonly Scenario[] = [
   },
   {
     name: 'a delivery time holds a message back',
-    needs: 'timers',
+    feature: 'timers',
     play: (fixture) => sendDelayed(fixture, 4000, (nowMs) => ({ deliverAt: nowMs + 5000 })),
   },
   {
     name: 'a delay in ms holds a message back',
-    needs: 'Java 5 API',
+    feature: 'Java 5 API',
     isLong: true,
     play: (fixture) => sendDelayed(fixture, 4000, () => ({ delayMs: 5000 })),
   },
   {
     name: 'a recalled message is not delivered',
-    needs: 'Java 5 API',
+    feature: 'Java 5 API',
     isLong: true,
     async play(fixture) {
       const [producer, consumer] = await startPair(fixture, { isOrderly: true })

@@ -64,7 +64,7 @@ export const retryScenarios: readonly Scenario[] = [
   },
   {
     name: 'an orderly consumer continues after a dead letter',
-    needs: 'Java API',
+    feature: 'Java API',
     async play(fixture) {
       const producer = await fixture.startProducer()
       const poison = { body: 'poison', properties: { fails: '100' } }
