@@ -1,5 +1,5 @@
 /** Controls producers and consumers in the process of a peer. */
-import type { JavaProgram } from '@settee/interop/java'
+import { JavaError, type JavaProgram } from '@settee/interop/java'
 import { sleep } from '@settee/kit'
 
 export interface ClientOptions {
@@ -78,10 +78,10 @@ export interface Received
 /** The time limit of a scenario. The Go client refreshes its routes only every 30 s. */
 export const scenarioLimitMs = 240_000
 
-/** The clients wait only 3 s for a route, whatever their options are. A busy machine needs more. */
-const missingRoute = /No route info|route info not found|Can not find Message Queue/
-const routeLimitMs = 120_000
-const routePauseMs = 200
+/** The clients wait only a few seconds for a route or an offset, whatever their options are. A busy machine needs more. */
+const lateLookUp = /No route info|route info not found|Can not find Message Queue|Invoke Broker\[/
+const lookUpLimitMs = 120_000
+const lookUpPauseMs = 200
 
 let lastClientId = 0
 
@@ -98,13 +98,14 @@ class Client {
     return this.#closed !== undefined
   }
 
-  /** Repeats a request that has failed for lack of a route, and so has had no effect. */
+  /** Repeats a request that has failed for lack of a route or an offset, and so has had no effect. */
   async ask<Answer = void>(op: string, parameters: object = {}): Promise<Answer> {
-    for (const endMs = Date.now() + routeLimitMs; ; await sleep(routePauseMs)) {
+    for (const endMs = Date.now() + lookUpLimitMs; ; await sleep(lookUpPauseMs)) {
       try {
         return await this.askOnce<Answer>(op, parameters)
       } catch (error) {
-        if (!missingRoute.test(String(error)) || Date.now() > endMs) throw error
+        if (!(error instanceof JavaError && lateLookUp.test(error.chain)) || Date.now() > endMs)
+          throw error
       }
     }
   }
@@ -175,6 +176,12 @@ export class Consumer extends Client {
     return this.messages
   }
 
+  /** Waits for `count` different attempts, and returns all as {@link attemptsOf} does. */
+  async waitForAttempts(count: number): Promise<string[]> {
+    while (attemptsOf(this.messages).length < count) await this.take()
+    return attemptsOf(this.messages)
+  }
+
   /** Forgets the messages so far, and moves a pull consumer within one queue. */
   seek(queueId: number, to: 'first' | 'end' | 'offset' | 'time', at = 0): Promise<void> {
     this.messages.length = 0
@@ -186,9 +193,9 @@ export function bodiesOf(messages: readonly Pick<Received, 'body'>[]): string[] 
   return messages.map(({ body }) => body)
 }
 
-/** `BODY#RETRIES` of each. */
+/** `BODY#RETRIES` of each, without repetitions: a client repeats a send-back that is confirmed late. */
 export function attemptsOf(messages: readonly Received[]): string[] {
-  return messages.map(({ body, retryCount }) => `${body}#${retryCount}`)
+  return [...new Set(messages.map(({ body, retryCount }) => `${body}#${retryCount}`))]
 }
 
 /** Messages with the bodies PREFIX0, PREFIX1 and so on. */

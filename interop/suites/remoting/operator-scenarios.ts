@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import type { DeadLetter, TopicView } from '../../../packages/work/mq/src/api.ts'
-import { attemptsOf, bodiesOf, numbered } from './clients.ts'
+import { bodiesOf, numbered } from './clients.ts'
 import { sendToAllQueues } from './consumer-scenarios.ts'
 import type { Scenario } from './fixture.ts'
 import type { SingleNode } from './single-node.ts'
@@ -42,7 +42,7 @@ export const operatorScenarios: readonly Scenario<SingleNode>[] = [
       assert.partialDeepStrictEqual(items, [{ id, body: 'poison', attempt: 2 }])
       const fixed = await fixture.startPushConsumer({ neverFails: true })
       await server.call(`${path}/revive`, {})
-      assert.deepEqual(attemptsOf(await fixed.waitFor(1)), ['poison#0'])
+      assert.deepEqual(await fixed.waitForAttempts(1), ['poison#0'])
       assert.partialDeepStrictEqual(fixed.messages, [{ id, topic }])
       await fixture.waitForLag(0)
       assert.equal(await isDead(), false)
@@ -82,7 +82,7 @@ export const operatorScenarios: readonly Scenario<SingleNode>[] = [
       const message = { body: 'allowed', properties: { fails: '1' } }
       await (await fixture.startProducer(allowed)).sendToQueue(0, [message])
       const consumer = await fixture.startPushConsumer({ ...allowed, retryLevel: 1 })
-      assert.deepEqual(attemptsOf(await consumer.waitFor(2)), ['allowed#0', 'allowed#1'])
+      assert.deepEqual(await consumer.waitForAttempts(2), ['allowed#0', 'allowed#1'])
     },
   },
   {
