@@ -24,7 +24,7 @@ export interface Server {
 export interface Scenario<Kind extends Server = Server> {
   readonly name: string
   /** Only clients with this feature run it. */
-  readonly feature?: Feature
+  readonly feature?: Feature | undefined
   /** Whether `--short` leaves it out, because it waits for a long timer or repeats another. */
   readonly isLong?: boolean
   play(fixture: Fixture<Kind>): Promise<void>
