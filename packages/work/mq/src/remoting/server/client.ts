@@ -32,8 +32,12 @@ export class Client {
   readonly signal: AbortSignal
   /** Set before the first handler runs, except for requests to the name server. */
   access!: TopicAccess
+  /** Whether its address needs no credentials. Set by its first request that is authenticated. */
+  isTrusted: boolean | undefined
   /** The `clientID` of its heartbeats; empty before the first. */
   id = ''
+  /** The id under which it gets replies: `id`, or before a heartbeat that of its request message. */
+  replyId = ''
   readonly producerGroups = new Set<string>()
   /** By group, from the last heartbeat. */
   readonly consumers = new Map<string, ConsumerData>()
