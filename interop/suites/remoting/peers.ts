@@ -26,7 +26,7 @@ export interface Peer {
 /** The folder for the Go program and for logs. */
 export const target = join(import.meta.dirname, '../../target/remoting')
 export const javaMainClass = 'settee.interop.remoting.RemotingPeer'
-export const javaVersion = '5.5.0'
+const javaVersion = '5.5.0'
 
 const goProgram = join(target, 'go-peer')
 

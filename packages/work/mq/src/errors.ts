@@ -52,7 +52,8 @@ export const mqErrors = {
   },
   SETTEE_MQ_CONFLICT: {
     retryable: true,
-    summary: 'The group cannot use these tags or this filter, or the id belongs to a different message.',
+    summary:
+      'The group cannot use these tags or this filter, or the id belongs to a different message.',
   },
   SETTEE_MQ_NOT_FOUND: {
     retryable: false,

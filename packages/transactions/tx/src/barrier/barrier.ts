@@ -7,13 +7,7 @@ import { badOption, txError } from '../errors.ts'
 import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
 import { BarrierCallTracker } from './call-tracker.ts'
 import { redisStore, type RedisDriver, type RedisScript } from './redis.ts'
-import {
-  didRunWork,
-  type FenceKey,
-  type BarrierCall,
-  type SqlStatement,
-  type Store,
-} from './rule.ts'
+import { didRunWork, type FenceKey, type BarrierCall, type Store } from './rule.ts'
 import { sqlStore } from './sql.ts'
 
 /** Identifies work within a store: a string, a message, a job run, a saga step or a `tcc` step. */
@@ -60,7 +54,12 @@ type StepKey = Exclude<BarrierKey, string> & { readonly attempt: number; readonl
 type WorkflowStepKey = StepKey & { readonly returnsBarrierResult: true }
 
 /** Created by {@link barrier}. */
-export interface Barrier<Connection, Work = ((connection: Connection) => unknown) | SqlStatement> {
+export interface Barrier<
+  Connection,
+  Work =
+    | ((connection: Connection) => unknown)
+    | { readonly sql: string; readonly values?: readonly unknown[] | undefined },
+> {
   /** In a step of a workflow, a barrier on SQL does the same as {@link Barrier.result}. */
   <Result>(
     step: WorkflowStepKey,
