@@ -21,17 +21,27 @@ const whenDurable = createGroupCommit<() => void>({
 
 let openCount = 0
 let sendToWorker: Send
+const lingeringReports: Send[] = []
+const lingerTimer = setTimeout(flushReports, 50)
 
 function receive(kind: Kind, send: Send): void {
   if (kind === 'poll') sendToWorker = send
   else if (kind === 'save') whenDurable(() => send('saved'))
   else if (kind === 'enqueue') {
+    flushReports()
     whenDurable(() => {
       openCount++
       send('stored')
-      whenDurable(() => sendToWorker('start'))
+      sendToWorker('start')
     })
   } else if (kind === 'report') {
+    lingeringReports.push(send)
+    lingerTimer.refresh()
+  }
+}
+
+function flushReports(): void {
+  for (const send of lingeringReports.splice(0)) {
     whenDurable(() => {
       openCount--
       send('ended')

@@ -2,10 +2,10 @@
  * The floor of a job and of a saga: a bare Node server with the scheduler's flushes and messages,
  * and no codec, state or timers. A message has a fixed size, and its first byte is its kind.
  *
- *     enqueue ─ flush ─► stored, then flush ─► start to the worker
- *     save    ─ flush ─► saved
- *     report  ─ flush ─► ended
- *     poll, watch        are answered by the next start or ended
+ *     enqueue ─ flush ─► stored, and start to the worker
+ *     save    ─ flush ─► saved      a saga's start, each later step, and its end
+ *     report  ─────────► ended      after the next flush, at the latest after 50 ms
+ *     poll                          is answered by the next start
  */
 import { once } from 'node:events'
 import { mkdtempDisposable } from 'node:fs/promises'
@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { startProcess, type NodeProcess } from './harness.ts'
 
 // prettier-ignore
-const kinds = ['enqueue', 'stored', 'poll', 'start', 'save', 'saved', 'report', 'ended', 'watch'] as const
+const kinds = ['enqueue', 'stored', 'poll', 'start', 'save', 'saved', 'report', 'ended'] as const
 const messageBytes = 128
 
 export type Kind = (typeof kinds)[number]

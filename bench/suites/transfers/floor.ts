@@ -1,5 +1,5 @@
-/** The bare Node floor of a saga: one save before each step, and a report after the last. */
-import { connectToFloor, floorLabel, startFloorServer, type Kind } from '@settee/bench/job-floor'
+/** The bare Node floor of a saga: one save before each step, and one after the last. */
+import { connectToFloor, floorLabel, startFloorServer } from '@settee/bench/job-floor'
 import { execute, openPool, type Statement } from './bank.ts'
 import type { Starter } from './system.ts'
 
@@ -8,25 +8,19 @@ export function sagaFloor(statements: readonly Statement[]): Starter {
     const pool = openPool(stack, url)
     const server = await startFloorServer(stack)
     let onResponse: () => void
-    const send = await connectToFloor(stack, server.ready.port, (kind) => {
-      if (kind === 'stored') send('watch')
-      else onResponse()
-    })
-    const request = (kind: Kind) =>
+    const send = await connectToFloor(stack, server.ready.port, () => onResponse())
+    const save = () =>
       new Promise<void>((resolve) => {
         onResponse = resolve
-        send(kind)
+        send('save')
       })
     async function transfer(pair: number): Promise<void> {
-      await request('enqueue')
-      send('poll')
       for (const statement of statements) {
-        await request('save')
+        await save()
         await execute(pool, statement, pair)
       }
-      await request('report')
+      await save()
     }
-    send('poll')
     return {
       label: floorLabel,
       processes: [server],
