@@ -5,7 +5,7 @@ import type { Load } from './application.ts'
 import type { System } from './systems.ts'
 
 /** The highest share of the best peer's CPU time, by the number in flight. */
-const targets: Readonly<Record<number, number>> = { 1: 0.7, 32: 0.1 }
+const targets: Readonly<Record<number, number>> = { 1: 0.5, 32: 0.1 }
 const warmUpMs = 8000
 const turn = { warmUpMs: 300, durationMs: 2000 }
 const quickTurn = { warmUpMs: 200, durationMs: 500 }
