@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { startBroker, type BrokerFixture } from '../../../test/support/broker-fixture.ts'
+import { full, startBroker, type BrokerFixture } from '../../../test/support/broker-fixture.ts'
 import { messageWith } from '../../../test/support/core/state.ts'
 import { backlogBytesOf } from '../../core/backlog.ts'
 import { queueCount } from '../../core/queue-id.ts'
-import { placeMessage } from '../queues.ts'
+import { maxReasonLength } from '../../protocol/engine.ts'
+import { placeMessage, retryTopicOf } from '../queues.ts'
 import { ConsumerGroups } from './consumer-groups.ts'
 import { Member, PullFilter } from './member.ts'
+import { settleTask } from './tasks.ts'
 
 const filter = new PullFilter({ tags: [] })
 const access = { requireGroup() {}, requireSubscription() {} }
@@ -37,6 +39,25 @@ async function sendAll({ broker }: BrokerFixture, queues: readonly number[], bod
     return broker.send(placeMessage(message, placement))
   })
   await Promise.all(sends)
+}
+
+/** Makes the first message a retry that is due. */
+async function startWithRetry() {
+  const f = await startBroker()
+  await f.subscribe()
+  await sendAll(f, [0])
+  const ann = join(f)
+  await ann.groups.sendBack(ann.member, 'orders', { offset: 0, delayLevel: 1, maxRetries: 16 })
+  await f.pass(1000)
+  return { f, ann, task: f.group.taskAt(0)! }
+}
+
+/** Fills the disk, and then the reserve of the last segment up to `position`. */
+async function fillReserve(f: BrokerFixture, position: number): Promise<void> {
+  f.fail('create')
+  await assert.rejects(f.fill(Infinity), full)
+  const { store } = f.broker
+  while (store.journal.last.position < position) store.append('tick', {})
 }
 
 it('a stuck queue keeps only its own messages, and holds back no commit of another', async () => {
@@ -148,4 +169,30 @@ it('at the limit of tasks a send-back is refused, so that the client keeps the m
     groups.sendBack(member, 'orders', { offset, delayLevel: 0, maxRetries: 16 })
   await sendBack(0)
   await assert.rejects(sendBack(1), { code: 'SETTEE_MQ_FULL' })
+})
+
+it('a retry returns if a full disk takes its lease, but not its outcome', async () => {
+  const probe = await startBroker()
+  await assert.rejects(fillReserve(probe, Infinity), full)
+  const { f, ann, task } = await startWithRetry()
+  await fillReserve(f, probe.broker.store.journal.last.position - maxReasonLength / 2)
+  const outcome = { kind: 'retry', afterMs: 0, reason: 'x'.repeat(maxReasonLength) } as const
+  assert.throws(() => settleTask(f.broker.store, f.group, task, ann.member, outcome), full)
+  assert.equal(task.phase, 'leased')
+  f.clearFaults()
+  await f.pass(20_000)
+  assert.equal(task.phase, 'ready')
+})
+
+it('a retry returns if its consumer leaves while the disk is full', async () => {
+  const { f, ann, task } = await startWithRetry()
+  const terms = { queue: 0, offset: 0, maxCount: 1, maxBytes: 1, waitMs: 0, followsSeek: false }
+  const topic = retryTopicOf('billing')
+  await ann.groups.pull(ann.member, { ...terms, topic, filter, commitOffset: undefined })
+  await assert.rejects(fillReserve(f, Infinity), full)
+  ann.groups.leave(ann.member)
+  assert.equal(task.phase, 'leased')
+  f.clearFaults()
+  await f.pass(20_000)
+  assert.equal(task.phase, 'ready')
 })

@@ -113,11 +113,7 @@ export class ConsumerGroups implements PullContext {
   leave(member: Member): void {
     member.hasLeft = true
     this.#members.delete(member)
-    try {
-      this.#retryQueues.get(member)?.close()
-    } catch {
-      // The log takes no records. The leases end after their grace period.
-    }
+    this.#retryQueues.get(member)?.leave()
     this.#retryQueues.delete(member)
     for (const reader of member.readers.values()) this.#leaveTopic(reader)
     this.heldPulls.review()

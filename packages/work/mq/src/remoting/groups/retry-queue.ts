@@ -73,6 +73,17 @@ export class RetryQueue {
     this.#settleWhere(() => true, release)
   }
 
+  /** Closes it for good. If the log takes no records, the leases end after their grace period. */
+  leave(): void {
+    try {
+      this.close()
+    } catch {
+      const subscriptions = new Set(this.#leases.values().map((one) => one.subscription))
+      for (const { leases } of subscriptions)
+        leases.shorten(this.#broker.store.steadyMs, this.#member.name)
+    }
+  }
+
   commit(committed: number): void {
     if (committed <= this.#next) this.#settleWhere((offset) => offset < committed, ack)
   }
@@ -194,7 +205,7 @@ export class RetryQueue {
         this.#refuse(subscription, filter, task, message)
         continue
       }
-      leaseTask(store, subscription, task, this.#member)
+      leaseTask(store, subscription, task, this.#member, { isHeld: true })
       const queueOffset = this.#next++
       this.#leases.set(queueOffset, { subscription, offset, token: task.token })
       const position = { topicId: subscription.topic.id, offset, queueOffset }

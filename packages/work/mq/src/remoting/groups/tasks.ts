@@ -45,8 +45,18 @@ export function openTask(
   return subscription.taskAt(offset)
 }
 
-export function leaseTask(store: Store, { id }: Subscription, task: Task, member: Member): void {
-  const dueMs = store.steadyMs + maxLeaseOrDelayMs
+/**
+ * @param isHeld whether a retry queue holds the lease, and ends it. Any other lease is settled by the
+ * next record, and must expire soon if the log refuses that record.
+ */
+export function leaseTask(
+  store: Store,
+  { id }: Subscription,
+  task: Task,
+  member: Member,
+  { isHeld = false } = {},
+): void {
+  const dueMs = store.steadyMs + (isHeld ? maxLeaseOrDelayMs : graceMs)
   store.append('leased', { id, offsets: [task.offset], consumer: member.name, dueMs, graceMs })
 }
 
