@@ -82,7 +82,10 @@ class SimulatedDisk implements SimulatedFiles {
   #unsyncedNames: NameChange[] = []
   #operationsLeft = Infinity
   #onPowerCut: (() => void) | undefined
-  /** Counts restarts. Operations that began before the last restart never settle. */
+  /**
+   * Counts restarts. An operation never settles if it began, or its file was opened, before the
+   * last restart.
+   */
   #generation = 0
 
   constructor(random: Random) {
@@ -168,9 +171,15 @@ class SimulatedDisk implements SimulatedFiles {
     this.#unsyncedNames = []
   }
 
-  /** Simulates one operation. Returns the number of bytes to which a write is shortened, if any. */
-  async operate(operation: DiskOperation, file: string): Promise<number | undefined> {
-    const generation = this.#generation
+  /**
+   * Simulates one operation. Returns the number of bytes to which a write is shortened, if any.
+   * @param generation that in which the file was opened, for an operation on an open file.
+   */
+  async operate(
+    operation: DiskOperation,
+    file: string,
+    generation: number = this.#generation,
+  ): Promise<number | undefined> {
     await this.wait(operation)
     if (generation !== this.#generation) return new Promise(() => undefined)
     if (this.#operationsLeft-- <= 0) {
@@ -215,18 +224,19 @@ class SimulatedDisk implements SimulatedFiles {
   }
 
   #createHandle(file: string, inode: Inode): JournalFile {
-    const operate = this.operate.bind(this)
+    const generation = this.#generation
+    const operate = (operation: DiskOperation) => this.operate(operation, file, generation)
     const handle: JournalFile = {
       sizeBytes: inode.content.length,
       async read(into, at) {
-        await operate('read', file)
+        await operate('read')
         const bytes = inode.content.subarray(at, at + into.length)
         into.set(bytes)
         return bytes.length
       },
       async write(bytes, at) {
         const copy = new Uint8Array(bytes)
-        const count = (await operate('write', file)) ?? copy.length
+        const count = (await operate('write')) ?? copy.length
         inode.content = patch(inode.content, at, copy.subarray(0, count))
         for (let start = at; start < at + count; start = sectorOf(start) + sectorBytes) {
           const end = Math.min(at + count, sectorOf(start) + sectorBytes)
@@ -240,7 +250,7 @@ class SimulatedDisk implements SimulatedFiles {
         for (const { at, writer } of inode.unsynced) {
           if (writer === handle) sectors.add(sectorOf(at))
         }
-        await operate('sync', file)
+        await operate('sync')
         // Start with the last sector, so that the durable buffer grows only once.
         for (const start of [...sectors].toSorted((a, b) => b - a)) {
           const bytes = inode.content.subarray(start, start + sectorBytes)
