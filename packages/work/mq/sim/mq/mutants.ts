@@ -16,7 +16,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'remoting-commit-covers-other-queues': ['core/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))'],
   'remoting-commit-acknowledges-retries': ['remoting/groups/committer', 'reader.deliveredTasks.has(task)', 'true'],
   'remoting-late-commit-rewinds': ['remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()'],
-  'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= subscription.moveCount', 'if (reader.queue >= 0) return false'],
+  'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= isReplaying ? -1 : subscription.moveCount', 'if (reader.queue >= 0) return false'],
   'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]'],
   'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this'],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined"],

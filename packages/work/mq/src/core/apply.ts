@@ -176,6 +176,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     subscription.cursor = Math.min(subscription.cursor, offset)
     subscription.leases.keep((task) => task.offset < offset)
     subscription.onMoved(offset)
+    subscription.progress &&= { ...subscription.progress, replayedEnd: subscription.topic.end }
     state.revivalCount++
   },
   skipped(state, { id, offset }) {

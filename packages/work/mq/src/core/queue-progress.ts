@@ -21,6 +21,8 @@ export interface QueueProgress {
   readonly aheadCount: number
   /** One bit for each queue that an operator has moved, until a consumer has started there. */
   readonly movedQueues: number
+  /** The topic's end at the last replay. A client may still hold an earlier position up to there. */
+  readonly replayedEnd: number
   /** The ids of the clients that have locked the queues, by queue; empty for none. */
   readonly lockHolders: readonly string[]
 }
@@ -40,6 +42,7 @@ export const queueProgress: Field<QueueProgress> = struct({
   offsets: list(uint, queueCount),
   aheadCount: uint,
   movedQueues: uint,
+  replayedEnd: uint,
   lockHolders: list(text, queueCount),
 })
 
@@ -55,6 +58,7 @@ export const noProgress: QueueProgress = {
   offsets: Array.from({ length: queueCount }, () => 0),
   aheadCount: 0,
   movedQueues: 0,
+  replayedEnd: 0,
   lockHolders: Array.from({ length: queueCount }, () => ''),
 }
 

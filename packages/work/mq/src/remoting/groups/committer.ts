@@ -3,6 +3,7 @@
  * those commits are collected, and stored once a second or before anything depends on them.
  */
 import { planAdvance, planCommit, planRewind, type CommitStep } from '../../core/commit-steps.ts'
+import { noProgress } from '../../core/queue-progress.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import { ack, release } from '../../protocol/engine.ts'
 import type { Broker } from '../../server/broker.ts'
@@ -199,9 +200,13 @@ export class Committer {
   }
 }
 
-/** Whether an operator has moved the group, and the reader has not followed yet. */
+/**
+ * Whether an operator has moved the group, and the reader has not followed yet. A new connection may
+ * bring a position from before a replay, so it must follow too until the queue has caught up.
+ */
 export function isOutdated(subscription: Subscription, reader: QueueReader): boolean {
-  reader.moveCount ??= subscription.moveCount
-  const movedQueues = subscription.progress?.movedQueues ?? 0
+  const { movedQueues, replayedEnd } = subscription.progress ?? noProgress
+  const isReplaying = subscription.finishedEndOf(reader.queue) < replayedEnd
+  reader.moveCount ??= isReplaying ? -1 : subscription.moveCount
   return reader.moveCount !== subscription.moveCount || (movedQueues & (1 << reader.queue)) !== 0
 }

@@ -29,6 +29,12 @@ function join({ broker }: BrokerFixture) {
       const request = { ...terms, queue, offset, maxCount, commitOffset: undefined }
       return (await groups.pull(member, request)).messages.map((one) => one.offset)
     },
+    /** Pulls, and returns the status and the next offset. */
+    async locate(queue: number, offset: number): Promise<[string, number]> {
+      const request = { ...terms, queue, offset, maxCount: 1, commitOffset: undefined }
+      const { status, next } = await groups.pull(member, request)
+      return [status, next]
+    },
   }
 }
 
@@ -195,4 +201,36 @@ it('a retry returns if its consumer leaves while the disk is full', async () => 
   f.clearFaults()
   await f.pass(20_000)
   assert.equal(task.phase, 'ready')
+})
+
+it('a position from before a replay skips nothing, also after another member has followed', async () => {
+  const f = await startBroker()
+  await f.subscribe()
+  await sendAll(f, [0, 0, 0])
+  await join(f).commit(0, 3)
+  await f.broker.admin.seek('orders', 'billing', 'replayed', 0)
+  assert.deepEqual(await join(f).pull(0, 0, 1), [0])
+  await f.send('a')
+  await f.broker.store.saveSnapshot()
+  await f.restart()
+  const former = join(f)
+  await former.commit(0, 3)
+  assert.deepEqual([f.group.lag, await former.locate(0, 3)], [4, ['moved', 0]])
+  const owner = join(f)
+  await owner.pull(0, 0)
+  await owner.commit(0, 3)
+  // The queue has caught up, so a client that reconnects goes on where it was.
+  assert.deepEqual([f.group.lag, await join(f).locate(0, 4)], [1, ['nothing', 4]])
+})
+
+it('during a replay a new owner starts where it was told, although the cursor has moved on', async () => {
+  const f = await startBroker()
+  await f.subscribe()
+  await sendAll(f, [0, 1])
+  const [ann, bob] = [join(f), join(f)]
+  await f.broker.admin.seek('orders', 'billing', 'replayed', 0)
+  assert.equal(await bob.readOffset(1), 0)
+  await ann.pull(0, 0)
+  await ann.commit(0, 1)
+  assert.deepEqual([f.group.cursor, await bob.pull(1, 0)], [1, [1]])
 })

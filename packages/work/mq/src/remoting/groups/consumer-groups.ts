@@ -147,8 +147,10 @@ export class ConsumerGroups implements PullContext {
     }
     reader.choosesStart = false
     member.starts.close(topicName, queue)
+    const { moveCount } = subscription
     const offset = await this.committer.startOf(subscription, queue)
-    reader.queues[queue]!.onAnswer(offset, subscription.finishedEndOf(queue))
+    const finishedEnd = subscription.finishedEndOf(queue)
+    reader.queues[queue]!.onAnswer({ offset, finishedEnd, moveCount })
     await this.broker.store.durable()
     return offset
   }
@@ -199,7 +201,8 @@ export class ConsumerGroups implements PullContext {
       this.broker.broadcasts.noteReader(topic)
     } else if (isOutside || isOutdated(subscription, queueReader)) {
       const start = await this.committer.startOf(subscription, request.queue)
-      if (isOutside || (offset !== start && !followsSeek)) {
+      const isAtStart = offset === start || queueReader.wasTold(offset, subscription)
+      if (isOutside || (!isAtStart && !followsSeek)) {
         await this.broker.store.durable()
         return resultOf(topic, 'moved', start)
       }

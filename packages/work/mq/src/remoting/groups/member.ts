@@ -93,6 +93,13 @@ export class TopicReader {
   }
 }
 
+/** The offset that a reader was told, and the state of its subscription at that time. */
+interface Answer {
+  readonly offset: number
+  readonly finishedEnd: number
+  readonly moveCount: number
+}
+
 /**
  * The protocol does not say why a client pulls or commits an offset. This class infers it from the
  * earlier requests of the connection, so that a late commit and a seek are told apart.
@@ -100,7 +107,7 @@ export class TopicReader {
 export class QueueReader {
   readonly parent: TopicReader
   readonly queue: number
-  /** The `moveCount` of the subscription when this reader last was at the group's position. */
+  /** The subscription's `moveCount` when this reader last was at its position; -1 if in doubt. */
   moveCount: number | undefined
   /** Whether it has followed a replay or a skip, and so may still hold commits from before. */
   wasMoved = false
@@ -124,7 +131,7 @@ export class QueueReader {
   readonly deliveredTasks = new WeakSet<Task>()
   /** The uncommitted messages that its SQL filter has left out. */
   readonly filtered = new Set<number>()
-  #answer: { readonly offset: number; readonly finishedEnd: number } | undefined
+  #answer: Answer | undefined
 
   constructor(parent: TopicReader, queue: number) {
     this.parent = parent
@@ -132,9 +139,14 @@ export class QueueReader {
   }
 
   /** Records the answer to its question for the committed offset. */
-  onAnswer(offset: number, finishedEnd: number): void {
-    this.#answer = { offset, finishedEnd }
-    this.lastCommit = offset
+  onAnswer(answer: Answer): void {
+    this.#answer = answer
+    this.lastCommit = answer.offset
+  }
+
+  /** Whether it was told to start at `offset`, after the group's last replay or skip. */
+  wasTold(offset: number, { moveCount }: Subscription): boolean {
+    return this.#answer?.offset === offset && this.#answer.moveCount === moveCount
   }
 
   onPull(offset: number, followsSeek: boolean): void {
