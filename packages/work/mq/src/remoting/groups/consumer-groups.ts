@@ -201,7 +201,7 @@ export class ConsumerGroups implements PullContext {
       this.broker.broadcasts.noteReader(topic)
     } else if (isOutside || isOutdated(subscription, queueReader)) {
       const start = await this.committer.startOf(subscription, request.queue)
-      const isAtStart = offset === start || queueReader.wasTold(offset, subscription)
+      const isAtStart = offset === start || queueReader.isAnsweredAt(offset, subscription)
       if (isOutside || (!isAtStart && !followsSeek)) {
         await this.broker.store.durable()
         return resultOf(topic, 'moved', start)

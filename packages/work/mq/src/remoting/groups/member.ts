@@ -145,7 +145,7 @@ export class QueueReader {
   }
 
   /** Whether it was told to start at `offset`, after the group's last replay or skip. */
-  wasTold(offset: number, { moveCount }: Subscription): boolean {
+  isAnsweredAt(offset: number, { moveCount }: Subscription): boolean {
     return this.#answer?.offset === offset && this.#answer.moveCount === moveCount
   }
 
