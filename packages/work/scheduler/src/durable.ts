@@ -1,5 +1,5 @@
 /** Internal exports for the application side of `@settee/saga`. They are not a stable API. */
-import { endedProblem, type DurableApi, type StoredSignal } from './protocol/durable.ts'
+import type { DurableApi, StoredSignal } from './protocol/durable.ts'
 
 export {
   BarrierCallTracker,
@@ -12,8 +12,6 @@ export {
   type ResultCodec,
   type TransactionInterceptor,
 } from '@settee/tx/internal/resource'
-// The deprecated names of the three above.
-export { oversee, Passages, type Overseer } from '@settee/tx/internal/resource'
 export { checkConfirmed, jobClientOf } from './client/jobs.ts'
 export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
@@ -31,9 +29,12 @@ export {
 } from './protocol/durable.ts'
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
 export { workerOf } from './shared-worker.ts'
+export { workerHolderOf } from './worker-holder.ts'
 
-/** @deprecated Use `endedProblem`. */
-export const endedTrouble: typeof endedProblem = endedProblem
+export {
+  /** @deprecated Use `endedProblem`. */
+  endedProblem as endedTrouble,
+} from './protocol/durable.ts'
 /** @deprecated Use `DurableApi`. */
 export type DurableDesk = DurableApi
 /** @deprecated Use `StoredSignal`. */

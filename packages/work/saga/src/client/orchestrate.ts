@@ -2,7 +2,7 @@
 import { fromContext, type AppContext, type Module } from '@settee/boot/internal'
 import { checkOptionNames, hash53, longestTimerMs } from '@settee/kit/internal'
 import { schedule, type Handler, type ScheduleOptions } from '@settee/scheduler/internal'
-import { configOf, HandledRun, linkOf, workerOf } from '@settee/scheduler/internal/durable'
+import { configOf, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
 import type { Flow } from '../core/graph.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
@@ -72,7 +72,7 @@ export function orchestrate(
         `saga "${graph.name}" cannot run under --job.xxl-admin; orchestrate it in another application`,
       )
     const { clock, random, tracer } = ctx
-    const worker = workerOf(ctx)
+    const holder = workerHolderOf(ctx)
     const runnerOptions: RunnerOptions = {
       clock,
       random,
@@ -80,7 +80,7 @@ export function orchestrate(
       graph,
       uses: usesOf(ctx),
       api: linkOf(ctx),
-      isDraining: () => worker.isDraining,
+      isDraining: () => holder.worker!.isDraining,
       release: {
         code: hash53(ctx.identity.version + sourceOf(graph)),
         startedMs: clock.monotonic(),
@@ -91,7 +91,7 @@ export function orchestrate(
         throw badOption(`"${graph.name}" is a saga and cannot be started as a job`)
       // A module that is added to a running worker may get a saga before it has started.
       const Runner = loadedRunner ?? (await loadRunner())
-      return new Runner(runnerOptions, HandledRun.attemptOf(run), run.payload[0]).run()
+      return Runner.create(runnerOptions, run, run.payload[0]).run()
     }
   }
   const job = schedule<unknown>(

@@ -9,12 +9,14 @@
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
 import { describeError, isSetteeError } from '@settee/kit/internal'
+import type { Run } from '@settee/scheduler/internal'
 import {
   endedProblem,
   lengthOfEntries,
   maxEntriesLength,
   maxEntryBytes,
   never,
+  HandledRun,
 } from '@settee/scheduler/internal/durable'
 import type {
   Attempt,
@@ -97,6 +99,10 @@ export class SagaRunner {
     this.#release = release && this.#channel.isAhead ? { ...release } : release
     if (this.#release)
       this.#release.startedAt ??= at - Math.ceil(attempt.startMs - this.#release.startedMs)
+  }
+
+  static create(options: RunnerOptions, run: Run<unknown>, input: unknown): SagaRunner {
+    return new SagaRunner(options, HandledRun.attemptOf(run), input)
   }
 
   async run(): Promise<void> {

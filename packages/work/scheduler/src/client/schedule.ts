@@ -17,9 +17,9 @@ import { defaultPolicy, defaultTiming, specOf, type JobOptions } from '../core/o
 import { badOption } from '../errors.ts'
 import { checkPayload } from '../protocol/call.ts'
 import { maxConcurrency, maxHandlers, type Offer } from '../protocol/worker-api.ts'
-import { workerOf } from '../shared-worker.ts'
 import { describeAmbiguity } from '../time/cron-warning.ts'
 import { checkTiming } from '../time/timetable.ts'
+import { workerHolderOf } from '../worker-holder.ts'
 import { encodePayload, jobOf, type Job } from './job.ts'
 import { jobSettings, settings } from './link.ts'
 import type { Handler } from './run.ts'
@@ -91,8 +91,8 @@ export function schedule<Payload>(
     summary: jobSettings.summary,
     settings,
     create(ctx) {
-      const worker = workerOf(ctx)
-      const names = worker.handlerNames
+      const holder = workerHolderOf(ctx)
+      const names = holder.handlerNames
       if (names.includes(job.name))
         throw badOption(`job "${job.name}" is scheduled twice; give each job its own name`)
       if (names.length >= maxHandlers) {
@@ -100,7 +100,7 @@ export function schedule<Payload>(
           `an application can have at most ${maxHandlers} handlers; jobs created with "settee job add" can share one`,
         )
       }
-      worker.add(
+      holder.add(
         offer,
         job,
         typeof handler === 'function' ? handler : handler.create(applicationContext(ctx)),

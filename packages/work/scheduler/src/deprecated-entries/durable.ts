@@ -35,13 +35,15 @@ export {
   /** @deprecated Not part of the supported API. */
   never,
   /** @deprecated Not part of the supported API. */
+  type StoredSignal,
+  /** @deprecated Not part of the supported API. */
+  workerOf,
+} from '../durable.ts'
+export {
+  /** @deprecated Not part of the supported API. */
   oversee,
   /** @deprecated Not part of the supported API. */
   type Overseer,
   /** @deprecated Not part of the supported API. */
   Passages,
-  /** @deprecated Not part of the supported API. */
-  type StoredSignal,
-  /** @deprecated Not part of the supported API. */
-  workerOf,
-} from '../durable.ts'
+} from '@settee/tx/internal/resource'
