@@ -29,6 +29,7 @@ const chunks = {
     'sql/dist/text/index.js',
     'at/dist/internal.js',
     'drivers/dist/versions.js',
+    'tx/dist/resource.js',
   ],
 }
 /** Every application loads these, and uses a small part of them. Both have the MIT licence. */

@@ -7,6 +7,7 @@ import {
 } from '@settee/drivers/internal/postgres'
 import type { UndoDialect, UndoWork } from '../undo-branch.ts'
 import type { AtEnvironment } from './environment.ts'
+import { repairStatement } from './repair-statement.ts'
 import { isPermanentFailure, sqlWriter, undoStatement } from './undo-statement.ts'
 
 /**
@@ -35,9 +36,7 @@ function createUndoWork({ tables, undoTable }: AtEnvironment, client: PgClient):
     undo: (statement, repair) =>
       repair === undefined
         ? undoStatement(client, tables, statement)
-        : import('./repair-statement.ts').then(({ repairStatement }) =>
-            repairStatement(client, tables, statement, repair),
-          ),
+        : repairStatement(client, tables, statement, repair),
     async finish() {
       await client.query({ text: 'SET CONSTRAINTS ALL IMMEDIATE' })
     },
