@@ -30,6 +30,7 @@ import type { Chance } from '@settee/sim/chance'
 import type { SimulatedConnection } from '@settee/sim/network'
 import { SimulatedDisk } from '@settee/sim/simulated-journal'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
+import { unmarkXid } from '../../src/protocol/carried.ts'
 import { LostEnds } from './lost-ends.ts'
 import type { Message } from './message-queue.ts'
 import { dumpState, replayRecords } from './replay.ts'
@@ -383,7 +384,7 @@ export class CoordinatorNode {
 
   #traceRequest(message: RequestMessage): void {
     if (!('xid' in message)) return
-    const { xid } = message
+    const xid = unmarkXid(message.xid) ?? message.xid
     const what = 'lockKey' in message ? `${message.resourceId} ${message.lockKey}` : ''
     this.#world.trace.add(xid, `coordinator gets ${typeNames.get(message.type)} ${what}`)
   }

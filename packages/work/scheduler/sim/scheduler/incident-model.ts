@@ -49,7 +49,11 @@ function isStranded({ roster }: Scheduler, job: Job): boolean {
  */
 function readIncidents(scheduler: Scheduler): readonly Incident[] {
   const steadyMs = { value: scheduler.steadyMs, writable: true }
-  const later = Object.create(scheduler, { steadyMs }) as Scheduler & { steadyMs: number }
+  // A method that reads a private field must run on the scheduler itself.
+  const findStopReason = { value: scheduler.findStopReason.bind(scheduler) }
+  const later = Object.create(scheduler, { steadyMs, findStopReason }) as Scheduler & {
+    steadyMs: number
+  }
   const monitor = new JobMonitor(later)
   monitor.start()
   Object.assign(later, { steadyMs: later.steadyMs + incidentDelayMs })
