@@ -16,7 +16,7 @@ import { startProcess } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { parse, stringify } from 'yaml'
 import { client, consume, createApp, defineContract, defineSaga, method } from '../src/index.ts'
-import { defineWorkflow, workflows } from '../src/index.ts'
+import { defineWorkflow, tcc, workflows } from '../src/index.ts'
 import { orchestrate, producer, sagas, serve, topic, transactions } from '../src/index.ts'
 import type { RunningApp } from '../src/index.ts'
 import { flagsOf, TestAuthority } from './support/authority.ts'
@@ -158,12 +158,14 @@ async function startShop(settings: Record<string, string>) {
     sagas(ctx),
   ]
   const renewals = workflows(ctx)
+  // A message alone needs no registration, because the commit carries it.
+  const hold = tcc(tx, { name: 'hold', try: (_: object) => {}, confirm() {}, cancel() {} })
   let sagaCount = 0
   return {
     sagaCount: () => sagaCount,
     async sell() {
       await stock.take()
-      await tx.run({ name: 'sell' }, () => send(orders, 'tea'))
+      await tx.run({ name: 'sell' }, () => hold({}).then(() => send(orders, 'tea')))
       await result(deliver, (await start(deliver, 'tea')).id)
       sagaCount++
       await renewals.start(renew, undefined)
