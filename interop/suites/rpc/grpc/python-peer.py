@@ -12,6 +12,8 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 KINDS = {'Unary': 'unary_unary', 'Split': 'unary_stream', 'Join': 'stream_unary', 'Each': 'stream_stream'}
 STATUSES = {status.value[0]: status for status in grpc.StatusCode}
 events, servers, calls = [], [], []
+# A call can reach its handler before it is in `calls`, so a cancellation waits for that.
+starting = threading.Lock()
 
 
 def encode(text):
@@ -88,14 +90,20 @@ def call(plan):
     with connect(plan) as channel:
         method = getattr(channel, kind)(f"/interop.Echo/{plan['method']}", encode, decode)
         has_stream = kind.endswith('stream')
-        running = (method if has_stream else method.future)(request, **options)
-        calls.append(running)
+        with starting:
+            running = (method if has_stream else method.future)(request, **options)
+            calls.append(running)
         try:
             for text in running if has_stream else [running.result()]:
                 texts.append(text)
         except (grpc.RpcError, grpc.FutureCancelledError):
             pass
         return {'texts': texts, 'status': running.code().name, 'message': running.details() or ''}
+
+
+def cancel(_):
+    with starting:
+        return {'wasCancelled': calls[-1].cancel()}
 
 
 def watch_health(plan):
@@ -118,7 +126,7 @@ OPERATIONS = {
     'serve': serve,
     'call': call,
     'watchHealth': watch_health,
-    'cancel': lambda _: {'wasCancelled': calls[-1].cancel()},
+    'cancel': cancel,
     'listEvents': lambda _: {'events': events},
 }
 
