@@ -159,7 +159,7 @@ async function startShop(settings: Record<string, string>) {
   ]
   const renewals = workflows(ctx)
   // A message alone needs no registration, because the commit carries it.
-  const hold = tcc(tx, { name: 'hold', try: (_: object) => {}, confirm() {}, cancel() {} })
+  const hold = tcc(tx, { name: 'hold', try: (order: object) => order, confirm() {}, cancel() {} })
   let sagaCount = 0
   return {
     sagaCount: () => sagaCount,
