@@ -5,6 +5,7 @@
  *     → Parse Bind Execute (the claim)  Parse Bind Describe Execute (the statement)  Sync
  */
 import type { SqlStatement } from './rule.ts'
+import { hasCode } from './table.ts'
 
 interface PgConnection {
   readonly stream: { cork?(): void; uncork(): void; destroy(): void }
@@ -43,6 +44,9 @@ interface PgClient {
 
 /** These cannot end the transaction, or leave it open. */
 const pipelinedVerbs = /^\s*(?:INSERT|UPDATE|DELETE|MERGE|WITH|SELECT)\b/i
+/** SQLSTATE codes of a claim that has failed on a usable connection. */
+const uniqueViolation = '23505'
+const undefinedTable = '42P01'
 const intercepted = new Error('AT mode must see this statement by itself')
 
 /**
@@ -69,7 +73,7 @@ export async function claimAndRun(
     })
   } catch (error) {
     if (error === intercepted) return false
-    if (progress.isClaimed || !isOrdinaryServerError(error)) throw error
+    if (progress.isClaimed || !hasCode(error, uniqueViolation, undefinedTable)) throw error
     // The driver reports the error before it knows whether a transaction is open.
     await client.query('ROLLBACK')
     return false
@@ -113,9 +117,4 @@ function sendClaimFirst(query: PgQuery, claim: string): Progress {
     }
   }
   return progress
-}
-
-/** A duplicate key or a missing table. The connection is still usable. */
-function isOrdinaryServerError(error: unknown): boolean {
-  return ['23505', '42P01'].includes((error as { code?: string }).code ?? '')
 }
