@@ -126,8 +126,9 @@ function decodeFrame(frame: Buffer, { encoding }: MessageSource, maxBytes: numbe
   }
 }
 
-/** Gets exactly one call: the message, undefined if the stream has ended without a complete one, or an error. */
+/** Exactly one of its methods is called, once. */
 export interface MessageReceiver {
+  /** @param message undefined if the stream has ended without a complete message. */
   onMessage(message: Buffer | undefined): void
   onError(error: unknown): void
 }

@@ -5,10 +5,9 @@
  *   start   ─▶ restore the snapshot ─▶ decode and apply every record after it
  *
  * Unless a command is proposed as `early`, it is durable before it is applied, so whatever `done`
- * reports survives a crash. After a
- * restart, the state includes all acknowledged commands and possibly a few later ones. The original
- * command object is applied without decoding; `verifyCodec` checks that decoding would give the
- * same command.
+ * reports survives a crash. After a restart, the state includes all such commands and possibly a
+ * few later ones. The original command object is applied without decoding; `verifyCodec` checks
+ * that decoding would give the same command.
  */
 import { isDeepStrictEqual } from 'node:util'
 import {

@@ -5,8 +5,9 @@
  *     request ─► command ─► journal ─► apply ─► response
  *                                        └► effects ─► phase two calls, woken waiters, timers
  *
- * Every acknowledged change is durable, except the end of a committed branch (early-ends.ts). When the disk is full, new work is refused, but running
- * transactions can still end. After a failed flush, everything is refused and `onFailed` is called.
+ * Every acknowledged change is durable, except the end of a committed branch (early-ends.ts). When
+ * the disk is full, new work is refused, but running transactions can still end. After a failed
+ * flush, everything is refused and `onFailed` is called.
  */
 import {
   countRange,
