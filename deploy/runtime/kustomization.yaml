@@ -1,4 +1,4 @@
-# An application with a runtime; see docs/guides/runtime-kubernetes.md. It needs Kubernetes 1.33.
+# An application with a runtime; see docs/runtime/kubernetes.md. It needs Kubernetes 1.33.
 # Run: kubectl apply -k deploy/runtime
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

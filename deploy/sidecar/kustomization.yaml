@@ -1,4 +1,4 @@
-# An application with a sidecar; see docs/guides/sidecar-interception.md. It needs Kubernetes 1.33.
+# An application with a sidecar; see docs/sidecar/interception.md. It needs Kubernetes 1.33.
 # Run: kubectl apply -k deploy/sidecar
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -25,7 +25,7 @@ import { envoyPath } from './path.ts'
 import { installEnvoy } from './process.ts'
 import { tcpDifferences } from './tcp.ts'
 
-const page = join(import.meta.dirname, '../../../../docs/guides/sidecar-envoy.md')
+const page = join(import.meta.dirname, '../../../../docs/sidecar/envoy.md')
 const command = 'npm run interop -- mesh envoy'
 const comparison = { paths: [envoyPath], baseline: sidecarPaths[0]! }
 const timeoutMs = 600_000

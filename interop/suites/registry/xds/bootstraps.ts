@@ -11,7 +11,7 @@ export interface XdsAccess {
   readonly tlsDir?: string
 }
 
-const guide = readFileSync(join(import.meta.dirname, '../../../../docs/guides/xds.md'), 'utf8')
+const guide = readFileSync(join(import.meta.dirname, '../../../../docs/sidecar/xds.md'), 'utf8')
 
 function readBlock(word: string): string {
   const blocks = Array.from(guide.matchAll(/^```(?:json|yaml)\n(.*?)^```/gms), ([, text]) => text!)

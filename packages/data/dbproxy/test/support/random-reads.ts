@@ -60,7 +60,7 @@ const own: Readonly<Record<DialectName, readonly Template[]>> = {
 
 const choices: Readonly<Record<string, readonly string[]>> = {
   odd: ['e', 'p', 'f', 'g'],
-  // On MariaDB a grouped BIT is refused; docs/guides/sharding-reads.md lists that.
+  // On MariaDB a grouped BIT is refused; docs/sharding/reads.md lists that.
   shown: mysqlFlavour() === 'mariadb' ? ['e', 'f', 'g'] : ['e', 'p', 'f', 'g'],
   where: [
     '',

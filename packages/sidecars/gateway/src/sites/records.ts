@@ -1,6 +1,6 @@
 /**
  * Decides which known site each entry of a gateway's file is. A site is recognised by the certificates
- * that the file accepts for it, so no site can claim the id of another. See docs/guides/gateway-sites.md.
+ * that the file accepts for it, so no site can claim the id of another. See docs/gateway/sites.md.
  */
 import type { SiteEntry, SiteRecord } from './protocol.ts'
 

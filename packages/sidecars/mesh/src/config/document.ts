@@ -1,4 +1,4 @@
-/** Turns a written configuration into a `MeshConfig`. docs/reference/sidecar.md lists the keys. */
+/** Turns a written configuration into a `MeshConfig`. docs/sidecar/configuration.md lists the keys. */
 import { dirname, resolve } from 'node:path'
 import { checkRules, type WrittenRules } from '@settee/guard/internal'
 import {

@@ -1,4 +1,4 @@
-/** Removes from a message what docs/guides/sidecar-http.md lists under "What the sidecar changes". */
+/** Removes from a message what docs/sidecar/http.md lists under "What the sidecar changes". */
 import { summarizeBytes } from './compare.ts'
 import { valueOf, type Field, type Message } from './http1-reader.ts'
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import pg from 'pg'
 
-const guide = new URL('../../../../../docs/guides/runtime-transactions.md', import.meta.url)
+const guide = new URL('../../../../../docs/runtime/transactions.md', import.meta.url)
 
 /** Returns the guide's code blocks in one language. */
 export function readGuideBlocks(language: string): string[] {

@@ -1,6 +1,6 @@
 /**
  * The HTTP/2 exchanges of the differential test. What the ends saw is compared as it is, except for
- * the changes in "What the sidecar changes in HTTP/2" of docs/guides/sidecar-http.md.
+ * the changes in "What the sidecar changes in HTTP/2" of docs/sidecar/http.md.
  */
 import { constants } from 'node:http2'
 import { summarizeBytes, type Suite } from '../compare.ts'
