@@ -16,13 +16,16 @@ import {
   checkEntryPoints,
 } from './tidy/api-rules.ts'
 import { checkCycles } from './tidy/cycle-rules.ts'
-import {
-  checkLinks,
-  checkMachinePaths,
-  checkManual,
-  checkTranslations,
-} from './tidy/document-rules.ts'
+import { checkLinks, checkMachinePaths, checkTranslations } from './tidy/document-rules.ts'
 import { checkGroups } from './tidy/group-rules.ts'
+import {
+  checkBoxes,
+  checkCommitHashes,
+  checkCoreSize,
+  checkManual,
+  checkTableCells,
+  checkTitles,
+} from './tidy/manual-rules.ts'
 import {
   checkDependencies,
   checkExports,
@@ -112,6 +115,15 @@ const steps: readonly Step[] = [
   tidy('links', 'change the link or the heading', checkLinks),
   tidy('translations', 'a translation has the headings of its original', checkTranslations),
   tidy('manual', 'see tools/docs/README.md', checkManual),
+  tidy(
+    'size of the core',
+    'move rare cases to the reference, and reasons to the internals',
+    checkCoreSize,
+  ),
+  tidy('boxes', 'a warning box is only for the loss of data or money', checkBoxes),
+  tidy('table cells', 'use a list or a subsection', checkTableCells),
+  tidy('commit hashes', 'CHANGELOG.md has the version of each release', checkCommitHashes),
+  tidy('titles', 'say in the title what sets the page apart', checkTitles),
   {
     name: 'reference',
     remedy: 'run `npm run docs:reference`',

@@ -61,28 +61,6 @@ export function checkTranslations(repository: Repository): Problem[] {
   })
 }
 
-/** The sections of the manual in which every page has a Chinese translation. */
-const translatedSections = /^docs\/(start|concepts|operations)\//
-
-/**
- * The index links to every page of the manual, and the required translations exist. The pages of
- * the entry points have an index of their own.
- */
-export function checkManual(repository: Repository): Problem[] {
-  const index = repository.read('docs/README.md') ?? ''
-  return markdownFiles(repository)
-    .filter((path) => /^docs\/(?!zh\/|reference\/api\/|README\.md)/.test(path))
-    .flatMap((path) => {
-      const page = path.slice('docs/'.length)
-      const lacksChinese =
-        translatedSections.test(path) && !repository.files.includes(`docs/zh/${page}`)
-      return [
-        ...(index.includes(`](${page})`) ? [] : [`docs/README.md does not link to ${page}`]),
-        ...(lacksChinese ? [`docs/zh/${page} is missing`] : []),
-      ]
-    })
-}
-
 /** `README.zh-CN.md` translates `README.md`, and `docs/zh/x.md` translates `docs/x.md`. */
 function originalOf(path: string): string | undefined {
   if (path.endsWith('.zh-CN.md')) return path.replace('.zh-CN.md', '.md')
@@ -123,7 +101,7 @@ function headingsOf(text: string): { title: string }[] {
   }))
 }
 
-function withoutFences(text: string): string {
+export function withoutFences(text: string): string {
   return text.replaceAll(/^\s*```[\s\S]*?^\s*```/gm, '')
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { checkCycles } from './cycle-rules.ts'
-import { checkLinks, checkMachinePaths, checkManual, checkTranslations } from './document-rules.ts'
+import { checkLinks, checkMachinePaths, checkTranslations } from './document-rules.ts'
 import { checkGroups } from './group-rules.ts'
 import {
   checkDependencies,
@@ -352,18 +352,6 @@ const cases: readonly Case[] = [
       'docs/zh/start.md': '# 甲\n',
     },
     problems: [/docs\/zh\/start\.md departs from docs\/start\.md at heading or code block 2/],
-  },
-  {
-    title: 'each page of the manual is in the index, and a start page has a translation',
-    rule: checkManual,
-    texts: {
-      'docs/README.md': '[A](start/a.md) [B](start/b.md)',
-      'docs/guides/c.md': '',
-      'docs/start/a.md': '',
-      'docs/start/b.md': '',
-      'docs/zh/start/a.md': '',
-    },
-    problems: [/does not link to guides\/c\.md/, /docs\/zh\/start\/b\.md is missing/],
   },
   {
     title: 'folders of one machine are found, routes and globs are not',

@@ -6,6 +6,7 @@ import '../../../scripts/answer-help.ts'
 import { execSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
+import { createSidebars } from './navigation.ts'
 import { readPages, rootDirectory, type Page } from './pages.ts'
 
 const siteDirectory = join(rootDirectory, 'tools', 'docs', 'site')
@@ -21,8 +22,10 @@ for (const page of pages) {
   mkdirSync(dirname(file), { recursive: true })
   writeFileSync(file, convertPage(page))
 }
-const sidebars = { en: readSidebar('docs/README.md'), zh: readSidebar('docs/zh/README.md') }
-writeFileSync(join(pagesDirectory, 'sidebars.json'), JSON.stringify(sidebars))
+const indexes = pages
+  .filter(({ path }) => /^docs\/([^/]+\/)?README\.md$/.test(path))
+  .map((page) => ({ path: sitePathOf(page.path), text: convertPage(page) }))
+writeFileSync(join(pagesDirectory, 'sidebars.json'), JSON.stringify(createSidebars(indexes)))
 
 const options = { cwd: siteDirectory, stdio: 'inherit' } as const
 if (!existsSync(join(siteDirectory, 'node_modules', '.package-lock.json'))) {
@@ -47,17 +50,4 @@ function convertPage({ path, text }: Page): string {
       }
       return `${image}[${label}](/${sitePathOf(target)}${anchor})`
     })
-}
-
-/** The index is the navigation: each heading starts a group, and each table row is a page. */
-function readSidebar(indexPath: string): object[] {
-  const [, ...sections] = convertPage(pages.find(({ path }) => path === indexPath)!).split(/^## /m)
-  return sections.map((section) => ({
-    text: section.slice(0, section.indexOf('\n')),
-    collapsed: true,
-    items: Array.from(section.matchAll(/^\| \[([^\]]*)\]\((\S*?)\.md\)/gm), ([, text, page]) => ({
-      text,
-      link: page,
-    })),
-  }))
 }

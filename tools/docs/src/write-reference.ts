@@ -7,6 +7,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { readPages, rootDirectory } from './pages.ts'
+import { cliFolder } from './reference/cli.ts'
 import { apiFolder } from './reference/entry-points.ts'
 import { renderReference } from './reference/pages.ts'
 import { renderShownFiles } from './shown-files.ts'
@@ -14,16 +15,17 @@ import { renderShownFiles } from './shown-files.ts'
 const { values: flags } = parseArgs({ options: { check: { type: 'boolean', default: false } } })
 
 const pages = new Map([...(await renderReference()), ...renderShownFiles()])
-mkdirSync(join(rootDirectory, apiFolder), { recursive: true })
+const folders = [apiFolder, cliFolder]
+for (const folder of folders) mkdirSync(join(rootDirectory, folder), { recursive: true })
 for (const [path, text] of pages) {
   if (readPages([path])[0]?.text === text) continue
   if (flags.check) process.exitCode = 1
   else writeFileSync(join(rootDirectory, path), text)
   console.log(flags.check ? `${path} is out of date` : `Wrote ${path}`)
 }
-for (const { path } of readPages([`${apiFolder}/*.md`])) {
+for (const { path } of readPages(folders.map((folder) => `${folder}/*.md`))) {
   if (pages.has(path)) continue
   if (flags.check) process.exitCode = 1
   else rmSync(join(rootDirectory, path))
-  console.log(flags.check ? `${path} describes no entry point` : `Removed ${path}`)
+  console.log(flags.check ? `${path} describes nothing that exists` : `Removed ${path}`)
 }

@@ -15,12 +15,13 @@ export default {
   srcDir: 'pages',
   outDir: 'dist',
   locales: {
-    root: { label: 'English', lang: 'en', themeConfig: { sidebar: sidebars.en } },
-    zh: { label: '简体中文', lang: 'zh-CN', themeConfig: { sidebar: sidebars.zh } },
+    root: { label: 'English', lang: 'en' },
+    zh: { label: '简体中文', lang: 'zh-CN' },
   },
   themeConfig: {
     // Only some pages have a translation, so the language switch leads to the index.
     i18nRouting: false,
+    sidebar: sidebars,
     outline: [2, 3],
     search: { provider: 'local', options: { miniSearch: { options: { tokenize } } } },
   },

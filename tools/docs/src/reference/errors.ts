@@ -21,7 +21,7 @@ export function renderErrors(): string {
   return renderPage(
     'Error codes',
     'Every error of Settee has a `code`, which never changes, and a `message`, whose wording may change. Check the code with `isSetteeError(error, code)`. The HTTP API returns both as `error.code` and `error.message`.',
-    'An error is retryable if the same call may succeed later. That does not mean that the failed call had no effect; see [Guarantees](../concepts/guarantees.md). For causes and remedies, see [Troubleshooting](../operations/troubleshooting.md).',
+    'An error is marked as retryable if the same call may succeed later. That does not mean that the failed call had no effect; see [Guarantees](../concepts/guarantees.md). For causes and remedies, see [Troubleshooting](../operations/troubleshooting.md).',
     ...sections,
   )
 }
@@ -37,7 +37,7 @@ function readRows(path: string): string[][] {
       const [retryable, summary] = ['retryable', 'summary'].map((name) =>
         readField(path, value, name),
       )
-      rows.push([code(key.name), retryable === 'true' ? 'yes' : 'no', prose(summary!)])
+      rows.push([code(key.name), retryable === 'true' ? 'yes' : '', prose(summary!)])
     },
   }).visit(parseSync(path, source).program)
   return rows

@@ -9,7 +9,7 @@ import { renderSettings } from './settings.ts'
 /** The text of each page, by its path. */
 export async function renderReference(): Promise<Map<string, string>> {
   return new Map([
-    ['docs/reference/cli.md', await renderCli()],
+    ...(await renderCli()),
     ['docs/reference/errors.md', renderErrors()],
     ['docs/reference/http-api.md', renderHttpApi()],
     ['docs/reference/metrics.md', await renderMetrics()],

@@ -16,7 +16,7 @@ export function renderSettings(): string {
   return renderPage(
     'Settings',
     'A setting has one name in three forms: the flag `--tx.port`, the environment variable `SETTEE_TX_PORT`, and the key `tx.port` in the file of `--config`. A flag overrides the variable, and the variable overrides the file. This also holds for the deprecated name of a setting; if one source has both names, the new name wins. An unknown name is refused.',
-    'Write durations as `500ms`, `10s` or `5m`, and sizes as `4KiB` or `64MiB`. A dynamic setting can be changed while the process runs; see [Dynamic settings](../guides/settings.md).',
+    'Write durations as `500ms`, `10s` or `5m`, and sizes as `4KiB` or `64MiB`. A dynamic setting can be changed while the process runs; see [Dynamic settings](../guides/dynamic-settings.md).',
     '## Control plane',
     'These are the settings of `settee dev` and `settee server`.',
     ...renderGroups(createControlPlane().settings, 'Control plane'),
