@@ -1,5 +1,5 @@
 /**
- * The idempotency key in the request context; see docs/guides/idempotency.md.
+ * The idempotency key in the request context; see docs/concepts/guarantees.md.
  *
  * A key identifies one piece of work. A caller sends it as a baggage entry, but unlike other
  * baggage it is propagated for only one hop. Otherwise all calls of the handler would look like the
