@@ -33,6 +33,7 @@ export class AttemptModel {
   readonly attempts = new Map<number, Attempt>()
   readonly #world: World
   readonly #records = new Map<Run, RunRecord>()
+  readonly #firstTokens = new Map<number, number>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
   /** The placeholders of the runs that were reserved before the journal had created them, by token. */
@@ -60,6 +61,7 @@ export class AttemptModel {
       name,
     )
     world.count(record.count === 0 ? 'first attempts' : 'further attempts')
+    if (!this.#firstTokens.has(run.firing.id)) this.#firstTokens.set(run.firing.id, token)
     record.fate = 'running'
     this.lastToken = record.lastToken = token
     // The scheduler counts whole ms.
@@ -120,6 +122,11 @@ export class AttemptModel {
     for (const record of runs.map((run) => this.recordOf(run))) {
       if (record.fate === 'dead') Object.assign(record, { fate: 'open', count: 0 })
     }
+  }
+
+  /** Whether no run of its firing had started before this attempt. */
+  isFirstOfFiring(token: number): boolean {
+    return this.#firstTokens.get(this.attempts.get(token)!.run.firing.id) === token
   }
 
   /** Whether the journal has this attempt running on this worker. */

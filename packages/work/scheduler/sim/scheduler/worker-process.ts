@@ -83,7 +83,9 @@ export class WorkerProcess {
   #onBegun({ start, signal, eager }: Attempt): void {
     const { token: fencingToken, job, scheduledAt, startedAt, history, memory } = start
     const hasCheckpoint = startedAt === scheduledAt && (history ?? memory)!.entries.length > 0
-    const isRestarted = eager === undefined && start.attempt === 1 && hasCheckpoint
+    // After the clock has jumped back, a later run of the firing can start at that time too.
+    const isFirst = this.#machine.auditor.attempts.isFirstOfFiring(fencingToken)
+    const isRestarted = eager === undefined && isFirst && hasCheckpoint
     this.#world.check(!isRestarted, 'a lost grant does not interrupt the first step', job)
     const attempt = this.#machine.auditor.attempts.onBegun({ ...start, fencingToken })
     attempt.truth = 'succeeded'
