@@ -3,7 +3,7 @@
  * first checkpoint a handler only computes, so the attempt can be discarded without a trace.
  *
  *     preparing ─ first checkpoint ─► proposed ─ a grant, or a poll that brings the run ─► assigned
- *         │                              └ no response ─► in doubt ─ such a poll ───────────┘
+ *         │                              └ no decision ─► in doubt ─ such a poll ───────────┘
  *         └► discarded, with an ordinary enqueue              └► discarded
  */
 import { isSetteeError } from '@settee/kit/internal'
@@ -184,7 +184,8 @@ export class LocalRun implements EagerRun {
       this.#doubt()
       return this.#enqueue()
     }
-    if (response.grant === undefined) this.discard()
+    if (response.isInDoubt) this.#doubt()
+    else if (response.grant === undefined) this.discard()
     else if (this.#phase === 'proposed') this.#accept(response.grant, response.at)
     return response.verdict
   }

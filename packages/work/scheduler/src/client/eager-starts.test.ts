@@ -186,6 +186,44 @@ it('continues with the run from a poll if no response ever arrives', async () =>
   assert.deepEqual([listSteps(), cluster.timelineOf(job)], [['a eager'], ['active: running']])
 })
 
+/** The first response is lost, and the scheduler declares the worker dead but cannot store that. */
+async function startWithUnstoredLoss(): Promise<Fixture> {
+  const fixture = await setUp()
+  const { cluster, link, start, listSteps } = fixture
+  link.send = async (send) => {
+    await send()
+    cluster.cut.add('ann')
+    cluster.scheduler.leave('ann')
+    cluster.journal.setFull(true)
+    await cluster.pass(6000)
+    const response = await send()
+    assert.equal(response.grant, undefined)
+    return response
+  }
+  assert.equal(await start('a'), 'duplicate')
+  assert.deepEqual(listSteps(), [])
+  return fixture
+}
+
+it('continues with the run from a poll if a crash undoes the loss that withheld its grant', async () => {
+  const { cluster, listSteps } = await startWithUnstoredLoss()
+  await cluster.restart()
+  cluster.cut.delete('ann')
+  await cluster.pass(4000)
+  assert.deepEqual([listSteps(), cluster.timelineOf(job)], [['a eager'], ['active: running']])
+})
+
+it('gives way to the next attempt if the loss that withheld its grant is stored', async () => {
+  const { cluster, listSteps } = await startWithUnstoredLoss()
+  cluster.journal.setFull(false)
+  cluster.cut.delete('ann')
+  await cluster.pass(4000)
+  assert.deepEqual(
+    [listSteps(), cluster.timelineOf(job)],
+    [['a interrupted'], ['active: lost running']],
+  )
+})
+
 it('a shutdown waits for a grant that is on its way, and starts nothing ahead', async () => {
   const { cluster, worker, link, steps, start, listSteps } = await setUp()
   let hasStopped = false

@@ -37,6 +37,11 @@ export interface EagerResponse {
   readonly at: number
   /** Set if the worker has the first attempt, and the checkpoint is durable. */
   readonly grant: Grant | undefined
+  /**
+   * Whether the grant is withheld because of an end that is not durable yet. If the scheduler crashes
+   * before it is, the attempt is still this worker's, and a poll brings it.
+   */
+  readonly isInDoubt: boolean
 }
 
 export interface Grant {
@@ -79,7 +84,12 @@ export const eagerExchanges = {
   start: exchange(
     'start',
     struct<EagerRequest>({ call: struct<Call>(callFields), at: uint, checkpoint: longCheckpoint }),
-    struct<EagerResponse>({ verdict: oneOf(enqueueVerdicts), at: uint, grant: optional(grant) }),
+    struct<EagerResponse>({
+      verdict: oneOf(enqueueVerdicts),
+      at: uint,
+      grant: optional(grant),
+      isInDoubt: flag,
+    }),
   ),
   finish: exchange('finish', report, struct<ReportReceipt>({ late: tokens, ended: tokens })),
 }

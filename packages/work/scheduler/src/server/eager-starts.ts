@@ -34,12 +34,15 @@ export class EagerStarts {
   }
 
   async #start(worker: string, rights: JobRights, request: EagerRequest): Promise<EagerResponse> {
-    const { receipts, now } = this.#scheduler
+    const { receipts, roster, now } = this.#scheduler
     requireEnqueue(rights, request.call.job)
     const verdict = await receipts.enqueue(request.call, this.#buildClaim(worker, request, now))
     const isOwn = verdict === 'stored' || verdict === 'duplicate'
     const grant = isOwn ? this.#findGrant(worker, request, verdict === 'stored') : undefined
-    return { verdict, at: now, grant }
+    // The roster drops a run as soon as its end is decided, for example because the worker was away.
+    const isInDoubt =
+      grant !== undefined && roster.members.get(worker)?.runs.has(grant.token) !== true
+    return { verdict, at: now, grant: isInDoubt ? undefined : grant, isInDoubt }
   }
 
   #buildClaim(worker: string, request: EagerRequest, now: number): Claim | undefined {
@@ -71,11 +74,10 @@ export class EagerStarts {
     { call, checkpoint }: EagerRequest,
     isNew: boolean,
   ): Grant | undefined {
-    const { state, roster } = this.#scheduler
+    const { state } = this.#scheduler
     const firing = state.durables.get(callName(call.job, call.id))
     const run = firing?.runs[0]
-    if (run === undefined || roster.members.get(worker)?.runs.get(run.token) !== run)
-      return undefined
+    if (run?.phase !== 'leased' || run.consumer !== worker) return undefined
     const { id: firingId, job, memory } = firing!
     // The firing has had no other attempt, so this worker has written its entries.
     const isFirst = run.attempts.length === 1 && memory!.wakeAt === 0 && run.stop === ''
