@@ -43,6 +43,8 @@ export class Dispatcher {
   readonly #reserved = new Map<number, Ticket>()
   /** The ready runs whose histories are not loaded. */
   readonly #unloaded = new Set<Run>()
+  /** The shard counts of the splits that were decided, by the run that they replace. */
+  readonly #splitCounts = new WeakMap<Run, number>()
   readonly #limiters = new Map<Job, JobLimiter>()
   readonly #lanes = new Map<string, Lane>()
   /** The lanes for which a worker may be available. */
@@ -195,6 +197,11 @@ export class Dispatcher {
       this.#free(ticket)
       this.#admit(ticket.run)
     }
+  }
+
+  /** Returns 0 if the run has yet to be split. A split counts as soon as it is decided. */
+  shardCountOf(run: Run): number {
+    return this.#splitCounts.get(run) ?? run.shardCount
   }
 
   obstacleOf(run: Run): Obstacle {
@@ -362,6 +369,7 @@ export class Dispatcher {
       this.#free(ticket)
       const ids = members.map(({ id }) => id).sort()
       const length = pastShardCount(ticket.run.firing) ?? Math.min(ids.length, maxShards)
+      this.#splitCounts.set(ticket.run, length)
       const homes = Array.from({ length }, (_, shard) => ids[shard % ids.length]!)
       decide('split', { run: ticket.run.offset, homes })
       return true

@@ -10,7 +10,7 @@
 import { maxShards } from '../protocol/worker-api.ts'
 import { historyOf, mayHaveEvictedHistory } from './history.ts'
 import type { PastShards } from './options.ts'
-import type { Firing, Job, State } from './state.ts'
+import type { Firing, Job, Run, State } from './state.ts'
 
 /**
  * The count for times that had one shard per worker, when the number of workers is no longer known.
@@ -22,6 +22,7 @@ const maxRanges = 200
  * Returns the job's recorded ranges, extended by the firings that have started since the ranges
  * were last written.
  * @param workerCount how many workers the job has now.
+ * @param countOf a run's shard count, including a split that is not applied yet, or 0.
  * @param pendingUntil times up to this instant that have not started get the job's current shard
  *   count.
  */
@@ -29,6 +30,7 @@ export function recordShards(
   state: State,
   job: Job,
   workerCount: number,
+  countOf: (run: Run) => number,
   pendingUntil = 0,
 ): PastShards | undefined {
   const { shards, pastShards = [] } = job.policy
@@ -52,7 +54,7 @@ export function recordShards(
     else if (startedFirings.length === 0) addRange(evictedUntil, shards)
   }
   for (const { scheduledAt, runs } of startedFirings)
-    addRange(scheduledAt, runs[0]!.shardCount || estimateWorkerCount())
+    addRange(scheduledAt, countOf(runs[0]!) || estimateWorkerCount())
   addRange(pendingUntil, shards === 'all' ? estimateWorkerCount() : shards)
   if (ranges.length <= maxRanges) return ranges.length > 0 ? ranges : undefined
   return [[ranges.at(-maxRanges)![0], unknownCount], ...ranges.slice(1 - maxRanges)]

@@ -18,8 +18,6 @@ import {
   timingOf,
 } from '../core/options.ts'
 import type { Definition, Edits, Policy } from '../core/options.ts'
-import { lastPendingAt, recordShards, unknownUntil } from '../core/past-shards.ts'
-import type { PastShards } from '../core/options.ts'
 import { maxTimedCount } from '../core/planner.ts'
 import {
   findRepeatedTime,
@@ -37,10 +35,11 @@ import type { Offer } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
 import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
+import { ShardCounts } from './shard-counts.ts'
 
 type Dependencies = Pick<
   SchedulerCore,
-  'state' | 'roster' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
+  'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
 >
 
 /** A job declaration that was refused. */
@@ -65,6 +64,7 @@ export class Catalog {
   disputed: ReadonlySet<string> = new Set()
   /** Jobs whose schedule cannot be computed, with the reason. */
   readonly unplanned = new Map<Job, string>()
+  readonly #shardCounts: ShardCounts
   readonly #scheduler: Dependencies
   /** The version of the roster whose declarations were last applied. */
   #reconciledVersion = 0
@@ -73,6 +73,7 @@ export class Catalog {
 
   constructor(scheduler: Dependencies) {
     this.#scheduler = scheduler
+    this.#shardCounts = new ShardCounts(scheduler)
   }
 
   jobOf(name: string): Job {
@@ -174,16 +175,9 @@ export class Catalog {
    * time keeps its original shard count.
    */
   async replay(name: string, from: number, isDryRun = false): Promise<void> {
-    const { state, now } = this.#scheduler
     const cursor = Math.max(Math.floor(from) - 1, 0)
     if (!Number.isSafeInteger(cursor)) throw badOption(`${from} is not a valid time`)
-    const { policy, plan, firedAt } = this.#requireDefinedJob(name)
-    const followUpNames = withFollowUpJobs(policy.next, (one) => state.jobs.get(one))
-    const jobs = [name, ...followUpNames].flatMap((one) => state.jobs.get(one) ?? [])
-    // Times that are being written to the journal have no firing yet.
-    const firingAt = plan === 'firing' ? now : 0
-    const pendingUntil = Math.max(lastPendingAt(jobs, Math.max(now, firedAt)), firingAt)
-    const drafts = jobs.flatMap((job) => this.#draftPastShards(job, from, pendingUntil) ?? [])
+    const drafts = this.#shardCounts.draftReplay(this.#requireDefinedJob(name), from)
     if (isDryRun) return
     if (drafts.length > 0) await Promise.all(drafts.map((draft) => this.#define(draft)))
     await this.#moveCursor(name, cursor, true)
@@ -279,40 +273,6 @@ export class Catalog {
     this.checkJobLimit(name)
   }
 
-  #recordShards(job: Job, pendingUntil = 0): PastShards | undefined {
-    const { state, roster } = this.#scheduler
-    return recordShards(state, job, roster.workersOf(job).length, pendingUntil)
-  }
-
-  /** Returns undefined if the job has already recorded all its shard counts. */
-  #draftPastShards(job: Job, from: number, pendingUntil: number): Content<'define'> | undefined {
-    const { name, version, timing, payload, declared, edits } = job
-    const pastShards =
-      // A job that no application has declared yet has no shard count, and must stay undefined.
-      job.version === 0 ? undefined : this.#recordShards(job, pendingUntil)
-    const unknownAt = unknownUntil(pastShards)
-    if (unknownAt > 0 && from <= unknownAt) {
-      throw jobError(
-        'SETTEE_JOB_REFUSED',
-        `the scheduler no longer knows how many shards job "${name}" had before ` +
-          `${new Date(unknownAt + 1).toISOString()}, so work could be done twice; replay from that time`,
-      )
-    }
-    if (JSON.stringify(pastShards) === JSON.stringify(job.policy.pastShards)) return undefined
-    const policy = { ...job.policy, pastShards }
-    return {
-      job: name,
-      version,
-      timing,
-      policy,
-      payload,
-      declared,
-      edits,
-      cursor: 0,
-      pauses: false,
-    }
-  }
-
   #draftDeclared(): Content<'define'>[] {
     const members = [...this.#scheduler.roster.members.values()].sort(
       (one, other) => other.startedMs - one.startedMs,
@@ -405,7 +365,8 @@ export class Catalog {
       declared === '' || Object.keys(edits).length === 0 ? '' : JSON.stringify(edits)
     for (const text of [payload, declared, editsJson]) checkPayload(name, text)
     const pastShards =
-      job && (job.policy.shards === policy.shards ? job.policy.pastShards : this.#recordShards(job))
+      job &&
+      (job.policy.shards === policy.shards ? job.policy.pastShards : this.#shardCounts.record(job))
     const spec = {
       timing: timings.share({ ...timing, window: job?.timing.window }),
       policy: policies.share({ ...policy, pastShards, owner: job?.policy.owner }),
@@ -439,7 +400,10 @@ export class Catalog {
     const hasSameTiming = JSON.stringify(draft.timing) === JSON.stringify(job?.timing)
     // The job's due times are known only after the firings that are being written have been
     // applied.
-    if (!hasSameTiming && job?.plan === 'firing') await writer.durable()
+    if (!hasSameTiming && job?.plan === 'firing') {
+      await writer.durable()
+      draft = this.#shardCounts.refresh(draft, job)
+    }
     if (!hasSameTiming && job?.plan === 'firing') throw concurrentChangeError(draft.job)
     const { fires, cursor, heldAt } = hasSameTiming
       ? { fires: [], cursor: 0, heldAt: job?.policy.heldAt }

@@ -107,3 +107,78 @@ it('a time that waits for its workers when the shard count changes keeps its cou
   await cluster.pass(3000)
   assert.deepEqual(counts, [1, 1])
 })
+
+/** Keeps records from becoming durable, except when the test calls `flush`, until `release`. */
+function holdFlushes({ journal }: TestCluster) {
+  const flush = journal.flush.bind(journal)
+  journal.flush = () => {}
+  const release = (): void => {
+    journal.flush = flush
+    flush()
+  }
+  return { flush, release }
+}
+
+it('a replay records the count of a split that is still being written', async () => {
+  const { cluster, deploy, runsOf } = await startCluster()
+  await deploy('old', 'all')
+  const { flush, release } = holdFlushes(cluster)
+  await cluster.jump(hourMs)
+  flush()
+  await cluster.pass(0)
+  await deploy('new', 'all')
+  const replaying = cluster.scheduler.catalog.replay('pay', startAt + 1)
+  release()
+  await runsOf(() => replaying)
+  const counts = cluster.firingsOf('pay').map(({ runs }) => runs.length)
+  assert.deepEqual(counts, [1, 1])
+})
+
+it('an edit records the count of a firing that is split while the edit waits', async () => {
+  const cluster = await TestCluster.start()
+  const { catalog } = cluster.scheduler
+  const options = { ...hourly, shards: 'all', overlap: 'beside', concurrency: 1 } as const
+  const firstRun = Promise.withResolvers<void>()
+  const addWorker = (id: string) =>
+    cluster.addWorker(id, { pay: [options, () => firstRun.promise] })
+  await addWorker('old')
+  for (let hour = 0; hour < 2; hour++) await cluster.jump(hourMs)
+  const { flush, release } = holdFlushes(cluster)
+  await cluster.jump(hourMs)
+  // A change of the schedule waits for the third firing. Meanwhile the second one is split.
+  const editing = catalog.edit('pay', { cron: '0 0-5 * * *', shards: 3 })
+  await addWorker('new')
+  firstRun.resolve()
+  await cluster.pass(0)
+  flush()
+  await cluster.pass(0)
+  release()
+  await editing
+  await cluster.pass(3000)
+  await catalog.replay('pay', startAt + 1)
+  await cluster.pass(3000)
+  const firings = cluster.firingsOf('pay').filter((one) => one.scheduledAt === startAt + 2 * hourMs)
+  assert.deepEqual(
+    firings.map(({ runs }) => runs.length),
+    [2, 2],
+  )
+})
+
+it('a time that becomes due while a replay writes the counts of a follow-up job fires once', async () => {
+  const { cluster, deploy, runsOf, nextHour } = await startCluster()
+  const { catalog } = cluster.scheduler
+  await deploy('old', 'all')
+  await nextHour()
+  // This records the counts of `pay`, so the replay has only those of `mail` to write.
+  await catalog.edit('pay', { shards: 1 })
+  const { release } = holdFlushes(cluster)
+  const replaying = catalog.replay('pay', startAt + 1)
+  await cluster.jump(hourMs)
+  release()
+  await runsOf(() => replaying)
+  const hours = cluster.firingsOf('mail').map(({ scheduledAt }) => (scheduledAt - startAt) / hourMs)
+  assert.deepEqual(
+    hours.sort((one, other) => one - other),
+    [1, 1, 2],
+  )
+})
