@@ -5,7 +5,10 @@ import { javaScenarios } from './java-scenarios.ts'
 import { scenarios } from './scenarios.ts'
 
 test("each of RocketMQ's test cases names an existing scenario, or the reason why it has none", () => {
-  const page = readFileSync(new URL('../../../docs/java/rocketmq.md', import.meta.url), 'utf8')
+  const page = readFileSync(
+    new URL('../../../docs/contributing/rocketmq-tests.md', import.meta.url),
+    'utf8',
+  )
   const rows = page.slice(page.indexOf('| class')).trim().split('\n').slice(2)
   const named = rows
     .map((row) => row.split('|')[3]!.trim())

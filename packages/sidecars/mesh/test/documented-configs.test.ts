@@ -6,7 +6,7 @@ import { parseDataFile } from '@settee/kit'
 import { checkMeshDocument } from '../src/config/document.ts'
 
 test('each complete configuration in the manual is valid', () => {
-  const paths = globSync(join(import.meta.dirname, '../../../../docs/**/*sidecar*.md'))
+  const paths = globSync(join(import.meta.dirname, '../../../../docs/sidecar/*.md'))
   const blocks = paths.flatMap((path) =>
     Array.from(readFileSync(path, 'utf8').matchAll(/^```yaml\n(.*?)^```/gms), ([, text]) => ({
       path,
