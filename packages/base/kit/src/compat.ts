@@ -1,6 +1,6 @@
 /**
  * Deprecation warnings for the `compat` files of all packages, which keep the names of earlier
- * releases working. docs/reference/deprecated.md lists those names.
+ * releases working. docs/contributing/deprecated-names.md lists those names.
  */
 
 const warnedNames = new Set<string>()

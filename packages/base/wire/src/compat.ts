@@ -1,4 +1,4 @@
-/** The names of earlier releases that `wire` keeps working; see docs/reference/deprecated.md. */
+/** The names of earlier releases that `wire` keeps working; see docs/contributing/deprecated-names.md. */
 import { warnDeprecated, type Clock, type Timer } from '@settee/kit/internal'
 
 /** The fields that `ConnectionLimits` had in earlier releases. */

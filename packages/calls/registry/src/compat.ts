@@ -1,4 +1,4 @@
-/** The names of earlier releases that `registry` keeps working; see docs/reference/deprecated.md. */
+/** The names of earlier releases that `registry` keeps working; see docs/contributing/deprecated-names.md. */
 import { warnDeprecated, type Random, type SetteeError } from '@settee/kit/internal'
 import type { Session } from './core/model.ts'
 

@@ -1,4 +1,4 @@
-/** The names of earlier releases that `rpc` keeps working; see docs/reference/deprecated.md. */
+/** The names of earlier releases that `rpc` keeps working; see docs/contributing/deprecated-names.md. */
 import { createHeaderKey, type FrameEncoder, type HeaderKey } from '@settee/bolt/internal'
 import { warnDeprecated } from '@settee/kit/internal'
 

@@ -1,4 +1,4 @@
-/** The names of earlier releases that `bolt` keeps working; see docs/reference/deprecated.md. */
+/** The names of earlier releases that `bolt` keeps working; see docs/contributing/deprecated-names.md. */
 import { warnDeprecated } from '@settee/kit/internal'
 import { Call, Calls, type ByteWriter } from '@settee/wire/internal'
 import type { ContentCodec } from './content-codec.ts'

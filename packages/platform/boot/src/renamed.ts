@@ -1,6 +1,6 @@
 /**
  * The names that the module contract had in release 6ed8e4b. Modules that use them, and code that
- * reads them from a context, keep working; see docs/reference/deprecated.md.
+ * reads them from a context, keep working; see docs/contributing/deprecated-names.md.
  */
 import type { Incident, TimelineEvent } from './api.ts'
 import type { AppContext, ModuleInstance, RunningModule } from './module.ts'

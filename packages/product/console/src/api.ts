@@ -1,5 +1,5 @@
 /**
- * The response types of the deprecated HTTP routes; see docs/reference/deprecated.md. They are separate from
+ * The response types of the deprecated HTTP routes; see docs/contributing/deprecated-names.md. They are separate from
  * compat.ts, so that browser code can import them without the types of Node.
  */
 

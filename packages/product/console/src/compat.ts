@@ -1,4 +1,4 @@
-/** The names of earlier releases that `console` keeps working; see docs/reference/deprecated.md. */
+/** The names of earlier releases that `console` keeps working; see docs/contributing/deprecated-names.md. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { defineErrors, deprecateObject, messageOf, warnDeprecated } from '@settee/kit/internal'

@@ -1,6 +1,6 @@
 /**
  * The control plane of release 0157875 on top of the current one: its flags, its HTTP routes and
- * `createControlPlane({ config })`. See docs/reference/deprecated.md.
+ * `createControlPlane({ config })`. See docs/contributing/deprecated-names.md.
  */
 import {
   bootError,

@@ -1,5 +1,5 @@
 /**
- * The names of earlier releases that `tx` keeps working; see docs/reference/deprecated.md.
+ * The names of earlier releases that `tx` keeps working; see docs/contributing/deprecated-names.md.
  *
  * AT mode now lives in `@settee/at`, which depends on this package. This file therefore declares
  * the types of release 0157875 itself, and loads the code only when a program calls it. The

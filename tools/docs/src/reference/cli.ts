@@ -23,18 +23,22 @@ export async function renderCli(): Promise<Map<string, string>> {
   }
   const byNoun = Map.groupBy(current, nounOf)
   const nouns = [...byNoun.keys()].filter((noun) => noun !== general).toSorted()
-  const pages = new Map([['docs/reference/cli.md', renderIndex(nouns, shared)]])
+  const pages = new Map([['docs/reference/cli.md', renderIndex(nouns, shared, all)]])
   for (const [noun, commands] of byNoun) {
     pages.set(`${cliFolder}/${noun}.md`, renderNoun(noun, commands, shared))
   }
   return pages
 }
 
-function renderIndex(nouns: readonly string[], shared: CommandInfo['options']): string {
+function renderIndex(
+  nouns: readonly string[],
+  shared: CommandInfo['options'],
+  all: readonly CommandInfo[],
+): string {
   return renderPage(
     'Command line',
     'Commands have the form `settee NOUN VERB`. `settee --help` lists the nouns, `settee NOUN --help` the verbs of one noun, and `settee help` everything. Each flag can also be given as an environment variable: `--url` is `SETTEE_URL`.',
-    `The [general commands](cli/${general}.md) have no noun. Among them are \`settee init\`, \`dev\`, \`server\`, \`apply\`, \`incidents\`, \`find\`, \`backup\` and \`restore\`. For the former names of commands, see [Deprecated names](deprecated.md#commands).`,
+    `The [general commands](cli/${general}.md) have no noun. Among them are \`settee init\`, \`dev\`, \`server\`, \`apply\`, \`incidents\`, \`find\`, \`backup\` and \`restore\`. `,
     renderTable(
       ['Noun', 'Subject', 'Section of the console'],
       nouns.map((noun) => [
@@ -46,6 +50,13 @@ function renderIndex(nouns: readonly string[], shared: CommandInfo['options']): 
     '## Shared options',
     'Every command that calls the control plane has these options. Only commands that change something have `--by` and `--why`; the default of `--by` is the name of the current user.',
     renderOptions(shared),
+    '## Deprecated commands',
+    renderTable(
+      ['Command', 'Use instead'],
+      all.flatMap(({ words, replacedBy }) =>
+        replacedBy === undefined ? [] : [[code(`settee ${words}`), code(`settee ${replacedBy}`)]],
+      ),
+    ),
   )
 }
 

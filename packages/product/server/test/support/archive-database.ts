@@ -203,7 +203,7 @@ async function checkViews(
   { isPostgres }: TestDatabase,
   sql: (text: string) => Promise<string>,
 ): Promise<void> {
-  const rows = [...manual.matchAll(/^\| `(settee_\w+)` +\|[^|]+\|(.*)\|$/gm)]
+  const rows = [...manual.matchAll(/^- `(settee_\w+)` has one row for each [^:]+:(.*)$/gm)]
   assert.ok(rows.length === 5)
   for (const [, view, text] of rows) {
     const columns = Array.from(
