@@ -20,6 +20,7 @@ export {
   exchange,
   hello,
   type Exchange,
+  type Exchanges,
   type Protocol,
 } from './exchange/protocol.ts'
 export { FrameEncoder, type FrameEncoderOptions } from './frame-encoder.ts'

@@ -15,6 +15,10 @@ export const clusterErrors = {
     retryable: true,
     summary: 'Another node cannot be reached, or does not serve the requested channel.',
   },
+  SETTEE_CLUSTER_UNCONFIRMED: {
+    retryable: true,
+    summary: 'Another node has not answered a request, which may still have taken effect.',
+  },
   SETTEE_CLUSTER_REFUSED: {
     retryable: false,
     summary: 'An operator action is not possible in the current state of the nodes.',

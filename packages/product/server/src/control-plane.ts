@@ -5,6 +5,7 @@ import type { LoadCli } from '@settee/boot/internal/cli'
 import { config } from '@settee/config/internal/module'
 import { kv } from '@settee/kv/internal/module'
 import { scheduler } from '@settee/scheduler/internal/module'
+import { definePartitions } from '@settee/scheduler/internal/partitions'
 import { saga } from '@settee/saga/internal/module'
 import { workflow } from '@settee/workflow/internal/module'
 import { cluster } from '@settee/cluster/internal/module'
@@ -43,6 +44,8 @@ import { scrub } from './scrub.ts'
 import { seata } from './seata-discovery.ts'
 import { version } from './version.ts'
 
+const partitions = definePartitions([saga, workflow])
+
 /** The modules in their start order; they stop in reverse. A new service adds one line here. */
 export const services: readonly Module[] = [
   log,
@@ -67,6 +70,7 @@ export const services: readonly Module[] = [
   xxl,
   saga,
   workflow,
+  partitions,
   sharding,
   state,
   kv,
@@ -92,6 +96,7 @@ const otherServices = new Set([
   xxl,
   saga,
   workflow,
+  partitions,
   sharding,
   state,
   kv,

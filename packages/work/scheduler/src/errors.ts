@@ -58,6 +58,11 @@ export type JobErrorCode = keyof typeof jobErrors
 
 export const jobError: ErrorFactory<JobErrorCode> = defineErrors(jobErrors)
 
+/** A client repeats the request, which then reaches the new owner. */
+export function movedError(id: string): SetteeError {
+  return jobError('SETTEE_JOB_BUSY', `the id "${id}" now belongs to another partition`)
+}
+
 export function badOption(message: string): SetteeError {
   return jobError('SETTEE_JOB_BAD_OPTION', message)
 }

@@ -117,14 +117,15 @@ export const scheduler: Module = defineModule({
   cli: () => import('./cli.ts'),
   create(ctx, config) {
     const limits = limitsOf(config)
-    config.onChange(() => Object.assign(limits, limitsOf(config)))
+    const isSecondary = partitionIndexOf(ctx) > 0
     const findEarlierNode = () => describeEarlierNode(ctx.cluster?.peers)
     const openRows: NonNullable<SchedulerContext['openRows']> = (replica) =>
       openRowStore(ctx, replica)
     const meter = leaderMeter(ctx)
-    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows }, limits)
-    const listener = createListener(engine, ctx, config.host, config.port)
-    ctx.access.onChange(() => engine.reviewRights())
+    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows, isSecondary }, limits)
+    // The node has one port for the clients of all its further partitions.
+    const listener = isSecondary ? undefined : createListener(engine, ctx, config.host, config.port)
+    let subscriptions: (() => void)[] = []
     const monitor = new JobMonitor(engine)
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(engine, monitor)
     return {
@@ -138,16 +139,26 @@ export const scheduler: Module = defineModule({
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
-        await listener.start()
+        await engine.partitioning?.prepare()
+        await listener?.start()
+        Object.assign(limits, limitsOf(config))
+        subscriptions = [
+          config.onChange(() => Object.assign(limits, limitsOf(config))),
+          ctx.access.onChange(() => engine.reviewRights()),
+        ]
         engine.start()
         monitor.start()
+        engine.partitioning?.onStarted()
       },
       async stop() {
+        engine.partitioning?.onStopping()
+        for (const unsubscribe of subscriptions) unsubscribe()
         monitor.stop()
         await engine.stop()
-        await listener.stop()
+        await listener?.stop()
       },
       get listeners() {
+        if (listener === undefined) return []
         const { address, connectionCount } = listener
         return [{ address, protocol: 'Bolt v1', connectionCount }]
       },
@@ -169,6 +180,11 @@ export function schedulerOf(
     'the scheduler module must be listed before the modules that use it',
   )
   return instance.engine as Scheduler
+}
+
+/** Returns the partition whose journal the context writes to. */
+export function partitionIndexOf({ cluster }: Pick<AppContext, 'cluster'>): number {
+  return cluster !== undefined && 'partition' in cluster ? Number(cluster.partition) : 0
 }
 
 function limitsOf(config: Config<typeof settings>): SchedulerLimits {

@@ -70,6 +70,11 @@ export class DisplacedIds {
     return undefined
   }
 
+  /** Calls `visit` with the first two words of each hash. */
+  forEachHash(visit: (first: number, second: number) => void): void {
+    for (const block of this.#blocks) block.forEachHash(visit)
+  }
+
   /** Returns one buffer for each block. Later calls do not change their content. */
   save(): Uint8Array[] {
     return this.#blocks.map((block) => block.save())
@@ -137,6 +142,11 @@ class Block {
     if (row === 0) return undefined
     const at = headWords + (row - 1) * rowWords
     return (this.#words[at + 2]! >> 16) * 2 ** 32 + (this.#words[at + 3]! >>> 0)
+  }
+
+  forEachHash(visit: (first: number, second: number) => void): void {
+    const end = headWords + this.count * rowWords
+    for (let at = headWords; at < end; at += rowWords) visit(this.#words[at]!, this.#words[at + 1]!)
   }
 
   save(): Uint8Array {

@@ -79,6 +79,14 @@ export class RecentIds {
     this.#linkNextRow()
   }
 
+  /** Calls `visit` with the first two words of the hash of each name that {@link find} finds. */
+  forEachHash(visit: (first: number, second: number) => void): void {
+    const end = Math.min(this.#count, this.#capacity) * rowBytes
+    for (let at = 0; at < end; at += rowBytes)
+      visit(this.#rows.getInt32(at), this.#rows.getInt32(at + 4))
+    this.#displaced?.forEachHash(visit)
+  }
+
   /**
    * Returns the blocks of displaced names, and then the rows, oldest first, in two buffers. Release
    * 0.2.0 reads only as many of the last bytes as it has rows.

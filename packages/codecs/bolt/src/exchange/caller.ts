@@ -40,6 +40,10 @@ export interface CallerOptions {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
+  /** Called with the server's response to each hello, which is usually empty. */
+  readonly onGreeting?: (greeting: string) => void
+  /** Called when a connection that was open has closed. */
+  readonly onLost?: () => void
 }
 
 /** The state of one call across all its attempts. */
@@ -314,7 +318,10 @@ export class Caller {
 
   #open(connection: Connection): BoltPeer {
     const { clock, log, token, client, timeoutMs } = this.#options
-    const onClose = (): void => (this.#peer = undefined)
+    const onClose = (): void => {
+      if (this.#peer !== undefined) this.#options.onLost?.()
+      this.#peer = undefined
+    }
     this.#connection = connection
     const peer = new BoltPeer({
       connection,
@@ -324,7 +331,8 @@ export class Caller {
       onClose,
     })
     const helloCall = new CallState('call', hello, { token: token.reveal(), client })
-    helloCall.resolve = () => {
+    helloCall.resolve = (greeting: string) => {
+      this.#options.onGreeting?.(greeting)
       if (this.#isUnreachable)
         log.info(`${this.#protocol.server} at ${this.#dialer.address} is back`)
       this.#isUnreachable = false

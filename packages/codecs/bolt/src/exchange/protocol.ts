@@ -73,8 +73,14 @@ export interface Refusal {
 
 const reader = new ByteReader()
 
+/** The response to a hello. It has no bytes if it is empty, and release 0.2.0 ignores it. */
+const greeting: Field<string> = {
+  write: (writer, value) => value && text.write(writer, value),
+  read: () => (reader.remaining === 0 ? '' : text.read(reader)),
+}
+
 /** The first call on a connection. */
-export const hello = exchange('hello', struct({ token: text, client: text }), struct({}))
+export const hello = exchange('hello', struct({ token: text, client: text }), greeting)
 
 /** The response for any status other than success. */
 export const refusal = createResponseTemplate({

@@ -48,6 +48,8 @@ export interface Visit<ExchangeMap extends Exchanges = Exchanges> {
    * Called once when the connection is lost or replaced, before the client's next session begins.
    */
   leave(): void
+  /** The response to the hello. */
+  readonly greeting?: string
 }
 
 /** The members of the application context that the server uses. */
@@ -177,7 +179,7 @@ class ClientConnection {
     throw this.#createRefusal(`the request ${name} is unknown to this server`)
   }
 
-  #handleHello(request: { readonly token: string; readonly client: string }): void {
+  #handleHello(request: { readonly token: string; readonly client: string }): string {
     const { ctx, clients, welcome } = this.#server
     const authentication = authenticate(ctx, this.peer.connection.socket, request.token)
     if (authentication === undefined) {
@@ -211,6 +213,7 @@ class ClientConnection {
     this.peer.connection.isKnown = true
     clients.set(client, this)
     this.#helloTimer.cancel()
+    return this.#session.greeting ?? ''
   }
 
   #endSession(): void {

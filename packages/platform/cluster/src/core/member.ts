@@ -50,9 +50,11 @@ export interface MemberOptions {
   /** A batch that the node knew to be durable before its restart, and has just verified. */
   readonly durableBatch: number
   readonly history: number
+  /** How often a follower reads the journal. It must be below a fifth of the lease. Default 40. */
+  readonly pollMs?: number | undefined
 }
 
-const pollMs = 40
+const defaultPollMs = 40
 const beatsPerLease = 5
 /**
  * For how many lease periods a node stays suspected of being dead. If this node could not claim the
@@ -122,7 +124,7 @@ export class Member {
    */
   async run(): Promise<void> {
     while (!this.#hasLeft) {
-      let sleepMs = pollMs
+      let sleepMs = defaultPollMs
       try {
         sleepMs = await (this.#fence === undefined ? this.#follow() : this.#lead(this.#fence))
         this.#ports.onIteration()
@@ -145,7 +147,7 @@ export class Member {
     if (this.isLeaving) return this.#leave()
     const view = await this.#readLease()
     await this.#catchUp(Math.max(view.acknowledged, view.last - 1, this.#options.durableBatch))
-    if (!this.#mayClaim(view)) return pollMs
+    if (!this.#mayClaim(view)) return this.#options.pollMs ?? defaultPollMs
     const claimedLease = await this.#claim(view)
     if (claimedLease === undefined) return 0
     await this.#catchUp(claimedLease.last)

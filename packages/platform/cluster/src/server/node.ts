@@ -41,7 +41,10 @@ import { SingleNodeCheck } from './single-node.ts'
  * The extension varies: the repository runs the sources, and a published package runs the compiled
  * files.
  */
-const workerUrl = new URL(`./journal/snapshot-worker${extname(import.meta.url)}`, import.meta.url)
+export const snapshotWorkerUrl: URL = new URL(
+  `./journal/snapshot-worker${extname(import.meta.url)}`,
+  import.meta.url,
+)
 const tunnelRetryMs = 25
 /** Time for the response to `stepDown` to be sent, in ms. */
 const responseDelayMs = 50
@@ -61,9 +64,10 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   readonly journals: SharedJournal
   readonly channels: Channels
   readonly #options: MembershipOptions
-  readonly #settings: ClusterSettings
+  readonly settings: ClusterSettings
   readonly #peers: Peers
   readonly #listeners = new Set<() => void>()
+  readonly #closeListeners = new Set<(node: ClusterNode) => void>()
   readonly #tunnels = new Set<Socket>()
   #leaseHolder: LeaseHolder = { id: '', address: '', epoch: 0 }
   /** Defined until a node with `--cluster.single` leads. */
@@ -77,7 +81,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const settings = options.settings as ClusterSettings
     const { clock, dataDir } = ctx
     this.#options = options
-    this.#settings = settings
+    this.settings = settings
     this.risks = new RiskWatch(ctx, url, settings['accept-risks'])
     this.raft = raft
     if (settings.single) this.#singleCheck = new SingleNodeCheck()
@@ -103,9 +107,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       openEngine: open,
       buildInWorker: async (job, signal) =>
         raft === undefined
-          ? runBeside(workerUrl, { ...job, url: url.reveal() }, signal)
+          ? runBeside(snapshotWorkerUrl, { ...job, url: url.reveal() }, signal)
           : lendEngine(await open(), (channel) =>
-              runBeside(workerUrl, { ...job, channel }, signal),
+              runBeside(snapshotWorkerUrl, { ...job, channel }, signal),
             ),
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
       onLeaseView: (view) => this.#onLeaseView(view),
@@ -187,7 +191,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   async start(): Promise<void> {
-    const { host, advertise } = this.#settings
+    const { host, advertise } = this.settings
     const { port } = this.channels
     const { dataDir, log } = this.#options.ctx
     if (
@@ -235,7 +239,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     // After a step-down, waits for a new leader. Otherwise this node might restart and claim the
     // vacant lease itself.
     const { clock } = this.#options.ctx
-    const untilMs = clock.monotonic() + (this.#isSteppingDown ? 2 * this.#settings.lease : 0)
+    const untilMs = clock.monotonic() + (this.#isSteppingDown ? 2 * this.settings.lease : 0)
     const isAwaitingLeader = () =>
       !this.#leadingPeer && this.peers.some(({ isReachable }) => isReachable)
     while (clock.monotonic() < untilMs && isAwaitingLeader()) await sleep(tunnelRetryMs, clock)
@@ -272,6 +276,12 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     return () => void this.#listeners.delete(listener)
   }
 
+  /** Calls `listener` when the process of another node has probably ended. */
+  onPeerClosed(listener: (node: ClusterNode) => void): () => void {
+    this.#closeListeners.add(listener)
+    return () => void this.#closeListeners.delete(listener)
+  }
+
   serve(channel: string, accept: (socket: Socket, from: ClusterNode) => void): void {
     this.channels.served.set(channel, accept)
   }
@@ -282,7 +292,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   async tunnel(channel: string, client: Origin): Promise<Socket> {
     const { clock } = this.#options.ctx
-    const untilMs = clock.monotonic() + 2 * this.#settings.lease
+    const untilMs = clock.monotonic() + 2 * this.settings.lease
     const trackTunnel = (socket: Socket) =>
       this.#tunnels.add(socket.on('close', () => this.#tunnels.delete(socket)))
     let failure: unknown
@@ -328,8 +338,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     if (this.epoch > 0) this.journals.end(outdated(`the node at ${address} has taken the lead`))
   }
 
-  onClosed({ id }: ClusterNode): void {
-    if (id === this.#leaseHolder.id) this.journals.suspect(id)
+  onClosed(node: ClusterNode): void {
+    if (node.id === this.#leaseHolder.id) this.journals.suspect(node.id)
+    for (const listener of this.#closeListeners) listener(node)
   }
 
   notifyChange(): void {

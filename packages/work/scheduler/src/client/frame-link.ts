@@ -54,6 +54,10 @@ export class FrameLink implements Link {
     return this.#caller.call(exchanges.report, report)
   }
 
+  partitionOf(token: number): number {
+    return this.#caller.partitions?.partitionOf(token) ?? 0
+  }
+
   enqueue(call: Call): Promise<EnqueueVerdict> {
     // For flow control, the length in characters is a good enough estimate of the size in bytes.
     const send = () =>

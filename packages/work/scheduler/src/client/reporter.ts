@@ -16,6 +16,8 @@ export interface ReporterOptions {
   /** By token. The reporter deletes what the scheduler has acknowledged. */
   readonly attempts: Map<number, Attempt>
   readonly outcomes: Map<number, Outcome>
+  /** Whether this reporter sends the notes of an attempt that is still running. */
+  readonly owns: (token: number) => boolean
   readonly isStopped: () => boolean
   readonly onAcknowledged: () => void
   readonly backOff: (error: unknown, failures: number) => Promise<void>
@@ -32,6 +34,8 @@ export class Reporter {
   readonly #options: ReporterOptions
   /** The tokens of the outcomes in open reports. */
   readonly #sentTokens = new Set<number>()
+  /** The tokens of this reporter's outcomes, until they are acknowledged. */
+  readonly #tokens = new Set<number>()
   #openCount = 0
   /** The open reports for whose response the next one waits. */
   #largeCount = 0
@@ -49,6 +53,12 @@ export class Reporter {
     runRequest({}, setImmediate, this.#onTurnEnd, undefined)
   }
 
+  /** Call this when `outcomes` has a new one. */
+  add(token: number): void {
+    this.#tokens.add(token)
+    this.schedule()
+  }
+
   isSent(token: number): boolean {
     return this.#sentTokens.has(token)
   }
@@ -61,7 +71,7 @@ export class Reporter {
   }
 
   async #send(): Promise<void> {
-    const { attempts, outcomes: unacknowledged, backOff } = this.#options
+    const { attempts, backOff } = this.#options
     const { length, ...report } = this.#buildReport()
     const { notes, outcomes } = report
     if (notes.length + outcomes.length === 0) return
@@ -69,7 +79,7 @@ export class Reporter {
     const isLarge = outcomes.length > maxLingeringOutcomes || length >= batchLength
     if (isLarge) this.#largeCount++
     for (const { token } of outcomes) this.#sentTokens.add(token)
-    if (unacknowledged.size > this.#sentTokens.size) this.schedule()
+    if (this.#tokens.size > this.#sentTokens.size) this.schedule()
     try {
       const eager = outcomes.map(this.#findAwaited).find((one) => one !== undefined)
       const { late, ended } = eager
@@ -84,7 +94,7 @@ export class Reporter {
     for (const { token } of outcomes) this.#sentTokens.delete(token)
     this.#openCount--
     if (isLarge) this.#largeCount--
-    if (unacknowledged.size > this.#sentTokens.size) this.schedule()
+    if (this.#tokens.size > this.#sentTokens.size) this.schedule()
   }
 
   readonly #findAwaited = ({ token }: Outcome): Attempt['eager'] => {
@@ -104,6 +114,7 @@ export class Reporter {
       attempts.get(token)?.eager?.endWait(ended.includes(token))
       attempts.delete(token)
       outcomes.delete(token)
+      this.#tokens.delete(token)
     }
     this.#failures = 0
     onAcknowledged()
@@ -114,7 +125,7 @@ export class Reporter {
    * the remaining space.
    */
   #buildReport(): Report & { readonly length: number } {
-    const { attempts } = this.#options
+    const { attempts, owns } = this.#options
     const notes: Note[] = []
     const outcomes: Outcome[] = []
     let length = 0
@@ -123,10 +134,11 @@ export class Reporter {
       notes.push(attempt.takeNote())
       for (const { text } of notes.at(-1)!.lines) length += text.length + 10
     }
-    for (const outcome of this.#options.outcomes.values()) {
+    for (const token of this.#tokens) {
       if (length >= batchLength || outcomes.length >= maxReportItems) break
-      const { token, text, checkpoint } = outcome
       if (this.#sentTokens.has(token)) continue
+      const outcome = this.#options.outcomes.get(token)!
+      const { text, checkpoint } = outcome
       const longBytes = checkpoint?.effects ? measureBytes(checkpoint) : 0
       // Nothing else may fit into the frame of a large checkpoint.
       if (longBytes > maxEncodedBytes / 2) {
@@ -140,8 +152,10 @@ export class Reporter {
       if (attempt?.wasNoted && this.#openCount > 0) attempt.hasNews = true
       addNote(attempt)
     }
-    for (const attempt of attempts.values())
-      if (length < batchLength && notes.length < maxReportItems) addNote(attempt)
+    for (const [token, attempt] of attempts) {
+      if (length >= batchLength || notes.length >= maxReportItems) break
+      if (attempt.hasNews && owns(token)) addNote(attempt)
+    }
     return { notes, outcomes, length }
   }
 }

@@ -87,7 +87,8 @@ export class Worker {
   readonly #outcomes = new Map<number, Outcome>()
   readonly #waiters = new Set<() => void>()
   readonly #handlerQueue: HandlerQueue<Attempt>
-  readonly #reporter: Reporter
+  /** By partition. */
+  readonly #reporters = new Map<number, Reporter>()
   #lastPollMs = 0
   #phase: 'new' | 'running' | 'draining' | 'stopped' = 'new'
   /** Incrementing this ends the current polling loop. */
@@ -109,18 +110,6 @@ export class Worker {
     this.#concurrency = concurrency
     this.#startedMs = clock.monotonic()
     this.#handlerQueue = new HandlerQueue({ clock, start: this.#startHandler, flush: this.#flush })
-    this.#reporter = new Reporter({
-      api,
-      log,
-      attempts: this.#attempts,
-      outcomes: this.#outcomes,
-      isStopped: () => this.#phase === 'stopped',
-      onAcknowledged: () => {
-        this.#lastWarning = undefined
-        this.#wake()
-      },
-      backOff: (error, failures) => this.#backOff(error, failures),
-    })
   }
 
   get isDraining(): boolean {
@@ -180,7 +169,7 @@ export class Worker {
 
   /** Whether the outcome of this attempt is on its way to the scheduler, or has arrived. */
   hasReported(token: number): boolean {
-    return !this.#attempts.has(token) || this.#reporter.isSent(token)
+    return !this.#attempts.has(token) || this.#reporters.values().some((one) => one.isSent(token))
   }
 
   /** Resolves when the jobs are declared, or after a short wait if the scheduler is unreachable. */
@@ -378,12 +367,34 @@ export class Worker {
     const { token } = attempt.start
     const outcome = { token, kind, text, traceId, checkpoint: attempt.checkpoint }
     this.#outcomes.set(token, start.history ? toLongOutcome(outcome) : outcome)
-    this.#reporter.schedule()
+    this.#reporterOf(token).add(token)
   }
 
   #release(token: number, text: string): void {
     this.#outcomes.set(token, { token, kind: 'released', text, traceId: '' })
-    this.#reporter.schedule()
+    this.#reporterOf(token).add(token)
+  }
+
+  #reporterOf(token: number): Reporter {
+    const partitionOf = (one: number): number => this.#api.partitionOf?.(one) ?? 0
+    const partition = partitionOf(token)
+    let reporter = this.#reporters.get(partition)
+    if (reporter !== undefined) return reporter
+    reporter = new Reporter({
+      api: this.#api,
+      log: this.#ctx.log,
+      attempts: this.#attempts,
+      outcomes: this.#outcomes,
+      owns: (one) => partitionOf(one) === partition,
+      isStopped: () => this.#phase === 'stopped',
+      onAcknowledged: () => {
+        this.#lastWarning = undefined
+        this.#wake()
+      },
+      backOff: (error, failures) => this.#backOff(error, failures),
+    })
+    this.#reporters.set(partition, reporter)
+    return reporter
   }
 
   readonly #reportProgress = (): void => {
@@ -392,7 +403,7 @@ export class Worker {
       // Send the trace id of a long attempt, so that the console can link to its trace.
       attempt.hasNews ||= !attempt.wasNoted && clock.monotonic() - attempt.startMs >= noteIntervalMs
       if (attempt.wasNoted) attempt.eager?.endWait(false)
-      if (attempt.hasNews) this.#reporter.schedule()
+      if (attempt.hasNews) this.#reporterOf(attempt.start.token).schedule()
     }
     this.#noteTimer =
       this.#attempts.size > 0 ? clock.after(noteIntervalMs, this.#reportProgress) : undefined

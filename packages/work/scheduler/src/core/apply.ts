@@ -28,6 +28,9 @@ import { isLong } from './long-memory.ts'
 import { post, replyToParents } from './long-signals.ts'
 import { launch, reopen } from './long-starts.ts'
 import { addSignalId, callName, extend, findDurableStub, hasSignal } from './memory.ts'
+import { forget, receive, settle } from './partitions/messages.ts'
+import { mayCreate } from './partitions/ownership.ts'
+import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
 import { stage, unstage } from './staging.ts'
 import type { Ending, Firing, Job, Run, State } from './state.ts'
@@ -127,6 +130,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       state.durables.get(name)?.id ??
       findDurableStub(state, job, name)?.id
     if (existingId !== undefined) return existingId
+    if (!mayCreate(state, job, key)) return 0
     const firing = makeFiring(
       ++state.lastFiringId,
       state.jobOf(job),
@@ -267,6 +271,11 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   evict,
   wake,
   refill,
+  identify,
+  layout: adoptLayout,
+  receive,
+  settle,
+  forget,
 }
 
 const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {

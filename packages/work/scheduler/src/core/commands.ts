@@ -20,6 +20,7 @@ import { evictionCommandFields } from './eviction/commands.ts'
 import { eraseFields } from './erase.ts'
 import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
+import { partitionCommandFields } from './partitions/commands.ts'
 import { causes, endings } from './state.ts'
 
 /**
@@ -103,6 +104,7 @@ const fields = {
   ...longCommandFields,
   ...evictionCommandFields,
   erase: eraseFields,
+  ...partitionCommandFields,
 }
 
 export type Kind = keyof typeof fields

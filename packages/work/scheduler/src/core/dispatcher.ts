@@ -10,11 +10,13 @@
  * that nothing keeps waiting can even be reserved a slot before the journal has created it.
  */
 import { assert, MinHeap } from '@settee/kit/internal'
+import { maxPartitions } from '../protocol/partitions.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
 import { adjustCount, candidatesOf, pickWorker, priorityOf, rankOf, takeFirst } from './lanes.ts'
 import type { JobLimiter, Lane, Ticket } from './lanes.ts'
 import type { Policy } from './options.ts'
+import { waitsForTurn } from './partitions/ownership.ts'
 import { isUnstarted, pastShardCount } from './past-shards.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
@@ -54,6 +56,7 @@ export class Dispatcher {
   #lastUsedLane: Lane | undefined
   #rosterVersion = 0
   #lastToken: number
+  #hasPartitions = false
 
   constructor(ports: Ports) {
     const { state, roster } = (this.#ports = ports)
@@ -79,6 +82,12 @@ export class Dispatcher {
       this.#suspects,
     ]
     return collections.reduce((sum, { size }) => sum + size, 0)
+  }
+
+  /** Call this before the first layout is written. Returns the last token that names no partition. */
+  enablePartitions(): number {
+    this.#hasPartitions = true
+    return this.#lastToken
   }
 
   /** Starts every run that can start. */
@@ -119,15 +128,14 @@ export class Dispatcher {
    * @param starter the only worker that may get the run. It needs no open poll.
    */
   reserve(run: Run, starter?: Member): Content<'start'> | undefined {
-    const { job, cause } = run.firing
+    const { job } = run.firing
     const { policy } = job
     const isLimited = (this.#limiters.get(job)?.passedCount ?? -1) >= policy.concurrency
-    if ((job.isPaused && cause !== 'person') || isLimited || this.#isGroupFull(policy))
-      return undefined
+    if (this.#isHeld(run) || isLimited || this.#isGroupFull(policy)) return undefined
     const member = this.#pickAtOnce(job, starter)
     if (member === undefined || this.#hasOlderWork(member, policy)) return undefined
     const ticket = this.#makeTicket(run)
-    const token = (member.lastToken = ++this.#lastToken)
+    const token = (member.lastToken = this.#nextToken())
     this.#addToLimiter(ticket)
     this.#assign(ticket, member, token)
     this.#reserved.set(token, ticket)
@@ -262,6 +270,19 @@ export class Dispatcher {
     return true
   }
 
+  #isHeld({ firing: { job, cause } }: Run): boolean {
+    return (job.isPaused && cause !== 'person') || waitsForTurn(this.#ports.state, job)
+  }
+
+  /** With partitions, the remainder of a token names its partition. */
+  #nextToken(): number {
+    const { partition } = this.#ports.state
+    if (partition === undefined && !this.#hasPartitions) return ++this.#lastToken
+    const last = Math.max(this.#lastToken, partition?.layout.minToken ?? 0)
+    const token = last - (last % maxPartitions) + (partition?.index ?? 0)
+    return (this.#lastToken = token > last ? token : token + maxPartitions)
+  }
+
   #makeTicket(run: Run): Ticket {
     const { policy } = run.firing.job
     // prettier-ignore
@@ -272,9 +293,9 @@ export class Dispatcher {
 
   #admit(run: Run): void {
     const ticket = this.#makeTicket(run)
-    const { job, cause } = run.firing
+    const { job } = run.firing
     // The ticket waits until `review` is called for its job.
-    if (job.isPaused && cause !== 'person') return
+    if (this.#isHeld(run)) return
     const limiter = this.#limiters.get(job)
     if (limiter === undefined || limiter.passedCount < job.policy.concurrency)
       return this.#enterLane(ticket)
@@ -380,7 +401,7 @@ export class Dispatcher {
     if (member === undefined) return false
     const ticket = takeFirst(lane.tickets)!
     if (this.#moveIfRestricted(ticket)) return true
-    const token = (lane.lastToken = member.lastToken = ++this.#lastToken)
+    const token = (lane.lastToken = member.lastToken = this.#nextToken())
     this.#leaveLane(lane)
     this.#assign(ticket, member, token)
     decide('start', {

@@ -17,6 +17,7 @@ import { hasUnseenSignal, isLong } from './long-memory.ts'
 import { judgeSignal } from './long-signals.ts'
 import { judgeStart } from './long-starts.ts'
 import { callName, hasSignal, idOfCall } from './memory.ts'
+import { mayCreate } from './partitions/ownership.ts'
 import type { Firing, Job, Run, State } from './state.ts'
 
 /** The commands that can make a firing due at once. */
@@ -150,6 +151,7 @@ export class Forecast {
         ? idOfCall(state, job.name, key) === undefined
         : !payload.startsWith(stagedPrefix) &&
           judgeStart(state, job.name, key, payload) === 'stored'
+    if (!mayCreate(state, job.name, key)) return undefined
     return isNew ? makeFiring(0, job, cause, state.at, content) : undefined
   }
 

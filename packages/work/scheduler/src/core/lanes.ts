@@ -1,7 +1,7 @@
 /** The queues of the dispatcher, their order, and the choice of a worker. */
 import type { Isolation, MinHeap } from '@settee/kit/internal'
 import type { Policy } from './options.ts'
-import type { Member } from './roster.ts'
+import type { Member, SharedLoad } from './roster.ts'
 import type { Job, Run } from './state.ts'
 import type { Suspects } from './suspects.ts'
 
@@ -76,21 +76,43 @@ export function pickWorker(
 ): Member | undefined {
   const { handler } = lane.policy
   let bestWorker: Member | undefined
-  let bestLoad = 1
+  let bestLoad = Infinity
   for (const member of candidatesOf(members, lane)) {
     if (
       (needsPoll && !member.isPolling) ||
       !suspects.admits(member, lane.isolation) ||
-      (member.counts.get(handler) ?? 0) >= member.offerOf(handler)!.concurrency
+      !hasRoom(member, handler)
     )
       continue
-    const load = member.runs.size / member.profile!.concurrency
+    const load = (member.runs.size + (member.foreign?.total ?? 0)) / member.profile!.concurrency
     if (load < bestLoad || (load === bestLoad && member.lastToken < (bestWorker?.lastToken ?? 0))) {
       bestWorker = member
       bestLoad = load
     }
   }
   return bestWorker
+}
+
+function hasRoom(member: Member, handler: string): boolean {
+  const { counts, runs, foreign, profile } = member
+  const handlerLimit = shareOf(
+    member.offerOf(handler)!.concurrency,
+    foreign?.counts.get(handler),
+    foreign,
+  )
+  return (
+    (counts.get(handler) ?? 0) < handlerLimit &&
+    runs.size < shareOf(profile!.concurrency, foreign?.total, foreign)
+  )
+}
+
+/**
+ * A partition may use what the others leave of a worker's limit, and always its equal share, so
+ * that none starves. The worker's client holds back the runs that exceed the limit.
+ */
+function shareOf(limit: number, foreignCount = 0, foreign?: SharedLoad): number {
+  if (foreign === undefined || limit === 0) return limit
+  return Math.max(limit - foreignCount, Math.floor(limit / foreign.partitionCount), 1)
 }
 
 export function takeFirst(tickets: MinHeap<Ticket>): Ticket | undefined {

@@ -6,9 +6,12 @@ import type { DecidedEffect, SignalLimits } from './long-commands.ts'
 import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-memory.ts'
 import { signalCountOf, signalsFrom, sizeOfEntries } from './long-memory.ts'
 import type { LongFiring, LongMemory } from './long-memory.ts'
-import { addReply, replyToParent, sendSignal } from './long-signals.ts'
-import { isIdFree, openLong, releaseId } from './long-starts.ts'
+import { addReply, addressOf, replyToParent, sendSignal } from './long-signals.ts'
+import { isIdFree, openChild, openLong } from './long-starts.ts'
 import { callName, extend, isOver } from './memory.ts'
+import type { Message } from './partitions/commands.ts'
+import { send } from './partitions/outbox.ts'
+import { mustSend } from './partitions/ownership.ts'
 import { takeStaged } from './staging.ts'
 import type { Run, State } from './state.ts'
 
@@ -77,23 +80,31 @@ function applyEffect(
   else if (effect.kind === 'start') startChild(state, firing, effect)
   else if (effect.kind === 'signal') {
     const { job, id, tag, signalId, text, isAction } = effect
-    const sender = callName(firing.job.name, firing.key)
     const signal = { signalId, text, isAction, limits }
+    if (mustSend(state, job, id))
+      return sendEffect(state, firing, effect, { kind: 'signal', signal })
+    const sender = callName(firing.job.name, firing.key)
     sendSignal(state, callName(job, id), { kind: 'signal', at: state.at, signal, sender, tag })
   }
 }
 
 function startChild(state: State, parent: LongFiring, effect: EffectOf<'start'>): void {
   const { tag, job, id: key, payload, trace, isDetached } = effect
+  if (mustSend(state, job, key))
+    return sendEffect(state, parent, effect, { kind: 'start', payload, trace, isDetached })
   if (!isIdFree(state, job, key, payload))
     return addReply(state, parent, { tag, kind: 'taken', result: '' })
-  releaseId(state, job, key)
-  openLong(
-    state,
-    { job, cause: 'call', key, payload, trace, at: 0, priority: 0 },
-    { parent: { job: parent.job.name, id: parent.key }, replyTag: isDetached ? '' : tag },
-  )
+  openChild(state, addressOf(parent), effect)
   if (isDetached) addReply(state, parent, { tag, kind: 'done', result: '' })
+}
+
+function sendEffect(
+  state: State,
+  firing: LongFiring,
+  { job, id, tag }: EffectOf<'start' | 'signal'>,
+  message: Message,
+): void {
+  send(state, { target: { job, id }, sender: addressOf(firing), tag, message })
 }
 
 function continueAsNew(

@@ -67,9 +67,10 @@ export const longCommandFields = {
 /**
  * `launch` and `post` return a position in this list. `unstaged` means that a text to which the
  * command refers is not staged. After `evicted`, the firing must be woken and the command repeated.
+ * `moved` means that the id now belongs to another partition.
  */
 // prettier-ignore
 export const longResults = [
-  'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged', 'evicted',
+  'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged', 'evicted', 'moved',
 ] as const
 export type LongResult = (typeof longResults)[number]

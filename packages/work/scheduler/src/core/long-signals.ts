@@ -8,6 +8,9 @@ import type { LongResult, SignalContent } from './long-commands.ts'
 import { isLong, overheadBytes, signalCountOf, sizeOfSignal } from './long-memory.ts'
 import type { LongFiring } from './long-memory.ts'
 import { addSignalId, callName, extend, hasSignal, isOver } from './memory.ts'
+import type { Address } from './partitions/commands.ts'
+import { send } from './partitions/outbox.ts'
+import { mustSend } from './partitions/ownership.ts'
 import { consumeText, resolveText } from './staging.ts'
 import type { Firing, State } from './state.ts'
 
@@ -59,22 +62,29 @@ export function sendSignal(
 ): void {
   const posted = postSignal(state, name, delivery.signal, delivery.at)
   if (posted === 'evicted') return addToInbox(state, state.stubs.find(name)!, delivery)
+  const reply = replyToSignal(delivery.tag, name.slice(name.indexOf('@/') + 2), posted)
+  if (reply.tag !== '') storeReply(state, delivery.sender, encodeReply(reply))
+}
+
+/** @param posted the result of {@link postSignal}, for a firing that is in memory. */
+export function replyToSignal(tag: string, id: string, posted: LongResult): Reply {
   const kind = posted === 'stored' || posted === 'duplicate' ? 'done' : (posted as Reply['kind'])
-  const id = name.slice(name.indexOf('@/') + 2)
   const result = kind === 'full' ? `the signals of "${id}" have reached their limit` : ''
-  sendReply(state, delivery.sender, { tag: delivery.tag, kind, result })
+  return { tag, kind, result }
 }
 
 /** Returns false if the work of the firing with this `callName` has ended. */
-function sendReply(state: State, name: string, reply: Reply): boolean {
-  if (reply.tag === '') return true
+export function storeReply(state: State, name: string, text: string): boolean {
   const firing = state.durables.get(name)
   const stub = firing === undefined ? state.stubs.find(name) : undefined
-  if (stub !== undefined)
-    addToInbox(state, stub, { kind: 'reply', at: state.at, text: encodeReply(reply) })
-  else if (isLong(firing) && isInProgress(state, firing)) addReply(state, firing, reply)
+  if (stub !== undefined) addToInbox(state, stub, { kind: 'reply', at: state.at, text })
+  else if (isLong(firing) && isInProgress(state, firing)) addSignal(state, firing, text)
   else return false
   return true
+}
+
+export function addressOf({ job, key }: Firing): Address {
+  return { job: job.name, id: key }
 }
 
 /** Applies the signal of a client, whose text may be staged. */
@@ -117,7 +127,11 @@ export function replyToParent(state: State, child: LongFiring): void {
   const reply: Reply = isTerminated(child)
     ? { tag, kind: 'terminated', result: '' }
     : { tag, kind: 'ended', result }
-  if (sendReply(state, callName(link!.job, link!.id), reply)) child.memory.replyTag = ''
+  const [target, text] = [link!, encodeReply(reply)]
+  if (mustSend(state, target.job, target.id))
+    send(state, { target, sender: addressOf(child), tag: '', message: { kind: 'reply', text } })
+  else if (!storeReply(state, callName(target.job, target.id), text)) return
+  child.memory.replyTag = ''
 }
 
 /** Gives a reopened firing the replies of the children that ended while it was closed. */

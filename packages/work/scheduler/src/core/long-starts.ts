@@ -1,7 +1,7 @@
 /** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
 import { hash53 } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
-import { reusingPrefix } from '../protocol/long-history.ts'
+import { reusingPrefix, type Effect } from '../protocol/long-history.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
 import { isErased } from './erase.ts'
@@ -12,6 +12,9 @@ import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './l
 import { keptSignalIds, sizeOfSignal, type LongFiring, type LongMemory } from './long-memory.ts'
 import { addSignal, collectReplies, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
 import { addSignalId, callName, hasSignal, idOfCall, isOver } from './memory.ts'
+import type { Address } from './partitions/commands.ts'
+import { takeLateReplies } from './partitions/late-replies.ts'
+import { mayCreate } from './partitions/ownership.ts'
 import { consumeText, resolveText, takeStaged } from './staging.ts'
 import type { State } from './state.ts'
 
@@ -43,6 +46,20 @@ export function openLong(state: State, origin: Origin, fields: Partial<LongMemor
   return firing
 }
 
+/** The id must be free. */
+export function openChild(
+  state: State,
+  parent: Address,
+  { tag, job, id: key, payload, trace, isDetached }: Extract<Effect, { kind: 'start' }>,
+): void {
+  releaseId(state, job, key)
+  openLong(
+    state,
+    { job, cause: 'call', key, payload, trace, at: 0, priority: 0 },
+    { parent, replyTag: isDetached ? '' : tag },
+  )
+}
+
 /** Whether a start with this payload would create a firing. */
 export function isIdFree(state: State, job: string, key: string, payload = ''): boolean {
   if (idOfCall(state, job, key) === undefined) return true
@@ -54,7 +71,7 @@ export function isIdFree(state: State, job: string, key: string, payload = ''): 
 }
 
 /** Makes room for a firing that takes the id of an ended one, which then is only in the archive. */
-export function releaseId(state: State, job: string, key: string): void {
+function releaseId(state: State, job: string, key: string): void {
   const ended = state.durables.get(callName(job, key))
   if (ended === undefined) return
   dropFromHistory(state, ended)
@@ -95,6 +112,7 @@ export function launch(state: State, { signal, ...origin }: Content<'launch'>): 
   const payload = resolveText(state, job, origin.payload)
   const verdict = judgeStart(state, job, key, payload)
   const isNew = verdict === 'stored'
+  if (isNew && !mayCreate(state, job, key)) return 'moved'
   if (isNew && payload === undefined) return 'unstaged'
   const text = signal && resolveText(state, job, signal.text)
   if (signal !== undefined) {
@@ -118,7 +136,7 @@ export function launch(state: State, { signal, ...origin }: Content<'launch'>): 
 export function reopen(state: State, content: Content<'reopen'>): number {
   const { job, key, previousId, generation, parent, summary, entryCount, signalCount } = content
   const items = takeStaged(state, content.stageKey)
-  if (state.stubs.find(callName(job, key)) !== undefined) return 0
+  if (state.stubs.find(callName(job, key)) !== undefined || !mayCreate(state, job, key)) return 0
   const current = state.durables.get(callName(job, key))
   if (current !== undefined && current.id !== previousId)
     return hasSignal(current, content.signalId) ? current.id : 0
@@ -143,6 +161,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   })
   if (isLong(ended)) ended.memory.replyTag = ''
   collectReplies(state, firing)
+  for (const text of takeLateReplies(state, callName(job, key))) addSignal(state, firing, text)
   addSignalId(firing.memory, content.signalId)
   addSignal(state, firing, content.text)
   return firing.id

@@ -11,6 +11,13 @@ export type JobRights = ((action: 'enqueue' | 'run', job: string) => Error | und
 
 export const allRights: JobRights = () => undefined
 
+export interface SharedLoad {
+  readonly partitionCount: number
+  readonly total: number
+  /** By handler. */
+  readonly counts: ReadonlyMap<string, number>
+}
+
 export class Member {
   readonly id: string
   /** The worker is declared dead after this long without a request. */
@@ -34,6 +41,8 @@ export class Member {
   readonly runs = new Map<number, Run>()
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
+  /** What the worker runs for other partitions, as of its last poll. */
+  foreign?: SharedLoad
   lastToken = 0
   /** When the worker was last sent runs, in steady ms. */
   suppliedMs = -Infinity

@@ -1,7 +1,7 @@
 /**
  * The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls.
  * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
- * firings, and is written only while the state refers to rows.
+ * firings, and is written only while the state refers to rows. Version 4 adds partitions.
  */
 import { taskPhases } from '@settee/kit/internal'
 import {
@@ -25,6 +25,7 @@ import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
 import { isLong } from './long-memory.ts'
 import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
 import { indexDurable } from './memory.ts'
+import { readPartition, writePartition } from './partitions/snapshot.ts'
 import {
   type LongFields,
   type Memory,
@@ -37,7 +38,7 @@ import {
   type State,
 } from './state.ts'
 
-const format = formatVersion('the snapshot of the scheduler', 3)
+const format = formatVersion('the snapshot of the scheduler', 4)
 const rows = optional(storedRows)
 const counters = struct({
   lastJobId: uint,
@@ -76,8 +77,10 @@ const memory = struct<Omit<Memory, keyof LongFields | 'rows'>>({
 export function writeSnapshot(writer: ByteWriter, state: State): void {
   const hasLong = state.long !== undefined
   const hasRows = refersToRows(state)
-  format.write(writer, hasRows ? 3 : hasLong ? 2 : 1)
-  if (hasRows) flag.write(writer, hasLong)
+  const version = state.partition ? 4 : hasRows ? 3 : hasLong ? 2 : 1
+  format.write(writer, version)
+  if (version >= 3) flag.write(writer, hasLong)
+  if (version >= 4) flag.write(writer, hasRows)
   counters.write(writer, state)
   createBodyCodec(state, hasLong, hasRows).write(writer, {
     lastToken: state.leases.lastToken,
@@ -89,13 +92,14 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
   })
   if (hasLong) writeLongState(writer, state)
   if (hasRows) writeStubs(writer, state)
+  if (state.partition) writePartition(writer, state.partition)
 }
 
 /** Reads a snapshot into an empty state. */
 export function readSnapshot(reader: ByteReader, state: State): void {
   const version = format.read(reader)
-  const hasRows = version === 3
-  const hasLong = hasRows ? flag.read(reader) : version === 2
+  const hasLong = version >= 3 ? flag.read(reader) : version === 2
+  const hasRows = version >= 4 ? flag.read(reader) : version === 3
   Object.assign(state, counters.read(reader))
   const body = createBodyCodec(state, hasLong, hasRows).read(reader)
   state.leases.lastToken = body.lastToken
@@ -109,6 +113,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   state.recentCalls.restore(body.recentCalls)
   if (hasLong) readLongState(reader, state)
   if (hasRows) readStubs(reader, state)
+  if (version >= 4) readPartition(reader, state)
 }
 
 /** Jobs are added to the state as they are read, because firings refer to them. */

@@ -13,6 +13,7 @@ import { outcomeKinds } from '../protocol/worker-api.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
+import type { PartitionState } from './partitions/state.ts'
 import type { Timing } from './timing.ts'
 
 // prettier-ignore
@@ -197,6 +198,9 @@ export interface Observer {
   onSignal?(firing: Firing): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void
+  /** The outbox has a new message to the firing with this `callName`. */
+  onMessage?(name: string): void
+  onLayout?(): void
 }
 
 /** Texts that a later command consumes, because they do not fit into it or into a branch. */
@@ -240,6 +244,8 @@ export class State {
   readonly blocked = new Set<Firing>()
   /** Undefined until the first long history is used. */
   long?: LongState
+  /** Undefined unless the scheduler has partitions. */
+  partition?: PartitionState
   lastJobId = 0
   lastFiringId = 0
   lastRunId = 0
@@ -257,6 +263,9 @@ export class State {
   onDurableEnqueued?: (firing: Firing) => void
   /** Like `onDurableEnded`, when the firings whose `callName` is `subject` were erased. */
   onDurableErased?: (erasure: { subject: string; at: number }) => void
+
+  /** Like `onDurableEnded`, when a new layout of the partitions was applied. */
+  onLayoutApplied?: () => void
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new RecentIds(rememberedCalls)

@@ -63,7 +63,7 @@ const profileFields = struct<Omit<Profile, 'overlapsReports'>>({
   handlers: list(offer, maxHandlers),
 })
 /** Release 0.2.0 neither sends nor reads the last byte. */
-const profile: Field<Profile> = {
+export const profile: Field<Profile> = {
   write(writer, value) {
     profileFields.write(writer, value)
     if (value.overlapsReports) flag.write(writer, true)
@@ -75,7 +75,7 @@ const profile: Field<Profile> = {
   },
 }
 
-const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
+export const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
 const startFields = struct<Omit<Start, 'memory' | 'history'>>({
   token: uint,
   job: text,
@@ -111,7 +111,7 @@ const start: Field<Start> = {
     return Object.assign(fields, { memory: kind === 'short' ? memory.read(reader) : undefined })
   },
 }
-const assignments = struct<Assignments>({
+export const assignments = struct<Assignments>({
   isUnknown: flag,
   starts: list(start, maxHeld),
   stops: list(struct<Stop>({ token: uint, why: oneOf(stopReasons) }), maxHeld),

@@ -23,6 +23,8 @@ export interface WorkerApi {
    * refused because they arrived too late.
    */
   report(report: Report): Promise<readonly number[]>
+  /** A worker reports to each partition separately, so that one that is away delays no other. */
+  partitionOf?(token: number): number
 }
 
 /** The API that an application needs from Settee's scheduler. */

@@ -40,7 +40,7 @@ import { ShardCounts } from './shard-counts.ts'
 type Dependencies = Pick<
   SchedulerCore,
   'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
->
+> & { readonly isSecondary?: boolean }
 
 /** A job declaration that was refused. */
 export interface Refusal {
@@ -246,7 +246,8 @@ export class Catalog {
 
   /** Applies the workers' declarations. Never rejects, because the next sweep retries a failure. */
   async reconcile(): Promise<void> {
-    const { roster } = this.#scheduler
+    const { roster, isSecondary } = this.#scheduler
+    if (isSecondary) return
     while (this.#reconciling !== undefined) await this.#reconciling
     if (this.#reconciledVersion === roster.version || this.#scheduler.isWarming) return
     this.#reconciledVersion = roster.version

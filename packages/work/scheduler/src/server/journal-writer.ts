@@ -10,6 +10,7 @@ import type { Command, Content, Decide, Kind, JournalRecord } from '../core/comm
 import { evictionCommandFields } from '../core/eviction/commands.ts'
 import type { Forecast, PendingRecord } from '../core/forecast.ts'
 import { longCommandFields } from '../core/long-commands.ts'
+import { partitionCommandFields } from '../core/partitions/commands.ts'
 import type { Run } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
@@ -258,7 +259,8 @@ const ignoredResult: Waiter = { resolve() {}, reject() {} }
 
 /** Returns 0 for a command that has no text of unlimited length. */
 function measureLong({ kind, content }: Command): number {
-  return kind in longCommandFields || kind in evictionCommandFields ? measureBytes(content) : 0
+  const isLong = kind in longCommandFields || kind in evictionCommandFields
+  return isLong || kind in partitionCommandFields ? measureBytes(content) : 0
 }
 
 function reject({ commandWaiters, batchWaiters }: Batch, error: Error): void {

@@ -2,11 +2,15 @@
 import {
   createExchangeListener,
   type Answerer,
+  type Exchanges,
   type ExchangeServerContext,
+  type Visit,
 } from '@settee/bolt/internal'
-import { openAccess } from '@settee/kit/internal'
-import type { Listener } from '@settee/wire/internal'
+import { openAccess, type Caller } from '@settee/kit/internal'
+import type { Connection, Listener } from '@settee/wire/internal'
 import type { JobRights } from '../core/roster.ts'
+import { jobError } from '../errors.ts'
+import { partitionExchanges } from '../protocol/partitions.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
 import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
@@ -33,7 +37,23 @@ export interface ListenerHandlers {
    * joined.
    */
   leave(worker: string): void
+  readonly partitioning?: Partitioning
+  /** Set by {@link createListener}. */
+  disconnectClients?: () => void
 }
+
+/** How the module of partitions takes part in the life of the scheduler of partition 0. */
+export interface Partitioning {
+  /** Called before the scheduler accepts clients. */
+  prepare(): Promise<void>
+  onStarted(): void
+  onStopping(): void
+  /** Returns undefined while there is only one partition. */
+  welcome(worker: string, caller: Caller | undefined): Visit | undefined
+}
+
+const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges }
+export const clientExchanges: Exchanges = { ...ownExchanges, ...partitionExchanges }
 
 /** @throws SETTEE_JOB_BAD_OPTION if the port would be reachable without authentication. */
 export function createListener(
@@ -42,26 +62,52 @@ export function createListener(
   host: string,
   port: number,
 ): Listener {
-  return createExchangeListener({
-    protocol: { ...protocol, exchanges: { ...exchanges, ...longExchanges, ...eagerExchanges } },
-    ctx,
-    name: 'job',
-    host,
-    port,
-    danger: 'start and take all jobs',
-    welcome: (worker, _connection, caller) => ({
-      answerer: createAnswerer(scheduler, worker, rightsOf(ctx.access ?? openAccess, caller)),
-      leave: () => scheduler.leave(worker),
-    }),
+  const connections = new Set<Connection>()
+  scheduler.disconnectClients = () => {
+    for (const one of connections)
+      one.close(jobError('SETTEE_JOB_CLOSED', 'the scheduler now has partitions'))
+  }
+  return createClientListener(ctx, { name: 'job', host, port }, (worker, connection, caller) => {
+    const visit = scheduler.partitioning?.welcome(worker, caller)
+    if (visit !== undefined) return visit
+    connections.add(connection)
+    const answerer = createAnswerer(scheduler, worker, rightsOf(ctx.access ?? openAccess, caller))
+    return {
+      answerer: { ...answerer, routes: refuse, joinShare: refuse, pollShare: refuse },
+      leave() {
+        connections.delete(connection)
+        scheduler.leave(worker)
+      },
+    }
   })
 }
 
+/** Throws like {@link createListener}. */
+export function createClientListener(
+  ctx: ExchangeServerContext,
+  address: { readonly name: string; readonly host: string; readonly port: number },
+  welcome: (worker: string, connection: Connection, caller: Caller | undefined) => Visit,
+): Listener {
+  const danger = 'start and take all jobs'
+  return createExchangeListener({
+    protocol: { ...protocol, exchanges: clientExchanges },
+    ctx,
+    ...address,
+    danger,
+    welcome,
+  })
+}
+
+async function refuse(): Promise<never> {
+  throw jobError('SETTEE_JOB_CLOSED', 'the scheduler has only one partition')
+}
+
 /** A worker needs no right to report on the runs that it already has. */
-function createAnswerer(
+export function createAnswerer(
   scheduler: ListenerHandlers,
   worker: string,
   rights: JobRights,
-): Answerer<typeof exchanges & typeof longExchanges & typeof eagerExchanges> {
+): Answerer<typeof ownExchanges> {
   const { durables, longHistories: long, receipts, managedJobs, eagerStarts } = scheduler
   /** Returns the request if the client has the right `enqueue` on its job. */
   const allow = <Request extends { readonly job: string }>(request: Request): Request => {

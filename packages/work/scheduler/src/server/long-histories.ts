@@ -10,7 +10,7 @@ import { isIdFree, judgeStart } from '../core/long-starts.ts'
 import { callName } from '../core/memory.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
-import { badOption, jobError } from '../errors.ts'
+import { badOption, jobError, movedError } from '../errors.ts'
 import { checkCall, checkId } from '../protocol/call.ts'
 import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
@@ -46,20 +46,20 @@ interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 
 export class LongHistories {
   readonly attempts: LongAttempts
   readonly staging: LongStaging
+  readonly admission: LongAdmission
   readonly #scheduler: Dependencies
-  readonly #admission: LongAdmission
   /** By `callName`, which all generations share. */
   readonly #outcomes = new Waits<string, FiringOutcome>()
 
   constructor(scheduler: Dependencies) {
     this.#scheduler = scheduler
-    this.#admission = new LongAdmission(scheduler)
-    this.staging = new LongStaging(scheduler, this.#admission)
-    this.attempts = new LongAttempts(scheduler, this.#admission, this.staging)
+    this.admission = new LongAdmission(scheduler)
+    this.staging = new LongStaging(scheduler, this.admission)
+    this.attempts = new LongAttempts(scheduler, this.admission, this.staging)
   }
 
   get signalLimits(): SignalLimits {
-    return this.#admission.signalLimits
+    return this.admission.signalLimits
   }
 
   async launch(
@@ -90,14 +90,14 @@ export class LongHistories {
     const sizeBytes = Buffer.byteLength(payload) + Buffer.byteLength(signal?.text ?? '')
     if (measureBytes([call, signal]) > maxEncodedBytes)
       throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
-    this.#admission.requireNewNodes()
+    this.admission.requireNewNodes()
     const recalling = this.#scheduler.eviction.recall(job, key)
     if (recalling !== undefined) await recalling
     const findShortage = (): string =>
       isIdFree(state, job, key, payload)
         ? this.#findStartShortage(call, sizeBytes)
         : this.#findSignalShortage(callName(job, key), content)
-    const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
+    const shortage = findShortage() && (await this.admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const isNew = isIdFree(state, job, key, payload)
     const addsNothing = !isNew && (content === undefined || this.#isKnown(job, key, content))
@@ -106,7 +106,7 @@ export class LongHistories {
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
     const write = immediateStarts.submit('launch', command, claim)
-    const result = await this.#admission.during(cost, write)
+    const result = await this.admission.during(cost, write)
     const verdict = longResults[result]!
     if (verdict === 'evicted') return this.#launch(call, signal, cause)
     return this.#requireAccepted(verdict, job, key)
@@ -115,7 +115,7 @@ export class LongHistories {
   /** Returns what {@link launch} would return now, without storing anything. */
   check({ job, id, payload }: Call): EnqueueVerdict {
     const { state } = this.#scheduler
-    this.#admission.requireNewNodes()
+    this.admission.requireNewNodes()
     return judgeStart(state, job, id, resolveText(state, job, payload))
   }
 
@@ -135,14 +135,14 @@ export class LongHistories {
     const recalling = this.#scheduler.eviction.recall(job, key, 0)
     if (recalling !== undefined) await recalling
     if (!state.durables.has(name)) await durables.find(job, key)
-    this.#admission.requireNewNodes()
+    this.admission.requireNewNodes()
     if (this.#isKnown(job, key, content)) return false
     const findShortage = (): string => this.#findSignalShortage(name, content)
-    const shortage = findShortage() && (await this.#admission.confirmShortage(findShortage))
+    const shortage = findShortage() && (await this.admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const cost = { sizeBytes: Buffer.byteLength(signal.text), startCount: 0 }
     const write = immediateStarts.submit('post', { job, key, signal: content })
-    const result = longResults[await this.#admission.during(cost, write)]!
+    const result = longResults[await this.admission.during(cost, write)]!
     if (result === 'evicted') return this.#signal({ job, id: key, ...signal }, isAction)
     return this.#requireAccepted(result, job, key) === 'stored'
   }
@@ -169,12 +169,12 @@ export class LongHistories {
     if (isErased(ended)) throw refuse('its data was erased')
     if (ended.memory.isContinued) throw refuse('it has continued as new')
     if (isInProgress(state, ended)) throw refuse('it has not ended')
-    this.#admission.requireNewNodes()
+    this.admission.requireNewNodes()
     const { payload, entries, signals: stored } = await durables.readHistory(ended)
     const signals = stored.concat(replies.map((text) => ({ at: now, text })))
     const items = [payload, ...entries].map((text) => ({ at: 0, text })).concat(signals)
     const cost = { sizeBytes: measureBytes(items), startCount: 0 }
-    const shortage = this.#admission.findStartShortage(job.name, cost)
+    const shortage = this.admission.findStartShortage(job.name, cost)
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const { stageKey, pages } = this.staging.plan(items)
     for (const page of pages) await writer.submit('stage', page)
@@ -191,7 +191,7 @@ export class LongHistories {
   /** Returns why the memory of long histories is too full for starts of this job, or an empty string. */
   describeShortage(job: string): string {
     if (!hasLongHistory(job)) return ''
-    return this.#admission.describeShortage()
+    return this.admission.describeShortage()
   }
 
   isWatched({ job, key }: Firing): boolean {
@@ -230,13 +230,13 @@ export class LongHistories {
     checkLongText('a signal', text)
     if (text.startsWith(replyPrefix) && !text.startsWith(stagedPrefix))
       throw badOption(`a signal must not start with "${replyPrefix}"`)
-    return { signalId, text, isAction, limits: this.#admission.signalLimits }
+    return { signalId, text, isAction, limits: this.admission.signalLimits }
   }
 
   /** A staged payload is counted already, and its transaction may have committed. */
   #findStartShortage({ job, payload }: Call, sizeBytes: number): string {
     if (payload.startsWith(stagedPrefix)) return ''
-    return this.#admission.findStartShortage(job, { sizeBytes, startCount: 0 })
+    return this.admission.findStartShortage(job, { sizeBytes, startCount: 0 })
   }
 
   #findSignalShortage(name: string, signal: SignalContent | undefined): string {
@@ -244,7 +244,7 @@ export class LongHistories {
     if (judgeSignal(this.#scheduler.state, name, signal) !== 'stored') return ''
     // An operator must be able to cancel workflows in order to free memory.
     if (signal.isAction && signal.text.length <= maxEntryBytes) return ''
-    return this.#admission.findMemoryShortage(Buffer.byteLength(signal.text), 'growth')
+    return this.admission.findMemoryShortage(Buffer.byteLength(signal.text), 'growth')
   }
 
   #requireAccepted(
@@ -253,13 +253,14 @@ export class LongHistories {
     id: string,
   ): EnqueueVerdict {
     const subject = `"${job.split('@')[0]}" with id "${id}"`
+    if (result === 'moved') throw movedError(id)
     if (result === 'missing') throw jobError('SETTEE_JOB_NOT_FOUND', `${subject} is not stored`)
     if (result === 'closed')
       throw jobError('SETTEE_JOB_CONFLICT', `${subject} has ended, so the signal was not stored`)
     if (result === 'unstaged')
       throw jobError('SETTEE_JOB_BAD_PAYLOAD', `the text for ${subject} is not staged`)
     if (result !== 'full') return result
-    const { maxUnseen, maxLength } = this.#admission.signalLimits
+    const { maxUnseen, maxLength } = this.admission.signalLimits
     throw jobError(
       'SETTEE_JOB_FULL',
       `the signals of "${id}" have reached the limit of ${maxUnseen} that no worker has seen, or of ${maxLength} characters in all`,

@@ -28,7 +28,7 @@ import { Planner } from '../core/planner.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
 import { allRights, Roster } from '../core/roster.ts'
 import { keyOf, type Firing, type Job, type Observer, type State } from '../core/state.ts'
-import { jobError } from '../errors.ts'
+import { jobError, movedError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
@@ -41,6 +41,7 @@ import { Eviction } from './eviction/eviction.ts'
 import type { EvictionTuning } from './eviction/ports.ts'
 import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
+import type { Partitioning } from './listener.ts'
 import { LongHistories } from './long-histories.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
@@ -58,6 +59,7 @@ export type SchedulerContext = Pick<
   Partial<Pick<AppContext, 'access'>> & {
     /** Describes a node of the cluster that is of release 0.2.0 or older. */
     readonly findEarlierNode?: () => string | undefined
+    readonly isSecondary?: boolean
     /** Returns the table for waiting firings. Without one, they all stay in memory. */
     readonly openRows?: (replica: Replica<never, unknown>) => RowStore | undefined
   }
@@ -110,6 +112,14 @@ export class Scheduler {
   readonly rowHolders = new Set<() => Iterable<Firing>>()
   readonly missedTimes = new MissedTimes(this)
   readonly managedJobs = new ManagedJobs(this)
+  /** Whether this is a partition other than 0, which gets its job definitions from that one. */
+  readonly isSecondary: boolean
+  /** Set while the scheduler serves as one of several partitions. */
+  partitionObserver?: Required<Pick<Observer, 'onJob' | 'onMessage' | 'onLayout'>> | undefined
+  /** Set by the module of partitions, on the scheduler of partition 0. */
+  partitioning?: Partitioning
+  /** Closes the connections that were accepted while there was only one partition. */
+  disconnectClients?: () => void
   dispatcher!: Dispatcher
   #planner!: Planner
   readonly #workers = new WorkerRegistry(this)
@@ -136,10 +146,12 @@ export class Scheduler {
       access = openAccess,
       findEarlierNode,
       openRows,
+      isSecondary = false,
     }: SchedulerContext,
     limits: SchedulerLimits,
   ) {
     this.#access = access
+    this.isSecondary = isSecondary
     this.findEarlierNode = findEarlierNode ?? (() => undefined)
     const machine = createMachine(limits.rememberedCalls)
     this.clock = clock
@@ -172,6 +184,10 @@ export class Scheduler {
     return Math.floor(this.#steadyBaseMs + this.clock.monotonic())
   }
 
+  get isRunning(): boolean {
+    return this.#isRunning
+  }
+
   get isWarming(): boolean {
     return this.steadyMs < this.#warmUpEndMs
   }
@@ -183,7 +199,7 @@ export class Scheduler {
     this.#planner = new Planner({ ...ports, mayFire: this.#mayFire })
     this.dispatcher = new Dispatcher({ ...ports, isLoaded: (one) => this.eviction.isLoaded(one) })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
-    this.#warmUpEndMs = state.jobs.size === 0 ? 0 : state.steadyMs + warmUpMs
+    this.#warmUpEndMs = state.jobs.size === 0 || this.isSecondary ? 0 : state.steadyMs + warmUpMs
     this.missedTimes.start()
     this.#workers.start()
     for (const job of state.jobs.values()) this.managedJobs.review(job)
@@ -284,7 +300,9 @@ export class Scheduler {
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
       const content = { job: name, cause, key, payload, trace, at, priority }
-      return await this.immediateStarts.submit('call', content, claim)
+      const id = await this.immediateStarts.submit('call', content, claim)
+      if (id === 0) throw movedError(key)
+      return id
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_JOB_FULL')) throw error
       return await this.#refuseUnlessStored(call, error)
@@ -398,7 +416,10 @@ export class Scheduler {
       this.#planner.plan(job)
       this.dispatcher.review(job)
       this.managedJobs.review(job)
+      this.partitionObserver?.onJob(job)
     },
+    onMessage: (name) => this.partitionObserver?.onMessage(name),
+    onLayout: () => this.partitionObserver?.onLayout(),
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)

@@ -25,6 +25,8 @@ const knownOptions = {
   mysql: `socketPath charset compress connectTimeout enableCleartextPlugin insecureAuth flags
     password1 password2 password3 timezone`.split(/\s+/),
 }
+/** The journal of a partition has its number after a dot. */
+const clusterPattern = /^(?:[a-z0-9-]{1,40}|[a-z0-9-]{1,37}\.\d{1,2})$/
 /** With these options, mysql2 would return rows in a form that the journal cannot read. */
 const rowOptions = ['rowsAsArray', 'nestTables', 'typeCast']
 
@@ -35,7 +37,7 @@ const rowOptions = ['rowsAsArray', 'nestTables', 'typeCast']
 export function parseEngineAddress(text: string): EngineAddress {
   const parsed = parseDatabaseUrl(text)
   const cluster = parsed?.urls[0]!.searchParams.get('cluster') ?? 'settee'
-  if (parsed === undefined || parsed.hasAtAfterHosts || !/^[a-z0-9-]{1,40}$/.test(cluster)) {
+  if (parsed === undefined || parsed.hasAtAfterHosts || !clusterPattern.test(cluster)) {
     throw clusterError(
       'SETTEE_CLUSTER_BAD_OPTION',
       '--journal has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, mysql://… or ' +

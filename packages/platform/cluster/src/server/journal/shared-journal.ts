@@ -28,6 +28,8 @@ export interface SharedJournalOptions extends CheckpointOptions {
   /** The secret to store if this node is the first of its cluster. */
   readonly secret: string
   readonly leaseMs: number
+  /** See `MemberOptions`. */
+  readonly pollMs?: number
   /** The number of the loss of commits that an operator has accepted; 0 means none. */
   readonly acceptedLoss: number
   readonly watermark: CommitWatermark | undefined
@@ -131,7 +133,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
    * also tried to claim the lease by then.
    */
   async join(address: string): Promise<void> {
-    const { id, leaseMs } = this.#options
+    const { id, leaseMs, pollMs } = this.#options
     const view = await verify(this.#engine, this.#durablePosition, contradictsWatermark)
     this.#options.onLeaseView(view)
     const { snapshots, terms = [], ...position } = decodeCheckpoint(view.checkpoint)
@@ -151,6 +153,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
       id,
       address,
       leaseMs,
+      pollMs,
       mark: position,
       history,
       durableBatch: this.#durablePosition.number,
@@ -166,7 +169,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
    */
   suspect(id: string): void {
     this.#member?.suspect(id)
-    this.#wake()
+    this.wake()
   }
 
   /** Writes the queued records, and vacates the lease so that another node can lead immediately. */
@@ -202,7 +205,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   expedite(): void {
     this.#linger.reset()
     this.#outbox.force()
-    this.#wake()
+    this.wake()
   }
 
   confirm(done: ConfirmCallback): void {
@@ -267,7 +270,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
     })
   }
 
-  #wake(): void {
+  /** Makes the member look for work, or read the lease, without waiting for its next poll. */
+  wake(): void {
     this.#hasNewWork = true
     this.#wakeUp?.()
   }
@@ -349,7 +353,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (this.#member !== undefined) this.#member.isLeaving = true
     this.#engine.close()
     this.#linger.stop()
-    this.#wake()
+    this.wake()
     this.#joined?.reject(notLeader())
     const waiters = this.#outbox.batches.splice(0).flatMap((pending) => pending.waiters)
     for (const { owner } of this.#streams.values()) owner?.onFollow?.(undefined)

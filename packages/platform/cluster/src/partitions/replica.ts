@@ -1,0 +1,218 @@
+/**
+ * Runs modules on the journal of one partition, inside a node. Like a node, a replica follows, may
+ * then lead, and never goes back: it is stopped and created again.
+ */
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import type { AppContext, Module, ModuleInstance, RunningModule } from '@settee/boot/internal'
+import type { ClusterWithTables } from '@settee/boot/internal/tables'
+import { createReplica, runBeside } from '@settee/journal/internal'
+import { Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
+import { parseEngineAddress } from '../server/engine/address.ts'
+import { openEngine } from '../server/engine/sql-engine.ts'
+import { openTableDatabase } from '../server/engine/table-database.ts'
+import { createFileWatermark } from '../server/journal/commit-watermark.ts'
+import { SharedJournal } from '../server/journal/shared-journal.ts'
+import { snapshotWorkerUrl, type Node } from '../server/node.ts'
+
+export interface ReplicaOptions {
+  /** The context of the node's process. */
+  readonly ctx: AppContext
+  readonly node: Node
+  readonly partition: number
+  readonly url: string
+  /** Their `start` is called when the replica leads. */
+  readonly modules: readonly Module[]
+  readonly meter: Meter
+  /** Whether another node should claim a vacant lease first. */
+  readonly shouldYield: () => boolean
+  readonly onLead: () => void
+  readonly onEnded: (error: unknown) => void
+}
+
+/** The view of the cluster that the modules of a partition get. It describes their own journal. */
+export interface PartitionCluster extends ClusterWithTables {
+  readonly partition: number
+}
+
+/** A standby reads less often than the main journal's followers, because nobody reads its state. */
+const pollsPerLease = 6
+const stopLimitMs = 10_000
+
+export class PartitionReplica {
+  readonly journals: SharedJournal
+  readonly modules: RunningModule[] = []
+  readonly context: AppContext
+  phase: 'joining' | 'following' | 'leading' | 'stopped' = 'joining'
+  readonly #options: ReplicaOptions
+  /** The id in the lease. It begins with the id of the node, and is never reused. */
+  readonly #id: string
+  readonly #storage: Service[] = []
+  /** The instances to stop, in the order of their start. */
+  readonly #started: ModuleInstance[] = []
+  readonly #shared = new Map<symbol, object>()
+  readonly #listeners = new Set<() => void>()
+  #leaseHolder = ''
+  /** The start or takeover in progress. It never rejects. */
+  #transition: Promise<void> = Promise.resolve()
+  #stopped: Promise<void> | undefined
+
+  constructor(options: ReplicaOptions) {
+    const { ctx, node, partition, modules } = options
+    this.#options = options
+    this.#id = `${node.self.id}.${randomBytes(4).toString('hex')}`
+    const dataDir = ctx.dataDir && join(ctx.dataDir, 'partitions', String(partition))
+    this.journals = this.#createJournal(dataDir)
+    this.context = { ...ctx, dataDir, ...this.#createContextMembers() }
+    for (const module of modules) {
+      const instance = module.create(this.#contextOf(module), ctx.settings.of(module))
+      this.modules.push({ module, instance } as RunningModule)
+    }
+  }
+
+  start(onJoined: () => void): void {
+    this.#transition = this.#join().then(onJoined, this.#options.onEnded)
+  }
+
+  /** Claims the lease at once if that node has it. */
+  suspect(nodeId: string): void {
+    if (this.#leaseHolder.startsWith(`${nodeId}.`)) this.journals.suspect(this.#leaseHolder)
+  }
+
+  /** A leader writes what it has accepted, and vacates the lease. */
+  stop(): Promise<void> {
+    this.phase = 'stopped'
+    return (this.#stopped ??= this.#stop())
+  }
+
+  async #stop(): Promise<void> {
+    await this.#transition
+    const instances = this.#started.map((one) => ({
+      name: 'a module',
+      stop: async () => one.stop?.(),
+    }))
+    const { clock } = this.#options.ctx
+    await stopAll([...this.#storage, ...instances], stopLimitMs, clock)
+  }
+
+  async #join(): Promise<void> {
+    const replicas = this.#storage.splice(0)
+    for (const service of [this.journals, ...replicas]) {
+      if (this.phase === 'stopped') return
+      await service.start()
+      this.#storage.push(service)
+    }
+    await this.journals.join(this.#options.node.self.address)
+    if (this.phase === 'joining') this.phase = 'following'
+  }
+
+  async #takeOver(): Promise<void> {
+    for (const listener of this.#listeners) listener()
+    for (const { instance } of this.modules) {
+      if (this.phase !== 'following') return
+      await instance.start?.()
+      this.#started.push(instance)
+    }
+    if (this.phase !== 'following') return
+    this.phase = 'leading'
+    this.#options.onLead()
+  }
+
+  #createJournal(dataDir: string | null): SharedJournal {
+    const { ctx, node, url, partition, shouldYield, onEnded } = this.#options
+    const { settings } = node
+    const { lease } = settings
+    const log = ctx.log.component(`partition ${partition}`)
+    return new SharedJournal({
+      id: this.#id,
+      secret: randomBytes(32).toString('base64'),
+      leaseMs: lease,
+      pollMs: lease / pollsPerLease,
+      checkpointBytes: settings['checkpoint-size'],
+      acceptedLoss: settings['accept-loss'],
+      clock: ctx.clock,
+      log,
+      watermark: dataDir ? createFileWatermark(dataDir, (problem) => log.warn(problem)) : undefined,
+      defer: setImmediate,
+      openEngine: () => openEngine(url),
+      buildInWorker: (job, signal) => runBeside(snapshotWorkerUrl, { ...job, url }, signal),
+      isBehind: shouldYield,
+      onLeaseView: ({ leader }) => void (this.#leaseHolder = leader),
+      onLead: () => {
+        this.#transition = this.#transition.then(() => this.#takeOver()).catch(onEnded)
+      },
+      onEnded,
+    })
+  }
+
+  #createContextMembers(): Pick<AppContext, 'cluster' | 'meter' | 'modules' | 'share' | 'fail'> {
+    const { meter, onEnded } = this.#options
+    return {
+      cluster: this.#createCluster(),
+      meter,
+      modules: this.modules,
+      fail: onEnded,
+      share: (key, create) => {
+        if (!this.#shared.has(key)) {
+          const { value, instance } = create()
+          this.#shared.set(key, value)
+          if (instance !== undefined) this.#started.push(instance)
+        }
+        return this.#shared.get(key) as never
+      },
+    }
+  }
+
+  #contextOf({ name }: Module): AppContext {
+    const { ctx, partition, onEnded } = this.#options
+    const { clock, random } = ctx
+    const journal = this.journals.journal(name)
+    const log = ctx.log.component(`${name} ${partition}`)
+    const onWarning = (problem: unknown): void => log.warn(problem)
+    return {
+      ...this.context,
+      log,
+      journal,
+      cutJournal: () => this.journals.cut(),
+      replicate: (machine, options) => {
+        const defaults = { clock, random, onFailed: onEnded, onWarning }
+        const replica = createReplica({ ...defaults, ...options, journal, machine })
+        this.#storage.push(replica)
+        return replica
+      },
+    }
+  }
+
+  #createCluster(): PartitionCluster {
+    const { node, url, partition } = this.#options
+    const { journals } = this
+    return {
+      partition,
+      self: node.self,
+      database: parseEngineAddress(url).shown,
+      get peers() {
+        return node.peers
+      },
+      get leader() {
+        return journals.epoch > 0 ? node.self : undefined
+      },
+      get epoch() {
+        return journals.epoch
+      },
+      get isCurrent() {
+        return journals.isCurrent
+      },
+      get secret() {
+        return new Secret(journals.secret)
+      },
+      onChange: (listener) => {
+        this.#listeners.add(listener)
+        return () => void this.#listeners.delete(listener)
+      },
+      serve: (channel, accept) => node.serve(channel, accept),
+      connect: (other, channel) => node.connect(other, channel),
+      tunnel: (listener, client) => node.tunnel(listener, client),
+      openTables: () => openTableDatabase(url, () => ({ epoch: journals.epoch, leader: this.#id })),
+    }
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * A list of 32-bit fingerprints of the ids that a partition holds. With it, a later owner of those
+ * ids knows without a request that nearly every new id is not there.
+ */
+import { hash32 } from '@settee/kit/internal'
+import { slotOf, slotOfWord } from '../../protocol/partitions.ts'
+import { hashCallName } from '../eviction/name-index.ts'
+import type { State } from '../state.ts'
+
+/** The second word of the hash by which the scheduler remembers an id. */
+const fingerprintOf = (name: string): number => hash32(name, 6)
+
+/** @param isWanted selects the slots. Evicted firings are all listed, because their slot is unknown. */
+export function listFingerprints(state: State, isWanted: (slot: number) => boolean): Int32Array {
+  const fingerprints: number[] = []
+  state.recentCalls.forEachHash((first, second) => {
+    if (isWanted(slotOfWord(first))) fingerprints.push(second)
+  })
+  for (const names of [state.durables.keys(), state.partition!.receiptCounts.keys()])
+    for (const name of names) if (isWanted(slotOf(name))) fingerprints.push(fingerprintOf(name))
+  for (const [{ name }, { pages }] of state.stubs.tables) {
+    if (!name.includes('@')) continue
+    for (const page of pages)
+      for (let i = 0; i < page.length; i++) fingerprints.push(page.hashWordAt(i, 1))
+  }
+  return Int32Array.from(fingerprints)
+}
+
+export class IdFilter {
+  /** The layout that the partition had. It may have taken ids that were sealed only later. */
+  readonly version: number
+  readonly #fingerprints: Int32Array
+
+  constructor(version: number, fingerprints: Int32Array) {
+    this.version = version
+    this.#fingerprints = fingerprints.sort()
+  }
+
+  get isEmpty(): boolean {
+    return this.#fingerprints.length === 0
+  }
+
+  mayHold(name: string): boolean {
+    return !this.isEmpty && (this.#has(fingerprintOf(name)) || this.#has(hashCallName(name)[1]))
+  }
+
+  #has(fingerprint: number): boolean {
+    const [all, wanted] = [this.#fingerprints, fingerprint | 0]
+    let [low, high] = [0, all.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (all[middle]! < wanted) low = middle + 1
+      else high = middle
+    }
+    return all[low] === wanted
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Applies the messages between workflows of different partitions. Each takes effect once, however
+ * long a partition is away, because the receiver keeps a receipt until the sender has settled.
+ *
+ *     sender:     effect ─► outbox ──── deliver, repeated ────► settle
+ *     receiver:                      └─► receive, with a receipt ┘   └─ asked ─► forget
+ */
+import { encodeReply, type Reply } from '../../protocol/long-history.ts'
+import type { Content } from '../commands.ts'
+import { adjustCount } from '../lanes.ts'
+import { replyToSignal, postSignal, storeReply } from '../long-signals.ts'
+import { isIdFree, openChild } from '../long-starts.ts'
+import { callName } from '../memory.ts'
+import type { State } from '../state.ts'
+import type { Envelope } from './commands.ts'
+import { keepLateReply } from './late-replies.ts'
+import { takeFromOutbox } from './outbox.ts'
+import { mayCreate } from './ownership.ts'
+
+/** Returns 0, and changes nothing, if the target belongs elsewhere or must be woken first. */
+export function receive(state: State, { from, envelopes, shortage }: Content<'receive'>): number {
+  const { job, id } = envelopes[0]!.target
+  const name = callName(job, id)
+  if (!mayCreate(state, job, id) || state.stubs.find(name) !== undefined) return 0
+  const partition = state.partition!
+  const inbox = partition.inboxOf(from)
+  for (const envelope of envelopes) {
+    if (inbox.receipts.has(envelope.sequence) || inbox.isSettled(envelope.sequence)) continue
+    inbox.receipts.set(envelope.sequence, { name, reply: apply(state, name, envelope, shortage) })
+    adjustCount(partition.receiptCounts, name, 1)
+  }
+  return 1
+}
+
+function apply(
+  state: State,
+  name: string,
+  envelope: Envelope,
+  shortage: string,
+): Reply | undefined {
+  const { target, sender, tag, message } = envelope
+  if (message.kind === 'signal')
+    return replyToSignal(tag, target.id, postSignal(state, name, message.signal))
+  if (message.kind === 'reply') {
+    if (!storeReply(state, name, message.text)) keepLateReply(state, name, message.text)
+    return undefined
+  }
+  if (!isIdFree(state, target.job, target.id, message.payload))
+    return { tag, kind: 'taken', result: '' }
+  if (shortage !== '') return { tag, kind: 'full', result: shortage }
+  openChild(state, sender, { ...message, ...target, tag })
+  return message.isDetached ? { tag, kind: 'done', result: '' } : undefined
+}
+
+export function settle(state: State, { sequence, reply }: Content<'settle'>): number {
+  const envelope = takeFromOutbox(state, sequence)
+  if (envelope === undefined) return 0
+  const { job, id } = envelope.sender
+  if (reply !== undefined && reply.tag !== '')
+    storeReply(state, callName(job, id), encodeReply(reply))
+  return 1
+}
+
+export function forget(state: State, { from, settledUpTo, unsettled }: Content<'forget'>): number {
+  const partition = state.partition!
+  const inbox = partition.inboxOf(from)
+  // The answer of a replaced leader may be older than an earlier one.
+  const isOpen = (sequence: number): boolean => !inbox.isSettled(sequence)
+  const later = [...inbox.unsettled].filter((sequence) => sequence > settledUpTo)
+  inbox.unsettled = new Set([...unsettled.filter(isOpen), ...later])
+  inbox.settledUpTo = Math.max(inbox.settledUpTo, settledUpTo)
+  for (const [sequence, { name }] of inbox.receipts) {
+    if (isOpen(sequence)) continue
+    inbox.receipts.delete(sequence)
+    adjustCount(partition.receiptCounts, name, -1)
+  }
+  return 1
+}

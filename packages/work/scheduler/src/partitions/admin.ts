@@ -1,0 +1,108 @@
+/** The handlers of api.ts. They run on the leader of partition 0. */
+import { describeJournal } from '@settee/cluster/internal/partitions'
+import { sleep } from '@settee/kit/internal'
+import { countOwners, indexOf } from '../core/partitions/layout.ts'
+import { badOption, jobError } from '../errors.ts'
+import { maxPartitions, slotCount } from '../protocol/partitions.ts'
+import type { Partitions } from './api.ts'
+import { describeProblems } from './incidents.ts'
+import type { PartitionNode } from './node.ts'
+
+interface Outcome {
+  readonly outcome: string
+}
+
+interface Handlers {
+  list(): Partitions
+  grow(request: { readonly count: number }): Promise<Outcome>
+  drain(request: { readonly address: string }): Promise<Outcome>
+  resume(request: { readonly address: string }): Promise<Outcome>
+}
+
+/** How long `grow` waits before it reports that the growth is still in progress. */
+const growthWaitMs = 8000
+const growthPollMs = 50
+
+export function createHandlers(node: PartitionNode): Handlers {
+  return {
+    list: () => listPartitions(node),
+    grow: ({ count }) => grow(node, count),
+    async drain({ address }) {
+      await setDrained(node, address, true)
+      return {
+        outcome: `The node at ${address} hands its partitions over. Watch it with: settee partition list`,
+      }
+    },
+    async resume({ address }) {
+      await setDrained(node, address, false)
+      return { outcome: `The node at ${address} gets its share of the partitions again.` }
+    },
+  }
+}
+
+function listPartitions({ host, layout, urlOf }: PartitionNode): Partitions {
+  const { directory } = host
+  const { slots } = indexOf(layout)
+  const namesOf = (isGathered: boolean): string[] =>
+    layout.families
+      .flatMap((one) => (one.isGathered === isGathered ? one.name.replace(/@$/, '') : []))
+      .sort()
+  const items = layout.journalIds.map((_, partition) => ({
+    partition,
+    leader: directory.leaders[partition]?.address ?? '',
+    standby:
+      directory.nodes.find(({ id }) => directory.replicaOf(id, partition)?.isStandby)?.address ??
+      '',
+    database: describeJournal(urlOf(partition)),
+    share:
+      slots.length === 0
+        ? Number(partition === 0)
+        : slots.filter((one) => one === partition).length / slotCount,
+    problem: describeProblems(host, partition),
+  }))
+  const drained = directory.nodes
+    .filter(({ report }) => report.isDrained)
+    .map(({ address }) => address)
+  return { items, drained, spread: namesOf(false), gathered: namesOf(true) }
+}
+
+async function grow(node: PartitionNode, count: number): Promise<Outcome> {
+  const { clock } = node.ctx
+  const current = node.layout.journalIds.length
+  if (count > maxPartitions) throw badOption(`the limit is ${maxPartitions} partitions`)
+  if (count < current) throw badOption(`the cluster has ${current} partitions, and cannot shrink`)
+  const obstacle = count > 1 ? node.findGrowthObstacle() : undefined
+  if (obstacle !== undefined)
+    throw jobError('SETTEE_JOB_REFUSED', `partitions need 0.3.0 on every node, but ${obstacle}`)
+  node.wantedCount = Math.max(node.wantedCount, count)
+  node.host.update()
+  const untilMs = clock.monotonic() + growthWaitMs
+  while (countOwners(node.layout) < count && clock.monotonic() < untilMs)
+    await sleep(growthPollMs, clock)
+  if (countOwners(node.layout) >= count)
+    return { outcome: `New work is spread over ${count} partitions.` }
+  if (node.layout.journalIds.length < count)
+    throw jobError('SETTEE_JOB_UNCONFIRMED', 'the new number is not stored yet; repeat the command')
+  return {
+    outcome: `The cluster has ${count} partitions. The new ones get work when all their journals are open; see: settee partition list`,
+  }
+}
+
+async function setDrained(
+  { host, layout }: PartitionNode,
+  address: string,
+  isDrained: boolean,
+): Promise<void> {
+  if (layout.journalIds.length === 1)
+    throw jobError(
+      'SETTEE_JOB_REFUSED',
+      'the cluster has one partition; move its leader with: settee cluster step-down',
+    )
+  const { nodes } = host.directory
+  const target = nodes.find((one) => one.address === address)
+  if (target === undefined)
+    throw badOption(`no reachable node has the address ${JSON.stringify(address)}`)
+  if (isDrained && !nodes.some((one) => one !== target && one.report.isEligible))
+    throw jobError('SETTEE_JOB_REFUSED', 'no other node could take its partitions')
+  await host.setDrained(target, isDrained)
+}

@@ -1,0 +1,157 @@
+/** Serves the requests of clients that have reached a partition, and forwards those of other ones. */
+import { messageOf, type Access } from '@settee/kit/internal'
+import { firingOfRequest, startOrdinarily } from '../client/partitions/request-router.ts'
+import { indexOf } from '../core/partitions/layout.ts'
+import { resolveText, stageKeyOf } from '../core/staging.ts'
+import { isolationOfRun } from '../core/suspects.ts'
+import { jobError } from '../errors.ts'
+import type { EagerRequest } from '../protocol/eager.ts'
+import { hasLongHistory, stagedPrefix } from '../protocol/long-history.ts'
+import type { ShareAssignments, SharePoll } from '../protocol/partitions.ts'
+import type { Profile } from '../protocol/worker-api.ts'
+import { requireEnqueue, rightsOf } from '../server/job-access.ts'
+import { createAnswerer } from '../server/listener.ts'
+import type { Scheduler } from '../server/scheduler.ts'
+import { nextHop, type Locator } from './locator.ts'
+import type { CallPartition, ServiceHandlers, Session } from './services.ts'
+
+type Answerer = Readonly<Record<string, (request: unknown) => Promise<unknown>>>
+
+/** The texts of `launch` and `post` that may refer to staged ones. */
+interface StagedRefs {
+  readonly call?: { readonly payload: string }
+  readonly signal?: { readonly text: string }
+  readonly text?: string
+}
+
+/** A copy that is not consumed in this time was left by a request that has failed. */
+const copyLifetimeMs = 600_000
+
+export class ClientRequests {
+  readonly #scheduler: Scheduler
+  readonly #access: Access
+  readonly #locator: Locator
+  readonly #call: CallPartition
+  readonly #answerers = new WeakMap<Session, Answerer>()
+  /** The session of each worker's last poll. The end of an earlier session means nothing. */
+  readonly #sessions = new WeakMap<object, string>()
+
+  constructor(scheduler: Scheduler, access: Access, locator: Locator, call: CallPartition) {
+    this.#scheduler = scheduler
+    this.#access = access
+    this.#locator = locator
+    this.#call = call
+  }
+
+  readonly services: Pick<ServiceHandlers, 'client' | 'leave' | 'readStaged' | 'unstage'> = {
+    client: ({ session, name, request, hops }) => {
+      const { index } = this.#locator.requireLayout()
+      if (name === 'pollShare') return this.#poll(session, request as SharePoll)
+      if (name === 'joinShare')
+        return this.#answer(session, 'join', (request as { profile: Profile }).profile)
+      const firing = firingOfRequest(name, request)
+      if (firing === undefined) return this.#answer(session, name, request)
+      return this.#locator.locate(firing.job, firing.id, (partition) => {
+        if (partition === index) return this.#answerWithStaged(session, name, request, firing.job)
+        const forward = (as: string, content: unknown): Promise<unknown> =>
+          this.#call(partition, 'client', {
+            session,
+            name: as,
+            request: content,
+            hops: nextHop(hops, firing.id),
+          })
+        return name === 'start'
+          ? startOrdinarily(request as EagerRequest, forward)
+          : forward(name, request)
+      })
+    },
+    leave: ({ id, worker }) => {
+      const member = this.#scheduler.roster.members.get(worker)
+      if (member !== undefined && (this.#sessions.get(member) ?? id) === id)
+        this.#scheduler.leave(worker)
+    },
+    readStaged: ({ job, text }) => resolveText(this.#scheduler.state, job, text),
+    unstage: ({ job, stageId }) => this.#scheduler.longHistories.staging.unstage(job, stageId),
+  }
+
+  #answer(session: Session, name: string, request: unknown): Promise<unknown> {
+    let answerer = this.#answerers.get(session)
+    if (answerer === undefined) {
+      const rights = rightsOf(this.#access, session.caller)
+      answerer = createAnswerer(this.#scheduler, session.worker, rights) as unknown as Answerer
+      this.#answerers.set(session, answerer)
+    }
+    return answerer[name]!(request)
+  }
+
+  async #poll(session: Session, { held, foreign, unnamed }: SharePoll): Promise<ShareAssignments> {
+    const { roster, state } = this.#scheduler
+    const member = roster.members.get(session.worker)
+    if (member !== undefined) {
+      const counts = new Map(foreign.handlers.map(({ name, count }) => [name, count]))
+      member.foreign = {
+        partitionCount: indexOf(state.partition!.layout).count,
+        total: foreign.total,
+        counts,
+      }
+      this.#sessions.set(member, session.id)
+    }
+    const names = unnamed.flatMap((token) => {
+      const handler = member?.runs.get(token)?.firing.job.policy.handler
+      return handler === undefined ? [] : [{ token, handler }]
+    })
+    const assignments = await this.#scheduler.workerApiOf(session.worker).poll(held)
+    const suspects = assignments.starts.flatMap(({ token, attempt }) => {
+      const run = attempt > 1 ? member?.runs.get(token) : undefined
+      const isolation = run === undefined ? 'none' : isolationOfRun(run)
+      return isolation === 'none' ? [] : [{ token, isolation }]
+    })
+    return { assignments, suspects, names }
+  }
+
+  /** Clients stage large texts in partition 0, because the id of their firing is not known then. */
+  #answerWithStaged(
+    session: Session,
+    name: string,
+    request: unknown,
+    job: string,
+  ): Promise<unknown> {
+    const mayRefer =
+      this.#scheduler.isSecondary && hasLongHistory(job) && (name === 'launch' || name === 'post')
+    if (!mayRefer) return this.#answer(session, name, request)
+    const { call, signal, text } = request as StagedRefs
+    const refs = [call?.payload, signal?.text, text].filter((one) =>
+      one?.startsWith(stagedPrefix),
+    ) as string[]
+    if (refs.length === 0) return this.#answer(session, name, request)
+    requireEnqueue(rightsOf(this.#access, session.caller), job)
+    return this.#withCopies(job, refs, () => this.#answer(session, name, request))
+  }
+
+  /** The response waits until the original is removed, so that a retry removes one that is left. */
+  async #withCopies(
+    job: string,
+    refs: readonly string[],
+    answer: () => Promise<unknown>,
+  ): Promise<unknown> {
+    const { writer } = this.#scheduler
+    const stageIds: string[] = []
+    for (const ref of refs) {
+      const text = await this.#call(0, 'readStaged', { job, text: ref })
+      if (text === undefined) continue
+      stageIds.push(ref.slice(stagedPrefix.length))
+      const [stageKey, expiresAt] = [
+        stageKeyOf(job, stageIds.at(-1)!),
+        this.#scheduler.now + copyLifetimeMs,
+      ]
+      await writer.submit('stage', { stageKey, from: 0, items: [{ at: 0, text }], expiresAt })
+    }
+    const response = await answer()
+    try {
+      for (const stageId of stageIds) await this.#call(0, 'unstage', { job, stageId })
+    } catch (cause) {
+      throw jobError('SETTEE_JOB_UNCONFIRMED', messageOf(cause), { cause })
+    }
+    return response
+  }
+}

@@ -1,0 +1,79 @@
+/** Finds the partitions that need an operator. */
+import type { Incident } from '@settee/boot/internal'
+import type { PartitionHost } from '@settee/cluster/internal/partitions'
+import type { Clock } from '@settee/kit/internal'
+import type { Layout } from '../core/partitions/layout.ts'
+
+interface Source {
+  readonly ctx: { readonly clock: Clock }
+  readonly host: Pick<PartitionHost, 'directory'>
+  readonly layout: Layout
+  readonly wantedCount: number
+  findGrowthObstacle(): string | undefined
+}
+
+type Finding = Pick<Incident, 'kind' | 'message' | 'values'>
+
+/** A shorter problem counts as a restart or a move. */
+const delayMs = 15_000
+
+export class PartitionIncidents {
+  readonly #source: Source
+  #open = new Map<string, Finding & { readonly since: number }>()
+
+  constructor(source: Source) {
+    this.#source = source
+  }
+
+  /** Call this regularly. */
+  note(): void {
+    const now = this.#source.ctx.clock.now()
+    const previous = this.#open
+    this.#open = new Map()
+    for (const [id, finding] of this.#find())
+      this.#open.set(id, { ...finding, since: previous.get(id)?.since ?? now })
+  }
+
+  list(): Omit<Incident, 'module'>[] {
+    const now = this.#source.ctx.clock.now()
+    return [...this.#open]
+      .filter(([, { since }]) => now - since >= delayMs)
+      .map(([id, one]) => ({ ...one, id: `partition/${id}`, page: '/nodes' }))
+  }
+
+  *#find(): Generator<[string, Finding]> {
+    const { host, layout, wantedCount } = this.#source
+    const obstacle = wantedCount > 1 ? this.#source.findGrowthObstacle() : undefined
+    if (obstacle !== undefined) {
+      const message = `The cluster cannot grow to ${wantedCount} partitions, because ${obstacle}`
+      yield [
+        'growth',
+        { kind: 'partitionGrowth', message, values: { count: wantedCount, problem: obstacle } },
+      ]
+    }
+    for (const partition of layout.journalIds.keys()) {
+      const problem = describeProblems(host, partition)
+      const values = { partition, problem }
+      if (host.directory.leaders[partition] === undefined) {
+        const remedy = problem || 'check its database and the logs of the nodes'
+        const message = `Partition ${partition} has no leader, so its jobs, sagas and workflows wait; ${remedy}`
+        yield [String(partition), { kind: 'partitionLeaderless', message, values }]
+      } else if (problem !== '') {
+        const message = `A node cannot run partition ${partition}; ${problem}`
+        yield [String(partition), { kind: 'partitionUnusable', message, values }]
+      }
+    }
+  }
+}
+
+/** Returns what the nodes report about a partition, or an empty string. */
+export function describeProblems(
+  { directory }: Pick<PartitionHost, 'directory'>,
+  partition: number,
+): string {
+  const problems = directory.nodes.flatMap(({ id, address }) => {
+    const problem = directory.replicaOf(id, partition)?.problem
+    return problem ? [`the node at ${address} reports: ${problem}`] : []
+  })
+  return problems.join('; ')
+}

@@ -1,0 +1,74 @@
+/** Makes a running scheduler one of several partitions. It knows no sockets and no nodes. */
+import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
+import type { Scheduler } from '../server/scheduler.ts'
+import { ClientRequests } from './client-requests.ts'
+import { LayoutFollower } from './layout-follower.ts'
+import { LayoutManager } from './layout-manager.ts'
+import { Locator } from './locator.ts'
+import { MessageRelay } from './message-relay.ts'
+import { Pause } from './pause.ts'
+import type { CallPartition, ServiceHandlers } from './services.ts'
+
+export interface PartitionOptions {
+  readonly index: number
+  readonly scheduler: Scheduler
+  readonly access: Access
+  readonly call: CallPartition
+}
+
+const stepMs = 250
+const stepsPerSweep = 4
+
+export class Partition {
+  readonly index: number
+  readonly scheduler: Scheduler
+  readonly services: ServiceHandlers
+  readonly locator: Locator
+  readonly relay: MessageRelay
+  readonly pause: Pause
+  /** Only in partition 0. */
+  readonly manager: LayoutManager | undefined
+  #timer: Timer | undefined
+  #stepCount = 0
+
+  /** Call this after the scheduler has started. */
+  constructor({ index, scheduler, access, call }: PartitionOptions) {
+    this.index = index
+    this.scheduler = scheduler
+    this.pause = new Pause(scheduler.clock)
+    this.locator = new Locator(scheduler, call)
+    this.relay = new MessageRelay(scheduler, this.locator, call, this.pause)
+    this.manager = index === 0 ? new LayoutManager(scheduler, call, this.pause) : undefined
+    const follower = new LayoutFollower(scheduler, index, this.pause)
+    this.services = {
+      ...this.locator.services,
+      ...this.relay.services,
+      ...new ClientRequests(scheduler, access, this.locator, call).services,
+      sync: (request) => follower.sync(request),
+    }
+    scheduler.partitionObserver = {
+      onJob: (job) => this.manager?.noteJob(job),
+      onMessage: (name) => this.relay.add(name),
+      onLayout: () => queueMicrotask(() => this.locator.prefetch()),
+    }
+    this.relay.start()
+    this.manager?.start()
+    this.#timer = runWithContext({}, () => scheduler.clock.after(0, this.#step))
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.scheduler.partitionObserver = undefined
+    this.relay.stop()
+    this.manager?.stop()
+  }
+
+  readonly #step = (): void => {
+    this.#timer = this.scheduler.clock.after(stepMs, this.#step)
+    this.manager?.step(true)
+    if (this.#stepCount++ % stepsPerSweep > 0 || this.scheduler.state.partition === undefined)
+      return
+    this.relay.sweep()
+    this.locator.prefetch()
+  }
+}

@@ -1,0 +1,31 @@
+/** The settings of partitions. They apply only with `--journal` in PostgreSQL or MySQL. */
+import type { Config, ConfigSchema } from '@settee/kit/internal'
+import * as v from 'valibot'
+import { maxPartitions } from '../protocol/partitions.ts'
+
+export const topLevelSettings = {
+  partitions: {
+    type: 'integer',
+    default: 1,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(maxPartitions)),
+    summary:
+      'Number of journals for jobs, sagas and workflows, each with its own leader. A cluster grows to this number, and never shrinks.',
+  },
+} as const satisfies ConfigSchema
+
+export const settings = {
+  port: {
+    type: 'port',
+    default: 0,
+    summary:
+      "Port on which applications reach this node's partitions, on --job.host; 0 takes a free port, which applications discover.",
+  },
+  journals: {
+    type: 'secret',
+    default: '',
+    summary:
+      'Databases of partitions that are not in that of --journal, as "3=postgres://… 4-5=postgres://…"; set the same on all nodes.',
+  },
+} as const satisfies ConfigSchema
+
+export type PartitionSettings = Config<typeof settings>
