@@ -123,7 +123,7 @@ test('limits and order hold across partitions, also a limit that is added later'
   assert.ok(peak <= 3, `${peak} runs at once`)
   for (const i of range(8)) {
     const { id } = await sagas(app.context).start(refund, i)
-    assert.equal((await sagas(app.context).result(refund, id)).status, 'succeeded')
+    assert.equal((await sagas(app.context).result(refund, id)).pay, 1)
   }
 
   await app.stop()

@@ -31,7 +31,13 @@ export class Locator {
     this.#call = call
   }
 
-  readonly services: Pick<ServiceHandlers, 'holds' | 'listIds'> = {
+  readonly services: Pick<ServiceHandlers, 'locate' | 'holds' | 'listIds'> = {
+    locate: ({ job, id, hops }) =>
+      this.locate(job, id, async (partition) =>
+        partition === this.requireLayout().index
+          ? partition
+          : this.#call(partition, 'locate', { job, id, hops: nextHop(hops, id) }),
+      ),
     holds: ({ job, id, version }) => {
       this.requireLayout(version)
       return holdsId(this.#scheduler.state, job, id)

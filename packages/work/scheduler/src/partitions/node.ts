@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Visit } from '@settee/bolt/internal'
 import { defineModule, type AppContext, type Incident, type Module } from '@settee/boot/internal'
-import type { ModuleInstance, RunningModule } from '@settee/boot/internal'
+import type { ModuleInstance } from '@settee/boot/internal'
 import {
   locateJournals,
   PartitionHost,
@@ -33,13 +33,6 @@ export interface NodeOptions {
   readonly wantedCount: number
 }
 
-/** A partition that this node leads. */
-export interface LedPartition {
-  readonly partition: Partition
-  readonly context: AppContext
-  readonly modules: readonly RunningModule[]
-}
-
 interface ServiceCall {
   readonly name: string
   readonly request: unknown
@@ -53,9 +46,8 @@ export class PartitionNode {
   readonly urlOf: (partition: number) => string
   /** The scheduler of partition 0. Every node has its state, and so the layout. */
   readonly main: Scheduler
-  readonly led = new Map<number, LedPartition>()
-  /** Further calls that a partition serves, besides {@link Services}. */
-  readonly extraServices = new Map<string, (led: LedPartition, request: never) => unknown>()
+  /** The partitions that this node leads. */
+  readonly led = new Map<number, Partition>()
   host!: PartitionHost
   wantedCount: number
   readonly #options: NodeOptions
@@ -178,7 +170,7 @@ export class PartitionNode {
         : (this.host.directory.leaders[partition]?.report.clientAddress ?? ''),
     )
     this.#routes.set(map, addresses)
-    const manager = this.led.get(0)?.partition.manager
+    const manager = this.led.get(0)?.manager
     if (manager === undefined) return
     this.#incidents.note()
     if (manager.wantedCount < this.wantedCount && this.findGrowthObstacle() === undefined) {
@@ -191,10 +183,8 @@ export class PartitionNode {
     const led = this.led.get(index)
     if (led === undefined)
       throw jobError('SETTEE_JOB_BUSY', `partition ${index} is changing its leader`)
-    const { services } = led.partition
+    const { services } = led
     if (Object.hasOwn(services, name)) return services[name as keyof Services](request as never)
-    const serve = this.extraServices.get(name)
-    if (serve !== undefined) return serve(led, request as never)
     throw jobError(
       'SETTEE_JOB_REFUSED',
       `the leader of partition ${index} does not know the request ${name}`,
@@ -248,11 +238,11 @@ export class PartitionNode {
       access,
       call: this.call,
     })
-    this.led.set(index, { partition, context, modules: context.modules })
+    this.led.set(index, partition)
   }
 
   #unlead(index: number): void {
-    this.led.get(index)?.partition.stop()
+    this.led.get(index)?.stop()
     this.led.delete(index)
   }
 

@@ -1,5 +1,6 @@
 /** Makes a running scheduler one of several partitions. It knows no sockets and no nodes. */
 import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
+import { jobError } from '../errors.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { ClientRequests } from './client-requests.ts'
 import { LayoutFollower } from './layout-follower.ts'
@@ -7,6 +8,7 @@ import { LayoutManager } from './layout-manager.ts'
 import { Locator } from './locator.ts'
 import { MessageRelay } from './message-relay.ts'
 import { Pause } from './pause.ts'
+import { createPeers } from './peers.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
 
 export interface PartitionOptions {
@@ -45,7 +47,16 @@ export class Partition {
       ...this.relay.services,
       ...new ClientRequests(scheduler, access, this.locator, call).services,
       sync: (request) => follower.sync(request),
+      module: ({ name, request }) => {
+        const serve = scheduler.services.get(name)
+        if (serve !== undefined) return serve(request as never)
+        throw jobError(
+          'SETTEE_JOB_REFUSED',
+          `the leader of partition ${index} does not know the request ${name}`,
+        )
+      },
     }
+    scheduler.partitionPeers = createPeers(this, call)
     scheduler.partitionObserver = {
       onJob: (job) => this.manager?.noteJob(job),
       onMessage: (name) => this.relay.add(name),

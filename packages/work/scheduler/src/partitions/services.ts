@@ -35,7 +35,10 @@ export interface SyncRequest {
 export interface Services {
   client(request: { session: Session; name: string; request: unknown; hops: number }): unknown
   leave(session: Session): void
-  /** The three answers that follow are refused as busy until the partition has layout `version`. */
+  /** Calls a handler from `Scheduler.services`. */
+  module(request: { name: string; request: unknown }): unknown
+  locate(request: { job: string; id: string; hops: number }): number
+  /** This and the next one are refused as busy until the partition has layout `version`. */
   holds(request: { job: string; id: string; version: number }): boolean
   /** Returns the base64 of the fingerprints of the ids in the slots of the partition `owner`. */
   listIds(request: { owner: number; version: number }): { version: number; fingerprints: string }

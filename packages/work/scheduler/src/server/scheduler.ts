@@ -47,6 +47,7 @@ import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
 import { OpenWork } from './open-work.ts'
+import type { PartitionPeers } from './partition-peers.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
 import type { Claim } from './scheduler-core.ts'
@@ -116,6 +117,9 @@ export class Scheduler {
   readonly isSecondary: boolean
   /** Set while the scheduler serves as one of several partitions. */
   partitionObserver?: Required<Pick<Observer, 'onJob' | 'onMessage' | 'onLayout'>> | undefined
+  /** The handlers that other partitions can call, by a name such as `saga.list`. */
+  readonly services = new Map<string, (request: never) => unknown>()
+  partitionPeers?: PartitionPeers
   /** Set by the module of partitions, on the scheduler of partition 0. */
   partitioning?: Partitioning
   /** Closes the connections that were accepted while there was only one partition. */
@@ -182,6 +186,11 @@ export class Scheduler {
   /** The scheduler's total running time, across restarts. */
   get steadyMs(): number {
     return Math.floor(this.#steadyBaseMs + this.clock.monotonic())
+  }
+
+  /** Undefined while there is only one partition. */
+  get peers(): PartitionPeers | undefined {
+    return this.state.partition && this.partitionPeers
   }
 
   get isRunning(): boolean {

@@ -28,7 +28,12 @@ export async function startOrdinarily(
   send: (name: string, request: unknown) => Promise<unknown>,
 ): Promise<EagerResponse> {
   const sending = hasLongHistory(call.job) ? send('launch', { call }) : send('enqueue', call)
-  return { verdict: (await sending) as EagerResponse['verdict'], at, grant: undefined, isInDoubt: false }
+  return {
+    verdict: (await sending) as EagerResponse['verdict'],
+    at,
+    grant: undefined,
+    isInDoubt: false,
+  }
 }
 
 export class RequestRouter {
