@@ -4,6 +4,7 @@
  */
 import {
   currentBusinessKey,
+  currentContext,
   isPlainJsonText,
   remember,
   spanIdOf,
@@ -105,6 +106,18 @@ interface RequestFields {
   readonly key: string | undefined
   readonly values: Fields
   readonly text: string
+}
+
+/**
+ * Returns the fields that Settee adds to its own log lines, for another logger: `trace_id`, `span_id`,
+ * `xid` and `business_key`, as far as the current request has them. Each call returns a new object.
+ *
+ * ```ts
+ * const logger = pino({ mixin: currentLogFields })
+ * ```
+ */
+export function currentLogFields(): Record<string, unknown> {
+  return { ...requestFieldsOf(currentContext()).values }
 }
 
 /** A request often writes several lines in a row. */

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { parseLevels } from './levels.ts'
 import { createLogs, Logs } from './logs.ts'
 
+export { currentLogFields } from './json-line.ts'
 export { formatForTerminal } from './terminal-line.ts'
 
 const LevelText = v.pipe(
