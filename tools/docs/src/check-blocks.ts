@@ -7,6 +7,9 @@ import { checkOtherBlock } from './other-blocks.ts'
 import { findCodeBlocks, readPages, type Page } from './pages.ts'
 import { checkTypeScriptBlocks } from './typescript-blocks.ts'
 
+/** Its files belong to a project of `settee init`, in which the tutorial's own test compiles them. */
+const tutorialPage = /^docs\/(zh\/)?start\/tutorial\.md$/
+
 /** Returns one entry for each problem in the code blocks of the pages. */
 export async function checkBlocks(pages: readonly Page[]): Promise<string[]> {
   const blocks = pages.flatMap(findCodeBlocks)
@@ -14,7 +17,9 @@ export async function checkBlocks(pages: readonly Page[]): Promise<string[]> {
   const others = await Promise.all(blocks.filter((one) => !isTypeScript(one)).map(checkOtherBlock))
   return [
     ...others.flatMap((one) => one ?? []),
-    ...checkTypeScriptBlocks(blocks.filter(isTypeScript)),
+    ...checkTypeScriptBlocks(
+      blocks.filter(isTypeScript).filter(({ page }) => !tutorialPage.test(page)),
+    ),
   ]
 }
 
