@@ -18,7 +18,7 @@ spec:
   replicas: 3
   # Start all pods together: after a full outage, a node may have to wait for the node that has the messages.
   podManagementPolicy: Parallel
-  # Kubernetes would replace pods by ordinal, but followers must go first; see docs/operations/upgrade.md.
+  # Kubernetes would replace pods by ordinal, but followers must go first; see docs/operations/backup.md.
   updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app.kubernetes.io/name: settee }

@@ -1,4 +1,4 @@
-/** Reads from the changelog and the manual which releases are published, and their commits. */
+/** Reads from the changelog and releases/README.md which releases are published, and their commits. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { rootDirectory } from './releases.ts'
@@ -30,9 +30,9 @@ export function isInDevelopment(version: string, changelog: Changelog): boolean 
   return changelog.inDevelopment.includes(version) && !changelog.published.includes(version)
 }
 
-/** The rows of the table in the upgrade page. The commit of the newest release may be unknown. */
+/** The rows of the table of releases. The commit of the newest release may be unknown. */
 export function readReleaseCommits(): Map<string, string | undefined> {
-  const manual = readFileSync(join(rootDirectory, 'docs', 'operations', 'upgrade.md'), 'utf8')
-  const rows = manual.matchAll(/\/releases\/fixtures\/([^)]+)\) *\| *(?:`([0-9a-f]+)`)?/g)
+  const readme = readFileSync(join(rootDirectory, 'releases', 'README.md'), 'utf8')
+  const rows = readme.matchAll(/\]\(fixtures\/([^)]+)\) *\| *(?:`([0-9a-f]+)`)?/g)
   return new Map(Array.from(rows, ([, release, commit]) => [release!, commit]))
 }

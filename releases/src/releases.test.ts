@@ -23,7 +23,7 @@ test('each snapshot has all its files', () => {
   }
 })
 
-test('docs/operations/upgrade.md lists the published releases, the earlier ones with a commit', () => {
+test('releases/README.md lists the published releases, the earlier ones with a commit', () => {
   const commits = readReleaseCommits()
   assert.deepEqual([...commits.keys()], changelog.published)
   for (const [release, commit] of commits) {

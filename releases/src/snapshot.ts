@@ -49,7 +49,7 @@ async function completeRelease(release: string): Promise<void> {
   if (flags.overwrite) {
     refuse('--complete only adds files. Remove --overwrite.')
   } else if (commit === undefined) {
-    refuse(`docs/operations/upgrade.md names no commit for a release "${release}".`)
+    refuse(`releases/README.md names no commit for a release "${release}".`)
   } else if (missing.length === 0) {
     console.log(`The snapshot of "${release}" is complete.`)
   } else {

@@ -17,7 +17,10 @@ import { start } from './process.ts'
 import { portOf, TestAuthority } from './support/authority.ts'
 
 const root = join(import.meta.dirname, '../../../..')
-const pages = read('docs/{,zh/}operations/{deploy,helm,sizing,monitoring,upgrade,failures}.md')
+const pages = [
+  read('docs/{,zh/}operations/{deploy,sizing,monitoring,backup,failures}.md'),
+  read('docs/reference/{deployment-options,journal-database,upgrades,failure-cases}.md'),
+].join('\n')
 const all = pages + read('deploy/{Dockerfile,*.*,kubernetes/*,systemd/*}')
 const { settings } = createControlPlane()
 
@@ -71,6 +74,16 @@ test('every variable, error code, flag and command that is named exists', async 
   const help = await fullHelp()
   for (const [words] of find(pages, /(?:`|npx )settee ([a-z]+(?: [a-z][a-z-]*)?)/g)) {
     assert.match(help, new RegExp(`^  ${words}\\s`, 'm'))
+  }
+})
+
+test('the monitoring page lists the alerts of rules.yaml, with their severities', () => {
+  const rules = find(read('deploy/monitoring/rules.yaml'), /alert: (\w+)[^]*?severity: (\w+)/g)
+  for (const page of ['docs/operations/monitoring.md', 'docs/zh/operations/monitoring.md']) {
+    const listed = find(read(page), /^\| (`Settee[^|]*)\| (\w+)/gm).flatMap(([names, severity]) =>
+      find(names, /(\w+)/g).map(([name]) => [name, severity]),
+    )
+    assert.deepEqual(listed, rules)
   }
 })
 
