@@ -88,8 +88,11 @@ const isValidJson = (kind: Kind, document: object): boolean =>
 
 function findSamples(): [Kind, object][] {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
-  const blocks = globSync('docs/{sidecar/*,gateway/*,operations/security,reference/access-rules}.md', { cwd: root }).flatMap(
-    (path) => Array.from(read(path).matchAll(/^```yaml.*\n([^]*?)^```/gm), (match) => match[1]!),
+  const blocks = globSync(
+    'docs/{sidecar/*,gateway/*,operations/security,reference/access-rules}.md',
+    { cwd: root },
+  ).flatMap((path) =>
+    Array.from(read(path).matchAll(/^```yaml.*\n([^]*?)^```/gm), (match) => match[1]!),
   )
   return [read('deploy/sidecar/mesh.yaml'), ...blocks].flatMap((text): [Kind, object][] => {
     if (/^listeners:/m.test(text)) return [['Sidecar', parse(text, { merge: true })]]
