@@ -63,10 +63,17 @@ test('every variable, error code, flag and command that is named exists', async 
     .use(schedule('a', {}, () => {}))
   const ofOthers =
     /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
+  // The pages also use the flags of these commands, and those of all commands.
+  const commandFlags = read('docs/reference/cli/{alerts,general}.md')
+    .split(/^## /m)
+    .filter((section) => /^`settee (alerts|backup|restore) /.test(section))
+    .concat(read('docs/reference/cli.md'))
+    .join('')
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
     const schemas = [settings, serverOptions, application.settings, serveOptions]
     assert.ok(
-      schemas.some((schema) => key in schema),
+      schemas.some((schema) => key in schema) ||
+        new RegExp(`^\\| \`--${key}[ \`]`, 'm').test(commandFlags),
       `--${key}`,
     )
   }
