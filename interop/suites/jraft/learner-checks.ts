@@ -17,6 +17,9 @@ import { freeAddress, retryCatchUp, sha256, type Checks, type JavaGroup } from '
 
 /** Any restart can lose a response. Recovery takes twice this time, and must fit in `expectState`. */
 const stallMs = 10_000
+/** Only a failing check waits this long. */
+const waitMs = 90_000
+const quietHeartbeatCount = 15
 
 class Mirror {
   readonly problems: string[] = []
@@ -64,7 +67,7 @@ class Mirror {
     await eventually(
       'the learner has the state',
       () => sha256(this.parts) === expected,
-      40_000,
+      waitMs,
     ).catch((cause: unknown) => {
       throw new Error(JSON.stringify([this.learner?.status(), this.problems]), { cause })
     })
@@ -115,6 +118,7 @@ export async function checkLearner(
     await eventually(
       'the learner lags',
       () => status().leaderCommitIndex > status().lastIndex + 10,
+      waitMs,
     ).finally(pause.resolve)
     await mirror.expectState()
   })
@@ -161,22 +165,35 @@ async function checkLostResponse(checks: Checks, group: JavaGroup, mirror: Mirro
   })
 }
 
-/** Ends one of the leader's calls with OK and no message. JRaft then waits for it without a limit. */
+/**
+ * Ends a probe of the leader with OK and no message, and resolves when the leader waits for it.
+ *
+ * It must be a probe, because the leader sends more entries behind unanswered entries, and nothing
+ * behind a probe. The leader also forgets all its calls when an earlier one fails, and probes again
+ * one heartbeat interval later. So it waits only once heartbeats are all that it sends.
+ */
 async function loseResponse(group: JavaGroup, address: string): Promise<void> {
   let isLost = false
+  let heartbeatsSinceLoss = 0
   const unary = (content: Buffer): Buffer[] => {
-    const isHeartbeat = appendEntries.request.decode(content).data === undefined
-    if (isHeartbeat) throw grpcError('UNAVAILABLE', 'the learner is down')
-    isLost = true
-    return []
+    const { entries, data } = appendEntries.request.decode(content)
+    const isHeartbeat = entries.length === 0 && data === undefined
+    if (isHeartbeat) heartbeatsSinceLoss++
+    else {
+      isLost = entries.length === 0
+      heartbeatsSinceLoss = 0
+      if (isLost) return []
+    }
+    throw grpcError('UNAVAILABLE', 'the learner is down')
   }
   const methods = { [grpcPathOf(appendEntries.requestClass)]: { unary } }
   const server = new GrpcServer({ name: 'the faulty learner', methods, onError: console.error })
   await server.start(parsePeer(address).port)
   try {
     await group.write(1)
-    await eventually('a request of the leader', () => isLost)
-    await server.flush(5000)
+    // The leader sends a heartbeat only after it has handled the response to the one before.
+    const isWaiting = (): boolean => isLost && heartbeatsSinceLoss >= quietHeartbeatCount
+    await eventually('the leader waits for its probe', isWaiting, waitMs)
   } finally {
     await server.stop()
   }
