@@ -23,8 +23,11 @@ export interface Transfer {
  */
 export const patienceMs = 180_000
 const resourceId = 'fee'
-/** Seata's defaults. */
 const settings = {
+  // The I/O thread of a closed connection waits for the lock that a reconnect holds, which takes
+  // 30 s with a hung node. With one thread, the default, that starves the healthy connections.
+  'transport.threadFactory.clientSelectorThreadSize': '16',
+  // Seata's defaults.
   'client.rm.reportSuccessEnable': 'false',
   'transport.enableTmClientBatchSendRequest': 'false',
 }
@@ -79,6 +82,18 @@ export class Bank {
       transfers.push(await this.#debit({ xid, session, end }, insist))
     }
     return transfers
+  }
+
+  /**
+   * Resolves when Java's own timer has marked the node as dead. Requests to a hung node compete with
+   * that timer for a lock that is not fair, and each holds it for 30 s, so none is sent meanwhile.
+   */
+  whenAbandoned(address: string): Promise<void> {
+    const isAbandoned = async (): Promise<boolean> => {
+      const addresses = (await this.client.session('main').request('aliveNodes'))['addresses']
+      return Array.isArray(addresses) && addresses.length > 0 && !addresses.includes(address)
+    }
+    return eventually(`Java has marked ${address} as dead`, isAbandoned, patienceMs)
   }
 
   /** Ends both transfers, and describes the delays and failures that Java saw since `startMs`. */

@@ -51,8 +51,12 @@ export async function runTestSet(report: Report, { all, short }: TestSetOptions)
     busy.abort()
     await gone
     if (!all) await leader.run()
-    await checkEach(`${fate}: a transaction that began at the leader continues`, (bank, i) =>
-      bank.finish(atLeader[i]!, startMs),
+    await checkEach(
+      `${fate}: a transaction that began at the leader continues`,
+      async (bank, i) => {
+        if (all && fate === 'hang') await bank.whenAbandoned(leader.address)
+        return bank.finish(atLeader[i]!, startMs)
+      },
     )
     if (all) await leader.run()
   }

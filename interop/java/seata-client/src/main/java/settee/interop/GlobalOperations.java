@@ -5,6 +5,7 @@ import java.util.Map;
 import org.apache.seata.core.context.RootContext;
 import org.apache.seata.core.model.GlobalStatus;
 import org.apache.seata.core.model.TransactionManager;
+import org.apache.seata.discovery.registry.RegistryFactory;
 import org.apache.seata.tm.TransactionManagerHolder;
 import org.apache.seata.tm.api.GlobalTransaction;
 import org.apache.seata.tm.api.GlobalTransactionContext;
@@ -29,6 +30,10 @@ final class GlobalOperations {
     control.on("globalReport", request -> {
       GlobalStatus wanted = GlobalStatus.valueOf(request.get("status").asText());
       return status(manager().globalReport(request.get("xid").asText(), wanted));
+    });
+    control.on("aliveNodes", request -> {
+      var nodes = RegistryFactory.getInstance().aliveLookup(SeataClient.GROUP).stream();
+      return Map.of("addresses", nodes.map(one -> one.getHostString() + ":" + one.getPort()).toList());
     });
     // Past the retries and checks of GlobalTransaction: exactly one request.
     control.on("commitOnce", request -> status(manager().commit(request.get("xid").asText())));
