@@ -6,6 +6,7 @@ import org.apache.seata.core.context.RootContext;
 import org.apache.seata.core.model.GlobalStatus;
 import org.apache.seata.core.model.TransactionManager;
 import org.apache.seata.discovery.registry.RegistryFactory;
+import org.apache.seata.discovery.registry.RegistryService;
 import org.apache.seata.tm.TransactionManagerHolder;
 import org.apache.seata.tm.api.GlobalTransaction;
 import org.apache.seata.tm.api.GlobalTransactionContext;
@@ -32,7 +33,8 @@ final class GlobalOperations {
       return status(manager().globalReport(request.get("xid").asText(), wanted));
     });
     control.on("aliveNodes", request -> {
-      var nodes = RegistryFactory.getInstance().aliveLookup(SeataClient.GROUP).stream();
+      RegistryService<?> registry = RegistryFactory.getInstance();
+      var nodes = registry.aliveLookup(SeataClient.GROUP).stream();
       return Map.of("addresses", nodes.map(one -> one.getHostString() + ":" + one.getPort()).toList());
     });
     // Past the retries and checks of GlobalTransaction: exactly one request.
