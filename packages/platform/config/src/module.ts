@@ -3,6 +3,7 @@ import { defineModule, type AppContext, type Module } from '@settee/boot/interna
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import { assert, type Timer, hostSetting } from '@settee/kit/internal'
 import { configApi } from './api.ts'
+import { declareSettings } from './client/declarations.ts'
 import { SettingsReceiver } from './client/settings-receiver.ts'
 import { StatusReporter } from './client/status-reporter.ts'
 import type { MessageHandlers, Link } from './protocol/messages.ts'
@@ -74,7 +75,7 @@ export const config: Module = defineModule({
       connectedInstances: () => tracker.allSessions,
       leaderPorts: [{ name: 'config', host, port }],
       async start() {
-        ownSession = await subscribeToOwnSettings(components, receiver)
+        ownSession = await subscribeToOwnSettings(components, receiver, await declareSettings(ctx))
         await listener.start()
       },
       open: async () => tick(),
@@ -122,10 +123,11 @@ export function connectedInstancesOf(ctx: AppContext): readonly ConnectedInstanc
 async function subscribeToOwnSettings(
   { tracker }: Components,
   receiver: SettingsReceiver,
+  declared: string,
 ): Promise<Session> {
   const handlers: MessageHandlers = receiver
   const link: Link = { request: async (kind, request) => handlers[kind]!(request), close() {} }
-  const session = tracker.register(receiver.buildHello(), '127.0.0.1', link)
+  const session = tracker.register(receiver.buildHello(declared), '127.0.0.1', link)
   await tracker.sendInitialState(session)
   return session
 }

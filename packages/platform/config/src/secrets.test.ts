@@ -100,7 +100,7 @@ test('without the token, the listener refuses every message and closes the conne
   const open = (connection: Connection) =>
     (link = new BoltLink({ connection, clock, wheel }, {})).peer
   const connection = new Connection(socket, frameLength, open)
-  const hello = { ...new SettingsReceiver(running.context).buildHello(), token: 'guess' }
+  const hello = { ...new SettingsReceiver(running.context).buildHello('{}'), token: 'guess' }
   await assert.rejects(link.request('hello', hello), /the token is wrong/)
   await assert.rejects(link.request('hello', { token: 7 } as never), /token must be string/)
   await assert.rejects(

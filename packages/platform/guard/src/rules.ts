@@ -8,7 +8,7 @@ import { dependsOnCaller } from './core/caller-limit.ts'
 import { maxNameLength } from './core/limit.ts'
 import { unwrapRule } from './dashboard-rules.ts'
 
-const maxRulesPerKind = 1000
+export const maxRulesPerKind = 1000
 export const defaultProbeTimeoutMs = 60_000
 
 const nonNegative = v.pipe(v.number(), v.minValue(0), v.maxValue(1e12))
@@ -20,7 +20,7 @@ const queueingMs = v.pipe(wholeNumber, v.maxValue(60_000))
 const threshold = v.nullish(v.number(), -1)
 const ignoredField = v.optional(v.unknown())
 
-const callerPattern = /^(?:[^*,\s][^*,]*\*?|\*|\*@[^*,]+)$/
+export const callerPattern: RegExp = /^(?:[^*,\s][^*,]*\*?|\*|\*@[^*,]+)$/
 const callerAdvice = 'must be default, other, anonymous, one name, PREFIX*, * or *@SITE'
 
 const sharedFields = {

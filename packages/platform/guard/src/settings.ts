@@ -1,12 +1,20 @@
 /** Rules are settings, so they are stored, validated and rolled out like any other setting. */
+import { ruleJsonSchemas } from './rule-json-schemas.ts'
 import { writtenRuleSchemas, type RuleKind } from './rules.ts'
+
+/** The schema of a list of rules, which also provides its JSON Schema (Standard JSON Schema). */
+function schemaOf<Kind extends RuleKind>(kind: Kind): (typeof writtenRuleSchemas)[Kind] {
+  const schema = writtenRuleSchemas[kind]
+  const jsonSchema = { input: () => ruleJsonSchemas[kind] }
+  return { ...schema, '~standard': { ...schema['~standard'], jsonSchema } }
+}
 
 function defineRuleSetting<Kind extends RuleKind>(kind: Kind, summary: string) {
   return {
     type: 'json',
     default: [],
     isDynamic: true,
-    schema: writtenRuleSchemas[kind],
+    schema: schemaOf(kind),
     summary,
   } as const
 }

@@ -30,6 +30,7 @@ import { statusReportKey } from '../protocol/status.ts'
 import { minKeyLength } from '../server/vault.ts'
 import { hasSameUrl, matchOrigin, originOf } from './cache-origin.ts'
 import { findCache, type SettingsCache, type CachedSettings } from './settings-cache.ts'
+import { declareSettings } from './declarations.ts'
 import { SettingsReceiver } from './settings-receiver.ts'
 import { StatusReporter } from './status-reporter.ts'
 
@@ -94,6 +95,7 @@ class ConfigClient implements ModuleInstance<{}> {
   readonly #ctx: AppContext
   readonly #options: Config<typeof settings>
   readonly #receiver: SettingsReceiver
+  #declared = ''
   readonly #statusReporter: StatusReporter
   readonly #cache: SettingsCache | undefined
   #dialer: Pick<Dialer, 'start' | 'close'>
@@ -138,6 +140,7 @@ class ConfigClient implements ModuleInstance<{}> {
   }
 
   async start(): Promise<void> {
+    this.#declared = await declareSettings(this.#ctx)
     if (!this.#options.nacos.isEmpty) {
       const { dialNacos } = await import('../nacos/source.ts')
       const callbacks = { onResponse: this.#onResponse, onFailure: this.#onFailure }
@@ -280,7 +283,10 @@ class ConfigClient implements ModuleInstance<{}> {
   async #sendHello(link: Link): Promise<void> {
     const { refusal, isDenied } = await link.request(
       'hello',
-      this.#receiver.buildHello(this.#isCacheUncertain ? undefined : this.#cachedSettings?.state),
+      this.#receiver.buildHello(
+        this.#declared,
+        this.#isCacheUncertain ? undefined : this.#cachedSettings?.state,
+      ),
     )
     this.#link = link
     this.#denial = isDenied

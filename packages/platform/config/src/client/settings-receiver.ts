@@ -3,12 +3,7 @@
  * values.
  */
 import { randomBytes } from 'node:crypto'
-import {
-  jsonSchemaOf,
-  type AppContext,
-  type SettingTexts,
-  type Traffic,
-} from '@settee/boot/internal'
+import type { AppContext, SettingTexts, Traffic } from '@settee/boot/internal'
 import type { Lineage, SettingsHooks, SettingsUpdate } from '@settee/boot/internal'
 import { describeError } from '@settee/kit/internal'
 import { addTraffic, noTraffic } from '../core/traffic.ts'
@@ -49,20 +44,16 @@ export class SettingsReceiver implements MessageHandlers {
 
   /**
    * Builds the `hello` request.
+   * @param declared the result of `declareSettings`.
    * @param cachedState the cached state, whose version is reported while no state is applied.
    */
-  buildHello(cachedState?: State): Request<'hello'> {
-    const { identity, token, settings } = this.#ctx
+  buildHello(declared: string, cachedState?: State): Request<'hello'> {
+    const { identity, token } = this.#ctx
     const { version = 0, at = 0 } = this.state ?? cachedState ?? {}
-    const declared = Object.entries(settings.schema).map(([key, setting]) => {
-      const { type, summary } = setting
-      const text = type === 'json' ? JSON.stringify(setting.default ?? null) : `${setting.default}`
-      return [key, { type, default: text, summary, schema: toJsonSchema(setting.schema) }]
-    })
     return {
       token: token.reveal(),
       identity: { ...identity, id: this.#id, lineageId: this.lineage?.id },
-      declared: JSON.stringify(Object.fromEntries(declared)),
+      declared,
       has: { version, at },
       traffic: this.traffic,
       usesUndeclared: this.#ctx.modules.some(({ instance }) => 'onSettingsApplied' in instance),
@@ -145,15 +136,5 @@ export class SettingsReceiver implements MessageHandlers {
       }
     }
     return { refusal: refusal.slice(0, maxRefusalLength), traffic: this.traffic }
-  }
-}
-
-function toJsonSchema(schema: Parameters<typeof jsonSchemaOf>[0]): object | null {
-  try {
-    return schema === undefined ? null : jsonSchemaOf(schema)
-  } catch {
-    // Some schema libraries throw on rules that JSON Schema cannot express. Running instances still
-    // validate those rules.
-    return null
   }
 }

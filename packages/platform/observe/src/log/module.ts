@@ -1,23 +1,27 @@
 /** The `log` module. */
 import { defineModule, type AppContext, type Module } from '@settee/boot/internal'
-import { messageOf } from '@settee/kit/internal'
-import * as v from 'valibot'
+import { messageOf, type StandardSchema } from '@settee/kit/internal'
 import { parseLevels } from './levels.ts'
 import { createLogs, Logs } from './logs.ts'
 
 export { currentLogFields } from './json-line.ts'
 export { formatForTerminal } from './terminal-line.ts'
 
-const LevelText = v.pipe(
-  v.string(),
-  v.rawCheck(({ dataset, addIssue }) => {
-    try {
-      parseLevels(String(dataset.value))
-    } catch (error) {
-      addIssue({ message: messageOf(error) })
-    }
-  }),
-)
+/** Written without Valibot, whose JSON Schemas need a converter that every process would load. */
+const LevelText: StandardSchema<string> = {
+  '~standard': {
+    version: 1,
+    vendor: 'settee',
+    validate(value) {
+      try {
+        parseLevels(String(value))
+        return { value: String(value) }
+      } catch (error) {
+        return { issues: [{ message: messageOf(error) }] }
+      }
+    },
+  },
+}
 
 /**
  * Writes the log of all modules to stderr: JSON lines with trace id, xid and business key, or
