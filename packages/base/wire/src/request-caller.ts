@@ -2,7 +2,14 @@
 import type { Socket } from 'node:net'
 import { unescape as decodePercent } from 'node:querystring'
 import { callerProofHeader, forwardedCallerHeader, openAccess } from '@settee/kit/internal'
-import type { Access, Caller, Clock, PeerCertificate, SetteeError } from '@settee/kit/internal'
+import type {
+  Access,
+  Caller,
+  Clock,
+  InternalAccess,
+  PeerCertificate,
+  SetteeError,
+} from '@settee/kit/internal'
 import { originOf } from './admission.ts'
 import { callerOfCertificate, isCertificateRevoked } from './caller.ts'
 import { wireError } from './errors.ts'
@@ -102,7 +109,7 @@ export function findCaller(
   return forwardedName === undefined ? caller : access.callerBehind(caller!, forwardedName)
 }
 
-function badProof(access: Access, contract: string, proof: string): SetteeError {
+function badProof(access: InternalAccess, contract: string, proof: string): SetteeError {
   const reason =
     access.explainProof?.(proof) ??
     "the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane"

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createManualClock, createSeededRandom, systemClock, type Clock } from '@settee/kit'
+import type { SystemTimer } from '@settee/kit/internal'
 import { TimerWheel, WheelEntry } from './timer-wheel.ts'
 
 class Alarm extends WheelEntry {
@@ -78,7 +79,7 @@ describe('timer wheel with timers that need not keep the process alive', () => {
     const countTimers = () =>
       process.getActiveResourcesInfo().filter((one) => one === 'Timeout').length
     const otherCount = countTimers()
-    const timer = systemClock.after(60_000, () => {})
+    const timer: SystemTimer = systemClock.after(60_000, () => {})
     const counts = [false, true].map((isOn) => (timer.keepAlive!(isOn), countTimers() - otherCount))
     timer.cancel()
     assert.deepEqual(counts, [0, 1])

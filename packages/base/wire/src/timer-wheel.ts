@@ -13,7 +13,7 @@
  *          |                   in a later round stays when its slot is processed
  *        entry
  */
-import { durationRange, numberOption, type Clock, type Timer } from '@settee/kit/internal'
+import { durationRange, numberOption, type Clock, type SystemTimer } from '@settee/kit/internal'
 import { badOption } from './errors.ts'
 
 /** The base class of objects with a timeout in a {@link TimerWheel}. Implement `expire`. */
@@ -58,7 +58,7 @@ export class TimerWheel {
   #originMs: number
   #currentTick = 0
   #armedCount = 0
-  #timer: Timer | undefined
+  #timer: SystemTimer | undefined
   /** The tick until which the timer skips empty slots; 0 if it is set to the next tick. */
   #sleepEndTick = 0
   /** Whether the clock's timers can stay set without keeping the process alive. */

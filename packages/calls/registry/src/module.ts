@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { defineModule, type AppContext } from '@settee/boot/internal'
 import type { Module, ModuleInstance, Settings } from '@settee/boot/internal'
-import { hostSetting, type Access, type Secret } from '@settee/kit/internal'
+import { hostSetting, type Access, type InternalAccess, type Secret } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { registryApi } from './api.ts'
 import { defaultProtection } from './core/losses.ts'
@@ -200,6 +200,6 @@ function createInstance(
 
 function findCheckAccess({ settings, access }: AppContext): Pick<Access, 'proofFor'> | undefined {
   const token = (settings.values['registry.check-token'] as Secret | undefined)?.reveal()
-  const proofFor = token ? access.proverOf?.(token) : undefined
+  const proofFor = token ? (access as InternalAccess).proverOf?.(token) : undefined
   return proofFor && { proofFor }
 }

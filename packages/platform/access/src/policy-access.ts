@@ -1,6 +1,6 @@
 /** The implementation of `ctx.access`, in the control plane and in every other process. */
 import { callWithContext, isServiceToken } from '@settee/kit/internal'
-import type { Access, Caller, Clock, Secret } from '@settee/kit/internal'
+import type { Access, Caller, Clock, InternalAccess, Secret } from '@settee/kit/internal'
 import { emptyPolicy, oldProofsCredential, type Policy } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
@@ -28,7 +28,7 @@ const oldProofGraceMs = 5000
 const forwardedNamePattern = /^[^*@\p{Cc}]+@[^*@\p{Cc}]+$/u
 
 /** Its methods do not depend on `this`, so they may be passed as functions. */
-export class PolicyAccess implements Access {
+export class PolicyAccess implements InternalAccess {
   policy: Policy = emptyPolicy
   readonly permissions = new Permissions()
   readonly verifier: ProofVerifier
@@ -125,7 +125,7 @@ export class PolicyAccess implements Access {
   readonly permission: Access['permission'] = (action, resource, member) =>
     this.permissions.get(action, resource, member)
 
-  readonly rangePermission: NonNullable<Access['rangePermission']> = (action, start, end) =>
+  readonly rangePermission: NonNullable<InternalAccess['rangePermission']> = (action, start, end) =>
     this.permissions.getForRange(action, { start, end })
 
   readonly callerOfToken = (token: string): Caller | undefined => {
@@ -174,7 +174,7 @@ export class PolicyAccess implements Access {
   readonly isEnforced: NonNullable<Access['isEnforced']> = (action, resource) =>
     this.permissions.rules.isEnforced(action, resource)
 
-  readonly hasOwnRule: NonNullable<Access['hasOwnRule']> = (action, resource) =>
+  readonly hasOwnRule: NonNullable<InternalAccess['hasOwnRule']> = (action, resource) =>
     this.permissions.rules.hasOwnRule(action, resource)
 
   readonly isRevoked = (credential: string): boolean => this.#revoked.has(credential)

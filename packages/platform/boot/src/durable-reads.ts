@@ -5,6 +5,16 @@ import type { RunningModule } from './module.ts'
 
 const maxWaitMs = 5000
 
+/** What the instance of one of Settee's own modules may have besides. */
+export interface DurableReads {
+  /**
+   * For a module whose state can be ahead of its log. Returns a promise for the time at which the
+   * current state is durable, or undefined if it already is. Responses of the API and entries of
+   * the timeline wait for it.
+   */
+  whenDurable?(): Promise<unknown> | undefined
+}
+
 /**
  * Calls `read`, and passes on its result or error once the module's state is durable.
  *
@@ -18,7 +28,7 @@ export async function readDurably<Result>(
   try {
     return await read()
   } finally {
-    const flush = instance.whenDurable?.()
+    const flush = (instance as DurableReads).whenDurable?.()
     if (flush !== undefined) await waitForFlush(module.name, flush, clock)
   }
 }

@@ -1,7 +1,8 @@
 /** For Settee's other packages. Nothing here is promised to users. */
 export * from './index.ts'
 export { defaultUrl } from './admission-settings.ts'
-export { readDurably } from './durable-reads.ts'
+export { readDurably, type DurableReads } from './durable-reads.ts'
+export type { MetricsAccess } from './http/access.ts'
 export { FileCache } from './cache/file-cache.ts'
 export { createVersionedLayout, flatLayout } from './cache/layouts.ts'
 export { nameAddressSettings } from './name-flags.ts'

@@ -228,12 +228,6 @@ export interface ModuleInstance<Offered extends Methods = Methods>
    * streams then read the response again. Without it, they read it once a second.
    */
   readonly version?: number
-  /**
-   * For a module whose state can be ahead of its log. Returns a promise for the time at which the
-   * current state is durable, or undefined if it already is. Responses of the API and entries of
-   * the timeline wait for it.
-   */
-  whenDurable?(): Promise<unknown> | undefined
   /** The addresses on which the listeners accept connections. */
   readonly listeners?: readonly Omit<ListenerInfo, 'name'>[]
   /** Provides `ctx.meter` to the modules that are added after this one. */
@@ -414,8 +408,6 @@ export interface AppContext extends DeprecatedContextMembers {
    * `reveal` returns the first, and `matches` accepts any of them. `--token-file` can change it.
    */
   readonly token: Secret
-  /** The token that opens only `/metrics`; empty if this process has none of its own. */
-  readonly metricsToken?: Secret | undefined
   /**
    * The folder for data that is too large for the journal; null if state is kept in memory only.
    */

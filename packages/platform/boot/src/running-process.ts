@@ -310,6 +310,7 @@ export class RunningProcess implements RunningApp {
     const journals = this.#journals
     const { modules } = this
     const log = findLog(modules, name)
+    const metricsAccess = { metricsToken: tokens['metrics-token'] }
     return addDeprecatedMembers({
       identity,
       clock,
@@ -318,7 +319,8 @@ export class RunningProcess implements RunningApp {
       admission,
       cluster: this.#membership,
       token: tokens.token,
-      metricsToken: tokens['metrics-token'],
+      // Only Settee's own modules read it, as a part of `MetricsAccess`.
+      ...metricsAccess,
       dataDir: this.dataDir,
       userDir: this.#options.userDir,
       env: this.#options.env,

@@ -1,4 +1,15 @@
-export type * from './types.ts'
+export type {
+  Audit,
+  AuditEntry,
+  GatewayComponent,
+  GatewayContext,
+  Links,
+  Offer,
+  OfferedService,
+  Quotas,
+  SiteLink,
+  TopicStatus,
+} from './types.ts'
 export { actionKeyHeader } from './types.ts'
 export { pendingActionDdl } from './tcc/pending-table.ts'
 export {

@@ -125,6 +125,10 @@ export interface GatewayComponent {
   close(): Promise<void>
   incidents?(): readonly Omit<Incident, 'module'>[]
   topicStatus?(): readonly TopicStatus[]
+}
+
+/** Every component fits this type, but only the directory of sites has its method. */
+export interface SiteIdSource extends GatewayComponent {
   /** Returns the id of the site that the file lists under this name. */
   findSiteId?(name: string): string | undefined
 }

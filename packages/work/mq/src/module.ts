@@ -2,7 +2,7 @@
 import { readdir, statfs } from 'node:fs/promises'
 import path from 'node:path'
 import { bootError, defineModule, lazyHandlers } from '@settee/boot/internal'
-import type { AppContext, Module, ModuleInstance } from '@settee/boot/internal'
+import type { AppContext, DurableReads, Module, ModuleInstance } from '@settee/boot/internal'
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
 import { bootCatalog } from '@settee/boot/internal/messages'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal/internal'
@@ -417,7 +417,7 @@ function createAdminApi(
   monitor: QueueMonitor,
   damage: DamageMonitor | undefined,
   replicated?: () => ReplicatedQueue,
-): ModuleInstance<typeof mqApi.methods> {
+): ModuleInstance<typeof mqApi.methods> & DurableReads {
   const create = async () =>
     (await import('./admin/handlers.ts')).createHandlers(broker, monitor, replicated?.(), damage)
   return {

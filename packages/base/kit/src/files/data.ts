@@ -19,13 +19,17 @@ export interface DataFile {
    * objects.
    */
   readonly fields: Readonly<Fields>
+  /** `FILE:LINE:COLUMN` of a key of `fields`, or of an object inside it. */
+  readonly positionOf: (fields: object, key: string) => string
+}
+
+/** The result of {@link parseDataFile}, as the reader of settings sees it. */
+export interface AnchoredDataFile extends DataFile {
   /**
    * The top-level YAML keys `x-…` that define an anchor or are empty. They are not in `fields`,
    * because they exist only so that other values can refer to them.
    */
   readonly anchorFields?: Readonly<Fields>
-  /** `FILE:LINE:COLUMN` of a key of `fields`, or of an object inside it. */
-  readonly positionOf: (fields: object, key: string) => string
 }
 
 /** The format that the file name's extension indicates, if any. */
@@ -73,7 +77,12 @@ export function parseDataFile(
     throw badFile(path, `it must hold one ${expected}`)
   }
   const { anchorFields } = source
-  return { fields, anchorFields, positionOf: (object, key) => source.positionOf(object, key) }
+  const file: AnchoredDataFile = {
+    fields,
+    anchorFields,
+    positionOf: (object, key) => source.positionOf(object, key),
+  }
+  return file
 }
 
 /**

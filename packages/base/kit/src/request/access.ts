@@ -50,17 +50,10 @@ export interface Access {
    * @param member the method of a contract, or the key of a setting.
    */
   permission(action: AccessAction, resource: string, member?: string): Permission
-  /**
-   * The right to all keys of the key-value store from `start` to before `end`. It is refused if any
-   * key that could lie there is. The bounds are UTF-8, with one character for each byte.
-   */
-  rangePermission?(action: 'readKeys' | 'writeKeys', start: string, end: string): Permission
   /** In the control plane: the service that owns this token, unless it is unknown or revoked. */
   callerOfToken(token: string): Caller | undefined
   /** In the control plane: whether it has created this token, and has revoked it since. */
   isTokenRevoked?(token: string): boolean
-  /** Whether the control plane has announced `token` as its read-only token for `/metrics`. */
-  isMetricsToken?(token: string): boolean
   /**
    * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
    * token. It does not reveal the token, and is valid for that contract only. Ask for each call,
@@ -70,10 +63,6 @@ export interface Access {
    *   the proof of release 0.2.0, until an operator turns that off.
    */
   proofFor(contract: string, mayExpire?: boolean): string | undefined
-  /** Returns {@link proofFor} for another token than that of the process. */
-  proverOf?(token: string): Access['proofFor']
-  /** Whether the service has a token that is not revoked. */
-  hasToken?(service: string): boolean
   /**
    * The service that has made `proof`, unless it is wrong, or its token is unknown or revoked. The
    * result is cached, so it can be called for each request.
@@ -81,13 +70,6 @@ export interface Access {
    * @param ignoresExpiry for checking a request again that is already running.
    */
   callerOfProof(proof: string, contract: string, ignoresExpiry?: boolean): Caller | undefined
-  /** Why {@link callerOfProof} has found nobody, if the reason is the age or form of the proof. */
-  explainProof?(proof: string): string | undefined
-  /**
-   * The service that has signed `challenge`. The challenge must be new for each connection, because
-   * this signature does not expire.
-   */
-  callerOfSignature?(signature: string, challenge: string): Caller | undefined
   /**
    * Call this directly after {@link callerOfProof} has found nobody. Returns a retryable error if
    * the proof may be correct, because too many wrong proofs have suspended the signature checks.
@@ -104,8 +86,6 @@ export interface Access {
    * skipping work that only rules need. If the method is absent, assume true.
    */
   isEnforced?(action: AccessAction, resource?: string): boolean
-  /** Whether an enforced rule admits callers to exactly this name. Neither a pattern nor a denial counts. */
-  hasOwnRule?(action: AccessAction, resource: string): boolean
   /** Whether this token id or certificate fingerprint has been revoked. */
   isRevoked(credential: string): boolean
   /**
@@ -113,6 +93,30 @@ export interface Access {
    * connection, subscription or registration, is then checked again. Returns a function that ends this.
    */
   onChange(listener: () => void): () => void
+}
+
+/** What Settee's own servers ask besides. Every {@link Access} fits this type. */
+export interface InternalAccess extends Access {
+  /**
+   * The right to all keys of the key-value store from `start` to before `end`. It is refused if any
+   * key that could lie there is. The bounds are UTF-8, with one character for each byte.
+   */
+  rangePermission?(action: 'readKeys' | 'writeKeys', start: string, end: string): Permission
+  /** Whether the control plane has announced `token` as its read-only token for `/metrics`. */
+  isMetricsToken?(token: string): boolean
+  /** Returns {@link Access.proofFor} for another token than that of the process. */
+  proverOf?(token: string): Access['proofFor']
+  /** Whether the service has a token that is not revoked. */
+  hasToken?(service: string): boolean
+  /** Why {@link Access.callerOfProof} has found nobody, if the reason is the age or form of the proof. */
+  explainProof?(proof: string): string | undefined
+  /**
+   * The service that has signed `challenge`. The challenge must be new for each connection, because
+   * this signature does not expire.
+   */
+  callerOfSignature?(signature: string, challenge: string): Caller | undefined
+  /** Whether an enforced rule admits callers to exactly this name. Neither a pattern nor a denial counts. */
+  hasOwnRule?(action: AccessAction, resource: string): boolean
 }
 
 /** What a module of the control plane offers to the module `access`, as `accessResources`. */

@@ -7,7 +7,7 @@
  */
 import { readVerdict, type StandardSchema } from '../contracts/contract.ts'
 import { defineErrors, messageOf, type ErrorFactory } from '../errors.ts'
-import { parseDataFile, parseExactJson } from '../files/data.ts'
+import { parseDataFile, parseExactJson, type AnchoredDataFile } from '../files/data.ts'
 import { isFields, Literal, resolveLiterals } from '../files/literal.ts'
 import { nearestOf } from '../text/nearest.ts'
 import { Secret } from './secret.ts'
@@ -237,7 +237,7 @@ function readSettingVariable(
 
 /** Reads the values of a file by key. A null value counts as not given. */
 function readValues(schema: ConfigSchema, { path, text }: ConfigFile): Map<string, unknown> {
-  const file = asBadValue(() => parseDataFile(text, path))
+  const file: AnchoredDataFile = asBadValue(() => parseDataFile(text, path))
   const keys = Object.keys(schema)
   const values = new Map<string, unknown>()
   const positions = new Map<string, string>()

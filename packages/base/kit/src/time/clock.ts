@@ -6,7 +6,11 @@
 /** A callback that a {@link Clock} will call later, unless it is cancelled. */
 export interface Timer {
   cancel(): void
-  /** Sets whether the timer keeps the process alive. Only the system's clock has this method. */
+}
+
+/** Every {@link Timer} fits this type, but only those of the system's clock have its method. */
+export interface SystemTimer extends Timer {
+  /** Sets whether the timer keeps the process alive. */
   keepAlive?(isOn: boolean): void
 }
 
@@ -33,7 +37,7 @@ const { performance } = globalThis
 export const systemClock: Clock = {
   now: Date.now,
   monotonic: () => performance.now(),
-  after(delayMs, callback) {
+  after(delayMs, callback): SystemTimer {
     const handle = setTimeout(callback, Math.min(Math.max(delayMs, 0), maxDelayMs))
     return {
       cancel: () => clearTimeout(handle),

@@ -1,7 +1,13 @@
 /** The application around a node: its log, its TLS, and the HTTP port with probes and metrics. */
 import { createApp, defineModule, http, type RunningApp } from '@settee/boot/internal'
 import { printError } from '@settee/boot/internal/cli'
-import { messageOf, openAccess, Secret, type Access, type Logger } from '@settee/kit/internal'
+import {
+  messageOf,
+  openAccess,
+  Secret,
+  type InternalAccess,
+  type Logger,
+} from '@settee/kit/internal'
 import { observeAlone } from '@settee/observe/internal/module'
 import type { NodeMonitor } from '../server/monitor.ts'
 import { appOptions, nameFlags, type ServeOptions } from '../options.ts'
@@ -24,7 +30,7 @@ const log: Logger = {
 export function startNodeApp(
   options: ServeOptions,
   findMonitor: () => NodeMonitor | undefined,
-  findAccess: () => Access | undefined,
+  findAccess: () => InternalAccess | undefined,
 ): Promise<RunningApp> {
   const node = defineModule({
     name: 'kv',

@@ -1,5 +1,5 @@
 /** Identifies the clients that lack the store's token, by their own token or their certificate. */
-import type { Access, Caller, Clock } from '@settee/kit/internal'
+import type { InternalAccess, Caller, Clock } from '@settee/kit/internal'
 import type { ServiceClaim } from '@settee/raft/internal'
 import { callerOfSocket, closeWhenRevoked } from '@settee/wire/internal'
 
@@ -8,11 +8,11 @@ const newTokenWaitMs = 1500
 const maxWaitingClients = 256
 
 export class Authenticator {
-  readonly #access: Access
+  readonly #access: InternalAccess
   readonly #clock: Clock
   #waitingCount = 0
 
-  constructor(access: Access, clock: Clock) {
+  constructor(access: InternalAccess, clock: Clock) {
     this.#access = access
     this.#clock = clock
   }

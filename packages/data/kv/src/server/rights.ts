@@ -3,7 +3,7 @@
  * as keys. Both branches of a transaction are checked, so the result does not depend on stored values.
  */
 import { hash } from 'node:crypto'
-import { SetteeError, type Access, type Caller } from '@settee/kit/internal'
+import { SetteeError, type InternalAccess, type Caller } from '@settee/kit/internal'
 import type { Store } from '../core/store.ts'
 import { encode, inputOf } from '../protocol/fields.ts'
 import { decodeText, type Interval } from '../protocol/keys.ts'
@@ -19,13 +19,13 @@ const clientCalls: ReadonlySet<unknown> = new Set(['describe', 'watchProgress'])
 const commandHeadBytes = 2
 
 export class KeyRights {
-  readonly #access: Access
+  readonly #access: InternalAccess
   readonly #caller: Caller | undefined
   readonly #hasStoreToken: boolean
   /** Precedes the ids of a service's leases. Watches reveal these ids, so they are no secret. */
   readonly #leasePrefix: string
 
-  constructor(access: Access, caller: Caller | undefined, hasStoreToken: boolean) {
+  constructor(access: InternalAccess, caller: Caller | undefined, hasStoreToken: boolean) {
     this.#access = access
     this.#caller = caller
     this.#hasStoreToken = hasStoreToken

@@ -1,5 +1,5 @@
 /** What the control plane learns from reports: the traffic, and the policy of each process. */
-import type { AppContext, Instance, ShownBy } from '@settee/boot/internal'
+import type { AppContext, Instance, MetricsAccess, ShownBy } from '@settee/boot/internal'
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import * as v from 'valibot'
 import type { InstanceRow } from '../api.ts'
@@ -97,7 +97,7 @@ export class Reports {
 
   /** The response to a process that has these stamps. */
   updateFor(known: Stamps): PolicyUpdate {
-    const { metricsToken } = this.#ctx
+    const { metricsToken }: MetricsAccess = this.#ctx
     const metricsTokens = metricsToken?.isEmpty === false ? metricsToken.accepted : []
     return {
       ...this.#state.updateFor(known),

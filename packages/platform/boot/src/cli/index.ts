@@ -1,6 +1,6 @@
 /** What a module's `cli.ts` needs: the contract with the command line, and terminal input and output. */
 export { onStopSignal } from '../stop-signals.ts'
-export { formatArchiveStatus, formatErasure, readTimeRange } from './archive-status.ts'
+export { formatArchiveStatus, readTimeRange } from './archive-status.ts'
 export {
   defineCommand,
   type ApiClient,

@@ -6,7 +6,7 @@
  * rebinding). With a token any host name is allowed, because such a site does not know the token.
  */
 import type { IncomingMessage } from 'node:http'
-import { printable, type Access, type Secret } from '@settee/kit/internal'
+import { printable, type Access, type InternalAccess, type Secret } from '@settee/kit/internal'
 import {
   assertMayBind,
   authenticate,
@@ -139,7 +139,7 @@ export interface MetricsAccess {
   readonly token: Secret
   readonly metricsToken?: Secret | undefined
   /** Knows the metrics token of the control plane. */
-  readonly access?: Pick<Access, 'isMetricsToken'> | undefined
+  readonly access?: InternalAccess | undefined
 }
 
 /**

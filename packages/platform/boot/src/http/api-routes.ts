@@ -300,7 +300,7 @@ function createServe(
     if (record === undefined) {
       const caller = client?.authentication?.caller
       const call = caller === undefined ? readOnlyCall : { ...readOnlyCall, caller }
-      if (instance.whenDurable === undefined) return handler(request, call)
+      if (!('whenDurable' in instance)) return handler(request, call)
       return readDurably(running, ctx.clock, () => handler(request, call))
     }
     const change = {

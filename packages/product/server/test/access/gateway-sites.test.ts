@@ -52,6 +52,6 @@ test('only a gateway may store the ids of sites, and one without the right still
     { listen: 0, sites: { partner: partner.entry() } },
     { url, argv: ['--token', access.createToken('importer').token] },
   )
-  await until(() => gateway.components.some((one) => one.findSiteId?.('partner') === 'partner'))
+  await until(() => gateway.report().sites.some(({ id }) => id === 'partner'))
   assert.equal(readStored(), stored)
 })

@@ -1,6 +1,7 @@
 // covers: access rpc
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { InternalAccess } from '@settee/kit/internal'
 import { createProver } from '@settee/access/internal'
 import { client, defineContract, method, serve } from '@settee/rpc'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
@@ -21,7 +22,7 @@ test('a provider that reads proofs that expire gets no other, and old ones can b
   const running = await site.startApp(provider)
   const { context } = await site.startApp(createApp({ name: 'order' }), token)
   const address = listenerAddressOf(running, 'rpc')
-  const { access } = running.context
+  const access: InternalAccess = running.context.access
   const received = t.mock.method(access, 'callerOfProof')
   const findForm = async (addresses?: string[]): Promise<string> => {
     assert.equal(await client(context, bank, addresses && { addresses }).who(''), 'order')

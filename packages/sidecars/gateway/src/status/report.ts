@@ -7,14 +7,14 @@ import type { AuditLog } from '../audit/audit.ts'
 import type { GatewayConfig } from '../config/model.ts'
 import type { GatewayLinks } from '../link/links.ts'
 import type { Site } from '../link/site.ts'
-import type { GatewayComponent } from '../types.ts'
+import type { SiteIdSource } from '../types.ts'
 
 /** What the status and the incidents are computed from. */
 export interface GatewayState {
   readonly config: GatewayConfig
   readonly links: GatewayLinks
   readonly audit: AuditLog
-  readonly components: readonly GatewayComponent[]
+  readonly components: readonly SiteIdSource[]
   readonly appliedAt: number
   readonly refusal: { readonly reason: string; readonly at: number } | undefined
 }

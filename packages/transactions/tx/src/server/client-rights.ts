@@ -11,7 +11,12 @@
  * stays with the caller that has registered it, unless a rule for its resource names others.
  */
 import { hash } from 'node:crypto'
-import { SetteeError, type Access, type AccessAction, type Caller } from '@settee/kit/internal'
+import {
+  SetteeError,
+  type InternalAccess,
+  type AccessAction,
+  type Caller,
+} from '@settee/kit/internal'
 import { applicationOf, splitClientId, type Branch, type Transaction } from '../core/transaction.ts'
 import { readRequiredRight } from '../protocol/denial.ts'
 import type { BranchRegisterRequest } from '../protocol/index.ts'
@@ -24,10 +29,10 @@ const starters = new WeakMap<Transaction, string>()
 export class ClientRights {
   /** See {@link splitClientId}. */
   readonly callerHash: string
-  readonly #access: Access
+  readonly #access: InternalAccess
   readonly #caller: Caller | undefined
 
-  constructor(access: Access, caller: Caller | undefined) {
+  constructor(access: InternalAccess, caller: Caller | undefined) {
     this.#access = access
     this.#caller = caller
     this.callerHash = caller ? hash('sha256', caller.name, 'base64url').slice(0, 16) : ''

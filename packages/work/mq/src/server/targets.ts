@@ -11,6 +11,7 @@ import { contextHeaders, type AppContext } from '@settee/boot/internal'
 import {
   callerProofHeader,
   type Access,
+  type InternalAccess,
   defineContract,
   isSetteeError,
   messageOf,
@@ -171,7 +172,8 @@ export class Targets {
   }
 
   #createProver(token: string): Access['proofFor'] {
-    return this.#ctx.access.proverOf?.(token) ?? createProver(token)
+    const access: InternalAccess = this.#ctx.access
+    return access.proverOf?.(token) ?? createProver(token)
   }
 
   #createRpcHandler(topic: string, target: string): Handler<unknown> {

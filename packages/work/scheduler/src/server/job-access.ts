@@ -1,5 +1,5 @@
 /** Applies the access rules to jobs, for every protocol that applications use. */
-import type { Access, Caller } from '@settee/kit/internal'
+import type { Access, Caller, InternalAccess } from '@settee/kit/internal'
 import { policy as policies, type Content } from '../core/commands.ts'
 import { hasSchedule, timingOf, type JobOptions, type ScheduleOwner } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
@@ -21,7 +21,7 @@ export function rightsOf(access: Access, caller: Caller | undefined): JobRights 
 
 /** Returns why the job's schedule must not fire; undefined if it may. */
 export function findScheduleDenial(
-  access: Access,
+  access: InternalAccess,
   { name, policy, timing }: Job,
 ): string | undefined {
   const { owner, app, handler, next } = policy

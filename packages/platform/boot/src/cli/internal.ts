@@ -1,0 +1,3 @@
+/** For Settee's other packages. Nothing here is promised to users. */
+export * from './index.ts'
+export { formatErasure } from './archive-status.ts'
