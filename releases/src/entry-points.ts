@@ -1,6 +1,7 @@
 /** Finds the entry points of a checkout, and the source file behind each. */
 import { globSync } from 'node:fs'
 import { join, sep } from 'node:path'
+import { supportedEntries } from '../../scripts/pack/supported-entries.ts'
 import { listPackageFolders } from './packages.ts'
 import { readJson } from './releases.ts'
 
@@ -13,6 +14,14 @@ interface Manifest {
 /** Only Settee's own packages import these entry points, and all of them have the same version. */
 export function isInternal(entry: string): boolean {
   return /\/internal(\/|$)/.test(entry)
+}
+
+/**
+ * A snapshot has only these entry points. A deprecated one keeps what an earlier snapshot promises,
+ * and the members that its types have gained since are not promised.
+ */
+export function isSupported(entry: string): boolean {
+  return Object.hasOwn(supportedEntries, entry.replace(/^@/, ''))
 }
 
 export interface EntryPoint {

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startPostgres } from '@settee/databases/postgres'
+import { isSupported } from './entry-points.ts'
 import { encodeNames } from './names/names.ts'
 import { readNames } from './names/read-names.ts'
 import { findMainPackage } from './packages.ts'
@@ -15,10 +16,10 @@ type Writer = (root: string, target: string) => void | Promise<void>
 
 export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.names]: async (root, target) =>
-    writeFileSync(target, encodeNames(await readNames(root))),
+    writeFileSync(target, encodeNames(await readNames(root, isSupported))),
   [snapshotFiles.declarations]: async (root, target) => {
     using folder = createTemporaryFolder()
-    await emitDeclarations(root, folder.path)
+    await emitDeclarations(root, folder.path, isSupported)
     packFixture(target, folder.path)
   },
   [snapshotFiles.project]: (root, target) =>

@@ -11,10 +11,8 @@ import { folderOf, rootDirectory } from '../src/releases.ts'
 const released = globSync('*/names*.json', { cwd: folderOf('') })
   .toSorted()
   .map((path) => ({ path, names: decodeNames(readFileSync(join(folderOf(''), path), 'utf8')) }))
-const current = await readNames(
-  rootDirectory,
-  released.flatMap(({ names }) => names['entries'] ?? []),
-)
+const releasedEntries = new Set(released.flatMap(({ names }) => names['entries'] ?? []))
+const current = await readNames(rootDirectory, (entry) => releasedEntries.has(entry))
 
 for (const { path, names } of released) {
   test(`every public name in ${path} still exists`, () => {

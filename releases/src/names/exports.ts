@@ -9,13 +9,14 @@ import type { Names } from './names.ts'
 
 const errorCode = /(?<=^ +)SETTEE_\w+(?=: \{)/gm
 
-/** @param internalEntries the internal entry points to include, which are otherwise left out. */
-export function readExports(root: string, internalEntries: readonly string[] = []): Names {
+/** @param includes selects the entry points. */
+export function readExports(
+  root: string,
+  includes = (entry: string): boolean => !isInternal(entry),
+): Names {
   const files = new Map(findEntryPoints(root).map(({ entry, file }) => [entry, file]))
   const declarations = new Declarations(files)
-  const entries = [...files.keys()].filter(
-    (entry) => !isInternal(entry) || internalEntries.includes(entry),
-  )
+  const entries = [...files.keys()].filter(includes)
   const [values, types, members]: [string[], string[], string[]] = [[], [], []]
   for (const entry of entries) {
     for (const [name, found] of declarations.exportsOf(files.get(entry)!)) {

@@ -6,10 +6,10 @@ import { readRoutes } from './routes.ts'
 
 export async function readNames(
   root: string,
-  internalEntries: readonly string[] = [],
+  includes: (entry: string) => boolean,
 ): Promise<Names> {
   return {
-    ...readExports(root, internalEntries),
+    ...readExports(root, includes),
     ...(await readCommands(root)),
     ...(await readRoutes(root)),
   }
