@@ -17,7 +17,10 @@ import { start } from './process.ts'
 import { portOf, TestAuthority } from './support/authority.ts'
 
 const root = join(import.meta.dirname, '../../../..')
-const pages = read('docs/{,zh/}operations/{deploy,helm,sizing,monitoring,upgrade,failures}.md')
+const pages = [
+  read('docs/{,zh/}operations/{deploy,sizing,monitoring,backup,failures}.md'),
+  read('docs/reference/{deployment-options,journal-database,upgrades,failure-cases}.md'),
+].join('\n')
 const all = pages + read('deploy/{Dockerfile,*.*,kubernetes/*,systemd/*}')
 const { settings } = createControlPlane()
 
@@ -60,10 +63,17 @@ test('every variable, error code, flag and command that is named exists', async 
     .use(schedule('a', {}, () => {}))
   const ofOthers =
     /(\b(docker|helm|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY)|`--set) (\\\n|[^`\n])*/g
+  // The pages also use the flags of these commands, and those of all commands.
+  const commandFlags = read('docs/reference/cli/{alerts,general}.md')
+    .split(/^## /m)
+    .filter((section) => /^`settee (alerts|backup|restore) /.test(section))
+    .concat(read('docs/reference/cli.md'))
+    .join('')
   for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
     const schemas = [settings, serverOptions, application.settings, serveOptions]
     assert.ok(
-      schemas.some((schema) => key in schema),
+      schemas.some((schema) => key in schema) ||
+        new RegExp(`^\\| \`--${key}[ \`]`, 'm').test(commandFlags),
       `--${key}`,
     )
   }
@@ -71,6 +81,16 @@ test('every variable, error code, flag and command that is named exists', async 
   const help = await fullHelp()
   for (const [words] of find(pages, /(?:`|npx )settee ([a-z]+(?: [a-z][a-z-]*)?)/g)) {
     assert.match(help, new RegExp(`^  ${words}\\s`, 'm'))
+  }
+})
+
+test('the monitoring page lists the alerts of rules.yaml, with their severities', () => {
+  const rules = find(read('deploy/monitoring/rules.yaml'), /alert: (\w+)[^]*?severity: (\w+)/g)
+  for (const page of ['docs/operations/monitoring.md', 'docs/zh/operations/monitoring.md']) {
+    const listed = find(read(page), /^\| (`Settee[^|]*)\| (\w+)/gm).flatMap(([names, severity]) =>
+      find(names, /(\w+)/g).map(([name]) => [name, severity]),
+    )
+    assert.deepEqual(listed, rules)
   }
 })
 
