@@ -35,6 +35,7 @@ export { isTerminated } from './core/long-signals.ts'
 export type { Firing, Job } from './core/state.ts'
 export { isRowError } from './server/eviction/failures.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
+export { shareIncidents } from './server/shared-incidents.ts'
 export { incidentDelayMs, type Scheduler }
 
 /** @deprecated Use `incidentDelayMs`. */

@@ -3,6 +3,7 @@ import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { ClientRequests } from './client-requests.ts'
+import { IncidentCollector } from './incident-collector.ts'
 import { LayoutFollower } from './layout-follower.ts'
 import { LayoutManager } from './layout-manager.ts'
 import { Locator } from './locator.ts'
@@ -28,6 +29,7 @@ export class Partition {
   readonly locator: Locator
   readonly relay: MessageRelay
   readonly pause: Pause
+  readonly incidents: IncidentCollector
   /** Only in partition 0. */
   readonly manager: LayoutManager | undefined
   #timer: Timer | undefined
@@ -41,10 +43,12 @@ export class Partition {
     this.locator = new Locator(scheduler, call)
     this.relay = new MessageRelay(scheduler, this.locator, call, this.pause)
     this.manager = index === 0 ? new LayoutManager(scheduler, call, this.pause) : undefined
+    this.incidents = new IncidentCollector(scheduler, call)
     const follower = new LayoutFollower(scheduler, index, this.pause)
     this.services = {
       ...this.locator.services,
       ...this.relay.services,
+      ...this.incidents.services,
       ...new ClientRequests(scheduler, access, this.locator, call).services,
       sync: (request) => follower.sync(request),
       module: ({ name, request }) => {
@@ -79,6 +83,7 @@ export class Partition {
     this.manager?.step(true)
     if (this.#stepCount++ % stepsPerSweep > 0 || this.scheduler.state.partition === undefined)
       return
+    if (this.index === 0) this.incidents.collect()
     this.relay.sweep()
     this.locator.prefetch()
   }

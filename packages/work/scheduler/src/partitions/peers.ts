@@ -1,9 +1,11 @@
 /** Implements server/partition-peers.ts. */
-import { sleep } from '@settee/kit/internal'
+import { isSetteeError, sleep } from '@settee/kit/internal'
 import { callName } from '../core/memory.ts'
-import { earlierOwnersOf, indexOf, ownerOf } from '../core/partitions/layout.ts'
-import type { PartitionPeers } from '../server/partition-peers.ts'
+import { countOwners, earlierOwnersOf, indexOf, ownerOf } from '../core/partitions/layout.ts'
+import { jobError } from '../errors.ts'
+import type { PartitionAnswers, PartitionPeers } from '../server/partition-peers.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import type { IncidentCollector } from './incident-collector.ts'
 import type { LayoutManager } from './layout-manager.ts'
 import type { Locator } from './locator.ts'
 import type { CallPartition } from './services.ts'
@@ -12,6 +14,7 @@ interface Source {
   readonly index: number
   readonly scheduler: Scheduler
   readonly locator: Locator
+  readonly incidents: IncidentCollector
   readonly manager: LayoutManager | undefined
 }
 
@@ -19,10 +22,12 @@ const definitionWaitMs = 3000
 const definitionPollMs = 10
 
 export function createPeers(
-  { index, scheduler, locator, manager }: Source,
+  { index, scheduler, locator, incidents, manager }: Source,
   call: CallPartition,
 ): PartitionPeers {
   const { clock } = scheduler
+  const listOwners = (): number[] =>
+    Array.from({ length: countOwners(locator.requireLayout().layout) }, (_, i) => i)
   return {
     index,
     get count() {
@@ -30,6 +35,14 @@ export function createPeers(
     },
     call: (partition, name, request) =>
       call(partition, 'module', { name, request }) as Promise<never>,
+    callEach: async (name, request, partitions = listOwners()) =>
+      callEach(call, name, request, partitions),
+    async callAll<Response>(name: string, request: unknown) {
+      const { answers, missing } = await callEach<Response>(call, name, request, listOwners())
+      if (missing.length > 0) throw jobError('SETTEE_JOB_BUSY', describeMissing(missing))
+      return answers.map(({ response }) => response)
+    },
+    addIncidents: (module, own, combiners) => incidents.add(module, own, combiners),
     locate: async (job, id) => call(index, 'locate', { job, id, hops: 0 }),
     listOwners(job, id) {
       const [{ layout }, name] = [locator.requireLayout(), callName(job, id)]
@@ -44,4 +57,35 @@ export function createPeers(
       }
     },
   }
+}
+
+async function callEach<Response>(
+  call: CallPartition,
+  name: string,
+  request: unknown,
+  partitions: readonly number[],
+): Promise<PartitionAnswers<Response>> {
+  const results = await Promise.allSettled(
+    partitions.map((partition) => call(partition, 'module', { name, request })),
+  )
+  const answers = []
+  const missing = []
+  for (const [i, result] of results.entries()) {
+    const partition = partitions[i]!
+    if (result.status === 'fulfilled') {
+      answers.push({ partition, response: result.value as Response })
+      continue
+    }
+    const error: unknown = result.reason
+    const isAway = isSetteeError(error) && (error.retryable || error.code === 'SETTEE_JOB_CLOSED')
+    if (!isAway) throw error
+    missing.push({ partition, message: error.message })
+  }
+  return { answers, missing }
+}
+
+export function describeMissing(missing: PartitionAnswers<unknown>['missing']): string {
+  return missing
+    .map(({ partition, message }) => `partition ${partition} has not answered (${message})`)
+    .join('; ')
 }

@@ -5,6 +5,7 @@ import type { Envelope } from '../core/partitions/commands.ts'
 import type { Layout } from '../core/partitions/layout.ts'
 import type { PartitionReport } from '../core/partitions/revise.ts'
 import type { Reply } from '../protocol/long-history.ts'
+import type { ModuleIncident } from '../server/shared-incidents.ts'
 
 /** The connection of a client to one node. */
 export interface Session {
@@ -37,6 +38,8 @@ export interface Services {
   leave(session: Session): void
   /** Calls a handler from `Scheduler.services`. */
   module(request: { name: string; request: unknown }): unknown
+  /** Returns them by module. */
+  listIncidents(request: object): Record<string, ModuleIncident[]>
   locate(request: { job: string; id: string; hops: number }): number
   /** This and the next one are refused as busy until the partition has layout `version`. */
   holds(request: { job: string; id: string; version: number }): boolean

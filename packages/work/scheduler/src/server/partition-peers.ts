@@ -1,4 +1,13 @@
 /** What the modules of one partition can ask of all partitions, their own included. */
+import type { IncidentCombiners, ModuleIncident } from './shared-incidents.ts'
+
+export interface PartitionAnswers<Response> {
+  /** By rising partition. */
+  readonly answers: readonly { readonly partition: number; readonly response: Response }[]
+  /** The partitions that are away or busy, or whose answer was lost. */
+  readonly missing: readonly { readonly partition: number; readonly message: string }[]
+}
+
 export interface PartitionPeers {
   readonly index: number
   readonly count: number
@@ -8,6 +17,23 @@ export interface PartitionPeers {
    * request was not sent, or with SETTEE_JOB_UNCONFIRMED.
    */
   call<Response>(partition: number, service: string, request: unknown): Promise<Response>
+  /**
+   * Calls a handler in every partition that may have work, or in the given ones. Rejects with a
+   * handler's error only if that is not retryable.
+   */
+  callEach<Response>(
+    service: string,
+    request: unknown,
+    partitions?: readonly number[],
+  ): Promise<PartitionAnswers<Response>>
+  /** Like {@link callEach}, but rejects with SETTEE_JOB_BUSY and names the missing partitions. */
+  callAll<Response>(service: string, request: unknown): Promise<Response[]>
+  /** Modules use `shareIncidents` instead. */
+  addIncidents(
+    module: string,
+    own: readonly ModuleIncident[],
+    combiners: IncidentCombiners,
+  ): ModuleIncident[]
   /**
    * Returns the partition that holds an id or would take it. If that changes before the next
    * command, the command is refused with SETTEE_JOB_BUSY.
