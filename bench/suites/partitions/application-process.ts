@@ -1,0 +1,60 @@
+/**
+ * Starts and runs workflows and sagas of three empty steps, and empty jobs. An operation ends when
+ * its result has arrived, or when the job's handler runs. The argument is the URLs of the nodes.
+ */
+import assert from 'node:assert/strict'
+import { inLanes, reportReady } from '@settee/bench'
+import { createApp, defineSaga, defineWorkflow, job, jobs } from 'settee'
+import { orchestrate, sagas, schedule, workflows } from 'settee'
+import type { Operation, Throughput } from './cluster.ts'
+import { profiling } from './profiling.ts'
+
+const inFlight = 64
+
+const step = (value: number): Promise<number> => Promise.resolve(value + 1)
+const workflow = defineWorkflow('three', async (flow, input: number) => {
+  const first = await flow.step('first', () => step(input))
+  const second = await flow.step('second', () => step(first))
+  return flow.step('third', () => step(second))
+})
+const saga = defineSaga<number>('three')
+  .step('first', { run: () => step(0), compensate: () => {} })
+  .step('second', { run: () => step(1), compensate: () => {} })
+  .step('third', { run: () => step(2), compensate: () => {} })
+const empty = job<number>('empty')
+const waitingJobs = new Map<number, () => void>()
+
+const { context } = await createApp({ name: 'bench' })
+  .use(orchestrate(workflow))
+  .use(orchestrate(saga))
+  .use(schedule(empty, { workerConcurrency: inFlight }, (run) => waitingJobs.get(run.payload)?.()))
+  .start({ argv: [`--url=${process.argv[2]}`, '--log.level=error', '--observe.traces=false'] })
+const clients = { workflows: workflows(context), sagas: sagas(context), jobs: jobs(context) }
+
+const operations: Record<Operation, (input: number) => Promise<void>> = {
+  async workflow(input) {
+    const { id } = await clients.workflows.start(workflow, input)
+    assert.equal(await clients.workflows.result(workflow, id), input + 3)
+  },
+  async saga(input) {
+    const { id } = await clients.sagas.start(saga, input)
+    assert.equal((await clients.sagas.result(saga, id)).third, 3)
+  },
+  async job(input) {
+    const running = new Promise<void>((resolve) => waitingJobs.set(input, resolve))
+    await Promise.all([clients.jobs.enqueue(empty, input), running])
+    waitingJobs.delete(input)
+  },
+}
+
+let total = 0
+
+async function run(operation: Operation, durationMs: number): Promise<Throughput> {
+  const [startMs, totalBefore] = [performance.now(), total]
+  const hasTime = (): boolean => performance.now() < startMs + durationMs
+  await inLanes(inFlight, hasTime, () => operations[operation](total++))
+  const count = total - totalBefore
+  return { count, opsPerSecond: (count * 1000) / (performance.now() - startMs) }
+}
+
+reportReady(true, { run, ...profiling })
