@@ -5,6 +5,7 @@ import { Archive, type ArchiveOptions, type ArchivePage } from '@settee/journal/
 import type { TableLayout } from '@settee/journal/internal/archive'
 import { isDuration, parseDuration, type Config, type SetteeError } from '@settee/kit/internal'
 import type { Incident, TimelineEvent } from './api.ts'
+import type { ArchiveStatus } from './archive-api.ts'
 import { formatArchiveStatus } from './cli/archive-status.ts'
 import { describeEarlierNode } from './earlier-nodes.ts'
 import { bootError } from './errors.ts'
@@ -12,7 +13,7 @@ import type { AppContext } from './module.ts'
 import { tablesOf } from './tables.ts'
 
 export type { Archive, ArchiveCursor, ArchivePage } from '@settee/journal/internal/archive'
-export type { RecordCodec, RecordReader, RecordWriter } from '@settee/journal/internal/archive'
+export { RecordReader, RecordWriter, type RecordCodec } from '@settee/journal/internal/archive'
 export { toViewJson, type ErasureCodec, type TableLayout } from '@settee/journal/internal/archive'
 
 export const archiveSettings = {
@@ -124,7 +125,7 @@ function findDoubt({ unreadable, hasTimedOut }: ArchivePage<unknown>): string | 
  * archive, or SETTEE_JOURNAL_ARCHIVE_UNREADABLE if the record may be in a part that was not read.
  */
 export async function explainNotFound<Item>(
-  archive: Archive<Item>,
+  archive: { status(): Promise<ArchiveStatus> },
   page: ArchivePage<Item>,
   message: string,
 ): Promise<SetteeError> {

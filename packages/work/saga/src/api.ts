@@ -170,8 +170,8 @@ const step = text('Name of the step, as "settee saga show" prints it.', 2000)
 /** The field `before` of a list of sagas or workflows. */
 export const cursorField = v.optional(
   v.pipe(
-    text('The "next" value of a page; continues after that page.'),
-    v.regex(/^((stuck|open)\.|ended\.\d+\.-?)\d+$/, 'must be the "next" value of a page'),
+    text('The "next" value of a page; continues after that page.', 1200),
+    v.regex(/^((stuck|open)(\.\d+)+|ended\.\d+\.-?\d+)$/, 'must be the "next" value of a page'),
   ),
 )
 const ofStep = v.strictObject({ ...ofSaga, step: v.optional(step) })

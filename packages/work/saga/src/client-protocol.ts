@@ -2,7 +2,7 @@
 import type { ListedSaga, SagaProgress, SagaStatus } from './client/client-types.ts'
 
 export const maxListLimit = 1000
-export const cursorPattern = /^(?:(?:stuck|open)\.\d{1,16}|ended(?:\.\d{1,16}){2})$/
+export const cursorPattern = /^(?:(?:stuck|open)(?:\.\d{1,16}){1,64}|ended(?:\.\d{1,16}){2})$/
 
 interface StoredRequest {
   readonly id: string

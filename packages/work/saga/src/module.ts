@@ -16,9 +16,11 @@ export const saga: Module = defineModule({
   api: sagaApi,
   cli: () => import('./cli.ts'),
   create(ctx, settings) {
-    const { instances, hooks } = attachKind(ctx, settings, sagaKind, async (...query) =>
-      (await import('./admin/client-answers.ts')).answerSagaQuery(...query),
-    )
+    const { instances, hooks } = attachKind(ctx, settings, sagaKind, {
+      answerQuery: async (...query) =>
+        (await import('./admin/client-answers.ts')).sagaQueries.answer(...query),
+      loadServices: () => import('./admin/services.ts'),
+    })
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
     return { ...lazyHandlers(sagaApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
   },

@@ -19,9 +19,11 @@ export const workflow: Module = defineModule({
   cli: () => import('./cli.ts'),
   create(ctx, settings) {
     let answers: Awaited<ReturnType<typeof loadAnswers>> | undefined
-    const { instances, hooks } = attachKind(ctx, settings, workflowKind, async (...query) =>
-      (answers ??= await loadAnswers()).answerWorkflowQuery(...query),
-    )
+    const { instances, hooks } = attachKind(ctx, settings, workflowKind, {
+      answerQuery: async (...query) =>
+        (answers ??= await loadAnswers()).answerWorkflowQuery(...query),
+      loadServices: () => import('./admin/services.ts'),
+    })
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
     return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
   },

@@ -1,6 +1,6 @@
 export { Archive, type ArchiveOptions } from './archive.ts'
 export type { ArchiveGap } from './block-store.ts'
-export type { ErasureCodec, RecordCodec, RecordReader, RecordWriter } from './record-codec.ts'
+export { RecordReader, RecordWriter, type ErasureCodec, type RecordCodec } from './record-codec.ts'
 export type { ArchiveCursor, ArchivePage, ArchiveQuery } from './search.ts'
 export type { ArchiveStatus } from './status.ts'
 export type { TableLayout } from './table/layout.ts'

@@ -10,6 +10,7 @@ import { outcomeOf } from './outcome.ts'
 /** The names and meanings of the views' columns are documented, and must not change. */
 export const sagaLayout: TableLayout<Firing> = {
   usualStatus: 'succeeded',
+  isPartitioned: true,
   views: {
     settee_sagas: firingColumns,
     settee_saga_steps: {

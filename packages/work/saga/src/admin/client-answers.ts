@@ -2,7 +2,7 @@
 import { maxSignalsLength } from '@settee/scheduler/internal/durable'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { SagaProgress } from '../client/client-types.ts'
-import { answerQuery, isOpen, type ClientAnswers } from '../family/client-queries.ts'
+import { defineClientQueries, isOpen, type ClientAnswers } from '../family/client-queries.ts'
 import type { Instances } from '../family/index.ts'
 import { peekLive, requireLive, withHistory } from '../family/lookup.ts'
 import type { Row } from '../family/open-rows.ts'
@@ -18,9 +18,10 @@ const groupsByStatus = {
   cancelled: 'abandoned',
 }
 
-export function answerSagaQuery(instances: Instances, job: string, json: string): Promise<string> {
-  const { monitor } = instances
-  const answers: ClientAnswers = {
+export const sagaQueries = defineClientQueries(createAnswers)
+
+function createAnswers({ monitor }: Instances): ClientAnswers {
+  return {
     groupsByStatus,
     maxSignalsLength,
     examineCancel,
@@ -42,7 +43,6 @@ export function answerSagaQuery(instances: Instances, job: string, json: string)
       return reason === '' ? {} : { reason }
     },
   }
-  return answerQuery(instances, answers, job, json)
 }
 
 function statusOf({ firing }: Row): string {

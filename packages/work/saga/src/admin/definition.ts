@@ -7,9 +7,9 @@ import { findWaitWithSchema } from '../core/events.ts'
 import type { Flow, Outline, State } from '../core/graph.ts'
 import { unpackOutline } from '../job.ts'
 
-const definitionCache = new WeakMap<Job, Definition>()
+const definitionCache = new WeakMap<object, Definition>()
 
-export function definitionOf(job: Job): Definition {
+export function definitionOf(job: Pick<Job, 'payload'>): Definition {
   if (definitionCache.get(job)?.payload !== job.payload)
     definitionCache.set(job, new Definition(job.payload))
   return definitionCache.get(job)!

@@ -10,19 +10,22 @@ import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
-import { badOption, sagaError } from '../errors.ts'
+import { badOption } from '../errors.ts'
+import { routeById } from '../family/admin-routing.ts'
 import { eraseInstance } from '../family/erase.ts'
 import type { Instances } from '../family/index.ts'
 import { splitName } from '../family/kind.ts'
 import { hasEnded } from '../family/list.ts'
-import { jobOf, requireLive, versionsOf } from '../family/lookup.ts'
+import { requireLive } from '../family/lookup.ts'
 import type { Monitor } from '../family/monitor.ts'
 import { parseJsonOption } from '../family/parse-json.ts'
 import { hasUnhandledEvents, sanitize } from '../family/problem.ts'
+import { callAll, callOwner, defineService, type Service } from '../family/services.ts'
+import { findVersion } from '../family/versions.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
-import { sagaKind } from './kind.ts'
-import { queryHandlers, type Handlers } from './queries.ts'
+import { refusalError, sagaKind } from './kind.ts'
+import { queryHandlers, showSaga, type Handlers } from './queries.ts'
 import { readEntry } from './log-views.ts'
 import { availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
 
@@ -41,34 +44,78 @@ const actionTimeoutMs = 3000
 const actionPollIntervalMs = 50
 const dismissBatchSize = 200
 
+const handlersById = routeById(createHandlersById)
+
+/** Returns whether the id is new. */
+const startService = defineService(
+  'start',
+  async ({ monitor }, call: Record<'job' | 'id' | 'payload', string>) => {
+    const { scheduler } = monitor
+    const { lastFiringId } = scheduler.state
+    const id = await scheduler.enqueue({ ...call, trace: '', at: 0, delayMs: 0, priority: 0 })
+    return id > lastFiringId
+  },
+)
+
+/** Returns the number of sagas. It needs no worker, because the version may no longer be deployed. */
+const dismissEndedService = defineService('dismissEnded', async ({ monitor }, saga: string) => {
+  const stuckByJob = monitor.stuck()
+  const ended = monitor.jobs(saga).flatMap((job) => stuckByJob.get(job)?.filter(isOver) ?? [])
+  // Use batches, so that applications can write to the journal between them.
+  for (let i = 0; i < ended.length; i += dismissBatchSize)
+    await Promise.all(ended.slice(i, i + dismissBatchSize).map((one) => closeFiring(monitor, one)))
+  return ended.length
+})
+
+export const handlerServices: readonly Service[] = [
+  handlersById.service,
+  startService,
+  dismissEndedService,
+]
+
 export function createHandlers(instances: Instances): Handlers {
-  const { monitor } = instances
-  const { scheduler } = monitor
   return {
     ...queryHandlers(instances),
+    ...handlersById.route(instances),
     async start({ saga, id, input }, { describe }) {
-      const job = jobOf(monitor, saga)
+      const { job, workerCount } = await findVersion(instances, saga)
       const payload = writeValue(input === '' ? [] : [parseJsonOption(sagaKind, 'input', input)])!
-      const { lastFiringId } = scheduler.state
-      const call = { job: job.name, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }
-      const isNew = (await scheduler.enqueue(call)) > lastFiringId
+      const call = { job: job.name, id, payload }
+      const isNew = await callOwner(instances, { name: saga, id }, startService, call)
       describe({
         message: isNew
           ? `started saga "${saga}" with id "${id}"`
           : `did not start saga "${saga}": id "${id}" already exists`,
       })
-      return { isNew, version: splitName(job).version, workerCount: monitor.workerCountOf(job) }
+      return { isNew, version: splitName(job).version, workerCount }
     },
+    async erase({ saga, id }, { describe }) {
+      const isFound = await eraseInstance(instances, saga, id)
+      describe({ message: `erased the data of saga "${saga}" with id "${id}"` })
+      return { isFound }
+    },
+    async dismissEnded({ saga }, { describe }) {
+      await findVersion(instances, saga)
+      const counts = await callAll(instances, dismissEndedService, saga)
+      const count = counts.reduce((sum, one) => sum + one, 0)
+      describe({ message: `dismissed the unused events of ${count} ended sagas named "${saga}"` })
+      return { count }
+    },
+  }
+}
+
+/** These handlers run in the partition of the saga. */
+function createHandlersById(
+  instances: Instances,
+): Pick<Handlers, 'show' | 'signal' | 'forward' | 'compensate' | 'skip' | 'dismiss' | 'abandon'> {
+  const { monitor } = instances
+  return {
+    show: (request) => showSaga(instances, request),
     signal: (request, call) => sendEvent(monitor, request, call),
     forward: (request, call) => requestAction(monitor, 'forward', request, call),
     compensate: (request, call) => requestAction(monitor, 'compensate', request, call),
     skip: (request, call) => requestAction(monitor, 'skip', request, call),
-    ...dismissHandlers(monitor),
-    async erase({ saga, id }, { describe }) {
-      const isFound = await eraseInstance(instances, saga, id, refusalError)
-      describe({ message: `erased the data of saga "${saga}" with id "${id}"` })
-      return { isFound }
-    },
+    dismiss: (request, call) => dismiss(monitor, request, call),
     async abandon({ saga, id, withoutCompensation }, { describe }) {
       const firing = await requireLive(monitor, saga, id)
       if (!withoutCompensation) {
@@ -78,8 +125,7 @@ export function createHandlers(instances: Instances): Handlers {
         )
       }
       const before = viewOf(firing).status
-      const content = { job: firing.job.name, firing: firing.id, isDeadOnly: false }
-      if ((await scheduler.writer.submit('cancel', content)) === 0)
+      if ((await closeFiring(monitor, firing)) === 0)
         throw refusalError(messageCatalog.format('saga.ended'))
       describe({
         message: `abandoned saga "${saga}" with id "${id}" without compensation`,
@@ -91,42 +137,27 @@ export function createHandlers(instances: Instances): Handlers {
   }
 }
 
-/**
- * Handlers that dismiss unused events. For an ended saga this needs no worker, because the saga's
- * version may no longer be deployed.
- */
-function dismissHandlers(monitor: Monitor): Pick<Handlers, 'dismiss' | 'dismissEnded'> {
-  const closeFiring = ({ job, id }: Firing) =>
-    monitor.scheduler.writer.submit('cancel', { job: job.name, firing: id, isDeadOnly: false })
-  return {
-    async dismiss({ saga, id }, call) {
-      const firing = await requireLive(monitor, saga, id)
-      if (hasEnded(firing) || !hasUnhandledEvents(firing))
-        throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
-      if (!isOver(firing))
-        return requestAction(monitor, 'skip', { saga, id, step: eventsKey }, call)
-      const before = viewOf(firing).why
-      await closeFiring(firing)
-      call.describe({
-        message: `dismissed the unused events of saga "${saga}" with id "${id}"`,
-        before,
-      })
-      return { outcome: 'followed', saga: viewOf(firing) }
-    },
-    async dismissEnded({ saga }, { describe }) {
-      const stuckByJob = monitor.stuck()
-      const endedSagas = versionsOf(monitor, saga).flatMap(
-        (job) => stuckByJob.get(job)?.filter(isOver) ?? [],
-      )
-      // Use batches, so that applications can write to the journal between them.
-      for (let i = 0; i < endedSagas.length; i += dismissBatchSize)
-        await Promise.all(endedSagas.slice(i, i + dismissBatchSize).map(closeFiring))
-      describe({
-        message: `dismissed the unused events of ${endedSagas.length} ended sagas named "${saga}"`,
-      })
-      return { count: endedSagas.length }
-    },
-  }
+function closeFiring({ scheduler }: Monitor, { job, id }: Firing): Promise<number> {
+  return scheduler.writer.submit('cancel', { job: job.name, firing: id, isDeadOnly: false })
+}
+
+/** For an ended saga this needs no worker, because its version may no longer be deployed. */
+async function dismiss(
+  monitor: Monitor,
+  { saga, id }: ActionRequest,
+  call: ApiCall,
+): Promise<ActionResult> {
+  const firing = await requireLive(monitor, saga, id)
+  if (hasEnded(firing) || !hasUnhandledEvents(firing))
+    throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
+  if (!isOver(firing)) return requestAction(monitor, 'skip', { saga, id, step: eventsKey }, call)
+  const before = viewOf(firing).why
+  await closeFiring(monitor, firing)
+  call.describe({
+    message: `dismissed the unused events of saga "${saga}" with id "${id}"`,
+    before,
+  })
+  return { outcome: 'followed', saga: viewOf(firing) }
 }
 
 async function sendEvent(
@@ -274,11 +305,4 @@ async function waitForActionOutcome(
       durables.watch(firing.job.name, firing.key),
     ])
   }
-}
-
-function refusalError(reason: string): Error {
-  return sagaError(
-    'SETTEE_SAGA_CONFLICT',
-    messageCatalog.format('saga.actionRefused', { error: reason }),
-  )
 }

@@ -1,6 +1,7 @@
 /** Describes sagas to the code that they share with workflows. */
-import { badOption } from '../errors.ts'
+import { badOption, sagaError } from '../errors.ts'
 import { createCodec, hasUnhandledEvents, type Kind } from '../family/index.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { sagaMetrics } from '../metrics.ts'
 import { remainsOfSaga, sagaLayout } from './archive-layout.ts'
 import { outcomeOf } from './outcome.ts'
@@ -16,6 +17,7 @@ export const sagaKind: Kind = {
   outcomeOf,
   // The verdict is part of the last log entry. An abandoned saga has none, but it is cancelled.
   archiveHintOf: (status) => (status === 'abandoned' ? 'cancelled' : `"verdict":"${status}"`),
+  incidentKinds: ['dead', 'unhandledEvent', 'troubled'],
   incidentKindOf(firing) {
     if (firing.phase === 'dead') return 'dead'
     return hasUnhandledEvents(firing) ? 'unhandledEvent' : 'troubled'
@@ -26,4 +28,12 @@ export const sagaKind: Kind = {
     return kind === 'troubled' ? `is stuck: ${reason}` : `has an unused event: ${reason}`
   },
   badOption,
+  refuseErasure: refusalError,
+}
+
+export function refusalError(reason: string): Error {
+  return sagaError(
+    'SETTEE_SAGA_CONFLICT',
+    messageCatalog.format('saga.actionRefused', { error: reason }),
+  )
 }

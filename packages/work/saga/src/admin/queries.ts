@@ -2,12 +2,15 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers, TimelineEvent } from '@settee/boot/internal'
 import type { Firing } from '@settee/scheduler/internal/module'
-import { endings, type sagaApi } from '../api.ts'
+import { endings, type sagaApi, type SagaDetail } from '../api.ts'
+import { findInstance } from '../family/find-instance.ts'
 import type { Instances } from '../family/index.ts'
 import { pageOf } from '../family/kind.ts'
-import { jobOf, withHistory } from '../family/lookup.ts'
-import { findInstance, findTimeline, isArchived } from '../family/queries.ts'
-import { listForOperator, listVersions } from '../family/queries.ts'
+import { isArchived, withHistory } from '../family/lookup.ts'
+import { findOwnTimeline, findTimeline, listForOperator } from '../family/queries.ts'
+import { listOwnForOperator, type ListRequest } from '../family/queries.ts'
+import { defineService, type Service } from '../family/services.ts'
+import { findVersion, listVersions } from '../family/versions.ts'
 import { definitionOf } from './definition.ts'
 import { sagaKind } from './kind.ts'
 import { entryViewsOf } from './log-views.ts'
@@ -21,34 +24,45 @@ export type Handlers = AdminHandlers<typeof sagaApi.methods>
  */
 const maxTimelineEntries = 60
 
+const listService = defineService('list', (instances, request: ListRequest) =>
+  listOwnForOperator(instances, request, async (row) => {
+    const firing = await withHistory(instances.monitor, row)
+    if (firing === undefined) return undefined
+    const view = { ...viewOf(firing), ...(isArchived(firing) && { isArchived: true }) }
+    if (firing.memory!.entries.length > maxTimelineEntries) await turn()
+    return view
+  }),
+)
+
+const timelineService = defineService('timeline', (instances, key: string) =>
+  findOwnTimeline(instances, key, timelineOf),
+)
+
+export const queryServices: readonly Service[] = [listService, timelineService]
+
 export function queryHandlers(
   instances: Instances,
-): Pick<Handlers, 'list' | 'definitions' | 'definition' | 'show' | 'timeline'> {
-  const { monitor } = instances
+): Pick<Handlers, 'list' | 'definitions' | 'definition' | 'timeline'> {
   return {
-    async list({ saga: name, ...request }) {
-      const page = await listForOperator(instances, { ...request, name })
-      const items = []
-      for (const row of page.items) {
-        const firing = await withHistory(monitor, row)
-        if (firing === undefined) continue
-        items.push({ ...viewOf(firing), ...(isArchived(firing) && { isArchived: true }) })
-        if (firing.memory!.entries.length > maxTimelineEntries) await turn()
-      }
-      return { ...page, items }
+    list: ({ saga: name, ...request }) =>
+      listForOperator(instances, listService, { ...request, name }),
+    async definitions() {
+      const versions = await listVersions(instances, endings)
+      return versions.map(({ name, ...rest }) => ({ saga: name, ...rest }))
     },
-    definitions: () =>
-      listVersions(monitor, endings).map(({ name, ...rest }) => ({ saga: name, ...rest })),
-    definition: ({ saga }) => definitionOf(jobOf(monitor, saga)).drawing,
-    async show({ saga, id, startedAt }) {
-      const isSelected = ({ scheduledAt }: Firing) => (startedAt ?? scheduledAt) === scheduledAt
-      const firing = await findInstance(instances, saga, id, isSelected)
-      const { drawing } = definitionOf(firing.job)
-      const detail = detailOf(monitor, firing)
-      return { ...detail, ...(isArchived(firing) && { isArchived: true, drawing }) }
-    },
-    timeline: (key) => findTimeline(instances, key, timelineOf),
+    definition: async ({ saga }) => definitionOf((await findVersion(instances, saga)).job).drawing,
+    timeline: (key) => findTimeline(instances, timelineService, key),
   }
+}
+
+export async function showSaga(
+  instances: Instances,
+  { saga, id, startedAt }: Parameters<Handlers['show']>[0],
+): Promise<SagaDetail> {
+  const firing = await findInstance(instances, saga, id, { startedAt })
+  const { drawing } = definitionOf(firing.job)
+  const detail = detailOf(instances.monitor, firing)
+  return { ...detail, ...(isArchived(firing) && { isArchived: true, drawing }) }
 }
 
 function timelineOf(firing: Firing): TimelineEvent[] {

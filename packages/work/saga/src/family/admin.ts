@@ -1,16 +1,16 @@
 /** The part of a module that sagas and workflows share, and that loads at the first request. */
-export { answerQuery, cancel, isOpen, isRunning } from './client-queries.ts'
-export type { CancelDecision, CancelState, ClientAnswers } from './client-queries.ts'
+export { routeById } from './admin-routing.ts'
+export { cancel, defineClientQueries, isOpen, isRunning } from './client-queries.ts'
+export type { CancelDecision, CancelState, ClientAnswers, ClientQueries } from './client-queries.ts'
 export { eraseInstance } from './erase.ts'
+export { findInstance } from './find-instance.ts'
 export { findEnded, hasEnded } from './list.ts'
-export { jobOf, peekLive, requireLive } from './lookup.ts'
+export { isArchived, peekLive, requireLive } from './lookup.ts'
 export { rowOf, scanOpen, type Row } from './open-rows.ts'
 export { parseJsonOption } from './parse-json.ts'
-export {
-  findInstance,
-  findTimeline,
-  isArchived,
-  listForOperator,
-  listVersions,
-  traceIdOf,
-} from './queries.ts'
+export { findOwnTimeline, findTimeline, listForOperator, listOwnForOperator } from './queries.ts'
+export { traceIdOf, type ListRequest } from './queries.ts'
+export { callOwner, callPartition, defineService, isStartUnsent } from './services.ts'
+export type { Identity, Service } from './services.ts'
+export { sharedServices } from './shared-services.ts'
+export { findVersion, listVersions } from './versions.ts'

@@ -1,14 +1,19 @@
-/** Answers the client; see client-protocol.ts. The scheduler has checked the access rules. */
+/**
+ * Answers the client; see client-protocol.ts. The scheduler has checked the access rules, and has
+ * passed a query with an `id` to the partition of that id.
+ */
 import { isSetteeError } from '@settee/kit/internal'
 import { hasSignal, isOver, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import { cursorPattern, maxListLimit, type Requests, type Responses } from '../client-protocol.ts'
 import type { Instances } from './index.ts'
 import { splitName } from './kind.ts'
-import { hasEnded, listInstances } from './list.ts'
+import { joinPages, listOwnPage, type OwnPage } from './list-pages.ts'
+import { hasEnded } from './list.ts'
 import { requireLive } from './lookup.ts'
 import type { Monitor } from './monitor.ts'
 import type { Row } from './open-rows.ts'
+import { callAll, callPartition, defineService, type Service } from './services.ts'
 import { keepUndelivered } from './undelivered.ts'
 
 export type CancelDecision = Responses['cancel']
@@ -64,27 +69,49 @@ const requestSchema = v.pipe(
   ]),
 )
 
-export async function answerQuery(
-  instances: Instances,
-  answers: ClientAnswers,
-  job: string,
-  json: string,
-): Promise<string> {
-  const { monitor } = instances
-  const { kind, scheduler } = monitor
-  const { name } = splitName({ name: job })
-  const { success, output: request } = v.safeParse(requestSchema, json)
-  // An empty name would list the firings of every name.
-  if (!success || name === '') throw misunderstood(monitor)
-  if (request.kind === 'list') return JSON.stringify(await list(instances, answers, name, request))
-  if (request.kind === 'status') return JSON.stringify(await answers.status(name, request.id))
-  if (request.kind === 'keep') {
-    await keepUndelivered(kind, scheduler, name, request)
-    return '{}'
+interface ListRequest extends Omit<Requests['list'], 'status'> {
+  readonly name: string
+  readonly status?: string | undefined
+}
+
+type KeepRequest = Requests['keep'] & { readonly name: string }
+
+export interface ClientQueries {
+  /** Lists one partition. */
+  readonly service: Service
+  readonly answer: (instances: Instances, job: string, json: string) => Promise<string>
+}
+
+/** It runs in partition 0, which has the staged texts. */
+export const keepService: Service<KeepRequest, void> = defineService(
+  'keep',
+  ({ monitor }, request) => keepUndelivered(monitor.kind, monitor.scheduler, request.name, request),
+)
+
+export function defineClientQueries(
+  answersOf: (instances: Instances) => ClientAnswers,
+): ClientQueries {
+  const service = defineService('listForClient', (instances, request: ListRequest) =>
+    listOwn(instances, answersOf(instances), request),
+  )
+  async function answer(instances: Instances, job: string, json: string): Promise<object> {
+    const { monitor } = instances
+    const { name } = splitName({ name: job })
+    const { success, output: request } = v.safeParse(requestSchema, json)
+    // An empty name would list the firings of every name.
+    if (!success || name === '') throw misunderstood(monitor)
+    const answers = answersOf(instances)
+    if (request.kind === 'list') return list(instances, answers, service, { ...request, name })
+    if (request.kind === 'status') return answers.status(name, request.id)
+    if (request.kind === 'keep') {
+      await callPartition(instances, 0, keepService, { ...request, name })
+      return {}
+    }
+    const firing = await requireLive(monitor, name, request.id)
+    if (request.kind === 'check') return check(answers, firing, request)
+    return cancel(monitor, answers.examineCancel, firing, request)
   }
-  const firing = await requireLive(monitor, name, request.id)
-  if (request.kind === 'check') return JSON.stringify(check(answers, firing, request))
-  return JSON.stringify(await cancel(monitor, answers.examineCancel, firing, request))
+  return { service, answer: async (...query) => JSON.stringify(await answer(...query)) }
 }
 
 function misunderstood({ kind }: Monitor): Error {
@@ -149,13 +176,22 @@ export function isRunning({ runs }: Firing): boolean {
 async function list(
   instances: Instances,
   answers: ClientAnswers,
-  name: string,
-  request: Omit<Requests['list'], 'status'> & { readonly status?: string | undefined },
+  service: Service<ListRequest, OwnPage<object>>,
+  request: ListRequest,
 ): Promise<object> {
-  const { status, event, limit, cursor } = request
+  const { status, event, limit } = request
   if (status !== undefined && !Object.hasOwn(answers.groupsByStatus, status))
     throw misunderstood(instances.monitor)
   if (event !== undefined && (status ?? 'running') !== 'running') return { items: [] }
+  const { items, next } = joinPages(await callAll(instances, service, request), limit)
+  return { items, ...(next !== null && { next }) }
+}
+
+function listOwn(
+  instances: Instances,
+  answers: ClientAnswers,
+  { name, status, event, limit, cursor }: ListRequest,
+): Promise<OwnPage<object>> {
   const only = event === undefined ? status && answers.groupsByStatus[status] : 'open'
   const accepts = (row: Row) =>
     event === undefined
@@ -165,13 +201,10 @@ async function list(
   const acceptsEnded = (firing: Firing): boolean =>
     instances.monitor.kind.outcomeOf(firing).status !== 'continued'
   const query = { name, only, limit, accepts, acceptsEnded }
-  const { items: rows, next } = await listInstances(instances, query, cursor)
-  const items: object[] = []
-  for (const row of rows) {
+  return listOwnPage(instances, query, cursor, async (row) => {
     const details = await answers.detailsOf(row)
     const { version } = splitName(row.job)
     const startedAt = row.scheduledAt
-    items.push({ id: row.key, version, status: answers.statusOf(row), startedAt, ...details })
-  }
-  return { items, ...(next !== null && { next }) }
+    return { id: row.key, version, status: answers.statusOf(row), startedAt, ...details }
+  })
 }

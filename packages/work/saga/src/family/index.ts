@@ -6,11 +6,13 @@ import {
   type archiveSettings,
 } from '@settee/boot/internal/archive'
 import type { Config } from '@settee/kit/internal'
-import { schedulerOf, type Firing } from '@settee/scheduler/internal/module'
+import { schedulerOf, shareIncidents, type Firing } from '@settee/scheduler/internal/module'
 import { createArchive } from './archive.ts'
 import { Counters } from './counters.ts'
+import { createCombiners } from './incidents.ts'
 import { isOfKind, type Kind } from './kind.ts'
 import { Monitor } from './monitor.ts'
+import type { Service } from './services.ts'
 
 export { createCodec } from './archive-codec.ts'
 export {
@@ -36,15 +38,19 @@ type Hooks = Required<
   Pick<ModuleInstance, 'incidents' | 'recordOf' | 'leaderPorts' | 'start' | 'stop'>
 >
 
-/**
- * Connects the archive, metrics, incidents and client queries of a kind to the scheduler.
- * @param answerQuery serves client-protocol.ts.
- */
+/** The code of a kind that loads at its first use. */
+interface LazyCode {
+  /** Serves client-protocol.ts. */
+  readonly answerQuery: (instances: Instances, job: string, text: string) => Promise<string>
+  readonly loadServices: () => Promise<{ readonly services: readonly Service[] }>
+}
+
+/** Connects the archive, metrics, incidents and client queries of a kind to the scheduler. */
 export function attachKind(
   ctx: AppContext,
   settings: Config<typeof archiveSettings>,
   kind: Kind,
-  answerQuery: (instances: Instances, job: string, text: string) => Promise<string>,
+  { answerQuery, loadServices }: LazyCode,
 ): { readonly instances: Instances; readonly hooks: Hooks } {
   const scheduler = schedulerOf(ctx)
   const monitor = new Monitor(kind, scheduler, leaderMeter(ctx))
@@ -64,11 +70,18 @@ export function attachKind(
     counters.countEnd(firing)
   }
   durables.queryHandlers.set(`${kind.name}:`, (job, text) => answerQuery(instances, job, text))
+  let loading: ReturnType<typeof loadServices> | undefined
+  scheduler.services.set(kind.name, async ({ name, request }: { name: string; request: never }) => {
+    const service = (await (loading ??= loadServices())).services.find((one) => one.name === name)
+    if (service !== undefined) return service.run(instances, request)
+    throw kind.badOption(`the leader of a partition does not know the request ${name}`)
+  })
+  const listOwnIncidents = () => [
+    ...monitor.incidents(),
+    ...findArchiveIncidents(archive, kind.name, `/${kind.name}s`),
+  ]
   const hooks: Hooks = {
-    incidents: () => [
-      ...monitor.incidents(),
-      ...findArchiveIncidents(archive, kind.name, `/${kind.name}s`),
-    ],
+    incidents: shareIncidents(scheduler, kind.name, listOwnIncidents, createCombiners(kind)),
     recordOf: ({ input: _input, value: _value, result: _result, ...rest }) =>
       rest['dryRun'] === true ? null : rest,
     leaderPorts: [],

@@ -19,11 +19,14 @@ export interface Kind {
   outcomeOf(firing: Firing): { readonly status: string; readonly why: string }
   /** Returns a text that the archived records with this status contain, or an empty one. */
   archiveHintOf(status: string): string
+  /** All kinds that `incidentKindOf` can return. */
+  readonly incidentKinds: readonly string[]
   /** Classifies a firing that is dead or has reported a problem. */
   incidentKindOf(firing: Firing): string
   /** Returns the words of an incident's message that follow the name and id. */
   describeIncident(incidentKind: string, reason: string): string
   badOption(message: string): SetteeError
+  refuseErasure(reason: string): Error
 }
 
 export interface KindMetrics {

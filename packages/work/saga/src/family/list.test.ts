@@ -16,7 +16,10 @@ async function open() {
     summary: 'Gives the test the instances.',
     settings: archiveSettings,
     create(ctx, settings) {
-      instances = attachKind(ctx, settings, sagaKind, () => assert.fail()).instances
+      instances = attachKind(ctx, settings, sagaKind, {
+        answerQuery: () => assert.fail(),
+        loadServices: () => assert.fail(),
+      }).instances
       return {}
     },
   })

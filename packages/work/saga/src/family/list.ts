@@ -7,6 +7,7 @@ import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/interna
 import { historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
 import type { Instances } from './index.ts'
 import { findLive } from './lookup.ts'
+import type { Part } from './merge-pages.ts'
 import type { Monitor } from './monitor.ts'
 import { rowOf, scanOpen, type Row } from './open-rows.ts'
 
@@ -36,6 +37,8 @@ export interface ListQuery extends Partial<TimeRange> {
 
 export interface ListPage {
   readonly items: readonly Row[]
+  /** The part of each item. */
+  readonly parts: readonly Part[]
   /**
    * The number of matches that are not archived, on all pages. For a filter by a part of the id or
    * by time, only the oldest open ones are counted.
@@ -63,18 +66,22 @@ export async function listInstances(
   const history = hasEnded ? findInHistory(monitor, query) : []
   const liveCount = (await countUnended(monitor, query, selection)) + history.length
   const { items, position, hasMore } = await findUnended(monitor, query, selection, cursor)
-  if (hasMore) return { items, liveCount, next: position }
-  if (!hasEnded) return { items, liveCount, next: null }
+  const partOf = ({ id }: Row): Part => (selection.stuckIds.has(id) ? 'stuck' : 'open')
+  const unended = { items, parts: items.map(partOf), liveCount }
+  if (hasMore) return { ...unended, next: position }
+  if (!hasEnded) return { ...unended, next: null }
   const [part, first, second] = cursor.split('.')
   const before = part === 'ended' ? { order: Number(first), id: Number(second) } : undefined
   const endedQuery = { ...query, limit: Math.max(limit - items.length, 1) }
   const { items: ended, next } = await findEnded(instances, endedQuery, history, before)
   if (items.length === limit)
-    return { items, liveCount, next: ended.length > 0 || next ? position : null }
+    return { ...unended, next: ended.length > 0 || next ? position : null }
   // One that has ended during the scan is listed with the ended ones.
   const endedIds = new Set(ended.map(({ id }) => id))
+  const remaining = items.filter(({ id }) => !endedIds.has(id))
   return {
-    items: [...items.filter(({ id }) => !endedIds.has(id)), ...ended.map(rowOf)],
+    items: [...remaining, ...ended.map(rowOf)],
+    parts: [...remaining.map(partOf), ...ended.map((): Part => 'ended')],
     liveCount,
     next: next ? `ended.${next.order}.${next.id}` : null,
   }

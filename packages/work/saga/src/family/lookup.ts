@@ -45,6 +45,11 @@ export async function withHistory(
   }
 }
 
+/** A firing that was read from the archive has a job of its own. */
+export function isArchived({ job }: { readonly job: Job }): boolean {
+  return job.id === 0
+}
+
 /** Returns the open and recently ended firings of these jobs that have this id. */
 export async function findLive(
   monitor: Monitor,
@@ -65,12 +70,12 @@ export function jobOf(monitor: Monitor, name: string): Job {
   return jobs.findLast((job) => monitor.workerCountOf(job) > 0) ?? jobs.at(-1)!
 }
 
-export function versionsOf(monitor: Monitor, name: string): Job[] {
+function versionsOf(monitor: Monitor, name: string): Job[] {
   const jobs = monitor.jobs(name)
   if (name !== '' && jobs.length > 0) return sortByVersion(jobs)
   throw bootError('SETTEE_HTTP_NOT_FOUND', `there is no ${monitor.kind.name} "${name}"`)
 }
 
-export function sortByVersion(jobs: Job[]): Job[] {
+export function sortByVersion<Item extends Pick<Job, 'name'>>(jobs: Item[]): Item[] {
   return jobs.sort((one, other) => byName.compare(one.name, other.name))
 }

@@ -2,15 +2,14 @@
  * Reports the sagas or workflows that need an operator as incidents. The monitor checks only
  * definitions and stuck firings, so its cost does not grow with the number of waiting ones.
  */
-import type { Incident } from '@settee/boot/internal'
 import { oneLine, type Meter, type Timer } from '@settee/kit/internal'
 import { isOver, incidentDelayMs, shortageOf } from '@settee/scheduler/internal/module'
 import type { Firing, Job, Scheduler } from '@settee/scheduler/internal/module'
+import { describeStuck, describeUnserved, describeVersion } from './incidents.ts'
+import type { Finding, ModuleIncident } from './incidents.ts'
 import { fullNameOf, isOfKind, pageOf, type Kind } from './kind.ts'
 import { problemOf } from './problem.ts'
 import { findUndeliveredIncidents } from './undelivered.ts'
-
-type ModuleIncident = Omit<Incident, 'module'>
 
 const checkIntervalMs = 10_000
 /** The maximum number of incidents. Further incidents are reported when these are resolved. */
@@ -104,49 +103,29 @@ export class Monitor {
     return firings.filter(({ job }) => isOfKind(this.kind, job.name)).toArray()
   }
 
-  *#incidentsOf(job: Job, stuck: readonly Firing[]): Generator<Omit<ModuleIncident, 'since'>> {
-    const openCount = this.scheduler.openWork.count(job)
+  *#incidentsOf(job: Job, stuck: readonly Firing[]): Generator<Finding> {
+    const { state, limits, openWork, longHistories } = this.scheduler
+    const openCount = openWork.count(job)
     if (openCount === 0) return
-    const [noun, name] = [this.kind.name, fullNameOf(job)]
-    const page = `/${noun}s/${encodeURIComponent(name)}`
-    const incident = (kind: string, values: Incident['values'], message: string) => ({
-      id: `${noun}:${kind}:${name}`,
-      kind,
-      values: { [noun]: name, ...values },
-      message,
-      page,
-    })
+    const name = fullNameOf(job)
     for (const [kind, firings] of Map.groupBy(stuck, (one) => this.kind.incidentKindOf(one))) {
-      const oldestFiring = firings.reduce((one, other) => (other.id < one.id ? other : one))
-      const id = oneLine(oldestFiring.key)
-      const others = firings.length > 1 ? ` (+${firings.length - 1})` : ''
-      const reason = problemOf(oldestFiring)!.sentence
-      const description = this.kind.describeIncident(kind, reason)
-      yield {
-        ...incident(
-          kind,
-          { ids: id + others, reason },
-          `${noun} "${name}" with id "${id}"${others} ${description}`,
-        ),
-        page: firings.length > 1 ? `${page}?only=stuck` : pageOf(this.kind, oldestFiring),
-      }
+      const oldest = firings.reduce((one, other) => (other.id < one.id ? other : one))
+      yield describeStuck(this.kind, name, {
+        kind,
+        count: firings.length,
+        id: oneLine(oldest.key),
+        reason: problemOf(oldest)!.sentence,
+        page: pageOf(this.kind, oldest),
+      })
     }
     const count = openCount - stuck.filter(isOver).length
-    if (count > 0 && this.workerCountOf(job) === 0)
-      yield incident(
-        'unserved',
-        { count },
-        `no application orchestrates ${noun} "${name}" (${count} open); run that version until all its ${noun}s have ended`,
-      )
-    const shortage = shortageOf(this.scheduler.state, this.scheduler.limits, job)
-    if (shortage !== '')
-      yield incident(
-        'full',
-        {},
-        `no new ${noun} "${name}" can start: ${shortage}; raise --job.max-open and --job.max-open-size`,
-      )
-    const memoryShortage = this.scheduler.longHistories.describeShortage(job.name)
-    if (shortage === '' && memoryShortage !== '')
-      yield incident('full', {}, `no new ${noun} "${name}" can start: ${memoryShortage}`)
+    if (count > 0 && this.workerCountOf(job) === 0) yield describeUnserved(this.kind, name, count)
+    const limit = shortageOf(state, limits, job)
+    const shortage = limit
+      ? `${limit}; raise --job.max-open and --job.max-open-size`
+      : longHistories.describeShortage(job.name)
+    if (shortage === '') return
+    const message = `no new ${this.kind.name} "${name}" can start: ${shortage}`
+    yield describeVersion(this.kind, name, { kind: 'full', values: {}, message })
   }
 }

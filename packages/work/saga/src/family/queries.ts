@@ -1,93 +1,77 @@
-/** The read-only admin requests that sagas and workflows share. */
-import type { TimelineEvent } from '@settee/boot/internal'
+/** The list and the timeline, which the admin APIs of sagas and workflows share. */
+import { bootError, type TimelineEvent } from '@settee/boot/internal'
 import {
   describeIncompleteSearch,
   explainNotFound,
   parseTimeRange,
 } from '@settee/boot/internal/archive'
-import { messageOf, readTrace } from '@settee/kit/internal'
-import { historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
+import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
+import { isSetteeError, readTrace } from '@settee/kit/internal'
+import type { Firing } from '@settee/scheduler/internal/module'
 import type { Instances } from './index.ts'
-import { splitName } from './kind.ts'
-import { findEnded, findInHistory, listInstances, type ListQuery } from './list.ts'
-import { findLive, peekLive, requireLive, sortByVersion, withHistory } from './lookup.ts'
-import type { Monitor } from './monitor.ts'
-import { rowOf } from './open-rows.ts'
+import { joinArchiveStatuses, joinPages, listOwnPage } from './list-pages.ts'
+import type { Describe, OwnPage } from './list-pages.ts'
+import { findEnded, type ListQuery } from './list.ts'
+import { findLive } from './lookup.ts'
+import { callAll, defineService, listOwners, type Service } from './services.ts'
 
-interface ListRequest extends Omit<ListQuery, 'since' | 'until'> {
+export interface ListRequest extends Omit<ListQuery, 'since' | 'until'> {
   readonly since?: string | undefined
   readonly until?: string | undefined
   readonly before?: string | undefined
 }
 
-/** The maximum number of ended firings in a timeline. */
+interface OperatorPage<Item> extends OwnPage<Item> {
+  readonly archive: ArchiveStatus
+}
+
+/** The maximum number of ended firings of one partition in a timeline. */
 const maxTimelineFirings = 20
 
-/** A firing that was read from the archive has a job of its own. */
-export function isArchived({ job }: { readonly job: Job }): boolean {
-  return job.id === 0
-}
-
-/** Returns the response of the method `list`, with rows in place of views. */
-export async function listForOperator(instances: Instances, request: ListRequest) {
-  const { monitor, archive } = instances
-  const { name, before } = request
-  const query = { ...request, ...parseTimeRange(request, monitor.scheduler.now) }
-  // A removed version is known only to the archive.
-  if (name !== '' && monitor.jobs(name).length === 0) {
-    const page = await findEnded(instances, { name, limit: 1 }, [])
-    if (page.items.length === 0)
-      throw await explainNotFound(archive, page, `there is no ${monitor.kind.name} "${name}"`)
-  }
-  const { items, liveCount, next } = await listInstances(instances, query, before)
-  const count = liveCount + items.filter(isArchived).length
-  return { count, items, next, archive: await archive.status() }
-}
-
-/** Returns each version with its workers, and its counts for `open`, `stuck` and `endings`. */
-export function listVersions(monitor: Monitor, endings: readonly string[]) {
-  const { kind, scheduler } = monitor
-  const stuck = monitor.stuck()
-  return sortByVersion(monitor.jobs()).map((job) => {
-    const ended = Map.groupBy(historyOf(scheduler.state, job), (one) => kind.outcomeOf(one).status)
-    const counts: Record<string, number> = {
-      stuck: stuck.get(job)?.length ?? 0,
-      open: scheduler.openWork.count(job),
-      ...Object.fromEntries(endings.map((status) => [status, ended.get(status)?.length ?? 0])),
-    }
-    const workerCount = monitor.workerCountOf(job)
-    return { ...splitName(job), app: job.policy.app, workerCount, isPaused: job.isPaused, counts }
-  })
-}
-
-/**
- * Finds the newest firing with this id, also in the archive. An id can have several: one for each
- * generation of a workflow, and a new one once the scheduler has forgotten the id.
- * @param selects chooses among them.
- */
-export async function findInstance(
+/** Returns the part of one partition in the response of the method `list`. */
+export async function listOwnForOperator<Item>(
   instances: Instances,
-  fullName: string,
-  id: string,
-  selects: (firing: Firing) => boolean = () => true,
-): Promise<Firing> {
-  const { monitor, archive } = instances
-  const [name = ''] = fullName.split('@')
-  const live = await peekLive(monitor, name, id)
-  if (live !== undefined && selects(live)) return live
-  const query = { name, id, acceptsEnded: selects, limit: 1, needsHistory: true }
-  const page = await findEnded(instances, query, findInHistory(monitor, query))
-  const [firing] = name === '' || id === '' ? [] : page.items
-  if (firing !== undefined) return (await withHistory(monitor, rowOf(firing))) ?? firing
-  const absence = await requireLive(monitor, name, id).then(
-    () => `"${monitor.kind.name}:${name}" with id "${id}" has no such earlier run`,
-    messageOf,
-  )
-  throw await explainNotFound(archive, page, absence)
+  request: ListRequest,
+  describe: Describe<Item>,
+): Promise<OperatorPage<Item>> {
+  const query = { ...request, ...parseTimeRange(request, instances.monitor.scheduler.now) }
+  const page = await listOwnPage(instances, query, request.before, describe)
+  return { ...page, archive: await instances.archive.status() }
 }
 
-/** Returns the timeline of all firings whose id is `key`. */
-export async function findTimeline(
+/** Returns the response of the method `list`. @param service calls {@link listOwnForOperator}. */
+export async function listForOperator<Request extends ListRequest, Item>(
+  instances: Instances,
+  service: Service<Request, OperatorPage<Item>>,
+  request: Request,
+) {
+  const { name, id, limit } = request
+  if (name !== '' && instances.monitor.jobs(name).length === 0) {
+    const absences = await callAll(instances, explainAbsenceService, name)
+    if (absences.every(Boolean)) throw bootError('SETTEE_HTTP_NOT_FOUND', absences[0]!)
+  }
+  const partitions = name && id ? listOwners(instances, { name, id }) : undefined
+  const pages = await callAll(instances, service, request, partitions)
+  const archive = joinArchiveStatuses(pages.map((page) => page.archive))
+  return { ...joinPages(pages, limit), archive }
+}
+
+/** Returns an empty text if the partition knows the name. Only the archive knows a removed one. */
+export const explainAbsenceService = defineService(
+  'explainAbsence',
+  async (instances, name: string): Promise<string> => {
+    const { monitor, archive } = instances
+    if (monitor.jobs(name).length > 0) return ''
+    const page = await findEnded(instances, { name, limit: 1 }, [])
+    if (page.items.length > 0) return ''
+    const error = await explainNotFound(archive, page, `there is no ${monitor.kind.name} "${name}"`)
+    if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
+    return error.message
+  },
+)
+
+/** Returns the events of the firings of one partition whose id is `key`. */
+export async function findOwnTimeline(
   instances: Instances,
   key: string,
   eventsOf: (firing: Firing) => TimelineEvent[] | Promise<TimelineEvent[]>,
@@ -99,6 +83,31 @@ export async function findTimeline(
   for (const firing of new Map([...page.items, ...live].map((one) => [one.id, one])).values())
     events.push(...(await eventsOf(firing)))
   return [...events, ...describeIncompleteSearch(page, monitor.kind.name, monitor.scheduler.now)]
+}
+
+/**
+ * Returns the events of all partitions, and an event for each one that has not answered.
+ * @param service calls {@link findOwnTimeline}.
+ */
+export async function findTimeline(
+  instances: Instances,
+  { name, run }: Service<string, TimelineEvent[]>,
+  key: string,
+): Promise<TimelineEvent[]> {
+  const { kind, scheduler } = instances.monitor
+  if (scheduler.peers === undefined) return run(instances, key)
+  const call = { name, request: key }
+  const { answers, missing } = await scheduler.peers.callEach<TimelineEvent[]>(kind.name, call)
+  const gaps = missing.map(({ partition, message }) => ({
+    at: scheduler.now,
+    kind: 'untold',
+    message: `the events of module "${kind.name}" in partition ${partition} could not be read`,
+    subject: kind.name,
+    why: `partition ${partition}: ${message}`,
+    values: { partition },
+    page: '/nodes',
+  }))
+  return [...answers.flatMap(({ response }) => response), ...gaps]
 }
 
 /**

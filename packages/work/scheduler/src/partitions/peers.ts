@@ -33,12 +33,19 @@ export function createPeers(
     get count() {
       return indexOf(locator.requireLayout().layout).count
     },
+    get ownerCount() {
+      return countOwners(locator.requireLayout().layout)
+    },
     call: (partition, name, request) =>
       call(partition, 'module', { name, request }) as Promise<never>,
     callEach: async (name, request, partitions = listOwners()) =>
       callEach(call, name, request, partitions),
-    async callAll<Response>(name: string, request: unknown) {
-      const { answers, missing } = await callEach<Response>(call, name, request, listOwners())
+    async callAll<Response>(
+      name: string,
+      request: unknown,
+      partitions: readonly number[] = listOwners(),
+    ) {
+      const { answers, missing } = await callEach<Response>(call, name, request, partitions)
       if (missing.length > 0) throw jobError('SETTEE_JOB_BUSY', describeMissing(missing))
       return answers.map(({ response }) => response)
     },

@@ -11,6 +11,8 @@ export interface PartitionAnswers<Response> {
 export interface PartitionPeers {
   readonly index: number
   readonly count: number
+  /** The partitions below this number may have work. The others are still being created. */
+  readonly ownerCount: number
   /**
    * Calls a handler from `Scheduler.services` at the leader of a partition. The request and the
    * response may be copied as JSON. Rejects with the handler's error, with SETTEE_JOB_BUSY if the
@@ -27,7 +29,11 @@ export interface PartitionPeers {
     partitions?: readonly number[],
   ): Promise<PartitionAnswers<Response>>
   /** Like {@link callEach}, but rejects with SETTEE_JOB_BUSY and names the missing partitions. */
-  callAll<Response>(service: string, request: unknown): Promise<Response[]>
+  callAll<Response>(
+    service: string,
+    request: unknown,
+    partitions?: readonly number[],
+  ): Promise<Response[]>
   /** Modules use `shareIncidents` instead. */
   addIncidents(
     module: string,

@@ -3,7 +3,12 @@
  * a worker then applies or refuses.
  */
 import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
-import { hasUnhandledEvents, sanitize, type Monitor } from '@settee/saga/internal/family'
+import {
+  hasUnhandledEvents,
+  sanitize,
+  type Instances,
+  type Monitor,
+} from '@settee/saga/internal/family'
 import { cancel, hasEnded, isOpen, requireLive } from '@settee/saga/internal/family-admin'
 import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
@@ -17,13 +22,14 @@ import { messageCatalog } from '../message-catalog.ts'
 import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
-import type { Recordings } from './recording.ts'
+import { recordingsOf, type Recordings } from './recording.ts'
 import { findRetryRefusals } from './retry-rules.ts'
 
 export type Outcome = ActionResult['outcome']
 
 /** One action on the latest run of one workflow. */
 export interface Action {
+  readonly instances: Instances
   readonly monitor: Monitor
   readonly recordings: Recordings
   readonly workflow: string
@@ -39,6 +45,14 @@ type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value'>
 
 const pollIntervalMs = 20
 const maxReasonLength = 200
+
+/** Call this in the partition of the workflow. */
+export function createAction(
+  instances: Instances,
+  fields: Omit<Action, 'instances' | 'monitor' | 'recordings'>,
+): Action {
+  return { ...fields, instances, monitor: instances.monitor, recordings: recordingsOf(instances) }
+}
 
 export async function sendEvent(
   action: Action,
@@ -91,7 +105,7 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
   const signal = planRetry(found, history, step)
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
-  const missed = await findMissedReplies(recordings, found)
+  const missed = await findMissedReplies(action.instances, found)
   if ('unknownKey' in missed)
     throw refusalError(messageCatalog.format('workflow.unknownReply', { key: missed.unknownKey }))
   const reopened = await durables

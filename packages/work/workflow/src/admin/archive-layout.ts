@@ -11,6 +11,7 @@ import { outcomeOf, readSummary } from './outcome.ts'
 /** The names and meanings of the view's columns are documented, and must not change. */
 export const workflowLayout: TableLayout<Firing> = {
   usualStatus: 'succeeded',
+  isPartitioned: true,
   views: {
     settee_workflows: {
       ...firingColumns,

@@ -2,16 +2,15 @@
 import { randomUUID } from 'node:crypto'
 import type { ApiCall } from '@settee/boot/internal'
 import { messageOf, several } from '@settee/kit/internal'
-import { splitName, type Instances } from '@settee/saga/internal/family'
-import { parseJsonOption } from '@settee/saga/internal/family-admin'
+import type { Instances } from '@settee/saga/internal/family'
+import { callOwner, defineService, parseJsonOption } from '@settee/saga/internal/family-admin'
 import type { BulkResult } from '../api.ts'
 import { badOption } from '../errors.ts'
-import { cancelWorkflow, dismiss, refusalError, retry, sendEvent } from './actions.ts'
+import { cancelWorkflow, createAction, dismiss, refusalError, retry, sendEvent } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
 import { workflowKind } from './kind.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { listWorkflows, type Handlers } from './queries.ts'
-import type { Recordings } from './recording.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
 
 type BulkRequest = Parameters<Handlers['bulk']>[0]
@@ -22,25 +21,42 @@ interface Target extends Pick<Item, 'workflow' | 'id'> {
   readonly endedRun?: number | undefined
 }
 
+interface TargetRequest extends Pick<ApiCall, 'by' | 'why'> {
+  readonly target: Target
+  readonly options: Omit<BulkRequest, 'ids'> & { readonly signalId: string }
+}
+
 const batchSize = 25
 const maxDescribedIds = 50
 
+export const applyService = defineService(
+  'apply',
+  async (instances, { target, options, by, why }: TargetRequest): Promise<Item['outcome']> => {
+    const { workflow, id, endedRun } = target
+    const { signalId, dryRun } = options
+    const action = createAction(instances, { workflow, id, by, signalId, waitMs: 0 })
+    // A workflow that has failed and was then retried must not run again.
+    if (endedRun !== undefined && (await action.recordings.find(action)).id !== endedRun)
+      throw refusalError(messageCatalog.format('workflow.superseded'))
+    return dryRun ? 'selected' : prepareAction(options, why)(action)
+  },
+)
+
 export async function applyToMany(
   instances: Instances,
-  recordings: Recordings,
   request: BulkRequest,
   { by, why, describe }: ApiCall,
 ): Promise<BulkResult> {
-  const apply = prepareAction(request, why)
-  const { signalId = randomUUID(), dryRun } = request
+  prepareAction(request, why)
+  const { ids: _ids, signalId = randomUUID(), ...fields } = request
+  const options = { ...fields, signalId }
   const { targets, next } = await selectTargets(instances, request)
-  async function applyTo({ workflow, id, endedRun }: Target): Promise<Item> {
-    const action = { monitor: instances.monitor, recordings, workflow, id, by, signalId, waitMs: 0 }
+  async function applyTo(target: Target): Promise<Item> {
+    const { workflow, id } = target
     try {
-      // A workflow that has failed and was then retried must not run again.
-      if (endedRun !== undefined && (await recordings.find(action)).id !== endedRun)
-        throw refusalError(messageCatalog.format('workflow.superseded'))
-      return { workflow, id, outcome: dryRun ? 'selected' : await apply(action), why: '' }
+      const call = { target, options, by, why }
+      const outcome = await callOwner(instances, { name: workflow, id }, applyService, call)
+      return { workflow, id, outcome, why: '' }
     } catch (error) {
       return { workflow, id, outcome: 'refused', why: messageOf(error) }
     }
@@ -91,10 +107,10 @@ async function selectTargets(
   if (only === undefined)
     throw badOption('select the workflows with --ids, or with --only and further filters')
   const { items, next } = await listWorkflows(instances, { ...filter, workflow, limit })
-  const targets = items.map(({ job, key, id, firing }) => ({
-    workflow: splitName(job).name,
-    id: key,
-    endedRun: firing?.phase === 'succeeded' || firing?.phase === 'cancelled' ? id : undefined,
+  const targets = items.map((view) => ({
+    workflow: view.workflow,
+    id: view.id,
+    endedRun: view.endedAt === null ? undefined : view.run,
   }))
   return { targets, next }
 }

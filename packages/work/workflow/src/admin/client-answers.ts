@@ -1,8 +1,14 @@
 /** Reads workflows for the queries of the client. It needs only their summaries and results. */
 import { isSetteeError } from '@settee/kit/internal'
 import { problemOf, unreadable, type Instances } from '@settee/saga/internal/family'
-import { answerQuery, findInstance, isOpen, requireLive } from '@settee/saga/internal/family-admin'
-import { rowOf, type ClientAnswers, type Row } from '@settee/saga/internal/family-admin'
+import type { ClientQueries } from '@settee/saga/internal/family-admin'
+import { defineClientQueries, findInstance, isOpen } from '@settee/saga/internal/family-admin'
+import {
+  requireLive,
+  rowOf,
+  type ClientAnswers,
+  type Row,
+} from '@settee/saga/internal/family-admin'
 import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
@@ -13,13 +19,19 @@ import { awaitsEvent } from './views.ts'
 
 const groupsByStatus = { running: 'open', ...Object.fromEntries(endings.map((one) => [one, one])) }
 
+export const workflowQueries: ClientQueries = defineClientQueries(createAnswers)
+
 export function answerWorkflowQuery(
   instances: Instances,
   job: string,
   json: string,
 ): Promise<string> {
   if (isDaprQuery(job, json)) return answerDaprQuery(instances, job, json)
-  const answers: ClientAnswers = {
+  return workflowQueries.answer(instances, job, json)
+}
+
+function createAnswers(instances: Instances): ClientAnswers {
+  return {
     groupsByStatus,
     maxSignalsLength: maxHistoryLength,
     examineCancel,
@@ -38,7 +50,6 @@ export function answerWorkflowQuery(
       return { customStatus: readSummary(row.summary)?.customStatus, reason }
     },
   }
-  return answerQuery(instances, answers, job, json)
 }
 
 /** Throws the scheduler's error for an unknown id, because the client expects that one. */

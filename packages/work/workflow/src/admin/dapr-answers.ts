@@ -1,19 +1,15 @@
 /** Answers the queries of dapr/queries.ts. The scheduler has checked the access rules. */
-import { isSetteeError } from '@settee/kit/internal'
 import { splitName, type Instances } from '@settee/saga/internal/family'
-import { eraseInstance, isOpen, peekLive } from '@settee/saga/internal/family-admin'
-import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import { isOpen } from '@settee/saga/internal/family-admin'
+import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
-import { History } from '../core/history.ts'
 import { joinSignal } from '../dapr/queries.ts'
-import type { DaprQuery, PurgeResponse, RunCursor, RunHead, RunPage } from '../dapr/queries.ts'
+import type { DaprQuery, RunCursor, RunHead, RunPage } from '../dapr/queries.ts'
 import { isDaprText } from '../dapr/texts.ts'
-import { badOption, workflowError } from '../errors.ts'
+import { badOption } from '../errors.ts'
 import { isDaprJob } from '../job.ts'
 import { decodeValue } from '../values.ts'
-import { Recordings } from './recording.ts'
-import { isChildOf } from './missed-replies.ts'
-import { hasChild, stopFiring } from './terminate.ts'
+import { findRun, purge } from './dapr-purge.ts'
 
 /** In characters. With all escapes, a page still fits into a frame. */
 const maxPageLength = 2 ** 18
@@ -45,31 +41,9 @@ export async function answerDaprQuery(
 ): Promise<string> {
   const { success, output: query } = v.safeParse(querySchema, json)
   if (!success) throw badOption('this server does not understand the query')
-  const firing = await findRun(instances, job, query.id)
-  return JSON.stringify(
-    await (query.dapr === 'read'
-      ? readPage(instances, firing, query)
-      : purge(instances, firing, query)),
-  )
-}
-
-/** Returns undefined if the id is unknown or purged. */
-async function findRun(
-  instances: Instances,
-  job: string,
-  key: string,
-): Promise<Firing | undefined> {
-  const workflow = splitName({ name: job }).name
-  try {
-    const live = await peekLive(instances.monitor, workflow, key)
-    const isWhole = live !== undefined && live.memory!.isTrimmed !== true
-    const firing = isWhole ? live : await new Recordings(instances).find({ workflow, id: key })
-    // If the newest run has continued, the archive has lost the one after it.
-    return isErased(firing) || firing.memory!.isContinued === true ? undefined : firing
-  } catch (error) {
-    if (isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) return undefined
-    throw error
-  }
+  const identity = { name: splitName({ name: job }).name, id: query.id }
+  if (query.dapr === 'purge') return JSON.stringify(await purge(instances, identity, query))
+  return JSON.stringify(await readPage(instances, await findRun(instances, identity), query))
 }
 
 async function readPage(
@@ -126,31 +100,4 @@ function withoutInput(payload: string): string {
   if (payload === '' || isDaprText(payload)) return payload.split('\n', 1)[0]!
   const [start] = decodeValue(payload) as ({ readonly name?: unknown } | null | undefined)[]
   return JSON.stringify([{ name: typeof start?.name === 'string' ? start.name : '' }])
-}
-
-/** Erases the descendants first, so that a repeated request still finds those that remain. */
-async function purge(
-  instances: Instances,
-  root: Firing | undefined,
-  { isRecursive, isForced }: Extract<DaprQuery, { dapr: 'purge' }>,
-): Promise<PurgeResponse> {
-  const firings = new Map<number, Firing>(root === undefined ? [] : [[root.id, root]])
-  let count = 0
-  for (const found of firings.values()) {
-    const firing = isForced && isOpen(found) ? await stopFiring(instances.monitor, found) : found
-    if (isOpen(firing)) return { count: 0, openId: firing.key }
-    const { entries } = await instances.monitor.scheduler.durables.readHistory(firing)
-    count++
-    for (const { begin } of History.read(entries).operations.values()) {
-      if (!hasChild(begin) || (begin.kind === 'child' && !isRecursive)) continue
-      const child = await findRun(instances, begin.target!.job, begin.target!.id)
-      if (child === undefined || !isChildOf(child, firing) || firings.has(child.id)) continue
-      firings.set(child.id, child)
-      if (begin.kind === 'step') count--
-    }
-  }
-  const refuse = (message: string): Error => workflowError('SETTEE_WORKFLOW_CONFLICT', message)
-  for (const { job, key } of [...firings.values()].toReversed())
-    await eraseInstance(instances, splitName(job).name, key, refuse)
-  return { count }
 }

@@ -4,21 +4,23 @@ import type { ApiCall } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import { splitName, type Instances } from '@settee/saga/internal/family'
 import {
+  callOwner,
+  defineService,
   eraseInstance,
   findInstance,
-  jobOf,
+  findVersion,
   parseJsonOption,
+  routeById,
   rowOf,
+  type Service,
 } from '@settee/saga/internal/family-admin'
 import type { ActionResult } from '../api.ts'
-import { workflowError } from '../errors.ts'
 import { encodeInput } from '../values.ts'
-import { cancelWorkflow, dismiss, retry, sendEvent, skip } from './actions.ts'
+import { cancelWorkflow, createAction, dismiss, retry, sendEvent, skip } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
 import { applyToMany } from './bulk.ts'
 import { workflowKind } from './kind.ts'
-import { queryHandlers, type Handlers } from './queries.ts'
-import { Recordings } from './recording.ts'
+import { queryHandlers, queryHandlersById, type Handlers } from './queries.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
 import { viewOf } from './views.ts'
 
@@ -27,10 +29,40 @@ type ActionRequest = Pick<Action, 'workflow' | 'id'> & { readonly signalId?: str
 /** How long to wait until a worker applies or refuses an action. */
 const waitMs = 3000
 
-export function createHandlers(instances: Instances): Handlers {
-  const { monitor } = instances
-  const recordings = new Recordings(instances)
+const handlersById = routeById(createHandlersById)
 
+/** Returns whether the id is new. */
+const startService = defineService(
+  'start',
+  async ({ monitor }, fields: Record<'job' | 'id' | 'payload', string>) => {
+    const call = { ...fields, trace: '', at: 0, delayMs: 0, priority: 0 }
+    return (await monitor.scheduler.longHistories.launch(call)) === 'stored'
+  },
+)
+
+export const handlerServices: readonly Service[] = [handlersById.service, startService]
+
+export function createHandlers(instances: Instances): Handlers {
+  return {
+    ...queryHandlers(instances),
+    ...handlersById.route(instances),
+    start: (fields, call) => start(instances, fields, call),
+    async erase({ workflow, id }, { describe }) {
+      const isFound = await eraseInstance(instances, workflow, id)
+      describe({ message: `erased the data of workflow "${workflow}" with id "${id}"` })
+      return { isFound }
+    },
+    bulk: (fields, call) => applyToMany(instances, fields, call),
+  }
+}
+
+/** These handlers run in the partition of the workflow. */
+function createHandlersById(
+  instances: Instances,
+): Pick<
+  Handlers,
+  'show' | 'value' | 'signal' | 'cancel' | 'terminate' | 'retry' | 'skip' | 'dismiss'
+> {
   /** @param verb begins the message in the change log, and is followed by the workflow. */
   async function act<Result extends { readonly outcome: Outcome }>(
     { workflow, id, signalId = randomUUID() }: ActionRequest,
@@ -40,7 +72,7 @@ export function createHandlers(instances: Instances): Handlers {
   ): Promise<Result & ActionResult> {
     const view = async () => viewOf(rowOf(await findInstance(instances, workflow, id)))
     const before = await view()
-    const result = await apply({ monitor, recordings, workflow, id, by, signalId, waitMs })
+    const result = await apply(createAction(instances, { workflow, id, by, signalId, waitMs }))
     const after = await view()
     describe({
       message: `${verb(result)} workflow "${after.workflow}" with id "${id}"`,
@@ -63,8 +95,7 @@ export function createHandlers(instances: Instances): Handlers {
     )
 
   return {
-    ...queryHandlers(instances, recordings),
-    start: (fields, call) => start(instances, fields, call),
+    ...queryHandlersById(instances),
     signal({ event, value, ...fields }, call) {
       const data = parseJsonOption(workflowKind, 'value', value)
       return act(
@@ -80,12 +111,6 @@ export function createHandlers(instances: Instances): Handlers {
       requireConfirmation(withoutCleanUp)
       return act(fields, call, terminate, describeTermination)
     },
-    async erase({ workflow, id }, { describe }) {
-      const refuse = (message: string): Error => workflowError('SETTEE_WORKFLOW_CONFLICT', message)
-      const isFound = await eraseInstance(instances, workflow, id, refuse)
-      describe({ message: `erased the data of workflow "${workflow}" with id "${id}"` })
-      return { isFound }
-    },
     retry({ step, ...fields }, call) {
       const verb = step ? `retried from step "${step}" the` : 'retried'
       return request(verb, fields, call, (action) => retry(action, step))
@@ -95,7 +120,6 @@ export function createHandlers(instances: Instances): Handlers {
       return request(`skipped "${step}" of`, fields, call, (action) => skip(action, step, value))
     },
     dismiss: (fields, call) => request('dismissed the unused events of', fields, call, dismiss),
-    bulk: (fields, call) => applyToMany(instances, recordings, fields, call),
   }
 }
 
@@ -105,18 +129,18 @@ function describeTermination({ childCount }: { readonly childCount: number }): s
 }
 
 async function start(
-  { monitor }: Instances,
+  instances: Instances,
   { workflow, id, input }: Parameters<Handlers['start']>[0],
   { describe }: ApiCall,
 ) {
-  const job = jobOf(monitor, workflow)
+  const { job, workerCount } = await findVersion(instances, workflow)
   const payload = encodeInput(parseJsonOption(workflowKind, 'input', input))
-  const call = { job: job.name, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }
-  const isNew = (await monitor.scheduler.longHistories.launch(call)) === 'stored'
+  const call = { job: job.name, id, payload }
+  const isNew = await callOwner(instances, { name: workflow, id }, startService, call)
   describe({
     message: isNew
       ? `started workflow "${workflow}" with id "${id}"`
       : `did not start workflow "${workflow}": id "${id}" already exists`,
   })
-  return { isNew, version: splitName(job).version, workerCount: monitor.workerCountOf(job) }
+  return { isNew, version: splitName(job).version, workerCount }
 }

@@ -1,8 +1,9 @@
 /** Serves the open histories of one version in pages, for `settee workflow check`. */
 import { messageOf } from '@settee/kit/internal'
-import { splitName, unreadable, type Monitor } from '@settee/saga/internal/family'
+import { splitName, unreadable, type Instances, type Monitor } from '@settee/saga/internal/family'
+import { callPartition, defineService, findVersion } from '@settee/saga/internal/family-admin'
 import { isOpen, peekLive, scanOpen, type Row } from '@settee/saga/internal/family-admin'
-import type { Job } from '@settee/scheduler/internal/module'
+import { partitionOfFiring, type Job } from '@settee/scheduler/internal/module'
 import type { HistoryPart } from '../api.ts'
 
 /** Where a page starts within a history. */
@@ -11,19 +12,51 @@ interface Position {
   readonly signalIndex: number
 }
 
+interface HistoryPage {
+  readonly parts: HistoryPart[]
+  readonly next: string | null
+}
+
 /** A page ends with the text that reaches this length, in characters. */
 const maxPageLength = 2 ** 21
 const maxPartCount = 200
+
+export const historiesService = defineService(
+  'histories',
+  ({ monitor }, { job, after }: { job: string; after: string | undefined }) => {
+    const found = monitor.scheduler.state.jobs.get(job)
+    return found === undefined ? { parts: [], next: null } : readOwnPage(monitor, found, after)
+  },
+)
+
+/**
+ * Reads one partition after the other.
+ * @param after `0.PARTITION` starts with a partition. Any other one begins with a run of its own.
+ */
+export async function readHistoryPage(
+  instances: Instances,
+  workflow: string,
+  after = '0.0',
+): Promise<HistoryPage> {
+  const { job } = await findVersion(instances, workflow)
+  const count = instances.monitor.scheduler.peers?.ownerCount ?? 1
+  const [lastRun = 0, second = 0] = after.split('.').map(Number)
+  const partition = lastRun === 0 ? second : partitionOfFiring(lastRun)
+  if (partition >= count) return { parts: [], next: null }
+  const request = { job: job.name, after: lastRun === 0 ? undefined : after }
+  const { parts, next } = await callPartition(instances, partition, historiesService, request)
+  return { parts, next: next ?? (partition + 1 < count ? `0.${partition + 1}` : null) }
+}
 
 /**
  * @param after `LAST.RUN` starts after the run, and `LAST.RUN.ENTRY.SIGNAL` continues within it.
  *   LAST is the newest run at the first page, so that the pages end although workflows keep starting.
  */
-export async function readHistoryPage(
+async function readOwnPage(
   monitor: Monitor,
   job: Job,
   after = `${monitor.scheduler.state.lastFiringId}.0`,
-): Promise<{ parts: HistoryPart[]; next: string | null }> {
+): Promise<HistoryPage> {
   const [lastRun = 0, run = 0, entryIndex, signalIndex = 0] = after.split('.').map(Number)
   const within = entryIndex === undefined ? undefined : { entryIndex, signalIndex }
   const budget = { length: maxPageLength }

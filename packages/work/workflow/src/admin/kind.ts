@@ -1,7 +1,7 @@
 /** Describes workflows to the code that they share with sagas. */
 import { hasUnhandledEvents, type Kind } from '@settee/saga/internal/family'
 import { endings } from '../api.ts'
-import { badOption } from '../errors.ts'
+import { badOption, workflowError } from '../errors.ts'
 import { workflowMetrics } from '../metrics.ts'
 import { workflowCodec } from './archive-codec.ts'
 import { remainsOfWorkflow, workflowLayout } from './archive-layout.ts'
@@ -18,6 +18,8 @@ export const workflowKind: Kind = {
   outcomeOf,
   // The status is part of the result. A terminated workflow has none, but its firing is cancelled.
   archiveHintOf: (status) => (status === 'terminated' ? 'cancelled' : `"status":"${status}"`),
+  // prettier-ignore
+  incidentKinds: ['dead', 'unhandledEvent', 'mismatch', 'bug', 'compensation', 'troubled', 'afterPivot'],
   // JSON escapes the quotes in a message, so these searches cannot match by accident.
   incidentKindOf(firing) {
     const { trouble, summary } = firing.memory!
@@ -35,4 +37,5 @@ export const workflowKind: Kind = {
     return `is stuck${kind === 'afterPivot' ? ' at or after its pivot' : ''}: ${reason}`
   },
   badOption,
+  refuseErasure: (reason) => workflowError('SETTEE_WORKFLOW_CONFLICT', reason),
 }

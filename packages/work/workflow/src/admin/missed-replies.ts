@@ -3,49 +3,55 @@
  * would wait for ever for one whose end the scheduler no longer has in memory.
  */
 import { isSetteeError } from '@settee/kit/internal'
-import { splitName } from '@settee/saga/internal/family'
-import { isOpen } from '@settee/saga/internal/family-admin'
+import type { Instances } from '@settee/saga/internal/family'
+import { callOwner, defineService, isOpen } from '@settee/saga/internal/family-admin'
 import { encodeReply } from '@settee/scheduler/internal/long-history'
 import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
-import { tagPrefixOf, type Operation } from '../core/operation.ts'
+import { tagPrefixOf } from '../core/operation.ts'
+import { childOf, isChildOf, waitForStarts, type Child } from './children.ts'
 import { outcomeOf } from './outcome.ts'
-import type { Recordings } from './recording.ts'
+import { recordingsOf } from './recording.ts'
 
 /** Returns the texts of the replies, or the key of an operation whose reply cannot be known. */
 export async function findMissedReplies(
-  recordings: Recordings,
+  instances: Instances,
   parent: Firing,
 ): Promise<{ readonly replies: string[] } | { readonly unknownKey: string }> {
-  const { history, signals } = await recordings.read(parent)
+  const { history, signals } = await recordingsOf(instances).read(parent)
   const answeredTags = new Set(signals.map(({ reply }) => reply?.tag))
   const replies: string[] = []
   for (const operation of [...history.operations.values(), ...history.discarded.values()]) {
-    const tag = tagPrefixOf({ generation: parent.memory!.generation! }) + operation.effectKey
-    if (operation.begin.target === undefined || answeredTags.has(tag)) continue
-    const child = await findChild(recordings, operation, parent)
-    if (child !== undefined && isOpen(child) && replyTagOf(child) === tag) continue
-    if (child === undefined || isOpen(child)) return { unknownKey: operation.key }
-    const kind = isTerminated(child) ? 'terminated' : 'ended'
-    replies.push(encodeReply({ tag, kind, result: kind === 'ended' ? child.memory!.result! : '' }))
+    const { begin, effectKey, key } = operation
+    const tag = tagPrefixOf({ generation: parent.memory!.generation! }) + effectKey
+    if (begin.target === undefined || answeredTags.has(tag)) continue
+    if (begin.kind !== 'child') return { unknownKey: key }
+    const child = childOf(parent, begin)
+    await waitForStarts(instances, [child])
+    const found = await callOwner(instances, child, findReplyService, { child, tag })
+    if (found === undefined) return { unknownKey: key }
+    replies.push(...found)
   }
   return { replies }
 }
 
-/** Another workflow may have taken the id that the parent wanted for its child. */
-export function isChildOf({ memory }: Firing, { job, key }: Firing): boolean {
-  const { parent } = memory!
-  return parent?.id === key && splitName({ name: parent.job }).name === splitName(job).name
-}
+/** Returns the reply of an ended child, none if the child will send it, or undefined if unknown. */
+export const findReplyService = defineService(
+  'findReply',
+  async (instances, { child, tag }: { child: Child; tag: string }) => {
+    const firing = await findChild(instances, child)
+    if (firing === undefined) return undefined
+    if (isOpen(firing)) return replyTagOf(firing) === tag ? [] : undefined
+    const kind = isTerminated(firing) ? 'terminated' : 'ended'
+    return [encodeReply({ tag, kind, result: kind === 'ended' ? firing.memory!.result! : '' })]
+  },
+)
 
 async function findChild(
-  recordings: Recordings,
-  { begin: { kind, target } }: Operation,
-  parent: Firing,
+  instances: Instances,
+  { name, id, parent }: Child,
 ): Promise<Firing | undefined> {
-  if (kind !== 'child') return undefined
   try {
-    const workflow = splitName({ name: target!.job }).name
-    const child = await recordings.find({ workflow, id: target!.id })
+    const child = await recordingsOf(instances).find({ workflow: name, id })
     const status = isOpen(child) ? 'running' : outcomeOf(child).status
     const isKnown = status !== 'continued' && status !== 'unreadable' && !isErased(child)
     return isKnown && isChildOf(child, parent) ? child : undefined

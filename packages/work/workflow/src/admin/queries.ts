@@ -1,15 +1,17 @@
 /** The read-only admin handlers. Only those for a single workflow read a history. */
 import { bootError, type AdminHandlers, type TimelineEvent } from '@settee/boot/internal'
 import { pageOf, type Instances } from '@settee/saga/internal/family'
-import { findTimeline, jobOf, listForOperator } from '@settee/saga/internal/family-admin'
-import { listVersions, rowOf, type Row } from '@settee/saga/internal/family-admin'
+import { defineService, findOwnTimeline, findTimeline } from '@settee/saga/internal/family-admin'
+import { listForOperator, listOwnForOperator, rowOf } from '@settee/saga/internal/family-admin'
+import { listVersions, type Row, type Service } from '@settee/saga/internal/family-admin'
+import type { ListRequest as FamilyListRequest } from '@settee/saga/internal/family-admin'
 import type { Firing } from '@settee/scheduler/internal/module'
 import { endings, type workflowApi } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { showWorkflow } from './detail.ts'
 import { readHistoryPage } from './history-pages.ts'
 import { workflowKind } from './kind.ts'
-import type { Recordings } from './recording.ts'
+import { recordingsOf, type Recordings } from './recording.ts'
 import { stepViewsOf } from './step-views.ts'
 import { findValue, formatValue } from './stored-values.ts'
 import { awaitsEvent, viewOf } from './views.ts'
@@ -20,42 +22,55 @@ type ListRequest = Parameters<Handlers['list']>[0]
 /** The maximum number of steps of one run in a timeline. */
 const maxTimelineSteps = 30
 
+/** Earlier generations are listed only for a given id. */
+const listService = defineService(
+  'list',
+  (instances, { awaits, ...filter }: FamilyListRequest & Pick<ListRequest, 'awaits'>) => {
+    const accepts = awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined
+    const acceptsEnded = ({ memory }: Firing) => memory!.isContinued !== true || Boolean(filter.id)
+    return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, viewOf)
+  },
+)
+
+const timelineService = defineService('timeline', (instances, key: string) =>
+  findOwnTimeline(instances, key, (firing) => timelineOf(recordingsOf(instances), firing)),
+)
+
+export const queryServices: readonly Service[] = [listService, timelineService]
+
 export function queryHandlers(
   instances: Instances,
-  recordings: Recordings,
-): Pick<Handlers, 'list' | 'definitions' | 'show' | 'value' | 'histories' | 'timeline'> {
-  const { monitor } = instances
+): Pick<Handlers, 'list' | 'definitions' | 'histories' | 'timeline'> {
   return {
-    async list(request) {
-      const page = await listWorkflows(instances, request)
-      return { ...page, items: page.items.map(viewOf) }
+    list: (request) => listWorkflows(instances, request),
+    async definitions() {
+      const versions = await listVersions(instances, endings)
+      return versions.map(({ name, ...rest }) => ({ workflow: name, ...rest }))
     },
-    definitions: () =>
-      listVersions(monitor, endings).map(({ name, ...rest }) => ({ workflow: name, ...rest })),
-    show: (request) => showWorkflow(monitor, recordings, request),
+    histories: ({ workflow, after }) => readHistoryPage(instances, workflow, after),
+    timeline: (key) => findTimeline(instances, timelineService, key),
+  }
+}
+
+/** These handlers run in the partition of the workflow. */
+export function queryHandlersById(instances: Instances): Pick<Handlers, 'show' | 'value'> {
+  const recordings = recordingsOf(instances)
+  return {
+    show: (request) => showWorkflow(instances.monitor, recordings, request),
     async value({ source, ...selector }) {
       const firing = await recordings.find(selector)
       const value = findValue(firing, await recordings.read(firing), source)
       if (value !== undefined) return { text: formatValue(value) }
       throw bootError('SETTEE_HTTP_NOT_FOUND', `the workflow has no value "${source}"`)
     },
-    histories: ({ workflow, after }) => readHistoryPage(monitor, jobOf(monitor, workflow), after),
-    timeline: (key) => findTimeline(instances, key, (firing) => timelineOf(recordings, firing)),
   }
 }
 
-/** Earlier generations are listed only for a given id. */
 export async function listWorkflows(instances: Instances, request: ListRequest) {
   const { workflow: name, awaits, only = awaits ? 'open' : undefined, ...filter } = request
   if (awaits && only !== 'open' && only !== 'stuck')
     throw badOption(`a workflow that has ended as ${only} waits for no event`)
-  const page = await listForOperator(instances, {
-    ...filter,
-    name,
-    only,
-    accepts: awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined,
-    acceptsEnded: ({ memory }) => memory!.isContinued !== true || Boolean(filter.id),
-  })
+  const page = await listForOperator(instances, listService, { ...filter, name, only, awaits })
   return awaits ? { ...page, count: page.items.length } : page
 }
 

@@ -31,6 +31,13 @@ const entriesPerTurn = 2000
 /** A history with this many entries, read from a table or the archive, is shown again for a while. */
 const reuse = { minEntryCount: 5000, maxAgeMs: 10_000 }
 
+const recordings = new WeakMap<Instances, Recordings>()
+
+export function recordingsOf(instances: Instances): Recordings {
+  if (!recordings.has(instances)) recordings.set(instances, new Recordings(instances))
+  return recordings.get(instances)!
+}
+
 export class Recordings {
   readonly #instances: Instances
   /** By the id of the firing. The garbage collector may drop them, because they can be large. */
@@ -44,10 +51,7 @@ export class Recordings {
 
   /** Finds a run with its history, by default the latest. */
   async find({ workflow, id, generation, run }: RunSelector): Promise<Firing> {
-    const isSelected = (one: Firing): boolean =>
-      (run ?? one.id) === one.id &&
-      (generation ?? one.memory!.generation) === one.memory!.generation
-    const firing = await findInstance(this.#instances, workflow, id, isSelected)
+    const firing = await findInstance(this.#instances, workflow, id, { generation, run })
     if (firing.memory!.isTrimmed !== true) return firing
     const query = {
       name: '',

@@ -1,15 +1,26 @@
 /**
  * Ends a workflow and its descendants without their code. A parent ends before its children, so it
- * cannot react to their end. If the leader fails in between, a repeated request ends the rest.
+ * cannot react to their end. If a leader fails in between, a repeated request ends the rest.
  */
-import { sleep, systemClock } from '@settee/kit/internal'
-import { splitName, type Monitor } from '@settee/saga/internal/family'
-import { hasEnded, isOpen, peekLive, requireLive } from '@settee/saga/internal/family-admin'
+import { bootError } from '@settee/boot/internal'
+import { messageOf, sleep, systemClock } from '@settee/kit/internal'
+import { splitName, type Instances, type Monitor } from '@settee/saga/internal/family'
+import { callOwner, defineService, hasEnded } from '@settee/saga/internal/family-admin'
+import { isOpen, peekLive, requireLive } from '@settee/saga/internal/family-admin'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
-import type { Begin } from '../core/entries.ts'
 import { badOption } from '../errors.ts'
 import { endedError, type Action, type Outcome } from './actions.ts'
-import { isChildOf } from './missed-replies.ts'
+import { childOf, hasChild, isChildOf, waitForStarts, type Child } from './children.ts'
+import { recordingsOf } from './recording.ts'
+
+interface Termination {
+  readonly wasOpen: boolean
+  /** A worker has not confirmed that it has stopped. */
+  readonly isStopping: boolean
+  readonly children: readonly Child[]
+  /** Why a child may still start. */
+  readonly problem: string | undefined
+}
 
 const batchSize = 50
 const pollIntervalMs = 20
@@ -28,22 +39,50 @@ export function requireConfirmation(withoutCleanUp: boolean): void {
 export async function terminate(
   action: Action,
 ): Promise<{ readonly outcome: Outcome; readonly childCount: number }> {
+  const { instances } = action
   const root = await action.recordings.find(action)
-  const wasOpen = isOpen(root)
-  if (!wasOpen && !isTerminated(root)) throw endedError(root)
-  const queue = [root]
-  const totals = { outcome: 'followed' as Outcome, childCount: 0 }
-  async function terminateOne(found: Firing): Promise<void> {
-    const firing = isOpen(found) ? await stopFiring(action.monitor, found) : found
-    if (!hasEnded(firing) && isOpen(firing)) totals.outcome = 'waiting'
-    for (const child of await findChildren(action, firing)) {
-      if (isOpen(child)) totals.childCount++
-      queue.push(child)
-    }
+  if (!isOpen(root) && !isTerminated(root)) throw endedError(root)
+  const queue: Child[] = []
+  const totals = { isStopping: false, childCount: 0 }
+  const errors: unknown[] = []
+  function add({ isStopping, children, problem }: Termination): void {
+    totals.isStopping ||= isStopping
+    for (const child of children) queue.push(child)
+    if (problem !== undefined) errors.push(bootError('SETTEE_HTTP_UNAVAILABLE', problem))
   }
-  while (queue.length > 0) await Promise.all(queue.splice(0, batchSize).map(terminateOne))
-  if (!wasOpen && totals.childCount === 0) throw endedError(root)
-  return totals
+  async function terminateChild(child: Child): Promise<void> {
+    const termination = await callOwner(instances, child, terminateChildService, child)
+    if (termination?.wasOpen) totals.childCount++
+    if (termination !== undefined) add(termination)
+  }
+  const first = await terminateOne(instances, root)
+  add(first)
+  // A partition that is away does not keep the children in the other ones running.
+  while (queue.length > 0) {
+    const results = await Promise.allSettled(queue.splice(0, batchSize).map(terminateChild))
+    for (const result of results) if (result.status === 'rejected') errors.push(result.reason)
+  }
+  if (errors.length > 0) throw errors[0]
+  if (!first.wasOpen && totals.childCount === 0) throw endedError(root)
+  return { outcome: totals.isStopping ? 'waiting' : 'followed', childCount: totals.childCount }
+}
+
+/** Returns undefined unless the child is open, or an earlier request has terminated it. */
+export const terminateChildService = defineService(
+  'terminateChild',
+  async (instances, { name, id, parent }: Child): Promise<Termination | undefined> => {
+    const child = await peekLive(instances.monitor, name, id)
+    if (child === undefined || !isChildOf(child, parent)) return undefined
+    return isOpen(child) || isTerminated(child) ? terminateOne(instances, child) : undefined
+  },
+)
+
+async function terminateOne(instances: Instances, found: Firing): Promise<Termination> {
+  const wasOpen = isOpen(found)
+  const firing = wasOpen ? await stopFiring(instances.monitor, found) : found
+  const children = await listChildren(instances, firing)
+  const problem = await waitForStarts(instances, children).then(() => undefined, messageOf)
+  return { wasOpen, isStopping: isOpen(firing), children, problem }
 }
 
 export async function stopFiring(monitor: Monitor, { job, key }: Firing): Promise<Firing> {
@@ -59,23 +98,13 @@ export async function stopFiring(monitor: Monitor, { job, key }: Firing): Promis
   }
 }
 
-/** Returns the children that are open, or that an earlier request has terminated. */
-async function findChildren({ monitor, recordings }: Action, parent: Firing): Promise<Firing[]> {
+/** Returns the children whose end the parent has not seen. */
+async function listChildren(instances: Instances, parent: Firing): Promise<Child[]> {
+  const recordings = recordingsOf(instances)
   const isTrimmed = parent.memory!.isTrimmed === true
   const selector = { workflow: splitName(parent.job).name, id: parent.key, run: parent.id }
   const { history } = await recordings.read(isTrimmed ? await recordings.find(selector) : parent)
-  const children: Firing[] = []
-  for (const { begin, end } of [...history.operations.values(), ...history.discarded.values()]) {
-    if (!hasChild(begin) || end !== undefined) continue
-    const { job, id } = begin.target!
-    const child = await peekLive(monitor, splitName({ name: job }).name, id)
-    if (child !== undefined && isChildOf(child, parent) && (isOpen(child) || isTerminated(child)))
-      children.push(child)
-  }
-  return children
-}
-
-/** An activity that another Dapr application runs is a step with a firing of its own. */
-export function hasChild({ kind, target }: Begin): boolean {
-  return kind === 'child' || (kind === 'step' && target !== undefined)
+  return [...history.operations.values(), ...history.discarded.values()]
+    .filter(({ begin, end }) => hasChild(begin) && end === undefined)
+    .map(({ begin }) => childOf(parent, begin))
 }

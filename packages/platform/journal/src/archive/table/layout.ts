@@ -33,6 +33,11 @@ export type ViewColumn =
 export interface TableLayout<Item> {
   /** Most records have this status, so PostgreSQL leaves it out of the index of statuses. */
   readonly usualStatus: string
+  /**
+   * The partitions `NAME.1`, `NAME.2`, … of a cluster have such records too. The views show those
+   * under the cluster `NAME`.
+   */
+  readonly isPartitioned?: boolean
   /** The columns of each view, by name. A view with a `child` column has a row for each child. */
   readonly views: Readonly<Record<string, Readonly<Record<string, ViewColumn>>>>
   rowOf(item: Item): RecordRow

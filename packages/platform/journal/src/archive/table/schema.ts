@@ -13,6 +13,7 @@ import type { TableLayout, ValueType, ViewColumn } from './layout.ts'
 import { maxColumnLength } from './sql-text.ts'
 
 type View = Readonly<Record<string, ViewColumn>>
+type Layout = Pick<TableLayout<unknown>, 'usualStatus' | 'isPartitioned' | 'views'>
 
 /** What writers and searches must know of the server. */
 export interface ServerTraits {
@@ -57,31 +58,32 @@ export const sharedSchema: TableSchema = {
   },
 }
 
-export function defineRecordSchema(name: string, usualStatus: string): TableSchema {
+export function defineRecordSchema(name: string, layout: Layout): TableSchema {
   const table = `settee_archive_${name}`
   return {
     name: `archive of ${name}`,
     version: 1,
     define(dialect) {
-      const create = `CREATE TABLE ${table} (${defineRecordTable(dialect)})`
+      const create = `CREATE TABLE ${table} (${defineRecordTable(dialect, layout)})`
       if (dialect === 'mysql') return { [table]: [`${create} ${mysqlOptions}`] }
-      return { [table]: [create, ...definePostgresIndexes(table, usualStatus)] }
+      return { [table]: [create, ...definePostgresIndexes(table, layout)] }
     },
   }
 }
 
 /** The views have a schema of their own, because records are written even without them. */
-export function defineViewSchema(name: string, views: TableLayout<unknown>['views']): TableSchema {
+export function defineViewSchema(name: string, { views, isPartitioned }: Layout): TableSchema {
   return {
     name: `views of ${name}`,
     version: 1,
     define(dialect) {
       const select = dialect === 'mysql' ? defineMysqlView : definePostgresView
+      const cluster = isPartitioned ? selectClusterOfPartition(dialect) : 'r.cluster'
       return Object.fromEntries(
         Object.entries(views).map(([view, columns]) => [
           view,
           [
-            `CREATE ${dialect === 'mysql' && hasChildren(columns) ? mariadbReadOnly : ''} VIEW ${view} AS ${select(`settee_archive_${name}`, columns)}`,
+            `CREATE ${dialect === 'mysql' && hasChildren(columns) ? mariadbReadOnly : ''} VIEW ${view} AS ${select(`settee_archive_${name}`, cluster, columns)}`,
           ],
         ]),
       )
@@ -101,7 +103,13 @@ export async function readServerTraits({ dialect, query }: ArchiveDatabase): Pro
   }
 }
 
-function defineRecordTable(dialect: Dialect): string {
+/** No index begins with the `cluster` of a partitioned view, so its queries need other first keys. */
+function listIndexKeys({ isPartitioned }: Layout): Record<'name' | 'status', string> {
+  if (isPartitioned) return { name: 'name, cluster', status: 'status, cluster' }
+  return { name: 'cluster, name', status: 'cluster, status' }
+}
+
+function defineRecordTable(dialect: Dialect, layout: Layout): string {
   const isMysql = dialect === 'mysql'
   const text = isMysql ? `VARCHAR(${maxColumnLength})` : 'TEXT COLLATE "C"'
   const json = isMysql ? 'LONGTEXT' : 'TEXT'
@@ -117,16 +125,20 @@ function defineRecordTable(dialect: Dialect): string {
     detail ${json}, input ${json}, result ${json}, record ${isMysql ? 'LONGBLOB' : 'BYTEA'} NOT NULL,
     PRIMARY KEY (cluster, ord, item_id, ended_ms)`
   if (!isMysql) return columns
+  const { name, status } = listIndexKeys(layout)
   return `${columns}, INDEX by_end (cluster, ended_at), INDEX by_key (item_key),
-    INDEX by_name (cluster, name), INDEX by_status (cluster, status)`
+    INDEX by_name (${name}), INDEX by_status (${status})
+    ${layout.isPartitioned ? ', INDEX by_time (ended_at)' : ''}`
 }
 
-function definePostgresIndexes(table: string, usualStatus: string): string[] {
+function definePostgresIndexes(table: string, layout: Layout): string[] {
+  const { name, status } = listIndexKeys(layout)
   return Object.entries({
     by_end: '(cluster, ended_at)',
     by_key: '(item_key, cluster, ord, item_id) WHERE item_key IS NOT NULL',
-    by_name: '(cluster, name, ord, item_id)',
-    by_status: `(cluster, status, ord, item_id) WHERE status <> '${usualStatus}'`,
+    by_name: `(${name}, ord, item_id)`,
+    by_status: `(${status}, ord, item_id) WHERE status <> '${layout.usualStatus}'`,
+    ...(layout.isPartitioned && { by_time: '(ended_at)' }),
   }).map(([index, keys]) => `CREATE INDEX ${table}_${index} ON ${table} ${keys}`)
 }
 
@@ -152,12 +164,17 @@ function selectColumn(dialect: Dialect, column: Extract<ViewColumn, string>): st
   return expressions[column] ?? `r.${column}`
 }
 
+/** Only the name of a partition has a dot. */
+function selectClusterOfPartition(dialect: Dialect): string {
+  return `${dialect === 'mysql' ? 'SUBSTRING_INDEX' : 'split_part'}(r.cluster, '.', 1) AS cluster`
+}
+
 function hasChildren(view: View): boolean {
   return Object.values(view).some((column) => typeof column === 'object' && 'child' in column)
 }
 
 /** PostgreSQL refuses to write through a view that has more than one source. */
-function definePostgresView(table: string, view: View): string {
+function definePostgresView(table: string, cluster: string, view: View): string {
   const convert = (text: string, type: ValueType): string =>
     type === 'time'
       ? toTime('postgres', text)
@@ -169,14 +186,14 @@ function definePostgresView(table: string, view: View): string {
     return `${convert(text, column.type)} AS ${name}`
   })
   if (hasChildren(view)) sources += ' CROSS JOIN LATERAL jsonb_array_elements(d.detail -> 1) c'
-  return `SELECT r.cluster, ${columns.join(', ')} FROM ${sources}`
+  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${sources}`
 }
 
 /**
  * MySQL refuses to write through a view with a subquery on its own table. Unlike a view with
  * ALGORITHM = TEMPTABLE, it still uses the table's indexes.
  */
-function defineMysqlView(table: string, view: View): string {
+function defineMysqlView(table: string, cluster: string, view: View): string {
   const children: string[] = []
   const columns = Object.entries(view).map(([name, column]) => {
     if (typeof column === 'string') return `${selectColumn('mysql', column)} AS ${name}`
@@ -196,6 +213,6 @@ function defineMysqlView(table: string, view: View): string {
     children.length === 0
       ? ''
       : `, JSON_TABLE(r.detail, '$[1][*]' COLUMNS (${children.join(', ')})) c`
-  return `SELECT r.cluster, ${columns.join(', ')} FROM ${table} r ${childTable}
+  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${table} r ${childTable}
     WHERE EXISTS (SELECT 1 FROM ${table})`
 }

@@ -75,8 +75,8 @@ export class TableArchive<Item> {
     this.#options = options
     this.#backlog = new Backlog(options.codec, options.maxBacklogBytes)
     this.#import = new FileImport(options.files)
-    this.#recordSchema = defineRecordSchema(options.name, options.layout.usualStatus)
-    this.#viewSchema = defineViewSchema(options.name, options.layout.views)
+    this.#recordSchema = defineRecordSchema(options.name, options.layout)
+    this.#viewSchema = defineViewSchema(options.name, options.layout)
     this.#releasedAtMs = options.clock.monotonic()
     this.#timer = options.clock.after(intervalMs, this.#onTimer)
   }

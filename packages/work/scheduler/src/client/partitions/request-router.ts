@@ -19,7 +19,18 @@ const byToken = new Set(['save', 'append', 'read', 'listen'])
 /** Returns the firing that a request is about, if it names one by its id. */
 export function firingOfRequest(name: string, request: unknown): FiringName | undefined {
   if (name === 'launch' || name === 'start') return (request as { call: FiringName }).call
+  if (name === 'query') return firingOfQuery(request as { job: string; text: string })
   return byId.has(name) ? (request as FiringName) : undefined
+}
+
+/** A query is about one firing if its JSON has the member `id`. Its module refuses a bad one. */
+function firingOfQuery({ job, text }: { job: string; text: string }): FiringName | undefined {
+  try {
+    const { id } = JSON.parse(text) as { readonly id?: unknown }
+    return typeof id === 'string' ? { job, id } : undefined
+  } catch {
+    return undefined
+  }
 }
 
 /** Sends an eager start as an ordinary one, which gets no grant. */

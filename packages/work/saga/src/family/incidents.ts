@@ -1,0 +1,65 @@
+/** Words the incidents about a whole version, of which each partition may report a part. */
+import type { Incident } from '@settee/boot/internal'
+import type { Kind } from './kind.ts'
+
+export type ModuleIncident = Omit<Incident, 'module'>
+export type Finding = Omit<ModuleIncident, 'since'>
+
+/** The stuck firings of one version that have the same kind of incident. */
+interface StuckGroup {
+  readonly kind: string
+  readonly count: number
+  /** The id, the reason and the page of the oldest one. */
+  readonly id: string
+  readonly reason: string
+  readonly page: string
+}
+
+/** @param name `NAME@VERSION`. */
+export function describeVersion(
+  { name: noun }: Kind,
+  name: string,
+  { kind, values, message }: Pick<Finding, 'kind' | 'values' | 'message'>,
+): Finding {
+  const page = `/${noun}s/${encodeURIComponent(name)}`
+  return { id: `${noun}:${kind}:${name}`, kind, values: { [noun]: name, ...values }, message, page }
+}
+
+export function describeStuck(kind: Kind, name: string, group: StuckGroup): Finding {
+  const { count, id, reason } = group
+  const others = describeOthers(count)
+  const finding = describeVersion(kind, name, {
+    kind: group.kind,
+    values: { ids: id + others, reason, count },
+    message: `${kind.name} "${name}" with id "${id}"${others} ${kind.describeIncident(group.kind, reason)}`,
+  })
+  return { ...finding, page: count > 1 ? `${finding.page}?only=stuck` : group.page }
+}
+
+export function describeUnserved(kind: Kind, name: string, count: number): Finding {
+  const message = `no application orchestrates ${kind.name} "${name}" (${count} open); run that version until all its ${kind.name}s have ended`
+  return describeVersion(kind, name, { kind: 'unserved', values: { count }, message })
+}
+
+function describeOthers(count: number): string {
+  return count > 1 ? ` (+${count - 1})` : ''
+}
+
+/** Returns, by kind, how the incidents that several partitions report for a version become one. */
+export function createCombiners(
+  kind: Kind,
+): Record<string, (group: readonly ModuleIncident[]) => ModuleIncident> {
+  const countOf = ({ values }: ModuleIncident): number => Number(values['count'])
+  const combine = (group: readonly ModuleIncident[]): ModuleIncident => {
+    const oldest = group.reduce((one, other) => (other.since < one.since ? other : one))
+    const { values, since } = oldest
+    const [name, ids] = [String(values[kind.name]), String(values['ids'])]
+    const count = group.reduce((sum, one) => sum + countOf(one), 0)
+    if (oldest.kind === 'unserved') return { ...describeUnserved(kind, name, count), since }
+    const id = ids.slice(0, ids.length - describeOthers(countOf(oldest)).length)
+    const reason = String(values['reason'])
+    return { ...describeStuck(kind, name, { ...oldest, count, id, reason }), since }
+  }
+  const counted = [...kind.incidentKinds, 'unserved'].map((one) => [one, combine] as const)
+  return { ...Object.fromEntries(counted), full: (group) => group[0]! }
+}

@@ -1,0 +1,22 @@
+/** What the workflow module of one partition can ask of the others. */
+import { sharedServices, type Service } from '@settee/saga/internal/family-admin'
+import { applyService } from './bulk.ts'
+import { workflowQueries } from './client-answers.ts'
+import { preparePurgeService } from './dapr-purge.ts'
+import { handlerServices } from './handlers.ts'
+import { historiesService } from './history-pages.ts'
+import { findReplyService } from './missed-replies.ts'
+import { queryServices } from './queries.ts'
+import { terminateChildService } from './terminate.ts'
+
+export const services: readonly Service[] = [
+  ...sharedServices,
+  ...handlerServices,
+  ...queryServices,
+  applyService,
+  findReplyService,
+  historiesService,
+  preparePurgeService,
+  terminateChildService,
+  workflowQueries.service,
+]
