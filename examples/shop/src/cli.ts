@@ -13,6 +13,7 @@
  *     npm start -- --once --java             the account service is a Java one, on SOFARPC
  *     npm start -- --once --python           a Python service awards points, through its runtime
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
+ *     npm start -- --once --nodes 3 --partitions 6    the same with sagas and workflows on all nodes
  *     npm start -- --once --nodes 3 --journal raft    the same without a database for the journal
  */
 import { describeConfig, isSetteeError, parseConfig, printable, type Config } from '@settee/kit'
@@ -66,6 +67,11 @@ const schema = {
     type: 'integer',
     default: 1,
     summary: 'Number of control plane nodes. Several nodes share the journal of --journal.',
+  },
+  partitions: {
+    type: 'integer',
+    default: 1,
+    summary: 'Number of partitions over which several nodes spread jobs, sagas and workflows.',
   },
   journal: {
     type: 'string',
@@ -176,6 +182,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     usesPython: config.python,
     isCalm,
     nodeCount: nodes,
+    partitionCount: config.partitions,
     usesRaft: config.journal === 'raft',
     standby,
     wantsNetwork: isOnce && nodes > 1 && !rolling && !isCalm && standby === undefined,
@@ -218,7 +225,8 @@ function findUsageError(config: Config<typeof schema>): string | undefined {
   }
   if (nodes < 1 || nodes > maxNetworkNodes)
     return `--nodes is ${nodes}, but must be 1 to ${maxNetworkNodes}`
-  const conflict = findServiceConflict(config) ?? findJournalConflict(config)
+  const conflict =
+    findServiceConflict(config) ?? findJournalConflict(config) ?? findPartitionConflict(config)
   if (conflict !== undefined) return conflict
   if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
   if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
@@ -235,6 +243,13 @@ function findJournalConflict({
   if (journal !== 'raft') return '--journal must be postgres or raft'
   if (standby !== '') return '--standby needs PostgreSQL; leave out --journal raft'
   return nodes < 3 ? '--journal raft needs --nodes 3 or more, to survive a failure' : undefined
+}
+
+function findPartitionConflict(config: Config<typeof schema>): string | undefined {
+  const { partitions, nodes, journal } = config
+  if (partitions < 1) return `--partitions is ${partitions}, but must be 1 or more`
+  const isPossible = partitions === 1 || (nodes > 1 && journal === 'postgres')
+  return isPossible ? undefined : '--partitions needs --nodes 2 or more, without --journal raft'
 }
 
 function findServiceConflict(config: Config<typeof schema>): string | undefined {

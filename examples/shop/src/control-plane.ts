@@ -18,6 +18,8 @@ export interface ControlPlaneOptions {
   readonly usesJava?: boolean
   /** Default 1, which needs no PostgreSQL. */
   readonly nodeCount?: number
+  /** The number of partitions of the scheduler. More than 1 needs several nodes. Default 1. */
+  readonly partitionCount?: number
   /** Whether several nodes replicate their journal with Raft. Default false. */
   readonly usesRaft?: boolean
   /**
@@ -54,6 +56,10 @@ export class ControlPlane {
   constructor(options: ControlPlaneOptions, folder: string) {
     this.#options = options
     this.#folder = folder
+  }
+
+  get partitionCount(): number {
+    return this.#options.partitionCount ?? 1
   }
 
   get urls(): readonly string[] {
@@ -122,6 +128,7 @@ export class ControlPlane {
     ]
     const { ports, usesJava = false } = this.#options
     if (this.#options.usesRaft) args.push(`--cluster.name=node-${index + 1}`)
+    if (this.partitionCount > 1) args.push(`--partitions=${this.partitionCount}`)
     if (usesJava) args.push('--sofa-registry.enabled')
     const basePorts = { ...ports, cluster: 0, ...(usesJava && { 'sofa-registry': 0 }) }
     for (const [listenerName, basePort] of Object.entries(basePorts)) {

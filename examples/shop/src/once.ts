@@ -43,6 +43,7 @@ export async function runOnce(
   const nodes = shop.controlPlane.nodes.length
   const faults = nodes > 1 ? new Faults(shop.controlPlane, progress, options.signal) : undefined
   await faults?.whenHealthy()
+  await faults?.checkPartitions()
   const buying = workload.during(injectFaults(workload, faults, options), faults?.gaps)
   const restarts = [upgradeMesh(workload, progress), killPoints(workload, options)]
   const [{ faultResult, ...changed }] = await Promise.all([buying, Promise.all(restarts)])
@@ -77,7 +78,7 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  const optional = await checkOptionalParts(workload, audit)
+  const optional = await checkOptionalParts(workload, audit, faults)
   progress.end()
   return report({
     workload,
@@ -133,14 +134,20 @@ async function killPoints(
   await kill('points-runtime')
 }
 
-/** Audits what `--mesh` and `--python` add. */
-async function checkOptionalParts({ shop, killed }: Workload, audit: Audit): Promise<CheckResults> {
+/** Audits what `--mesh`, `--python` and `--partitions` add. */
+async function checkOptionalParts(
+  { shop, killed }: Workload,
+  audit: Audit,
+  faults: Faults | undefined,
+): Promise<CheckResults> {
+  const partitions = await faults?.checkPartitions()
   const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
   const points = shop.points && (await auditPoints(shop.databases, shop.points.databasePath))
   const countKills = (victim: Victim): number => killed.filter((one) => one === victim).length
   return {
-    checks: [...(mesh?.checks ?? []), ...(points?.checks ?? [])],
+    checks: [...(mesh?.checks ?? []), ...(points?.checks ?? []), ...(partitions?.checks ?? [])],
     counts: {
+      ...partitions?.counts,
       ...mesh?.counts,
       ...(points && {
         ...points.counts,

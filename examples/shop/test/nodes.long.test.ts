@@ -16,6 +16,13 @@ test('three nodes are killed, paused and cut off', async () => {
   assert.match(output, cutOff)
 })
 
+test('three nodes with six partitions pass the same audit, and their leaders end even', async () => {
+  const expected = { nodes: 3, partitions: 6, nodesKilled: 3, paused: 1 }
+  const output = await assertHolds('--nodes 3 --partitions 6', expected)
+  assert.match(output, /partitions led by each node +2 \+ 2 \+ 2/)
+  assert.match(output, cutOff)
+})
+
 test('three nodes with Raft pass the same audit', async () => {
   const expected = { nodes: 3, nodesKilled: 3, paused: 1 }
   const output = await assertHolds('--nodes 3 --journal raft --purchases 100', expected)

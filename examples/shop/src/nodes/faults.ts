@@ -7,9 +7,10 @@ import { callApi } from '../call-api.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { shopError } from '../errors.ts'
 import { ProcessFailure } from '../processes.ts'
-import type { Check } from '../checks.ts'
+import type { Check, CheckResults } from '../checks.ts'
 import type { ProgressLine } from '../terminal.ts'
 import { Gaps } from './gaps.ts'
+import { checkPlacement, fetchPlacement, isEven, type Placement } from './partitions.ts'
 
 /**
  * The number of purchases that must start and commit after a fault before the shop counts as
@@ -123,6 +124,7 @@ export class Faults {
     const gap = this.gaps.begin(what)
     await fault()
     await this.whenHealthy()
+    await this.checkPartitions()
     await this.#whenPurchasesSucceed()
     this.#progress.log(`  ✓ at most ${gap.gapMs} ms without a purchase`)
   }
@@ -141,6 +143,18 @@ export class Faults {
       return leader >= 0
     })
     return leader
+  }
+
+  /** Waits until all partitions get work and their leaders are even. One partition has no checks. */
+  async checkPartitions(): Promise<CheckResults> {
+    const { partitionCount } = this.#controlPlane
+    if (partitionCount === 1) return { checks: [], counts: {} }
+    let placement!: Placement
+    await this.#until('the leaders of the partitions to be even', async () => {
+      placement = await fetchPlacement(this.#controlPlane)
+      return isEven(placement, partitionCount)
+    })
+    return checkPlacement(placement, partitionCount)
   }
 
   async *#eachNode(): AsyncGenerator<number> {
