@@ -26,11 +26,16 @@ export function balance(input: BalanceInput): Assignment[] {
   const { mainNode, leaders, previous } = input
   const holders = leaders.map((_, partition) => findHolder(input, partition))
   const rooms = computeQuotas(input, holders)
-  const targets = holders.map((holder, partition) => {
-    if (partition === 0) return mainNode
-    const mayKeep = candidatesOf(input, partition).includes(holder) && rooms.get(holder)! > 0
-    return mayKeep ? take(rooms, holder) : ''
-  })
+  const targets = holders.map((_, partition) => (partition === 0 ? mainNode : ''))
+  // After a failure, a standby may hold more than its share. It passes on what it has just taken
+  // over, so that the partitions that the failure has not affected keep running.
+  const rankOf = (partition: number): number =>
+    previous[partition]?.leader === holders[partition] ? 0 : 1
+  for (const partition of [...holders.keys()].slice(1).sort((a, b) => rankOf(a) - rankOf(b))) {
+    const holder = holders[partition]!
+    if (candidatesOf(input, partition).includes(holder) && rooms.get(holder)! > 0)
+      targets[partition] = take(rooms, holder)
+  }
   for (const [partition, target] of targets.entries()) {
     if (target !== '') continue
     const { leader = '', standby = '' } = previous[partition] ?? {}
