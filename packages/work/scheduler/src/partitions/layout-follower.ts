@@ -44,7 +44,9 @@ export class LayoutFollower {
       this.#pause.check()
       await Promise.all(this.#define(update.definitions))
       this.#pause.check()
-      await writer.submit('layout', update.layout)
+      // JSON omits the holder of a vacant turn, and a command must equal its decoded form.
+      const turns = update.layout.turns.map((turn) => ({ ...turn, holder: turn.holder }))
+      await writer.submit('layout', { ...update.layout, turns })
     }
     const { version, turns } = state.partition.layout
     // A start that was decided under an earlier layout may still wait for its flush.
@@ -105,19 +107,20 @@ export class LayoutFollower {
     return [...units.values()]
   }
 
+  /**
+   * The later firings of a job with an order wait for the earlier ones. So those keep the turn also
+   * between their attempts, and while their workers connect to a new leader.
+   */
   #findWaitingSince(job: Job): number | undefined {
-    if (this.#scheduler.roster.workersOf(job).length === 0) return undefined
+    const isOrdered = job.policy.overlap !== 'beside'
+    if (!isOrdered && this.#scheduler.roster.workersOf(job).length === 0) return undefined
     for (const { runs, scheduledAt, cause, phase } of job.backlog?.firings ?? []) {
       if (job.isPaused && cause !== 'person') continue
-      // A queued firing follows a running one at once.
-      const isWaiting =
-        phase === 'queued' ? this.#isRunning(job) : runs.some((run) => run.phase === 'ready')
+      const isWaiting = isOrdered
+        ? phase === 'queued' || phase === 'active'
+        : runs.some((run) => run.phase === 'ready')
       if (isWaiting) return Math.max(scheduledAt, 1)
     }
     return undefined
-  }
-
-  #isRunning(job: Job): boolean {
-    return this.#scheduler.state.leases.leased.values().some(({ firing }) => firing.job === job)
   }
 }

@@ -4,10 +4,12 @@
  */
 import { IdFilter, listFingerprints } from '../core/partitions/id-filter.ts'
 import { earlierOwnersOf, indexOf, ownerOf, sealedVersionOf } from '../core/partitions/layout.ts'
+import { isNews, listSettled, type Settled } from '../core/partitions/messages.ts'
 import { holdsId } from '../core/partitions/ownership.ts'
 import type { PartitionState } from '../core/partitions/state.ts'
 import { callName } from '../core/memory.ts'
 import { jobError, movedError } from '../errors.ts'
+import { hasLongHistory } from '../protocol/long-history.ts'
 import { familyOf } from '../protocol/partitions.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
@@ -18,7 +20,7 @@ const filterRetryMs = 1000
 const maxHops = 4
 
 export class Locator {
-  readonly #scheduler: Pick<Scheduler, 'state' | 'clock'>
+  readonly #scheduler: Pick<Scheduler, 'state' | 'clock' | 'writer'>
   readonly #call: CallPartition
   /** By earlier owner. */
   readonly #filters = new Map<number, { readonly filter: IdFilter; readonly atMs: number }>()
@@ -26,7 +28,7 @@ export class Locator {
   /** The last lookup in progress for each id, or for each gathered family. */
   readonly #lookups = new Map<string, Promise<unknown>>()
 
-  constructor(scheduler: Pick<Scheduler, 'state' | 'clock'>, call: CallPartition) {
+  constructor(scheduler: Pick<Scheduler, 'state' | 'clock' | 'writer'>, call: CallPartition) {
     this.#scheduler = scheduler
     this.#call = call
   }
@@ -39,14 +41,17 @@ export class Locator {
           : this.#call(partition, 'locate', { job, id, hops: nextHop(hops, id) }),
       ),
     holds: ({ job, id, version }) => {
-      this.requireLayout(version)
-      return holdsId(this.#scheduler.state, job, id)
+      const partition = this.requireLayout(version)
+      const isHeld = holdsId(this.#scheduler.state, job, id)
+      return { isHeld, settled: !isHeld && hasLongHistory(job) ? listSettled(partition) : [] }
     },
     listIds: ({ owner, version }) => {
-      const { layout } = this.requireLayout(version)
+      const partition = this.requireLayout(version)
+      const { layout } = partition
       const hasOwned = (slot: number): boolean => layout.tables.some((one) => one[slot] === owner)
       const { buffer } = listFingerprints(this.#scheduler.state, hasOwned)
-      return { version: layout.version, fingerprints: Buffer.from(buffer).toString('base64') }
+      const fingerprints = Buffer.from(buffer).toString('base64')
+      return { version: layout.version, fingerprints, settled: listSettled(partition) }
     },
   }
 
@@ -105,14 +110,26 @@ export class Locator {
     self: number,
   ): Promise<number> {
     try {
-      for (const partition of candidates)
-        if (await this.#call(partition, 'holds', request)) return partition
+      for (const partition of candidates) {
+        const { isHeld, settled } = await this.#call(partition, 'holds', request)
+        if (isHeld) return partition
+        this.#adoptSettled(settled)
+      }
       return self
     } catch (cause) {
       // The question has no effect, even if its answer was lost.
       const message = `it is not known yet whether another partition has the id "${request.id}": ${(cause as Error).message}`
       throw jobError('SETTEE_JOB_BUSY', message, { cause })
     }
+  }
+
+  /**
+   * An earlier owner may have answered a message to an id and removed its receipt. A late copy of
+   * that message comes here, and must have no effect. This is written before the id is taken.
+   */
+  #adoptSettled(settled: readonly Settled[]): void {
+    const { state, writer } = this.#scheduler
+    for (const one of settled) if (isNews(state.partition!, one)) writer.decide('forget', one)
   }
 
   #filterOf(earlier: number, version: number): IdFilter | undefined {
@@ -143,10 +160,11 @@ export class Locator {
     const { index: owner, layout } = state.partition!
     this.#nextFetchMs.set(earlier, Infinity)
     try {
-      const { version, fingerprints } = await this.#call(earlier, 'listIds', {
+      const { version, fingerprints, settled } = await this.#call(earlier, 'listIds', {
         owner,
         version: layout.version,
       })
+      this.#adoptSettled(settled)
       const words = new Int32Array(new Uint8Array(Buffer.from(fingerprints, 'base64')).buffer)
       this.#filters.set(earlier, { filter: new IdFilter(version, words), atMs: clock.monotonic() })
       this.#nextFetchMs.delete(earlier)

@@ -1,5 +1,5 @@
 /** Sends and receives the messages of core/partitions/messages.ts. */
-import { backoffMs, messageOf, runWithContext, sleep } from '@settee/kit/internal'
+import { backoffMs, isSetteeError, messageOf, runWithContext, sleep } from '@settee/kit/internal'
 import type { Envelope } from '../core/partitions/commands.ts'
 import { ownerOf } from '../core/partitions/layout.ts'
 import { movedError } from '../errors.ts'
@@ -133,7 +133,7 @@ export class MessageRelay {
     const findReceipt = ({ sequence }: Envelope) =>
       state.partition!.inboxes.get(from)?.receipts.get(sequence)
     if (!envelopes.every(findReceipt)) {
-      await eviction.recall(job, id, 0)
+      await eviction.recall(job, id, 0)?.catch(ignoreLostHistory)
       const start = envelopes.find(({ message }) => message.kind === 'start')
       const cost = { sizeBytes: measureBytes(envelopes), startCount: start ? 1 : 0 }
       const { admission } = longHistories
@@ -164,6 +164,11 @@ export class MessageRelay {
       this.#askedSenders.delete(from)
     }
   }
+}
+
+/** The target has ended and its rows are gone. The message needs none of them for its reply. */
+function ignoreLostHistory(error: unknown): void {
+  if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
 }
 
 function takeBatch(queue: Iterable<Envelope>): Envelope[] {

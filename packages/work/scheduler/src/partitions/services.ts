@@ -3,6 +3,7 @@ import type { Caller } from '@settee/kit/internal'
 import type { Content } from '../core/commands.ts'
 import type { Envelope } from '../core/partitions/commands.ts'
 import type { Layout } from '../core/partitions/layout.ts'
+import type { Settled } from '../core/partitions/messages.ts'
 import type { PartitionReport } from '../core/partitions/revise.ts'
 import type { Reply } from '../protocol/long-history.ts'
 import type { ModuleIncident } from '../server/shared-incidents.ts'
@@ -42,13 +43,20 @@ export interface Services {
   listIncidents(request: object): Record<string, ModuleIncident[]>
   locate(request: { job: string; id: string; hops: number }): number
   /** This and the next one are refused as busy until the partition has layout `version`. */
-  holds(request: { job: string; id: string; version: number }): boolean
+  holds(request: { job: string; id: string; version: number }): {
+    isHeld: boolean
+    settled: Settled[]
+  }
   /** Returns the base64 of the fingerprints of the ids in the slots of the partition `owner`. */
-  listIds(request: { owner: number; version: number }): { version: number; fingerprints: string }
+  listIds(request: { owner: number; version: number }): {
+    version: number
+    fingerprints: string
+    settled: Settled[]
+  }
   sync(request: SyncRequest): PartitionReport
   /** Returns the reply to each message, or null. All messages have the same target. */
   deliver(request: { from: number; envelopes: readonly Envelope[]; hops: number }): (Reply | null)[]
-  listUnsettled(request: object): Omit<Content<'forget'>, 'from'>
+  listUnsettled(request: object): Omit<Settled, 'from'>
   /** Only partition 0 stages texts for clients. */
   readStaged(request: { job: string; text: string }): string | undefined
   unstage(request: { job: string; stageId: string }): void

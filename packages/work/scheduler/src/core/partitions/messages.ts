@@ -16,6 +16,10 @@ import type { Envelope } from './commands.ts'
 import { keepLateReply } from './late-replies.ts'
 import { takeFromOutbox } from './outbox.ts'
 import { mayCreate } from './ownership.ts'
+import type { PartitionState } from './state.ts'
+
+/** Which messages the partition `from` has settled. It stays true, whoever passes it on. */
+export type Settled = Content<'forget'>
 
 /** Returns 0, and changes nothing, if the target belongs elsewhere or must be woken first. */
 export function receive(state: State, { from, envelopes, shortage }: Content<'receive'>): number {
@@ -59,6 +63,23 @@ export function settle(state: State, { sequence, reply }: Content<'settle'>): nu
   if (reply !== undefined && reply.tag !== '')
     storeReply(state, callName(job, id), encodeReply(reply))
   return 1
+}
+
+export function listSettled({ inboxes }: PartitionState): Settled[] {
+  return Array.from(inboxes, ([from, { settledUpTo, unsettled }]) => ({
+    from,
+    settledUpTo,
+    unsettled: [...unsettled],
+  }))
+}
+
+/** Whether {@link forget} would change anything. */
+export function isNews({ inboxes }: PartitionState, settled: Settled): boolean {
+  const { from, settledUpTo, unsettled } = settled
+  const inbox = inboxes.get(from)
+  if (settledUpTo > (inbox?.settledUpTo ?? 0)) return true
+  const open = new Set(unsettled)
+  return inbox?.unsettled.values().some((one) => one <= settledUpTo && !open.has(one)) === true
 }
 
 export function forget(state: State, { from, settledUpTo, unsettled }: Content<'forget'>): number {

@@ -53,7 +53,7 @@ export function reviseLayout(input: RevisionInput): Layout | undefined {
   const jobs = listPlacedJobs(input, names)
   const turns = assignTurns(input, jobs, version)
   const hasNewHolder = turns.some((turn) => turn.since === version && turn.holder !== undefined)
-  const lastTokens = hasNewHolder ? reports.map((report) => report?.lastToken ?? 0) : []
+  const lastTokens = hasNewHolder ? Array.from(reports, (report) => report?.lastToken ?? 0) : []
   const next: Layout = {
     ...layout,
     journalIds,
@@ -66,7 +66,9 @@ export function reviseLayout(input: RevisionInput): Layout | undefined {
     definitions: hashDefinitions(jobs),
     minToken: Math.max(layout.minToken, ...lastTokens),
   }
-  return JSON.stringify(next) === JSON.stringify(layout) ? undefined : { ...next, version }
+  // A new table changes `grownIn` too, so the large tables need no comparison.
+  const [before, after] = [layout, next].map((one) => JSON.stringify({ ...one, tables: [] }))
+  return before === after ? undefined : { ...next, version }
 }
 
 /** Returns the jobs whose definitions every partition needs. */

@@ -1,5 +1,6 @@
 /** Compares states without the snapshot codec, which would hide any field that it omits. */
 import { withoutRows } from '../../../src/core/eviction/stored-rows.ts'
+import type { PartitionState } from '../../../src/core/partitions/state.ts'
 import type { Firing, Job, Run, State } from '../../../src/core/state.ts'
 
 /** Returns everything that a journal replay must restore, as text. */
@@ -14,10 +15,12 @@ export function contentOf(state: State): string {
     stubs,
     observer: _,
     long,
+    partition,
     ...counters
   } = state
   return JSON.stringify([
     counters,
+    partition && partitionOf(partition),
     long && [long, [...long.staged], Array.from(long.largeResults, ({ id }) => id)],
     [...calendars],
     Array.from(jobs.values(), jobOf),
@@ -37,6 +40,24 @@ export function contentOf(state: State): string {
     Array.from(stubs.inboxes, ([id, { job, deliveries }]) => [id, job.id, deliveries]),
     Buffer.concat(recentCalls.save()).toString('hex'),
   ])
+}
+
+function partitionOf(partition: PartitionState): unknown {
+  const { outbox, queues, inboxes, receiptCounts, ...rest } = partition
+  return [
+    rest,
+    [...outbox],
+    Array.from(queues, ([name, queue]) =>
+      [name, ...queue.values().map((one) => one.sequence)].join(),
+    ).sort(),
+    Array.from(inboxes, ([from, one]) => [
+      from,
+      one.settledUpTo,
+      ...one.unsettled,
+      ...one.receipts,
+    ]),
+    Array.from(receiptCounts, (entry) => entry.join()).sort(),
+  ]
 }
 
 function jobOf({ backlog, dueAt: _dueAt, plan: _plan, checkedPool: _pool, ...job }: Job): unknown {

@@ -43,11 +43,13 @@ export class TestCluster {
   })
   onTable: ((operation: string, when: 'before' | 'after') => Promise<void> | void) | undefined
   readonly #limits: SchedulerLimits
+  readonly #isSecondary: boolean
   readonly #ctx
   #offsetMs = startAt
   #count = 0
 
-  private constructor(limits: Partial<SchedulerLimits>, lingerMs: number) {
+  private constructor(limits: Partial<SchedulerLimits>, lingerMs: number, isSecondary: boolean) {
+    this.#isSecondary = isSecondary
     this.journal = createMemoryJournal({ lingerMs, clock: this.clock })
     const writeLog = (message: unknown) => void this.logged.push(messageOf(message))
     const log: Logger = {
@@ -63,8 +65,12 @@ export class TestCluster {
   }
 
   /** @param lingerMs how long a record may wait for the flush of another. */
-  static async start(limits: Partial<SchedulerLimits> = {}, lingerMs = 0): Promise<TestCluster> {
-    const cluster = new TestCluster(limits, lingerMs)
+  static async start(
+    limits: Partial<SchedulerLimits> = {},
+    lingerMs = 0,
+    isSecondary = false,
+  ): Promise<TestCluster> {
+    const cluster = new TestCluster(limits, lingerMs, isSecondary)
     await cluster.#boot()
     return cluster
   }
@@ -166,6 +172,7 @@ export class TestCluster {
     this.scheduler = new Scheduler(
       {
         ...this.#ctx,
+        isSecondary: this.#isSecondary,
         findEarlierNode: () => this.earlierNode,
         openRows: () => (this.#limits.evictAfterMs === undefined ? undefined : this.table),
         replicate: (machine) => {

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { callOf, job } from '../../test/support/server/long.ts'
+import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
+import { HandledRun, type Run } from '../client/run.ts'
+import { never } from '../protocol/durable.ts'
+import type { Envelope } from '../core/partitions/commands.ts'
+
+const waitForever = (): Promise<void> => new Promise(() => {})
+
+/** Delivers message 1 of partition 0. */
+function deliverSignal(cluster: PartitionedCluster, id: string) {
+  const limits = { maxUnseen: 10, maxLength: 1000 }
+  const envelope: Envelope = {
+    sequence: 1,
+    sentAt: 0,
+    target: { job, id },
+    sender: { job, id: 'sender' },
+    tag: 'tag',
+    message: { kind: 'signal', signal: { signalId: 's', text: 'pay', isAction: false, limits } },
+  }
+  return cluster.call(0, 'deliver', { from: 0, envelopes: [envelope], hops: 0 })
+}
+
+for (const hasFilter of [true, false]) {
+  it(`a late copy of a refused message has no effect at a later owner ${hasFilter ? 'with' : 'without'} a filter`, async () => {
+    const cluster = new PartitionedCluster()
+    const id = findId(job, [1, 2])
+    await cluster.grow(2)
+    await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, waitForever] })
+    await cluster.pass(250)
+    assert.deepEqual(await deliverSignal(cluster, id), [
+      { tag: 'tag', kind: 'missing', result: '' },
+    ])
+    const settled = { from: 0, settledUpTo: 1, unsettled: [] }
+    await cluster.clusters[1]!.scheduler.writer.submit('forget', settled)
+    if (!hasFilter) cluster.refused.add('listIds')
+    await cluster.grow(3)
+    assert.equal(await cluster.ask('launch', { call: callOf(id) }), 'stored')
+    await cluster.restart(2)
+    assert.deepEqual(await deliverSignal(cluster, id), [null])
+    assert.deepEqual(cluster.clusters[2]!.scheduler.durables.firingOf(job, id).memory!.signals, [])
+  })
+}
+
+it('a message gets its reply if the target has ended and its rows are gone', async () => {
+  const evictionTuning = { inlineLength: 0 }
+  const cluster = new PartitionedCluster({ evictAfterMs: 1, maxEvicted: 10, evictionTuning })
+  const id = findId(job, [0])
+  await cluster.grow(2)
+  const main = cluster.clusters[0]!
+  const suspend = (run: Run<unknown>): void => {
+    const checkpoint = { from: 0, entries: ['step'], seen: 0, wakeAt: never, trouble: '' }
+    HandledRun.attemptOf(run).checkpoint = checkpoint
+  }
+  await main.addWorker('ann', { [job]: [{}, suspend] })
+  await cluster.ask('launch', { call: callOf(id) })
+  await cluster.pass(1500)
+  const { id: firing } = await main.scheduler.durables.find(job, id)
+  await main.scheduler.writer.submit('cancel', { job, firing, isDeadOnly: false })
+  main.table.rows.clear()
+  await cluster.restart(0)
+  await assert.rejects(main.scheduler.durables.find(job, id), { code: 'SETTEE_JOB_NOT_FOUND' })
+  assert.deepEqual(await deliverSignal(cluster, id), [{ tag: 'tag', kind: 'closed', result: '' }])
+})
+
+it('after a job has got an order, a new firing waits for the retry of one in another partition', async () => {
+  const cluster = new PartitionedCluster()
+  await cluster.grow(2)
+  const runs: string[] = []
+  const handle = (run: Run<unknown>): void => {
+    const { key } = HandledRun.attemptOf(run).start
+    runs.push(key.slice(0, 3))
+    if (key.startsWith('old') && run.attempt === 1) throw new Error('try again')
+  }
+  for (const one of cluster.clusters)
+    await one.addWorker('ann', { pay: [{ backoff: { minMs: 4000, maxMs: 4000 } }, handle] })
+  await cluster.ask('enqueue', callOf(findId('pay', [1], 'old'), '', 'pay'))
+  await cluster.pass(250)
+  await cluster.clusters[0]!.scheduler.catalog.edit('pay', { overlap: 'queue' })
+  await cluster.pass(250)
+  await cluster.ask('enqueue', callOf('new', '', 'pay'))
+  await cluster.pass(6000)
+  assert.deepEqual(runs, ['old', 'old', 'new'])
+})
