@@ -1,7 +1,6 @@
 /** Finds the entry points of a checkout, and the source file behind each. */
 import { globSync } from 'node:fs'
 import { join, sep } from 'node:path'
-import { supportedEntries } from '../../scripts/pack/supported-entries.ts'
 import { listPackageFolders } from './packages.ts'
 import { readJson } from './releases.ts'
 
@@ -17,11 +16,18 @@ export function isInternal(entry: string): boolean {
 }
 
 /**
- * A snapshot has only these entry points. A deprecated one keeps what an earlier snapshot promises,
+ * Selects the entry points of a snapshot. A deprecated one keeps what an earlier snapshot promises,
  * and the members that its types have gained since are not promised.
  */
-export function isSupported(entry: string): boolean {
-  return Object.hasOwn(supportedEntries, entry.replace(/^@/, ''))
+export function selectSupported(root: string): (entry: string) => boolean {
+  // `settee/NAME` re-exports `@settee/NAME`.
+  const nameOf = (entry: string): string => entry.replace(/^@/, '')
+  const deprecated = new Set(
+    findEntryPoints(root)
+      .filter(({ file }) => file.split(sep).includes('deprecated-entries'))
+      .map(({ entry }) => nameOf(entry)),
+  )
+  return (entry) => !isInternal(entry) && !deprecated.has(nameOf(entry))
 }
 
 export interface EntryPoint {

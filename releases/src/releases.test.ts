@@ -15,8 +15,8 @@ test('the published releases in the changelog are those that have a snapshot', (
   assert.deepEqual(snapshots, changelog.published.toSorted())
 })
 
-test('each snapshot has all its files', () => {
-  for (const release of listReleases()) {
+test('the snapshot of each published release has all its files', () => {
+  for (const release of changelog.published) {
     const present = readdirSync(folderOf(release))
     const missing = listFilesOf(release).filter((file) => !present.includes(file))
     assert.deepEqual(missing, [], `"${release}" lacks ${missing.join(', ')}`)

@@ -17,16 +17,27 @@ export const snapshotFiles = {
   kv: 'kv.tar.gz',
   state: 'state.tar.gz',
   gateway: 'gateway.tar.gz',
+  workflows: 'workflows.tar.gz',
+  workflowCluster: 'workflow-cluster.tar.gz',
+  protocols: 'protocols.tar.gz',
+  runtime: 'runtime.tar.gz',
+  kvBackup: 'kv-backup.tar.gz',
+  ids: 'ids.tar.gz',
 } as const
 
 export type SnapshotFile = (typeof snapshotFiles)[keyof typeof snapshotFiles]
 
-const { names, project, standalone, cluster } = snapshotFiles
+const { names, declarations, project, standalone, cluster, raft, kv, state, gateway } =
+  snapshotFiles
+
+/** The files that describe the public API. All others hold stored data. */
+export const apiFiles: readonly SnapshotFile[] = [names, declarations, project]
 
 /** The snapshots of the early releases have fewer files. */
 const earlyFiles: Readonly<Record<string, readonly SnapshotFile[]>> = {
   '0157875': [names, project],
   '6ed8e4b': [names, project, standalone, cluster],
+  '0.2.0': [...apiFiles, standalone, cluster, raft, kv, state, gateway],
 }
 
 export function listFilesOf(release: string): readonly SnapshotFile[] {

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startPostgres } from '@settee/databases/postgres'
-import { isSupported } from './entry-points.ts'
+import { selectSupported } from './entry-points.ts'
 import { encodeNames } from './names/names.ts'
 import { readNames } from './names/read-names.ts'
 import { findMainPackage } from './packages.ts'
@@ -16,10 +16,10 @@ type Writer = (root: string, target: string) => void | Promise<void>
 
 export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.names]: async (root, target) =>
-    writeFileSync(target, encodeNames(await readNames(root, isSupported))),
+    writeFileSync(target, encodeNames(await readNames(root, selectSupported(root)))),
   [snapshotFiles.declarations]: async (root, target) => {
     using folder = createTemporaryFolder()
-    await emitDeclarations(root, folder.path, isSupported)
+    await emitDeclarations(root, folder.path, selectSupported(root))
     packFixture(target, folder.path)
   },
   [snapshotFiles.project]: (root, target) =>
@@ -30,6 +30,12 @@ export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.kv]: (root, target) => writeData(root, target, 'kv'),
   [snapshotFiles.state]: (root, target) => writeWithPostgres(root, target, 'state'),
   [snapshotFiles.gateway]: (root, target) => writeData(root, target, 'gateway'),
+  [snapshotFiles.workflows]: (root, target) => writeData(root, target, 'workflows'),
+  [snapshotFiles.workflowCluster]: (root, target) => writeWithPostgres(root, target, 'workflows'),
+  [snapshotFiles.protocols]: (root, target) => writeData(root, target, 'protocols'),
+  [snapshotFiles.runtime]: (root, target) => writeData(root, target, 'runtime'),
+  [snapshotFiles.kvBackup]: (root, target) => writeData(root, target, 'kv-backup'),
+  [snapshotFiles.ids]: (root, target) => writeData(root, target, 'ids'),
 }
 
 async function writeWithPostgres(root: string, archive: string, kind: string): Promise<void> {

@@ -1,9 +1,10 @@
 /**
- * `npm run release:snapshot [-- --overwrite | --complete RELEASE]`: writes the public names, the
- * declarations, the project of `settee init` and the data fixtures of the version in development
- * into `releases/fixtures/VERSION`.
+ * `npm run release:snapshot [-- [--only PARTS] [--overwrite] | --complete RELEASE]`: writes the
+ * public names, the declarations, the project of `settee init` and the data fixtures of the version
+ * in development into `releases/fixtures/VERSION`.
  *
- * `--overwrite` replaces the snapshot of that version. It is refused for a published release.
+ * `--only` takes `api`, `data` or names of files, with commas.
+ * `--overwrite` replaces existing files of that version. It is refused for a published release.
  * `--complete RELEASE` adds the files that a published release lacks, with the code of its commit.
  */
 import '../../scripts/answer-help.ts'
@@ -13,6 +14,7 @@ import { parseArgs } from 'node:util'
 import { checkOut } from './checkout.ts'
 import { isInDevelopment, readChangelog, readReleaseCommits } from './published.ts'
 import {
+  apiFiles,
   createTemporaryFolder,
   currentVersion,
   folderOf,
@@ -24,22 +26,35 @@ import {
 import { snapshotWriters } from './snapshot-writers.ts'
 
 const { values: flags } = parseArgs({
-  options: { overwrite: { type: 'boolean', default: false }, complete: { type: 'string' } },
+  options: {
+    overwrite: { type: 'boolean', default: false },
+    complete: { type: 'string' },
+    only: { type: 'string', default: 'api,data' },
+  },
 })
 
 if (flags.complete === undefined) await writeVersionInDevelopment(currentVersion())
 else await completeRelease(flags.complete)
 
 async function writeVersionInDevelopment(version: string): Promise<void> {
-  if (!isInDevelopment(version, readChangelog())) {
+  const parts = flags.only.split(',')
+  const all = listFilesOf(version)
+  const unknown = parts.find((part) => !['api', 'data', ...all].includes(part))
+  const files = all.filter(
+    (file) => parts.includes(file) || parts.includes(apiFiles.includes(file) ? 'api' : 'data'),
+  )
+  const existing = files.find((file) => existsSync(join(folderOf(version), file)))
+  if (unknown !== undefined) {
+    refuse(`--only takes api, data or one of ${all.join(', ')}, and not "${unknown}".`)
+  } else if (!isInDevelopment(version, readChangelog())) {
     refuse(
       `CHANGELOG.md has no heading "## ${version} (not yet released)", and the snapshot of a ` +
         'published release is never written again. Raise the version in package.json.',
     )
-  } else if (existsSync(folderOf(version)) && !flags.overwrite) {
-    refuse(`The version "${version}" already has a snapshot. Pass --overwrite to replace it.`)
+  } else if (existing !== undefined && !flags.overwrite) {
+    refuse(`The version "${version}" already has ${existing}. Pass --overwrite to replace it.`)
   } else {
-    await writeFiles(rootDirectory, version, listFilesOf(version), 0)
+    await writeFiles(rootDirectory, version, files, 0)
   }
 }
 

@@ -8,11 +8,19 @@ const listTables = `SELECT oid, oid::regclass::text AS name FROM pg_class
   WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace ORDER BY 2`
 
 const listColumnsAndConstraints = `SELECT attnum AS position, concat_ws(' ', quote_ident(attname),
-    format_type(atttypid, atttypmod), 'DEFAULT ' || pg_get_expr(adbin, adrelid)) AS text
+    format_type(atttypid, atttypmod), CASE attgenerated
+      WHEN '' THEN 'DEFAULT ' || pg_get_expr(adbin, adrelid)
+      ELSE 'GENERATED ALWAYS AS (' || pg_get_expr(adbin, adrelid) || ') STORED' END) AS text
   FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
   WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
   UNION ALL SELECT 10000, pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = $1
   ORDER BY 1, 2`
+
+const listWritableColumns = `SELECT quote_ident(attname) AS text FROM pg_attribute
+  WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`
+
+const listViews = `SELECT format('CREATE VIEW %I AS %s', viewname, rtrim(definition, ';')) AS text
+  FROM pg_views WHERE schemaname = 'public' ORDER BY 1`
 
 const listIndexes = `SELECT pg_get_indexdef(indexrelid) AS text FROM pg_index
   WHERE indrelid = $1 AND indexrelid NOT IN (SELECT conindid FROM pg_constraint)`
@@ -45,20 +53,25 @@ export async function findCheckpoint(url: string): Promise<number> {
   return (await withPool(url, (pool) => pool.query<{ number: number }>(sql))).rows[0]!.number
 }
 
-/** All sequences, tables and rows as SQL, because the PostgreSQL from npm comes without `pg_dump`. */
+/** All sequences, tables, rows and views as SQL, because the PostgreSQL from npm comes without `pg_dump`. */
 export async function dumpDatabase(pool: pg.Pool): Promise<string> {
   const textsOf = async (sql: string, ...values: unknown[]): Promise<string[]> =>
     (await pool.query<{ text: string }>(sql, values)).rows.map(({ text }) => text)
   const statements = await textsOf(listSequences)
   for (const { oid, name } of (await pool.query<{ oid: number; name: string }>(listTables)).rows) {
     const definitions = await textsOf(listColumnsAndConstraints, oid)
+    const columns = (await textsOf(listWritableColumns, oid)).join(', ')
     const rows = await textsOf(`SELECT quote_literal(one::text) AS text FROM ${name} one`)
     statements.push(
       `CREATE TABLE ${name} (${definitions.join(', ')})`,
       ...(await textsOf(listIndexes, oid)),
-      ...rows.map((row) => `INSERT INTO ${name} SELECT (${row}::${name}).*`),
+      ...rows.map(
+        (row) =>
+          `INSERT INTO ${name} (${columns}) SELECT ${columns} FROM (SELECT (${row}::${name}).*) one`,
+      ),
     )
   }
+  statements.push(...(await textsOf(listViews)))
   return `${statements.join(';\n')};\n`
 }
 

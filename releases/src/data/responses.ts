@@ -21,6 +21,7 @@ const recordedPaths: Readonly<Record<string, RegExp>> = {
   '/alerts/rules': /shop_refunds_total/,
   '/sharding/rules/shop': /user_id/,
   '/access/rules/ledger': /billing/,
+  '/access/rules/orders': /orders\.paid.*!reports/,
   '/access/tokens': /^(?=.*billing)(?=.*reports)(?=.*"revokedAt":\d)/,
   '/access/certificates': /(ab:?){32}/i,
   '/login/users': /"ada"/,

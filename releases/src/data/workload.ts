@@ -31,6 +31,9 @@ export async function configure(api: Api): Promise<string> {
   await api('PUT /alerts/rules/refunds', { condition, severity: 'critical', missing: 'ignore' })
   await api('PUT /alerts/quiets/night', { hours: '22:00-07:00', timeZone: 'Asia/Shanghai' })
   await post('/access/rules/ledger', { values: { topics: { ledger: { send: ['billing'] } } } })
+  const denial = { topics: { 'orders.paid': { consume: ['*', '!reports'] } } }
+  await post('/access/rules/orders', { values: denial })
+  await post('/access/old-proofs/revoke')
   await post('/access/tokens', { service: 'billing' })
   const stolen = await post<{ id: string }>('/access/tokens', { service: 'reports' })
   await post(`/access/tokens/${stolen.id}/revoke`)

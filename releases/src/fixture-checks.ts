@@ -1,0 +1,29 @@
+/** The checks that open the fixtures of single services, each with the file that it needs. */
+import { checkGateway } from './gateway/check-fixture.ts'
+import { checkIds } from './ids/check-fixture.ts'
+import { checkKvBackup } from './kv-backup/check-fixture.ts'
+import { checkKv } from './kv/check-fixture.ts'
+import { checkProtocols } from './protocols/check-fixture.ts'
+import { snapshotFiles as files, type SnapshotFile } from './releases.ts'
+import { checkRuntime } from './runtime/check-fixture.ts'
+import { checkState } from './state/check-fixture.ts'
+import {
+  checkWorkflowBackup,
+  checkWorkflowCluster,
+  checkWorkflows,
+} from './workflows/check-fixture.ts'
+
+export type FixtureCheck = [SnapshotFile, title: string, check: (release: string) => Promise<void>]
+
+export const serviceChecks: readonly FixtureCheck[] = [
+  [files.kv, 'the key-value store opens', checkKv],
+  [files.kvBackup, 'a restored key-value store opens, and its backup restores', checkKvBackup],
+  [files.state, 'the state, locks and sequences open', checkState],
+  [files.gateway, 'the pending messages and TCC actions of gateways end', checkGateway],
+  [files.workflows, 'workflows, evicted work and archives open from a folder', checkWorkflows],
+  [files.workflows, 'workflows, evicted work and archives restore', checkWorkflowBackup],
+  [files.workflowCluster, 'workflows, rows and archives open in PostgreSQL', checkWorkflowCluster],
+  [files.protocols, "remoting offsets, filters and Nacos's updates still hold", checkProtocols],
+  [files.runtime, 'a Dapr workflow, the outbox and a cron binding continue', checkRuntime],
+  [files.ids, 'displaced ids are remembered', checkIds],
+]

@@ -1,0 +1,41 @@
+/** Opens the fixture of the remoting protocol, message filters and Nacos with today's code. */
+import assert from 'node:assert/strict'
+import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
+import { createApi, eventually } from '../processes.ts'
+import { snapshotFiles, unpackFixture } from '../releases.ts'
+import {
+  addressOf,
+  connectClient,
+  filter,
+  registerInstance,
+  startServer,
+  topics,
+} from './server.ts'
+
+export async function checkProtocols(release: string): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const folder = stack.use(unpackFixture(release, snapshotFiles.protocols)).path
+  const server = stack.adopt(await startServer(folder), (one) => one.stop())
+  const naming = await registerInstance(stack, server)
+  const response = await fetch(`${naming}/catalog/instances?serviceName=pay&clusterName=DEFAULT`)
+  assert.partialDeepStrictEqual(await response.json(), {
+    list: [{ enabled: false, weight: 2, metadata: { own: '1', added: '2' } }],
+  })
+
+  for (const topic of topics) {
+    const shown = JSON.stringify(
+      await createApi(addressOf(server, 'http'))(`GET /mq/topics/${topic}`),
+    )
+    assert.ok(shown.includes(filter), `the filter is lost: ${shown}`)
+    const subscribe = async (group: string, options = {}) =>
+      startConsumer(await connectClient(stack, server), 'grace', { topic, group, ...options })
+    const risk = await subscribe(`risk-${topic}`, { sql: filter })
+    assert.equal((await risk.take(0)).ids, 'ce')
+    const billing = await subscribe(`billing-${topic}`)
+    assert.equal((await billing.take(0)).ids, 'ace')
+    const { ids, messages } = await billing.take(1)
+    assert.equal(ids, 'f')
+    assert.partialDeepStrictEqual(messages, [{ body: 'f', flag: 7, properties: { region: 'us' } }])
+    await eventually(async () => assert.equal((await billing.take(0, billing.retryTopic)).ids, 'b'))
+  }
+}

@@ -1,0 +1,34 @@
+/** Opens the fixture of the runtime with today's code, and ends its work. */
+import assert from 'node:assert/strict'
+import {
+  connectWorker,
+  done,
+  workflowClient,
+} from '../../../packages/sidecars/runtime/test/support/workflows.ts'
+import { createApi, eventually } from '../processes.ts'
+import { snapshotFiles, unpackFixture } from '../releases.ts'
+import { components, startControlPlane } from './environment.ts'
+
+export async function checkRuntime(release: string): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const folder = stack.use(unpackFixture(release, snapshotFiles.runtime)).path
+  const { startRuntime, app, url, events } = await startControlPlane(stack, folder)
+  const binding = await createApi(url)('GET /job/jobs/orders:cron:nightly')
+  assert.partialDeepStrictEqual(binding, { when: '30 2 29 2 *', timeZone: 'Asia/Tokyo' })
+
+  const runtime = await startRuntime('orders', { app, components })
+  await eventually(() => assert.partialDeepStrictEqual(events, [{ data: { item: '茶' } }]))
+
+  const { post, read, reach } = workflowClient(runtime)
+  assert.equal((await read('order-1')).get('custom_status'), '"waiting"')
+  const worker = await connectWorker(runtime.grpc)
+  assert.equal((await post('order-1/raiseEvent/shipped', 'true')).status, 202)
+  const { past, answer } = await worker.turn('order-1')
+  const history = JSON.stringify(past, (_, value: unknown) =>
+    typeof value === 'bigint' ? String(value) : value,
+  )
+  assert.match(history, /茶.*"pay".*9007199254740993.*paid/)
+  await answer([done('"done"')])
+  assert.equal((await reach('order-1', 'COMPLETED')).get('output'), '"done"')
+  await worker.disconnect()
+}
