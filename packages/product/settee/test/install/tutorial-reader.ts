@@ -196,7 +196,8 @@ export class TutorialReader implements AsyncDisposable {
 
   #replaceIn(text: string): string {
     // In one pass, because a replacement may contain a text of the page, as :30001 does.
-    const pattern = new RegExp([...this.#replacements.keys()].map(RegExp.escape).join('|'), 'g')
+    const texts = Array.from(this.#replacements.keys(), (one) => RegExp.escape(one))
+    const pattern = new RegExp(texts.join('|'), 'g')
     return text.replaceAll(pattern, (found) => this.#replacements.get(found)!)
   }
 

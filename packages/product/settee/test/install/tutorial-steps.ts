@@ -53,7 +53,8 @@ function toStep(language: string, text: string, note: string | undefined): Step 
 
 /** Whether `actual` is the output that the page shows. White space is ignored, and `…` is any text. */
 export function isShownOutput(shown: string, actual: string): boolean {
-  const pattern = withoutSpace(shown).split('…').map(RegExp.escape).join('.*')
+  const parts = withoutSpace(shown).split('…')
+  const pattern = parts.map((part) => RegExp.escape(part)).join('.*')
   return new RegExp(`^${pattern}$`).test(withoutSpace(actual))
 }
 
