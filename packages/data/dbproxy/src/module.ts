@@ -21,6 +21,7 @@ export const sharding: Module = defineModule({
     const replica = replicate<RuleSet, boolean>(sets)
     return {
       recordOf: ({ dryRun, values: _values, ...request }) => (dryRun === true ? null : request),
+      isUnused: () => sets.byName.size === 0 && reports.isEmpty(clock.monotonic()),
       onReport(payload, { id, name: application }) {
         for (const [index, report] of v.parse(v.array(EngineReport), payload).entries()) {
           reports.take(`${id} ${index}`, { application, report, atMs: clock.monotonic() })

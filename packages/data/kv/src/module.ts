@@ -27,6 +27,7 @@ export const kv: Module = defineModule({
         if (!url.isEmpty) monitor.start()
       },
       stop: () => monitor.stop(),
+      isUnused: () => url.isEmpty,
       incidents: () => monitor.incidents,
       handlers: {
         status: () =>

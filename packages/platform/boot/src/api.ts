@@ -188,6 +188,10 @@ export const Overview = v.object({
   hasLogin: v.optional(v.boolean()),
   /** The modules that have an API. Absent in release 6ed8e4b. */
   modules: v.optional(v.array(v.string())),
+  /** The modules that nothing uses at present. */
+  unusedModules: v.optional(v.array(v.string())),
+  /** Present under `settee dev`: the name that is recorded for a change that names no operator. */
+  defaultOperator: v.optional(v.string()),
   /** The node that sends this response. Present only in a cluster. */
   node: v.optional(
     v.object({

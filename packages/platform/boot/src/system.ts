@@ -50,6 +50,8 @@ export function systemModule({ version = '' }: AppOptions): Module {
               notReadyReasons: ctx.notReadyReasons(),
               ...(ctx.modules.some(({ instance }) => instance.login) && { hasLogin: true }),
               modules: ctx.modules.flatMap(({ module }) => (module.api ? module.name : [])),
+              unusedModules: own ? undefined : unusedModulesOf(ctx),
+              defaultOperator: defaultOperatorOf(ctx),
               incidentCount: own ? 0 : incidents().length,
               node: nodeOf(ctx),
             }),
@@ -80,6 +82,16 @@ function addDeprecatedFields(
     troubles: notReadyReasons.map(toSentence),
     needCount: incidentCount,
   }
+}
+
+function unusedModulesOf({ modules }: AppContext): string[] {
+  return modules.flatMap((one) =>
+    !one.leaderProxy && one.instance.isUnused?.() ? one.module.name : [],
+  )
+}
+
+export function defaultOperatorOf({ modules }: AppContext): string | undefined {
+  return modules.find(({ instance }) => instance.defaultOperator)?.instance.defaultOperator
 }
 
 function nodeOf({ cluster, notReadyReasons, modules }: AppContext): Overview['node'] {

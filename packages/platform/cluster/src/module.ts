@@ -25,7 +25,7 @@ export const cluster: Module = defineModule({
   create(ctx) {
     const node = ctx.cluster as Node | undefined
     if (node === undefined) {
-      return { handlers: standaloneHandlers }
+      return { handlers: standaloneHandlers, isUnused: () => true }
     }
     return {
       ...node.createNodeAdmin(),

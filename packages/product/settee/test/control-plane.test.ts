@@ -85,6 +85,13 @@ test('it sends its addresses to its parent, and stops when the IPC channel close
   dev.child.kill('SIGINT')
   const health = await fetch(`${addresses.get('http')}/health`)
   assert.deepEqual(await health.json(), { status: 'up' })
+  // Only under `settee dev` does a change need no name.
+  const api = `${addresses.get('http')}/api/v1`
+  const headers = { 'content-type': 'application/json' }
+  const body = JSON.stringify({ match: '*', until: '1h' })
+  await (await fetch(`${api}/alerts/quiets`, { method: 'POST', headers, body })).text()
+  const changes: unknown = await (await fetch(`${api}/system/changes`)).json()
+  assert.partialDeepStrictEqual(changes, [{ method: 'silence', by: 'developer', why: '' }])
   dev.child.disconnect()
   const { code, stdout } = await dev.ended
   assert.equal(code, 0)

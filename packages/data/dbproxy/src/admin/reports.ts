@@ -28,6 +28,11 @@ export class Reports {
     this.#expire(entry.atMs)
   }
 
+  isEmpty(nowMs: number): boolean {
+    this.#expire(nowMs)
+    return this.#entries.size === 0
+  }
+
   list(nowMs: number): ShardingStatus[] {
     this.#expire(nowMs)
     const byRules = Map.groupBy(this.#entries.values(), ({ report }) => report.rules)

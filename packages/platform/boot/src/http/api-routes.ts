@@ -24,6 +24,8 @@ import { checkRole, type Caller } from '../login.ts'
 import type { ApiCall, Difference, AppContext, RunningModule } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
+import { readPathFields } from '../path-fields.ts'
+import { defaultOperatorOf } from '../system.ts'
 import { refuseApplication } from './access.ts'
 import { bytesType, explainError } from './responses.ts'
 import { badRequest, readJsonBody } from './json-body.ts'
@@ -48,6 +50,14 @@ interface Call {
   readonly client: Client | undefined
   /** Absent for read-only requests, which are not recorded. */
   readonly record?: Pick<ChangeStart, 'by' | 'why' | 'request'>
+}
+
+/** One method of one module. */
+interface Route {
+  readonly ctx: AppContext
+  readonly running: RunningModule
+  readonly method: AnyMethod
+  readonly serve: Serve
 }
 
 const queueing = {
@@ -135,7 +145,9 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
         route,
         requireRole(leastRoleOf(method), (context) =>
           trace(context, ctx, { route, startsTrace }, () =>
-            measureLatency(ctx, histogramFor, () => handle(context, running, method, serve)),
+            measureLatency(ctx, histogramFor, () =>
+              handle(context, { running, method, serve, ctx }),
+            ),
           ),
         ),
       )
@@ -202,15 +214,12 @@ async function measureLatency(
   }
 }
 
-async function handleRequest(
-  context: Context,
-  { instance }: RunningModule,
-  method: AnyMethod,
-  serve: Serve,
-): Promise<Response> {
+async function handleRequest(context: Context, route: Route): Promise<Response> {
+  const { ctx, method, serve } = route
+  const { instance } = route.running
   const client = clientOf(context.env)
   const schema = jsonSchemaOf(method.requestSchema)
-  const pathFields = readTexts(schema, context.req.param())
+  const pathFields = readTexts(schema, readPathFields(context.req.param(), context.req.query()))
   if (method.http!.startsWith('GET ')) {
     const fields = { ...readTexts(schema, context.req.query()), ...pathFields }
     const request = await validateRequest(method, fields)
@@ -228,7 +237,9 @@ async function handleRequest(
   const recordedFields = instance.recordOf === undefined ? request : instance.recordOf(request)
   if (recordedFields === null) return context.json((await serve(request, { client })) as object)
   const record = {
-    by: callerOf(context.env)?.name ?? readTextField('by', by, maxNameLength),
+    by:
+      callerOf(context.env)?.name ??
+      readTextField('by', by ?? defaultOperatorOf(ctx), maxNameLength),
     why: readTextField('why', why ?? '', maxReasonLength),
     request: recordedFields,
   }
@@ -250,12 +261,7 @@ function refuseDiscovery(caller: Caller | undefined, request: unknown): void {
 }
 
 /** Serves a method of a module that has `isClientApi`. */
-async function handleClientRequest(
-  context: Context,
-  _running: RunningModule,
-  method: AnyMethod,
-  serve: Serve,
-): Promise<Response> {
+async function handleClientRequest(context: Context, { method, serve }: Route): Promise<Response> {
   const [client, caller] = [clientOf(context.env), callerOf(context.env)]
   if (client === undefined) throw badRequest('it is a route for applications; call it directly')
   // A viewer ranks above a service, but must not change anything.

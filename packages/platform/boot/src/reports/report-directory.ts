@@ -46,6 +46,11 @@ export class ReportDirectory<Report, View> {
     this.#reports.record(input, from)
   }
 
+  /** Whether no connected process has reported. */
+  get isEmpty(): boolean {
+    return this.#listProcesses().every(({ instance }) => this.#reports.of(instance) === undefined)
+  }
+
   /** The connected processes that have reported, sorted. */
   all(): View[] {
     const kind = this.#kind

@@ -1,6 +1,7 @@
 /** Calls API methods of the control plane for a command. */
 import { tlsSettings } from '@settee/boot/internal'
 import type { ApiClient, Fields } from '@settee/boot/internal/cli'
+import { splitPathFields } from '@settee/boot/internal/path-fields'
 import { readToken } from '@settee/boot/internal/token-files'
 import { isSetteeError, Secret, type AnyMethod } from '@settee/kit/internal'
 import { createControlPlane } from '@settee/server/internal'
@@ -71,11 +72,15 @@ function sendToRoute(
 ): Promise<unknown> {
   const fields = { ...request }
   const [verb, route] = http.split(' ') as [string, string]
+  const split = splitPathFields(route, request)
   const path = route.replaceAll(/:(\w+)/g, (_match, field: string) => {
-    const value = String(fields[field])
     delete fields[field]
-    return encodeURIComponent(value)
+    return encodeURIComponent(String(split.path[field]))
   })
-  const query = verb === 'GET' ? `?${new URLSearchParams(fields as Record<string, string>)}` : ''
+  const parameters = new URLSearchParams({
+    ...(verb === 'GET' && (fields as Record<string, string>)),
+    ...split.query,
+  })
+  const query = verb === 'GET' || parameters.size > 0 ? `?${parameters}` : ''
   return sendRequest(target, verb, `v1/${moduleName}${path}${query}`, fields)
 }

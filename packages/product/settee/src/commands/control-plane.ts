@@ -36,6 +36,13 @@ const durable = defineModule({
   },
 })
 
+/** On a developer's own machine, an action needs neither a name nor a reason. */
+const development = defineModule({
+  name: 'development',
+  summary: 'Accepts changes that name no operator.',
+  create: () => ({ defaultOperator: 'developer' }),
+})
+
 export async function runServer(argv: readonly string[]): Promise<void> {
   limitHeapGrowth()
   // `--only` decides which settings exist, so it is read before them.
@@ -70,7 +77,7 @@ export async function runDev(argv: readonly string[]): Promise<void> {
     only.length > 0 || (startsServices && mayListServices())
       ? (await import('../dev/project.ts')).openProject(manifestPath, only)
       : undefined
-  const app = createControlPlane({ dataDir: devDataDir })
+  const app = createControlPlane({ dataDir: devDataDir }).use(development)
   await runUntilStopped(app, controlPlaneArgv, (running) => {
     announce(running)
     if (project === undefined) return

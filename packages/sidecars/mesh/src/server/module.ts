@@ -17,6 +17,7 @@ export const meshServer: Module = defineModule({
     const directory = new ReportDirectory(sidecarKind, () => connectedProcessesOf(ctx), ctx)
     return {
       leaderPorts: [],
+      isUnused: () => directory.isEmpty,
       onReport: (report, from) => directory.record(report, from),
       incidents: () => findIncidents(directory.all(), ctx.clock.now()),
       warnOfSettings({ application, namespace }, changes) {

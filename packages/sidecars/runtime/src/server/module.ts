@@ -15,6 +15,7 @@ export const runtimeServer: Module = defineModule({
     const directory = new ReportDirectory(runtimeKind, () => connectedProcessesOf(ctx), ctx)
     return {
       leaderPorts: [],
+      isUnused: () => directory.isEmpty,
       onReport: (report, from) => directory.record(report, from),
       incidents: () => findIncidents(directory.all(), ctx.clock.now()),
       handlers: {
