@@ -8,7 +8,16 @@ import type { SagaDetail } from '@settee/saga/internal/api'
 import { HandledRun, never } from '@settee/scheduler/internal/durable'
 import * as v from 'valibot'
 import { callCommand } from '../test/support/call-command.ts'
-import { createApp, defineSaga, orchestrate, refuse, sagaEvent, sagas, schedule } from './index.ts'
+import {
+  createApp,
+  defineSaga,
+  jobs,
+  orchestrate,
+  refuse,
+  sagaEvent,
+  sagas,
+  schedule,
+} from './index.ts'
 import { testApp } from './testing.ts'
 
 async function open(module: ReturnType<typeof orchestrate>) {
@@ -90,6 +99,7 @@ it('sagas stuck after their pivot are one incident, cannot be compensated, and c
   assert.doesNotMatch(JSON.stringify(await ask<Change[]>('changes')), /private/)
   assert.match(await saga('list'), /b +stuck.*a +succeeded/s)
   assert.match(await saga('list --limit 1'), /1 more not shown/)
+  assert.match(await saga('list --only waiting'), /No sagas/)
   assert.doesNotMatch(await saga('list --only succeeded'), /troubled|more/)
   assert.match(await saga('definitions'), /pay@1 +bank +1 +(\w+=1, ){2}\w+=1$/)
   assert.match(await saga('definition pay'), /wire +pivot +receipt/)
@@ -241,4 +251,25 @@ it("an application's invalid event is refused by the sender, or else is an incid
   await test.saga('signal pay a filed')
   assert.deepEqual((await test.result(collect, 'a')).payment, { cents: 6n })
   assert.deepEqual(await test.incidents(), [])
+})
+
+it('the ids "." and ".." are refused at the start, but stored sagas with them open and take events', async () => {
+  const review = defineSaga('review').waitFor('approval', sagaEvent('approved'))
+  await using test = await open(orchestrate(review))
+  const { saga } = test
+  for (const id of ['.', '..']) {
+    await assert.rejects(test.start(review, undefined, { id }), { code: 'SETTEE_SAGA_BAD_OPTION' })
+    await assert.rejects(saga(`start review ${id}`), /cannot be part of a URL/)
+    // An earlier release starts a saga like this.
+    await jobs(test.app.context).enqueue('saga:review@1', [], { id })
+  }
+  // This id is also the placeholder for the other two in a path.
+  await saga('start review (query)')
+  assert.match(await saga('definitions'), /open=3, waiting=3$/)
+  await saga('signal review .. approved')
+  assert.match(await saga('show review ..'), /\.\. +succeeded/)
+  assert.match(await saga('show review .'), /waiting for/)
+  assert.match(await saga('show review (query)'), /waiting for/)
+  const waiting = await test.ask<{ count: number; items: SagaDetail[] }>('saga list --only waiting')
+  assert.deepEqual([waiting.count, ...waiting.items.map(({ id }) => id)], [2, '.', '(query)'])
 })

@@ -59,6 +59,8 @@ it('an operator starts, inspects and signals a workflow, and the change log has 
   const [listed] = (await test.list(pay, { awaitedEvent: approved })).items
   assert.deepEqual([listed!.id, listed!.customStatus], ['a', customStatus])
   assert.match(await workflow('list --awaits approved'), /a +waiting/)
+  assert.match(await workflow('list --only waiting --awaits approved'), /a +waiting/)
+  assert.match(await workflow('definitions'), /open=1, waiting=1$/)
   assert.match(await workflow('list --awaits other'), /No workflows/)
   assert.match(await workflow('signal pay a approved --value "private" --signal-id 1'), /consumed/)
   assert.match(await workflow('signal pay a approved --signal-id 1'), /Nothing was stored/)
@@ -319,4 +321,20 @@ it('check replays open histories against a file, runs no step, and reports what 
     unchecked: ['ship@2 has 1 open workflow, but the files do not export that version'],
   })
   assert.equal(partial.code, 2)
+})
+
+it('a workflow cannot start with the id "..", and one that waits for a worker is not "waiting"', async () => {
+  const { pay } = createPayment()
+  const parent = defineWorkflow('parent', (flow) => flow.child(pay, undefined, { id: '..' }))
+  await using test = await openWorkflows(orchestrate(pay), orchestrate(parent))
+  const { workflow, ask } = test
+  const refusal = /cannot be part of a URL/
+  await assert.rejects(test.start(pay, undefined, { id: '..' }), refusal)
+  await assert.rejects(workflow('start pay ..'), refusal)
+  await workflow('start parent a')
+  assert.match(await workflow('show parent a'), refusal)
+  await ask('job pause workflow:pay@1')
+  await workflow('start pay b')
+  assert.match(await workflow('definitions'), /pay@1 .* open=1$/m)
+  assert.match(await workflow('list --only waiting --workflow pay'), /No workflows/)
 })

@@ -23,7 +23,7 @@ export const versionFields = {
   app: string,
   workerCount: number,
   isPaused: boolean,
-  /** Number of sagas per group. Only the last few thousand ended sagas are counted. */
+  /** Number of sagas per group, and of the `waiting` ones. Only the last few thousand ended sagas are counted. */
   counts: v.record(string, number),
 }
 export const DefinitionView = v.object({ saga: string, ...versionFields })
@@ -191,7 +191,7 @@ export const sagaApi = defineContract('settee.Saga', {
       'List sagas: stuck ones first, then the oldest open ones, then ended and archived ones.',
     request: v.object({
       saga: v.optional(saga, ''),
-      only: v.optional(v.picklist(groups)),
+      only: v.optional(v.picklist([...groups, 'waiting'])),
       app: v.optional(text('List only the sagas that this application orchestrates.')),
       id: v.optional(text('List only the sagas with this id.')),
       text: v.optional(text('Part of an id.')),

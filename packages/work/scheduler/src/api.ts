@@ -336,7 +336,13 @@ export const jobApi = defineContract('settee.Job', {
     http: 'GET /jobs/:job/firings',
     summary: "List a job's firings: open ones first, worst status first, then recently ended ones.",
     request: v.object({ ...jobField, only: statusFilter, limit: countUpTo(500, 20) }),
-    response: v.object({ count: number, keptSince: instant, items: v.array(FiringView) }),
+    response: v.object({
+      count: number,
+      /** The number of firings of each status that has any, whatever `only` is. */
+      counts: v.optional(v.record(v.string(), number)),
+      keptSince: instant,
+      items: v.array(FiringView),
+    }),
   }),
   firing: method({
     http: 'GET /jobs/:job/firings/:firing',

@@ -17,7 +17,7 @@ export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
-export { checkId, checkPayload } from './protocol/call.ts'
+export { checkId, checkPayload, findNewIdProblem } from './protocol/call.ts'
 export {
   endedProblem,
   lengthOfEntries,

@@ -207,7 +207,7 @@ const step = text('Name of the step, as "settee workflow show" prints it.', 2000
 const signalId = v.optional(text('Deduplication id: a request with the same id has effect once.'))
 const withoutCleanUp = flag('Confirm that no clean-up and no compensation runs. Required.')
 const filterFields = {
-  only: v.optional(v.picklist(groups)),
+  only: v.optional(v.picklist([...groups, 'waiting'])),
   awaits: v.optional(text('Only the workflows that are waiting for this event.')),
   app: v.optional(text('Only the workflows that this application orchestrates.')),
   text: v.optional(text('Part of an id.')),

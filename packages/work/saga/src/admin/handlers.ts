@@ -7,6 +7,7 @@ import { writeValue } from '@settee/bolt/internal'
 import type { ApiCall } from '@settee/boot/internal'
 import { hash53, sleep } from '@settee/kit/internal'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
+import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
@@ -47,6 +48,8 @@ export function createHandlers(instances: Instances): Handlers {
   return {
     ...queryHandlers(instances),
     async start({ saga, id, input }, { describe }) {
+      const problem = findNewIdProblem(id)
+      if (problem !== undefined) throw badOption(problem)
       const job = jobOf(monitor, saga)
       const payload = writeValue(input === '' ? [] : [parseJsonOption(sagaKind, 'input', input)])!
       const { lastFiringId } = scheduler.state

@@ -1,7 +1,8 @@
 /** The saga client of any application. Only `start` is here; the rest is loaded with the client. */
 import type { AppContext } from '@settee/boot/internal'
 import { currentContext, remember, trackWork } from '@settee/kit/internal'
-import { jobClientOf } from '@settee/scheduler/internal/durable'
+import { findNewIdProblem, jobClientOf } from '@settee/scheduler/internal/durable'
+import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import type { Sagas } from './client-types.ts'
 import type { Delivery } from './outbox.ts'
@@ -36,6 +37,9 @@ export function sagas(ctx: AppContext): Sagas {
     }
     const value: Sagas = {
       start({ graph }, input, options) {
+        const problem = findNewIdProblem(options?.id)
+        if (problem !== undefined)
+          return Promise.reject(sagaError('SETTEE_SAGA_BAD_OPTION', problem, { status: 400 }))
         const { xid } = currentContext()
         const job = { name: jobNameOf(graph) }
         const started = jobs.enqueue(job, input === undefined ? [] : [input], options)

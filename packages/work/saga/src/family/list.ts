@@ -13,7 +13,7 @@ import { rowOf, scanOpen, type Row } from './open-rows.ts'
 export interface ListQuery extends Partial<TimeRange> {
   /** `NAME`, `NAME@VERSION`, or empty for all. */
   readonly name: string
-  /** `stuck`, `open`, or a status of the kind's `outcomeOf`. */
+  /** `stuck`, `open`, `waiting`, or a status of the kind's `outcomeOf`. */
   readonly only?: string | undefined
   readonly app?: string | undefined
   readonly id?: string | undefined
@@ -59,7 +59,7 @@ export async function listInstances(
   const { monitor } = instances
   const { only, limit } = query
   const selection = await select(monitor, query)
-  const hasEnded = only !== 'open' && only !== 'stuck'
+  const hasEnded = only !== 'open' && only !== 'stuck' && only !== 'waiting'
   const history = hasEnded ? findInHistory(monitor, query) : []
   const liveCount = (await countUnended(monitor, query, selection)) + history.length
   const { items, position, hasMore } = await findUnended(monitor, query, selection, cursor)
@@ -94,7 +94,7 @@ interface Selection {
 async function select(monitor: Monitor, query: ListQuery): Promise<Selection> {
   const { name, only, app, id, accepts } = query
   const jobs = monitor.jobs(name).filter(({ policy }) => !app || policy.app === app)
-  const hasOpen = only === undefined || only === 'open'
+  const hasOpen = only === undefined || only === 'open' || only === 'waiting'
   const stuckByJob = monitor.stuck()
   const stuckJobs = hasOpen || only === 'stuck' || accepts ? jobs : []
   const stuck = stuckJobs.flatMap((job) => stuckByJob.get(job) ?? []).sort(byId)
@@ -108,18 +108,31 @@ export function hasEnded({ phase }: Pick<Firing, 'phase'>): boolean {
   return phase === 'succeeded' || phase === 'cancelled'
 }
 
-async function countUnended(
+/** Counts those that wait for an event or a time and are not stuck, without reading any of them. */
+export function countWaiting(
   { scheduler }: Monitor,
+  jobs: readonly Job[],
+  stuck: readonly Firing[],
+): number {
+  const deferredCount = jobs.reduce((sum, job) => sum + scheduler.openWork.countDeferred(job), 0)
+  return deferredCount - stuck.filter(({ phase }) => phase === 'deferred').length
+}
+
+async function countUnended(
+  monitor: Monitor,
   query: ListQuery,
   { stuck, stuckIds, jobs, indexed }: Selection,
 ): Promise<number> {
   const { text, startedAt, until = Infinity } = query
-  if (jobs.length > 0 && !text && startedAt === undefined && until === Infinity)
+  const { scheduler } = monitor
+  if (jobs.length > 0 && !text && startedAt === undefined && until === Infinity) {
+    if (query.only === 'waiting') return countWaiting(monitor, jobs, stuck)
     return jobs.reduce((sum, job) => sum + scheduler.openWork.count(job), 0)
-  let count = [...stuck, ...indexed].filter((one) => matches(one, query)).length
+  }
+  let count = [...stuck, ...indexed].filter((one) => matchesUnended(rowOf(one), query)).length
   let scannedCount = 0
   for await (const row of scanOpen(scheduler, jobs, 0, maxCountedRows)) {
-    if (!stuckIds.has(row.id) && matches(row, query)) count++
+    if (!stuckIds.has(row.id) && matchesUnended(row, query)) count++
     if (++scannedCount === maxCountedRows) break
   }
   return count
@@ -134,7 +147,7 @@ async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, 
   for await (const row of listUnended(monitor, query, from, cursor)) {
     if (position !== cursor && clock.monotonic() >= untilMs)
       return { items, position, hasMore: true }
-    if (matches(row, query) && ((await query.accepts?.(row)) ?? true)) {
+    if (matchesUnended(row, query) && ((await query.accepts?.(row)) ?? true)) {
       if (items.length === query.limit) return { items, position, hasMore: true }
       items.push(row)
     }
@@ -200,6 +213,11 @@ function matches({ job, key, scheduledAt }: Row | Firing, query: ListQuery): boo
   const { app, id, text, startedAt = scheduledAt, until = Infinity } = query
   if (scheduledAt >= until || scheduledAt !== startedAt) return false
   return (!app || job.policy.app === app) && (!id || key === id) && (!text || key.includes(text))
+}
+
+function matchesUnended(row: Row, query: ListQuery): boolean {
+  const isWaiting = row.phase === 'deferred' && row.trouble === ''
+  return (query.only !== 'waiting' || isWaiting) && matches(row, query)
 }
 
 function matchesEnded({ kind }: Monitor, firing: Firing, query: ListQuery): boolean {

@@ -9,7 +9,7 @@ import { messageOf, readTrace } from '@settee/kit/internal'
 import { historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
 import type { Instances } from './index.ts'
 import { splitName } from './kind.ts'
-import { findEnded, findInHistory, listInstances, type ListQuery } from './list.ts'
+import { countWaiting, findEnded, findInHistory, listInstances, type ListQuery } from './list.ts'
 import { findLive, peekLive, requireLive, sortByVersion, withHistory } from './lookup.ts'
 import type { Monitor } from './monitor.ts'
 import { rowOf } from './open-rows.ts'
@@ -44,7 +44,7 @@ export async function listForOperator(instances: Instances, request: ListRequest
   return { count, items, next, archive: await archive.status() }
 }
 
-/** Returns each version with its workers, and its counts for `open`, `stuck` and `endings`. */
+/** Returns each version with its workers, and its counts for `open`, `waiting`, `stuck` and `endings`. */
 export function listVersions(monitor: Monitor, endings: readonly string[]) {
   const { kind, scheduler } = monitor
   const stuck = monitor.stuck()
@@ -53,6 +53,7 @@ export function listVersions(monitor: Monitor, endings: readonly string[]) {
     const counts: Record<string, number> = {
       stuck: stuck.get(job)?.length ?? 0,
       open: scheduler.openWork.count(job),
+      waiting: countWaiting(monitor, [job], stuck.get(job) ?? []),
       ...Object.fromEntries(endings.map((status) => [status, ended.get(status)?.length ?? 0])),
     }
     const workerCount = monitor.workerCountOf(job)

@@ -85,14 +85,11 @@ export function jobQueries(
         if (items.push(views.job(row, spanMs)) % rowsPerYield === 0) await turn()
       }
       items.sort((one, other) => rankOf(one) - rankOf(other) || (one.job < other.job ? -1 : 1))
-      const counts = statuses
-        .map((status) => ({ ...statusFields(status), count: jobs.of(status).count }))
-        .filter((one) => one.count > 0)
       return {
         now: views.now,
         countedAt: at,
         count,
-        counts,
+        counts: countJobs(scan),
         workerCount: roster.members.size,
         upcoming,
         items,
@@ -115,7 +112,8 @@ export function jobQueries(
     },
     async firings({ only: statusFilter, limit, ...request }) {
       const job = catalog.jobOf(request.job)
-      const openFirings = (await scanCached(job)).firings.of(statusFilter)
+      const scan = await scanCached(job)
+      const openFirings = scan.firings.of(statusFilter)
       const views = new Views(scheduler, monitor)
       const history = historyOf(state, job)
       const matchesFilter = (one: Firing) =>
@@ -129,11 +127,26 @@ export function jobQueries(
         .map((one) => views.firing(one))
       return {
         count: openFirings.count + endedFirings.length,
+        counts: countFirings(scan, history, views),
         keptSince: views.keptSince(job, history),
         items,
       }
     },
   }
+}
+
+function countJobs({ jobs }: JobScan) {
+  return statuses
+    .map((status) => ({ ...statusFields(status), count: jobs.of(status).count }))
+    .filter((one) => one.count > 0)
+}
+
+function countFirings(scan: JobScan, history: readonly Firing[], views: Views) {
+  const ended = Map.groupBy(history, (one) => views.status(one))
+  const counts = statuses.map(
+    (one) => [one, scan.firings.of(one).count + (ended.get(one)?.length ?? 0)] as const,
+  )
+  return Object.fromEntries(counts.filter(([, count]) => count > 0))
 }
 
 function withoutRepeats(firings: readonly Firing[]): Firing[] {

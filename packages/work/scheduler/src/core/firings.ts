@@ -243,6 +243,7 @@ function adjustBacklogCounts(firing: Firing, sign: 1 | -1): void {
   const backlog = firing.job.backlog!
   if (firing.phase === 'queued' && sign === 1)
     (backlog.queued ??= new MinHeap()).push(firing.id, firing)
+  if (firing.phase === 'queued') backlog.queuedCount += sign
   if (firing.phase === 'active') backlog.activeCount += sign
   if (firing.phase === 'dead') backlog.deadCount += sign
   if (isLive(firing)) backlog.live?.[sign === 1 ? 'add' : 'delete'](firing)

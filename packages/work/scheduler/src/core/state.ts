@@ -77,6 +77,7 @@ export class Backlog {
    * later replacements need not scan the deferred firings.
    */
   live: Set<Firing> | undefined
+  queuedCount = 0
   activeCount = 0
   deadCount = 0
   /** The number of scheduled firings that are queued or active. */

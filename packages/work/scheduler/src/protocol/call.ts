@@ -27,6 +27,12 @@ export function checkId(id: string): void {
   }
 }
 
+/** Returns why no new saga or workflow may have this id; undefined if one may. */
+export function findNewIdProblem(id: unknown): string | undefined {
+  if (id !== '.' && id !== '..') return undefined
+  return `the id "${id}" cannot be part of a URL; choose another id`
+}
+
 export function checkPayload(job: string, payload: string): void {
   if (3 * payload.length <= maxPayloadBytes || Buffer.byteLength(payload) <= maxPayloadBytes) return
   throw jobError(

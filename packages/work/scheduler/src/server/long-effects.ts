@@ -8,7 +8,7 @@ import { checkName } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { State } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
-import { checkCall, checkId } from '../protocol/call.ts'
+import { checkCall, checkId, findNewIdProblem } from '../protocol/call.ts'
 import { maxEntryBytes } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import { hasLongHistory, maxSummaryLength, replyPrefix } from '../protocol/long-history.ts'
@@ -85,7 +85,7 @@ function findDefect(effect: Exclude<Effect, Continue>): string | undefined {
       checkLongJob(effect.job)
       checkCall({ ...effect, payload: '', at: 0, delayMs: 0, priority: 0 })
       checkLongText('a payload', effect.payload)
-      return undefined
+      return findNewIdProblem(effect.id)
     }
     checkId(effect.signalId)
     checkLongText('a signal', effect.text)

@@ -41,6 +41,12 @@ export class OpenWork {
     return backlog === undefined ? 0 : backlog.firings.size + backlog.evictedCount
   }
 
+  /** Counts the open firings that wait for a time or a signal. Takes constant time. */
+  countDeferred(job: Job): number {
+    const { queuedCount = 0, activeCount = 0, deadCount = 0 } = job.backlog ?? {}
+    return this.count(job) - queuedCount - activeCount - deadCount
+  }
+
   /**
    * Returns open firings by rising id. It reads the head rows of the evicted ones, and throws
    * SETTEE_JOB_BUSY if the table cannot be read.

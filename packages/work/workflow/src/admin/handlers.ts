@@ -10,8 +10,9 @@ import {
   parseJsonOption,
   rowOf,
 } from '@settee/saga/internal/family-admin'
+import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import type { ActionResult } from '../api.ts'
-import { workflowError } from '../errors.ts'
+import { badOption, workflowError } from '../errors.ts'
 import { encodeInput } from '../values.ts'
 import { cancelWorkflow, dismiss, retry, sendEvent, skip } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
@@ -109,6 +110,8 @@ async function start(
   { workflow, id, input }: Parameters<Handlers['start']>[0],
   { describe }: ApiCall,
 ) {
+  const problem = findNewIdProblem(id)
+  if (problem !== undefined) throw badOption(problem)
   const job = jobOf(monitor, workflow)
   const payload = encodeInput(parseJsonOption(workflowKind, 'input', input))
   const call = { job: job.name, id, payload, trace: '', at: 0, delayMs: 0, priority: 0 }

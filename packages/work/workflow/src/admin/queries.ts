@@ -47,7 +47,7 @@ export function queryHandlers(
 /** Earlier generations are listed only for a given id. */
 export async function listWorkflows(instances: Instances, request: ListRequest) {
   const { workflow: name, awaits, only = awaits ? 'open' : undefined, ...filter } = request
-  if (awaits && only !== 'open' && only !== 'stuck')
+  if (awaits && only !== 'open' && only !== 'stuck' && only !== 'waiting')
     throw badOption(`a workflow that has ended as ${only} waits for no event`)
   const page = await listForOperator(instances, {
     ...filter,

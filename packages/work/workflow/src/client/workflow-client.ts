@@ -7,6 +7,7 @@ import type { Definition, Delivery, DurableKind, SignalOptions } from '@settee/s
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import {
   checkConfirmed,
+  findNewIdProblem,
   jobClientOf,
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
@@ -176,6 +177,9 @@ export class WorkflowClient {
     options: EnqueueOptions | undefined,
     { mayExist, signal }: { readonly mayExist: boolean; readonly signal?: FirstSignal },
   ): Promise<Enqueued> {
+    const problem = findNewIdProblem(options?.id)
+    if (problem !== undefined)
+      throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', problem, { status: 400 })
     const { name, job } = definitionOf(workflow)
     const transport: EnqueueTransport = {
       prepare: async (call) => ({
