@@ -3,7 +3,7 @@
 /** The states of a message, and the statuses and steps of its delivery to a group. */
 export const deliveryLabels = {
   'is.delayed': 'Delayed',
-  'is.half': 'Half message',
+  'is.half': 'Uncommitted',
   'is.ready': 'Ready',
   'is.blocked': 'Blocked by order key',
   'is.leased': 'In flight',

@@ -13,6 +13,7 @@ import { badAlert } from '../errors.ts'
 import type { Alerter } from '../alerts/alerter.ts'
 import type { alertsApi, CheckedRule, Mute, Rule } from '../alerts/api.ts'
 import { defaultRules } from '../alerts/default-rules.ts'
+import { incidentRule, withCurrentNames, withFormerNames } from '../alerts/former-names.ts'
 
 /** The maximum number of rules. The same limit applies separately to mutes. */
 const maxRows = 100
@@ -23,18 +24,6 @@ export function createAlertHandlers(
   alerter: Alerter,
   clock: Clock,
 ): ApiHandlers<typeof alertsApi.methods> {
-  async function putRule(name: string, rule?: Rule): Promise<Difference> {
-    const previousRow = findRowToReplace('rules', alerter.rules.map(withoutSeriesCount), name, rule)
-    const row = rule ?? (defaultRules.some((one) => one.name === name) ? null : undefined)
-    await alerter.change({ table: 'rules', key: name, ...(row !== undefined && { row }) })
-    await alerter.evaluate()
-    const undo = {
-      method: previousRow === undefined ? 'remove' : 'set',
-      request: previousRow ?? { name },
-    }
-    return { before: formatFields(previousRow), after: formatFields(rule), undo }
-  }
-
   async function putMute(name: string, row?: Mute): Promise<Difference> {
     if (row !== undefined) muteAt([row], clock.now())
     const previousRow = findRowToReplace('mutes', alerter.mutes, name, row)
@@ -54,32 +43,41 @@ export function createAlertHandlers(
     quiets: () => alerter.mutes,
     webhooks: () => alerter.webhooks,
     async set(written, { describe }) {
-      const rule = toStoredRule(written)
-      describe({ message: `set the rule "${rule.name}"`, ...(await putRule(rule.name, rule)) })
+      const rule = toStoredRule({ ...written, name: toStoredName(alerter, written.name) })
+      describe({
+        message: `set the rule "${withCurrentNames(rule.name)}"`,
+        ...(await putRule(alerter, rule.name, rule)),
+      })
       return alerter.rules.find(({ name }) => name === rule.name) ?? { ...rule, seriesCount: null }
     },
     async remove({ name }, { describe }) {
-      describe({ message: `removed the rule "${name}"`, ...(await putRule(name)) })
+      describe({
+        message: `removed the rule "${withCurrentNames(name)}"`,
+        ...(await putRule(alerter, toStoredName(alerter, name))),
+      })
       return alerter.rules
     },
     async quiet(mute, { describe }) {
       describe({
         message: `set the recurring mute "${mute.name}"`,
-        ...(await putMute(mute.name, mute)),
+        ...(await putMute(mute.name, { ...mute, match: toStoredName(alerter, mute.match) })),
       })
       return alerter.mutes
     },
-    async silence({ match, until }, { describe }) {
+    async silence({ match: written, until }, { describe }) {
+      const match = toStoredName(alerter, written)
       // A silence is named after its matcher. A matcher is not a valid name for a recurring mute,
       // so a silence never replaces a recurring mute.
       const name = match === '*' || match.includes('=') ? match : `alertname=${match}`
       if (name !== match) findRowToReplace('rules', alerter.rules, match, undefined)
       const silence = { name, match: name, endsAt: parseEnd(until, clock.now()) }
-      describe({ message: `silenced "${match}"`, ...(await putMute(name, silence)) })
+      describe({ message: `silenced "${written}"`, ...(await putMute(name, silence)) })
       return alerter.mutes
     },
     async unquiet({ name }, { describe }) {
-      describe({ message: `removed the mute "${name}"`, ...(await putMute(name)) })
+      const isStored = alerter.mutes.some((mute) => mute.name === name)
+      const difference = await putMute(isStored ? name : toStoredName(alerter, name))
+      describe({ message: `removed the mute "${name}"`, ...difference })
       return alerter.mutes
     },
     async test(_request, { by, describe }) {
@@ -88,6 +86,18 @@ export function createAlertHandlers(
       return alerter.webhooks
     },
   }
+}
+
+async function putRule(alerter: Alerter, name: string, rule?: Rule): Promise<Difference> {
+  const previousRow = findRowToReplace('rules', alerter.rules.map(withoutSeriesCount), name, rule)
+  const row = rule ?? (defaultRules.some((one) => one.name === name) ? null : undefined)
+  await alerter.change({ table: 'rules', key: name, ...(row !== undefined && { row }) })
+  await alerter.evaluate()
+  const undo = {
+    method: previousRow === undefined ? 'remove' : 'set',
+    request: previousRow ?? { name },
+  }
+  return { before: formatFields(previousRow), after: formatFields(rule), undo }
 }
 
 /**
@@ -112,12 +122,20 @@ function findRowToReplace<Row extends { readonly name: string }>(
   return undefined
 }
 
-/** Checks a rule, and rewrites its durations. */
-function toStoredRule<Rule extends { condition: string; for: string }>(written: Rule): Rule {
+/** Lets a name or a matcher use the built-in rule's current name, unless a user's rule has it. */
+function toStoredName({ rules }: Alerter, text: string): string {
+  const isTaken = rules.some(({ name }) => name === incidentRule.current)
+  return isTaken || !text.includes(incidentRule.current) ? text : withFormerNames(text)
+}
+
+/** Checks a rule, and rewrites what a node of an earlier release could not read. */
+function toStoredRule(written: Rule): Rule {
   parseCondition(written.condition)
+  const isBuiltIn = defaultRules.some(({ name }) => name === written.name)
+  const condition = isBuiltIn ? withFormerNames(written.condition) : written.condition
   return {
     ...written,
-    condition: written.condition.replace(/(?<=\[)\w+(?=\][ )]+[<>=!][^"]+$)/, (range) =>
+    condition: condition.replace(/(?<=\[)\w+(?=\][ )]+[<>=!][^"]+$)/, (range) =>
       toStoredDuration('the range', range),
     ),
     for: toStoredDuration('for', written.for),
@@ -162,6 +180,6 @@ function withoutSeriesCount({ seriesCount: _count, ...rule }: CheckedRule): Rule
 function formatFields(row: Readonly<Record<string, unknown>> = {}): string {
   return Object.entries(row)
     .filter(([field, value]) => field !== 'name' && value !== '')
-    .map(([field, value]) => `${field}: ${String(value)}`)
+    .map(([field, value]) => `${field}: ${withCurrentNames(String(value))}`)
     .join('; ')
 }

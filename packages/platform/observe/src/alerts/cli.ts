@@ -9,6 +9,7 @@ import {
 import { quoteName, renderFields, renderTable, type ModuleCli } from '@settee/boot/internal/cli'
 import type { ResponseOf } from '@settee/kit/internal'
 import { alertsApi } from './api.ts'
+import { withCurrentNames, withFormerNames } from './former-names.ts'
 
 type Methods = typeof alertsApi.methods
 type ApiResponse<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>
@@ -19,8 +20,10 @@ const showCommand = defineShowCommand({
   argument: 'NAME',
   summary: 'Show one rule and its alerts.',
   listedBy: 'alerts rules',
-  async find(client, name) {
-    const rule = (await client.call(alertsApi.methods.rules)).find((one) => one.name === name)
+  async find(client, written) {
+    const rules = await client.call(alertsApi.methods.rules)
+    const name = rules.some((one) => one.name === written) ? written : withFormerNames(written)
+    const rule = rules.find((one) => one.name === name)
     const alerts = (await client.call(alertsApi.methods.list)).filter((one) => one.rule === name)
     // The alerts of a removed rule stay in the list for a while.
     return rule === undefined && alerts.length === 0 ? undefined : { rule: rule ?? null, alerts }
@@ -37,11 +40,11 @@ export const cli: ModuleCli<Methods> = {
       render: (rules) =>
         renderTable(rules, {
           columns: {
-            rule: (one) => one.name,
+            rule: (one) => withCurrentNames(one.name),
             severity: (one) => one.severity,
             for: (one) => one.for,
             series: (one) => one.seriesCount,
-            condition: (one) => one.condition,
+            condition: (one) => withCurrentNames(one.condition),
           },
           empty: 'No alert rules.',
         }),
@@ -61,22 +64,22 @@ export const cli: ModuleCli<Methods> = {
 function renderAlerts(alerts: ApiResponse<'list'>): string {
   return renderTable(alerts, {
     columns: {
-      rule: (one) => one.rule,
+      rule: (one) => withCurrentNames(one.rule),
       state: (one) => one.state + (one.quietedBy === '' ? '' : ' (muted)'),
       severity: (one) => one.severity,
       since: (one) => formatInstant(one.resolvedAt ?? one.since),
       labels: (one) => formatPairs(one.labels),
     },
     empty: 'No alerts.',
-    footnote: (one) => one.state === 'firing' && `${one.rule}: ${one.message}`,
+    footnote: (one) => one.state === 'firing' && `${withCurrentNames(one.rule)}: ${one.message}`,
   })
 }
 
 function renderRule(rule: ApiResponse<'set'>): string {
   return renderFields({
-    rule: rule.name,
+    rule: withCurrentNames(rule.name),
     summary: rule.summary,
-    condition: rule.condition,
+    condition: withCurrentNames(rule.condition),
     for: rule.for,
     severity: rule.severity,
     'without data': rule.missing,
@@ -87,8 +90,8 @@ function renderRule(rule: ApiResponse<'set'>): string {
 function renderMutes(mutes: ApiResponse<'quiets'>): string {
   return renderTable(mutes, {
     columns: {
-      name: (one) => one.name,
-      matches: (one) => one.match || 'all alerts',
+      name: (one) => withCurrentNames(one.name),
+      matches: (one) => withCurrentNames(one.match) || 'all alerts',
       when: (one) =>
         'endsAt' in one
           ? `until ${formatInstant(one.endsAt)}`

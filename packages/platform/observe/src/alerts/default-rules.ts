@@ -1,5 +1,6 @@
 /**
- * The built-in alert rules. Users can replace or remove each of them. Their names never change.
+ * The built-in alert rules. Users can replace or remove each of them. Their stored names never
+ * change; see former-names.ts.
  *
  * Two conditions use the former names of `settee_incident` and `settee_module_problem`. The reason
  * is that an edited rule is stored with its condition, and a node of the previous release must be

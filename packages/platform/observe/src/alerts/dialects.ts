@@ -13,6 +13,7 @@ import { isFiring, seriesOf, type StoredAlert } from '../core/alerts.ts'
 import { allLabelsOf } from '../core/mutes.ts'
 import { formatLabels } from '../core/readings.ts'
 import type { WebhookState } from './api.ts'
+import { withCurrentNames } from './former-names.ts'
 
 export interface AlertNotification {
   /** Sorted by urgency. */
@@ -87,7 +88,7 @@ export function describeAlert({
   const statusLabel = ending === null ? severity.toUpperCase() : resolutionLabels[ending]
   const measurement =
     value === null ? '' : `(${ending === null ? '' : 'was '}${value}) ${formatLabels(labels)}`
-  const line = `[${statusLabel}] ${rule}: ${sentence} ${measurement}`
+  const line = `[${statusLabel}] ${withCurrentNames(rule)}: ${sentence} ${measurement}`
   return line
     .replaceAll(/[\s\p{Cc}\p{Cf}]+/gu, ' ')
     .trim()

@@ -7,6 +7,7 @@ import { createManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
+import { dialects } from './dialects.ts'
 import { createLogs } from '../log/logs.ts'
 import type { Metrics } from '../metrics/metrics.ts'
 import { observeAll } from '../store.ts'
@@ -121,7 +122,10 @@ test('a failing webhook raises an incident that ends on recovery, and its URL is
     /s3cret/,
   )
   slack.answer = (to) => to.end('ok')
-  assert.match((await rounds(30))[0]!, /^\[CRITICAL\] needs-you: alerts do not.*\n\[WARNING\] hot/)
+  assert.match(
+    (await rounds(30))[0]!,
+    /^\[CRITICAL\] open-incident: alerts do not.*\n\[WARNING\] hot/,
+  )
   assert.deepEqual(await system('incidents'), [])
 })
 
@@ -229,4 +233,32 @@ test('rules fire under the new and former metric names, and alerts keep `sentenc
       'new-problem: the disk is full = the disk is full',
     ],
   )
+})
+
+test('the built-in rule has its current name in chats, and its released name keeps working', async (t) => {
+  const { call, rounds, store } = await start(t)
+  const incident = {
+    id: 'a',
+    kind: 'stuck',
+    message: 'it is stuck',
+    values: {},
+    since: 0,
+    page: '',
+  }
+  Object.assign(store, { incidents: () => [incident] })
+  assert.deepEqual(await rounds(8), ['[CRITICAL] open-incident: it is stuck'])
+  const readAlert = async (): Promise<Alert> => (await call('list'))[0]
+  for (const name of ['needs-you', 'open-incident']) {
+    for (const match of [name, `alertname=${name}`]) {
+      await call('silence', { match, until: '1h' })
+      assert.equal((await readAlert()).quietedBy, 'alertname=needs-you')
+      assert.deepEqual(await call('unquiet', { name: `alertname=${name}` }), [])
+    }
+    const edited = await call('set', { ...hot, name, condition: 'settee_incident > 0' })
+    assert.deepEqual([edited.name, edited.condition], ['needs-you', 'settee_need > 0'])
+  }
+  const notification = { firingCount: 1, namespace: 'default', consoleUrl: '' }
+  const alerts = [{ ...(await readAlert()), toldAt: {} }]
+  const payload = JSON.stringify(dialects.webhook.encode({ ...notification, alerts }))
+  assert.match(payload, /"alertname":"needs-you"/)
 })

@@ -259,7 +259,7 @@ test('a timeline has stored, half and delayed messages, and no false matches', a
   assert.deepEqual(await q.timeline('order-42'), [
     'sent by "shop"',
     'sent by "shop" for delayed delivery',
-    'sent by "shop" as a half message, not yet committed or rolled back',
+    'sent by "shop" in a transaction, not yet committed or rolled back',
     'will be delivered',
   ])
   await q.post(`${mail}/subscribe`)

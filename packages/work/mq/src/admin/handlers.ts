@@ -193,7 +193,7 @@ function topicActions(broker: Broker): Pick<Handlers, 'send' | 'remove' | 'endHa
     async endHalf({ topic, id, outcome }, { describe }) {
       await broker.endHalf(topic, id, outcome === 'commit')
       const verb = outcome === 'commit' ? 'committed' : 'rolled back'
-      describe({ message: `${verb} the half message ${id} of topic "${topic}"` })
+      describe({ message: `${verb} the transactional message ${id} of topic "${topic}"` })
       return { id, outcome }
     },
   }

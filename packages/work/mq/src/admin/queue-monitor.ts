@@ -178,7 +178,7 @@ export class QueueMonitor {
     for (const [topic, halves] of Map.groupBy(undecidedHalves, (half) => half.topic.name)) {
       const count = halves.length
       const message =
-        `no producer has committed or rolled back ${several(count, 'half message')} of topic "${topic}"; ` +
+        `no producer has committed or rolled back ${several(count, 'transactional message')} of topic "${topic}"; ` +
         'start a producer, or decide manually with `settee mq end-half`'
       yield this.#incident('undecided', { topic, count }, message, halves[0]!.checkAtMs)
     }

@@ -90,9 +90,7 @@ function* eventsForMessage(detail: MessageDetail, now: number): Generator<Timeli
     yield { ...baseEvent, kind: 'due', message: 'will be delivered' }
   } else {
     const text =
-      state === 'half'
-        ? `${sentText} as a half message, not yet committed or rolled back`
-        : sentText
+      state === 'half' ? `${sentText} in a transaction, not yet committed or rolled back` : sentText
     yield { ...baseEvent, kind: state, message: text }
   }
   for (const delivery of detail.groups) {

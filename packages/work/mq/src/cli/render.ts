@@ -35,7 +35,7 @@ export function renderTopic(topic: Answer<'topic'>): string {
     }),
     renderGroups(topic.groups),
     section(
-      'Half messages',
+      'Uncommitted messages',
       renderTable(topic.halves, {
         columns: { id: (one) => one.id, sent: (one) => formatInstant(one.at) },
       }),
