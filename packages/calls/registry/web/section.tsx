@@ -9,6 +9,7 @@ export const section: Section = {
   api: registry,
   messages: registryMessages,
   icon: <ApartmentOutlined />,
+  group: 'traffic',
   order: 20,
   pages: {
     '/services': latePage(async () => (await import('./services-page.tsx')).ServicesPage),

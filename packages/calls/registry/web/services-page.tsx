@@ -1,6 +1,5 @@
 /** The list of services, with their numbers of endpoints and subscribers. */
 import {
-  Choice,
   CodeSnippet,
   EmptyState,
   follow,
@@ -8,13 +7,15 @@ import {
   Label,
   linkTo,
   Loaded,
+  namespaceOf,
+  NamespaceSwitch,
   PageHead,
   RecordTable,
   SearchField,
   StillList,
   useAnswer,
-  useServerNow,
   useMessages,
+  useServerNow,
   type Column,
   type PageProps,
 } from '@settee/console/internal/web'
@@ -31,7 +32,9 @@ import { AddInstanceButton, StaticInstances } from './static-instances.tsx'
 /** The number of rows that a page requests. The filter finds the others. */
 export const rowLimit = 200
 
-export function ServicesPage({ fields: { text = '', namespace = '' } }: PageProps): ReactNode {
+export function ServicesPage({ fields }: PageProps): ReactNode {
+  const { text = '' } = fields
+  const { namespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useServiceColumns()
   const query = useAnswer(registry, 'services', { text, namespace, limit: rowLimit }, true)
@@ -39,7 +42,7 @@ export function ServicesPage({ fields: { text = '', namespace = '' } }: PageProp
     <>
       <PageHead title={t('nav')} />
       <IncidentNotices fits={({ page }) => page === '/services'} />
-      <Toolbar text={text} namespace={namespace} />
+      <Toolbar fields={fields} />
       <Loaded query={query}>
         {(services) =>
           services.length > 0 ? (
@@ -70,24 +73,16 @@ export function ServicesPage({ fields: { text = '', namespace = '' } }: PageProp
   )
 }
 
-function Toolbar(filter: { readonly text: string; readonly namespace: string }): ReactNode {
+function Toolbar({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
   const { namespaces = [] } = useAnswer(registry, 'totals').data ?? {}
-  const choices = [...new Set([...namespaces, filter.namespace])].filter(Boolean)
-  const show = (change: object): void =>
-    follow(linkTo('/services', { ...filter, ...change }), { replace: true })
+  const search = (text: string): void =>
+    follow(linkTo('/services', { ...fields, text }), { replace: true })
   return (
     <div className="toolbar">
       <div className="registry-actions">
-        <SearchField label={t('search')} value={filter.text} onChange={(text) => show({ text })} />
-        {choices.length > 1 || filter.namespace !== '' ? (
-          <Choice
-            label={t('attribute.namespace')}
-            value={filter.namespace}
-            options={[['', t('allNamespaces')], ...choices.map((name) => [name, name] as const)]}
-            onChange={(namespace) => show({ namespace })}
-          />
-        ) : null}
+        <SearchField label={t('search')} value={fields['text'] ?? ''} onChange={search} />
+        <NamespaceSwitch page="/services" fields={fields} namespaces={namespaces} />
       </div>
       <div className="registry-actions">
         <AddInstanceButton />

@@ -8,6 +8,7 @@ export const section: Section = {
   api: sharding,
   messages: shardingMessages,
   icon: <DatabaseOutlined />,
+  group: 'data',
   order: 55,
   pages: { '/shards': latePage(async () => (await import('./shards-page.tsx')).ShardsPage) },
   Card: () => null,

@@ -8,6 +8,7 @@ export const section: Section = {
   api: kv,
   messages: kvMessages,
   icon: <KeyOutlined />,
+  group: 'data',
   order: 56,
   pages: { '/kv': latePage(async () => (await import('./store-page.tsx')).StorePage) },
 }

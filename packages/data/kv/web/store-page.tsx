@@ -144,8 +144,6 @@ function Table<Row>(props: { title: Heading; rows: readonly Row[]; cells: Cells<
   )
 }
 
-/** Escapes control and formatting characters, which could make a key look like another one. */
 function formatKey(key: string): ReactNode {
-  const text = key.replaceAll(/\p{C}/gu, (one) => `\\u{${one.codePointAt(0)!.toString(16)}}`)
-  return <code style={{ overflowWrap: 'anywhere', whiteSpace: 'pre-wrap' }}>{text}</code>
+  return <code style={{ whiteSpace: 'pre-wrap' }}>{key}</code>
 }

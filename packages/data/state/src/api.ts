@@ -1,4 +1,4 @@
-/** The admin API of the control plane's store. It never returns a key or a value. */
+/** The admin API of the control plane's store. It never returns a key or a value of state. */
 import { countUpTo, requestFields } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
@@ -23,6 +23,13 @@ const LockRow = v.object({
   remainingMs: v.number(),
 })
 
+const SequenceRow = v.object({
+  application: v.string(),
+  name: v.string(),
+  /** In decimal, because it may exceed 2^53. */
+  last: v.string(),
+})
+
 export const stateApi = defineContract('settee.State', {
   list: method({
     http: 'GET /applications',
@@ -43,6 +50,16 @@ export const stateApi = defineContract('settee.State', {
       limit: countUpTo(10_000, 100),
     }),
     response: v.object({ locks: v.array(LockRow), total: v.number() }),
+  }),
+  sequences: method({
+    http: 'GET /sequences',
+    role: 'operator',
+    summary: 'List the sequences with the last number that each has given out, oldest first.',
+    request: v.object({
+      application: v.optional(requestFields.text('Only the sequences of this application.')),
+      limit: countUpTo(10_000, 100),
+    }),
+    response: v.object({ sequences: v.array(SequenceRow), total: v.number() }),
   }),
   release: method({
     http: 'POST /locks/release',

@@ -66,6 +66,20 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
           describeOmitted(total - locks.length, '--application'),
         ),
     },
+    sequences: {
+      render: ({ sequences, total }) =>
+        paragraphs(
+          renderTable(sequences, {
+            columns: {
+              application: (one) => one.application || '(no prefix)',
+              sequence: (one) => one.name,
+              'last number': (one) => one.last,
+            },
+            empty: 'No sequences.',
+          }),
+          describeOmitted(total - sequences.length, '--application'),
+        ),
+    },
     release: {
       render: ({ name, owner }) => `Released the lock ${quote(name)}, which ${quote(owner)} held.`,
     },

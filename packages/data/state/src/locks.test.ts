@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { startManualStore } from '../test/support/control-plane.ts'
-import { locks, type HeldLock, type Locks } from './index.ts'
+import { locks, sequences, type HeldLock, type Locks } from './index.ts'
 
 const lost = { code: 'SETTEE_STATE_LOCK_LOST' }
 
@@ -161,4 +161,17 @@ test('an application may hold a quarter of the locks', async (t) => {
   assert.ok(await locks(ctx, { keyPrefix: 'other' }).tryAcquire('b'))
   await all.release('a', 'me')
   assert.ok(await all.tryAcquire('b'))
+})
+
+test('an operator lists the sequences, and the overview says whether the store is in use', async (t) => {
+  const { ctx, call } = await startManualStore(t)
+  const isUnused = async () => (await call('system/overview')).body.unusedModules.includes('state')
+  assert.equal(await isUnused(), true)
+  await sequences(ctx).next('invoice')
+  await sequences(ctx, { keyPrefix: 'other' }).next('ticket')
+  assert.equal(await isUnused(), false)
+  const invoice = { application: 'shop', name: 'invoice', last: '1' }
+  assert.deepEqual((await call('state/sequences?limit=1')).body, { sequences: [invoice], total: 2 })
+  const { body } = await call('state/sequences?application=other')
+  assert.deepEqual([body.total, body.sequences[0].name], [1, 'ticket'])
 })

@@ -54,6 +54,7 @@ export const state: Module = defineModule({
     return {
       leaderPorts: [{ name: 'state', host: config.host, port: config.port }],
       handlers: createHandlers(server, readLimits),
+      isUnused: () => server.state.usages.size === 0,
       accessResources: {
         listNames: {
           state: () => server.state.values.entries.keys(),

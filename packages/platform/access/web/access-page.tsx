@@ -6,6 +6,7 @@ import {
   Loaded,
   PageHead,
   Panel,
+  UserText,
 } from '@settee/console/internal/web'
 import {
   follow,
@@ -16,7 +17,6 @@ import {
 } from '@settee/console/internal/web'
 import { useAnswer, useMessages, useServerNow } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
-import { printableLine } from '@settee/kit/internal/printable'
 import type { ReactNode } from 'react'
 import type { CertificateRow, FileRow, InstanceRow, TokenRow, TrafficRow } from '../src/api.ts'
 import type { UnusedRow } from '../src/api.ts'
@@ -88,10 +88,10 @@ function UnusedNames(): ReactNode {
   const cells: Cells<UnusedRow> = {
     name: ({ name, mistake }) => (
       <span className="breakable" title={mistake}>
-        <strong>{printableLine(name)}</strong> {mistake && <Label tone="bad">{t('suspect')}</Label>}
+        <strong>{name}</strong> {mistake && <Label tone="bad">{t('suspect')}</Label>}
       </span>
     ),
-    place: ({ place }) => <code className="breakable">{printableLine(place)}</code>,
+    place: ({ place }) => <code className="breakable">{place}</code>,
     file: ({ file }) => <Breakable text={file} />,
     action: ({ file, name }) => (
       <ReasonDialog
@@ -99,7 +99,7 @@ function UnusedNames(): ReactNode {
         method="acceptUnused"
         request={{ name: file, only: name }}
         action={t('accept')}
-        title={`${t('accept')} · ${file} · ${printableLine(name)}`}
+        title={`${t('accept')} · ${file} · ${name}`}
       >
         <p>{t('acceptHint')}</p>
       </ReasonDialog>
@@ -129,11 +129,11 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
   const mark = (count: number, tone: 'bad' | 'waiting') =>
     count === 0 ? null : <Label tone={tone}>{format.count(count)}</Label>
   const cells: Cells<TrafficRow> = {
-    caller: ({ caller }) => <strong className="breakable">{printableLine(caller)}</strong>,
+    caller: ({ caller }) => <strong className="breakable">{caller}</strong>,
     action: ({ action }) => <code>{action}</code>,
     resource: ({ resource, member }) => (
       <span className="breakable">
-        {printableLine(resource)} <span className="quiet">{printableLine(member)}</span>
+        <UserText text={resource} /> <span className="quiet">{member}</span>
       </span>
     ),
     refused: ({ refused }) => mark(refused, 'bad'),
@@ -168,9 +168,7 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
 function LaggingProcesses(): ReactNode {
   const { t } = useMessages(pageMessages)
   const cells: Cells<InstanceRow> = {
-    application: ({ application }) => (
-      <strong className="breakable">{printableLine(application)}</strong>
-    ),
+    application: ({ application }) => <strong className="breakable">{application}</strong>,
     state: ({ state, problem }) => (
       <span className="breakable">
         <Label tone={state === 'pending' ? 'calm' : 'waiting'}>{t(`state.${state}`)}</Label>{' '}
@@ -178,7 +176,7 @@ function LaggingProcesses(): ReactNode {
       </span>
     ),
     address: ({ ip }) => ip,
-    caller: ({ caller }) => <Breakable text={printableLine(caller ?? 'anonymous')} />,
+    caller: ({ caller }) => <Breakable text={caller ?? 'anonymous'} />,
     version: ({ version }) => version,
   }
   return (

@@ -1,5 +1,15 @@
 /** Lists the applications that have settings, and the documents of other groups. */
-import { follow, linkTo, Loaded, PageHead, Panel, RecordTable } from '@settee/console/internal/web'
+import {
+  follow,
+  linkTo,
+  Loaded,
+  namespaceOf,
+  NamespaceSwitch,
+  PageHead,
+  Panel,
+  RecordTable,
+  UserText,
+} from '@settee/console/internal/web'
 import { SearchField, useAnswer, useServerNow, useMessages } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
@@ -15,7 +25,12 @@ import { ApplicationStatus } from './settings-card.tsx'
 const maxDocuments = 10_000
 const maxRows = 200
 
-export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+export function ListPage({ fields }: PageProps): ReactNode {
+  const { text = '' } = fields
+  const { isInNamespace } = namespaceOf(fields)
+  const applications = useAnswer(config, 'applications')
+  const documents = useAnswer(config, 'documents', { limit: maxDocuments })
+  const allRows = [...(applications.data ?? []), ...(documents.data ?? [])]
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   const matchesFilter = (...names: string[]) =>
@@ -27,14 +42,23 @@ export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
         <SearchField
           label={t('search')}
           value={text}
-          onChange={(next) => follow(linkTo('/config', { text: next }), { replace: true })}
+          onChange={(next) =>
+            follow(linkTo('/config', { ...fields, text: next }), { replace: true })
+          }
+        />
+        <NamespaceSwitch
+          page="/config"
+          fields={fields}
+          namespaces={allRows.map((row) => row.namespace)}
         />
       </div>
-      <Loaded query={useAnswer(config, 'applications')}>
+      <Loaded query={applications}>
         {(rows) => (
           <List
             title={t('applications')}
-            rows={rows.filter((row) => matchesFilter(row.application, row.namespace))}
+            rows={rows
+              .filter(isInNamespace)
+              .filter((row) => matchesFilter(row.application, row.namespace))}
             nameOf={(row) => row.application}
             linkOf={linkToApplication}
             lastColumn={{
@@ -45,14 +69,17 @@ export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
           />
         )}
       </Loaded>
-      <Loaded query={useAnswer(config, 'documents', { limit: maxDocuments })}>
+      <Loaded query={documents}>
         {(rows) => (
           <List
             title={t('documents')}
-            rows={rows.filter(
-              (row) =>
-                row.group !== settingsGroup && matchesFilter(row.dataId, row.group, row.namespace),
-            )}
+            rows={rows
+              .filter(isInNamespace)
+              .filter(
+                (row) =>
+                  row.group !== settingsGroup &&
+                  matchesFilter(row.dataId, row.group, row.namespace),
+              )}
             nameOf={(row) => `${row.group} / ${row.dataId}`}
             linkOf={({ group, dataId, namespace }) =>
               linkTo(documentPage, { group, dataId, namespace })
@@ -81,8 +108,8 @@ function List<Row extends ApplicationRow | DocumentRow>(props: {
       title: t('name'),
       place: 'lead',
       render: (row) => (
-        <a className="row-link breakable" href={linkOf(row)}>
-          {nameOf(row)}
+        <a className="row-link" href={linkOf(row)}>
+          <UserText text={nameOf(row)} />
         </a>
       ),
     },

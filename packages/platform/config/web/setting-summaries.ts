@@ -50,3 +50,8 @@ const chineseSummaries = {
 
 /** The messages of the pages, plus a Chinese message `setting.KEY` for each of these settings. */
 export const settingMessages = extendMessages(pageMessages, {}, chineseSummaries)
+
+/** Whether Settee declares this setting, and not an application. */
+export function isBuiltIn(key: string): boolean {
+  return Object.hasOwn(chineseSummaries, `setting.${key}`)
+}

@@ -10,7 +10,7 @@ import { prettyPrint } from './excerpt.ts'
 import { pageMessages } from './page-messages.ts'
 import { PublishDialog } from './publish-dialog.tsx'
 import { RolloutDialog } from './rollout-dialog.tsx'
-import { settingMessages } from './setting-summaries.ts'
+import { isBuiltIn, settingMessages } from './setting-summaries.ts'
 
 /** A text field scrolls if it has more lines than this. */
 const maxLines = 12
@@ -56,7 +56,7 @@ export function SettingsPanel({ view }: { readonly view: ApplicationView }): Rea
       <RecordTable
         label={t('settings')}
         columns={columns}
-        rows={view.settings}
+        rows={view.settings.toSorted((one, other) => rankOf(one) - rankOf(other))}
         rowKey={({ key }) => key}
       />
       <DraftBar draft={draft}>
@@ -70,6 +70,11 @@ export function SettingsPanel({ view }: { readonly view: ApplicationView }): Rea
       </DraftBar>
     </Panel>
   )
+}
+
+/** The application's own settings come before those that Settee adds. */
+function rankOf({ key }: SettingRow): number {
+  return isBuiltIn(key) ? 1 : 0
 }
 
 function ValueEditor({

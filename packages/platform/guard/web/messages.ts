@@ -6,7 +6,7 @@ import { kindLabels } from '../src/labels.ts'
 
 export const guardMessages = defineMessages(
   {
-    nav: 'Limits',
+    nav: 'Rate limits',
     resources: 'Resources',
     ruleRefuses: '{kind} refuses',
     ruleWouldRefuse: '{kind} would refuse',

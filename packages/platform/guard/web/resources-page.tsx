@@ -7,11 +7,14 @@ import {
   follow,
   linkTo,
   Loaded,
+  namespaceOf,
+  NamespaceSwitch,
   PageHead,
   RecordTable,
   SearchField,
   useAnswer,
   useMessages,
+  UserText,
   type Column,
   type PageProps,
 } from '@settee/console/internal/web'
@@ -23,15 +26,18 @@ import { pageMessages } from './page-messages.ts'
 
 const maxRows = 200
 
-export function ResourcesPage({ fields: { text = '' } }: PageProps): ReactNode {
+export function ResourcesPage({ fields }: PageProps): ReactNode {
+  const { text = '' } = fields
+  const { namespace, isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useColumns()
   const query = useAnswer(guard, 'resources')
   const filterText = text.trim().toLowerCase()
-  const rows = (query.data ?? []).filter((row) =>
-    `${formatApplication(row)} ${row.resource}`.toLowerCase().includes(filterText),
-  )
-  const search = (next: string) => follow(linkTo('/guard', { text: next }), { replace: true })
+  const rows = (query.data ?? [])
+    .filter(isInNamespace)
+    .filter((row) => `${formatApplication(row)} ${row.resource}`.toLowerCase().includes(filterText))
+  const search = (next: string) =>
+    follow(linkTo('/guard', { ...fields, text: next }), { replace: true })
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
@@ -45,9 +51,14 @@ export function ResourcesPage({ fields: { text = '' } }: PageProps): ReactNode {
             <>
               <div className="toolbar">
                 <SearchField label={t('search')} value={text} onChange={search} />
+                <NamespaceSwitch
+                  page="/guard"
+                  fields={fields}
+                  namespaces={allRows.map((row) => row.namespace)}
+                />
               </div>
               {rows.length === 0 ? (
-                <EmptyState title={t('noMatch', { text })} />
+                <EmptyState title={t('noMatch', { text: text || namespace })} />
               ) : (
                 <div className="panel still-list">
                   <RecordTable
@@ -103,7 +114,7 @@ export function useColumns(): readonly Column<ResourceRow>[] {
       title: t('application'),
       render: (row) => (
         <ApplicationLink application={row.application} namespace={row.namespace}>
-          {formatApplication(row)}
+          <UserText text={formatApplication(row)} />
         </ApplicationLink>
       ),
     },

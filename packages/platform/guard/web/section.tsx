@@ -9,6 +9,7 @@ export const section: Section = {
   api: guard,
   messages: guardMessages,
   icon: <SafetyOutlined />,
+  group: 'traffic',
   order: 50,
   pages: {
     '/guard': latePage(async () => (await import('./resources-page.tsx')).ResourcesPage),

@@ -135,7 +135,7 @@ function UserDialog({
       method={method}
       request={{ name, role }}
       action={t(method)}
-      title={t(method)}
+      subject={user?.name}
       isReady={name !== ''}
       onOpen={() => setFields(initialFields)}
       onDone={onDone}

@@ -1,10 +1,16 @@
 /** The calls card of the overview: services sorted by error rate, then by p99 latency. */
-import { Card, linkTo, Loaded, useAnswer, useMessages } from '@settee/console/internal/web'
+import {
+  Card,
+  linkTo,
+  Loaded,
+  shortText,
+  useAnswer,
+  useMessages,
+} from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { useCallStatsFormatter } from './call-stats.tsx'
 import { errorToneOf } from './error-tone.ts'
-import { shortText } from './plain-text.ts'
 import type { ServiceMap } from '../src/api.ts'
 import { observeMessages } from './messages.ts'
 

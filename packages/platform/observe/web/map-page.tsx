@@ -8,6 +8,7 @@ import {
   PageHead,
   Panel,
   RecordTable,
+  shortText,
   TimeRangePicker,
   useAnswer,
   useMessages,
@@ -21,7 +22,6 @@ import { useCallStatsColumns } from './call-stats.tsx'
 import { MapPicture } from './map-picture.tsx'
 import { NoTraces } from './no-traces.tsx'
 import { ObserveTabs } from './observe-tabs.tsx'
-import { shortText } from './plain-text.ts'
 import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'

@@ -3,13 +3,12 @@
  * the arrows of the hovered or focused service have labels. The tables below the diagram contain
  * all the data.
  */
-import { linkTo, useMessages, useWidth } from '@settee/console/internal/web'
+import { linkTo, shortText, useMessages, useWidth } from '@settee/console/internal/web'
 import { useMemo, useState, type CSSProperties, type ReactNode } from 'react'
 import type { ServiceMap } from '../src/api.ts'
 import { useCallStatsFormatter, type CallStatsFormatter } from './call-stats.tsx'
 import { errorToneOf } from './error-tone.ts'
 import { layOutMap, type MapArrow, type MapNode, type NodeBox } from './map-layout.ts'
-import { shortText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** Up to this many arrows, all labels are shown. */

@@ -3,6 +3,7 @@ import {
   linkTo,
   Panel,
   RecordTable,
+  shortText,
   useAnswer,
   useMessages,
   type Column,
@@ -11,7 +12,6 @@ import type { ReactNode } from 'react'
 import type { Operation } from '../src/api.ts'
 import { observe } from './api.ts'
 import { useCallStatsColumns, useCallStatsFormatter } from './call-stats.tsx'
-import { shortText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
 
 const kinds = ['call', 'lockWait', 'statement'] as const

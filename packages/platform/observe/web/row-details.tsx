@@ -1,12 +1,11 @@
 /** The details panel of the selected span, span group or log line. */
 import { CloseOutlined } from '@ant-design/icons'
-import { CopyButton, Facts, linkTo, useMessages } from '@settee/console/internal/web'
+import { CopyButton, Facts, linkTo, shortText, useMessages } from '@settee/console/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { TraceLog, TraceSpan } from '../src/api.ts'
 import type { TimeInterval } from './critical-path.ts'
 import { formatElapsed } from './elapsed.ts'
-import { truncateText, shortText, showText } from './plain-text.ts'
 import { endOf } from '../src/span-tree.ts'
 import type { TimeWindow } from './time-scale.ts'
 import type { RunRow, WaterfallRow } from './waterfall.ts'
@@ -150,7 +149,7 @@ function LogDetails(props: DetailsContext & { readonly log: TraceLog }): ReactNo
       <Facts
         facts={[
           [t('details.start'), `+${formatElapsed(log.at - startedAt, t)}`],
-          [t('details.component'), log.component === '' ? null : showText(log.component)],
+          [t('details.component'), log.component === '' ? null : log.component],
         ]}
       />
       <Attributes attributes={log.attributes} onSelect={props.onSelect} />
@@ -180,7 +179,7 @@ function Attributes(
           <dt>{shortText(name, previewLength)}</dt>
           <dd>
             <AttributeText name={name} text={String(value)} onSelect={props.onSelect} />
-            <CopyButton what={truncateText(name, 40).text} text={String(value)} />
+            <CopyButton what={shortText(name, 40)} text={String(value)} />
           </dd>
         </div>
       ))}
@@ -226,10 +225,11 @@ function MessageLink({
 function LongText(props: { readonly text: string; readonly className?: string }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const [isExpanded, setExpanded] = useState(false)
-  const { text, omittedCount } = truncateText(props.text, isExpanded ? Infinity : previewLength)
+  const text = isExpanded ? props.text : props.text.slice(0, previewLength)
+  const omittedCount = props.text.length - text.length
   return (
     <span className={`long-text ${props.className ?? ''}`}>
-      {text === '' ? t('details.emptyText') : showText(text)}
+      {text === '' ? t('details.emptyText') : text}
       {omittedCount === 0 ? null : (
         <>
           {'… '}

@@ -11,6 +11,7 @@ export const section: Section = {
   api: observe,
   messages: observeMessages,
   icon: <NodeIndexOutlined />,
+  group: 'traffic',
   order: 30,
   pages: {
     '/traces': latePage(async () => (await import('./traces-page.tsx')).TracesPage),

@@ -9,11 +9,12 @@ import {
   linkTo,
   Loaded,
   SeriesChart,
+  shortText,
   TimeRangePicker,
   useAnswer,
+  useMessages,
   useServerNow,
   useTitle,
-  useMessages,
   type PageProps,
 } from '@settee/console/internal/web'
 import { useState, type ReactNode } from 'react'
@@ -22,7 +23,6 @@ import { observe } from './api.ts'
 import { Marks, useChangeMarks } from './changes.tsx'
 import { useCallStatsFormatter } from './call-stats.tsx'
 import { Operations } from './operations.tsx'
-import { shortText } from './plain-text.ts'
 import { fillIntervals } from './fill-intervals.ts'
 import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'

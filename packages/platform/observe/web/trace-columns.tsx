@@ -2,11 +2,18 @@
  * The columns of the trace list: name, business key, error, relative duration, services, spans and
  * start time.
  */
-import { Label, linkTo, useServerNow, useMessages, type Column } from '@settee/console/internal/web'
+import {
+  Label,
+  linkTo,
+  shortText,
+  useMessages,
+  UserText,
+  useServerNow,
+  type Column,
+} from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { TraceSummary } from '../src/api.ts'
 import { formatElapsed } from './elapsed.ts'
-import { shortText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** The maximum number of services that a row lists. */
@@ -22,11 +29,11 @@ export function useTraceColumns(slowestMs: number): readonly Column<TraceSummary
       place: 'lead',
       render: ({ traceId, name, service, error }) => (
         <>
-          <span className="trace-lead">
-            <a className="row-link" href={linkTo('/traces/:traceId', { traceId })}>
-              {shortText(name) || t('trace.unnamed')}
-            </a>{' '}
-            <span className="quiet">{shortText(service)}</span>
+          <a className="row-link" href={linkTo('/traces/:traceId', { traceId })}>
+            <UserText text={name || t('trace.unnamed')} lines={1} />
+          </a>{' '}
+          <span className="quiet">
+            <UserText text={service} lines={1} />
           </span>
           {error ? <span className="trace-error">{shortText(error, 200)}</span> : null}
         </>

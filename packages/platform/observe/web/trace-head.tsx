@@ -9,15 +9,15 @@ import {
   Facts,
   Label,
   linkTo,
-  useServerNow,
+  shortText,
   useMessages,
+  useServerNow,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { Trace, TraceSpan } from '../src/api.ts'
 import { Marks, useChangeMarks } from './changes.tsx'
 import type { Share } from './critical-path.ts'
 import { formatElapsed } from './elapsed.ts'
-import { shortText, showText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** The maximum number of listed transactions. */
@@ -46,7 +46,7 @@ export function TraceHead(props: {
         <h1>
           <Breakable text={shortText(name, 200) || t('trace.unnamed')} />
         </h1>
-        <ApplicationLink application={service}>{showText(service)}</ApplicationLink>
+        <ApplicationLink application={service}>{service}</ApplicationLink>
         <Outcome trace={trace} />
         <span className="xid">
           <code className="breakable">{traceId}</code>

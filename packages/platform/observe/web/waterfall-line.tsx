@@ -1,11 +1,10 @@
 /** One row of the waterfall: a span, a group of similar spans, or a log line. */
 import { CaretDownOutlined, CaretRightOutlined, CloseCircleFilled } from '@ant-design/icons'
-import { useMessages } from '@settee/console/internal/web'
+import { shortText, useMessages } from '@settee/console/internal/web'
 import { memo, type CSSProperties, type ReactNode } from 'react'
 import type { TraceSpan } from '../src/api.ts'
 import type { TimeInterval } from './critical-path.ts'
 import { formatElapsed } from './elapsed.ts'
-import { shortText, showText } from './plain-text.ts'
 import { endOf, withDescendants, type SpanNode } from '../src/span-tree.ts'
 import { joinExtents, intervalToExtent, timeToPercent, type TimeWindow } from './time-scale.ts'
 import type { LogRow, RunRow, SpanRow, WaterfallRow } from './waterfall.ts'
@@ -54,7 +53,6 @@ function SpanLine(props: LineProps<SpanRow | RunRow>): ReactNode {
   const nodes = row.type === 'run' ? row.nodes : [row.node]
   const { span, parent } = nodes[0]!
   const failedCount = row.type === 'run' ? row.failedCount : span.error === '' ? 0 : 1
-  const duration = formatElapsed(row.type === 'run' ? maxDurationOf(nodes) : span.durationMs, t)
   const name = shortText(span.name, maxNameLength) || t('trace.unnamed')
   const title = row.type === 'run' ? t('trace.run', { count: nodes.length, name }) : name
   const isParentMissing = parent === undefined && span.parentId !== ''
@@ -63,32 +61,41 @@ function SpanLine(props: LineProps<SpanRow | RunRow>): ReactNode {
     row.type === 'run'
       ? t('trace.failedCount', { count: failedCount })
       : shortText(span.error, maxNameLength)
+  const mark = row.type === 'run' ? '' : shortText(row.mark)
+  const time =
+    row.type === 'run'
+      ? t('trace.upTo', { duration: formatElapsed(maxDurationOf(nodes), t) })
+      : formatElapsed(span.durationMs, t)
+  // The label starts with the visible text, so that voice control finds the row.
+  const labelParts = [
+    title,
+    mark,
+    isParentMissing && t('trace.lostCaller'),
+    isOtherService && span.service,
+    failedCount > 0 && failures,
+    time,
+    !isOtherService && span.service,
+  ]
   return (
     <Line
       {...props}
       isOpen={row.isOpen}
       hue={context.hues.get(span.service)}
       isFailed={failedCount > 0}
-      label={[title, span.service, duration, failedCount > 0 ? failures : '']
-        .filter(Boolean)
-        .join(', ')}
+      label={labelParts.filter(Boolean).join(', ')}
     >
       <span className="span-name" title={`${title} · ${span.service}`}>
         <ExpandIcon isOpen={row.isOpen} onToggle={() => props.onToggle(row.key)} />
         <span className="span-title">
           {failedCount > 0 ? <CloseCircleFilled className="span-failed" /> : null}
           <span translate="no">{title}</span>
-          {row.type === 'run' || row.mark === '' ? null : (
-            <span className="span-mark">{shortText(row.mark)}</span>
-          )}
-          {isParentMissing ? <span className="span-lost">{t('trace.lostCaller')}</span> : null}
-          {isOtherService ? <span className="span-service">{showText(span.service)}</span> : null}
-          {failedCount > 0 ? <span className="span-error">{failures}</span> : null}
+          {mark === '' ? null : <span className="span-mark"> {mark}</span>}
+          {isParentMissing ? <span className="span-lost"> {t('trace.lostCaller')}</span> : null}
+          {isOtherService ? <span className="span-service"> {span.service}</span> : null}
+          {failedCount > 0 ? <span className="span-error"> {failures}</span> : null}
         </span>
       </span>
-      <span className="span-time digits">
-        {row.type === 'run' ? t('trace.upTo', { duration }) : duration}
-      </span>
+      <span className="span-time digits"> {time}</span>
       <span className="span-track">
         <Bars nodes={nodes} isClosed={row.isOpen === false} context={context} />
       </span>

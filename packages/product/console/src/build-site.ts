@@ -28,11 +28,11 @@ const sourcePatterns = [
   'packages/base/kit/src/**/*.ts',
   'packages/calls/registry/src/{admin/scope,core/drains,health/instance}.ts',
   'packages/calls/registry/src/protocol/{endpoint,instance-checks}.ts',
-  'packages/platform/boot/src/archive-api.ts',
+  'packages/platform/boot/src/{archive-api,path-fields}.ts',
   'packages/platform/config/src/protocol/status.ts',
   'packages/platform/guard/src/{dashboard-rules,rules}.ts',
   'packages/platform/guard/src/core/{caller-limit,limit,resource-name}.ts',
-  'packages/platform/observe/src/{core/readings,span-tree}.ts',
+  'packages/platform/observe/src/{alerts/former-names,core/readings,span-tree}.ts',
   'packages/sidecars/gateway/src/{config/names,sites/protocol,status/rows}.ts',
   'packages/transactions/tx/src/admin/manual-steps.ts',
   'packages/work/scheduler/src/{deprecated,statuses}.ts',
@@ -82,7 +82,12 @@ async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
     base: './',
     configFile: false,
     logLevel: 'error',
-    resolve: { conditions: ['@settee/source', 'module', 'browser', 'production'] },
+    // Every element is created through `jsx-runtime.ts`, which escapes its text.
+    oxc: { jsx: { runtime: 'automatic', importSource: '#console', development: false } },
+    resolve: {
+      conditions: ['@settee/source', 'module', 'browser', 'production'],
+      alias: { '#console/jsx-runtime': join(webDir, 'jsx-runtime.ts') },
+    },
     build: {
       outDir: consoleDir,
       emptyOutDir: true,

@@ -9,6 +9,10 @@ export interface PageProps {
   readonly fields: Readonly<Record<string, string | undefined>>
 }
 
+/** The groups of the navigation, in their order. `top` has no heading. */
+export const navigationGroups = ['top', 'work', 'traffic', 'data', 'operations'] as const
+export type NavigationGroup = (typeof navigationGroups)[number]
+
 /** The pages, overview card and messages of one service. */
 export interface Section {
   readonly api: Api
@@ -17,7 +21,9 @@ export interface Section {
   /** @deprecated Use `messages`. */
   readonly words?: Messages<'nav'>
   readonly icon: ReactNode
-  /** The position in the navigation, smallest first. */
+  /** The heading under which the navigation lists it. Default `operations`. */
+  readonly group?: NavigationGroup
+  /** The position in its group, smallest first. */
   readonly order: number
   /** Pages by pattern, such as `/transactions/:xid`. The navigation links to the first page. */
   readonly pages: Readonly<Record<string, ComponentType<PageProps>>>
@@ -38,6 +44,8 @@ export interface Section {
    * not show a healthy status.
    */
   readonly delays?: Delays
+  /** Rewrites a message of the module, such as an incident, before it is shown. */
+  readonly rephrase?: (text: string) => string
 }
 
 /** How the overview page finds the delays of a section. */

@@ -2,7 +2,7 @@
  * The user's preferences in local storage. If storage is forbidden, as in private windows, a choice
  * lasts until the page is reloaded.
  */
-type Setting = 'language' | 'name'
+type Setting = 'language' | 'name' | 'namespace'
 
 export function readSetting(name: Setting): string | null {
   try {

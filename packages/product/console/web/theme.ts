@@ -65,7 +65,12 @@ export function createTheme(isDark: boolean, hasMotion: boolean): ThemeConfig {
     cssVar: { prefix: 'settee', key: themeClass },
     token: { ...sharedTokens, ...(isDark ? darkTokens : lightTokens), motion: hasMotion },
     components: {
-      Button: { primaryShadow: 'none', defaultShadow: 'none' },
+      // White text would be hard to read on the light teal of the dark scheme.
+      Button: {
+        primaryShadow: 'none',
+        defaultShadow: 'none',
+        ...(isDark && { primaryColor: darkTokens.colorBgLayout }),
+      },
       // An unselected radio button needs a contrast of 3:1 against its background.
       Radio: { colorBorder: isDark ? darkOutline : lightOutline },
     },

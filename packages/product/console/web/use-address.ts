@@ -1,6 +1,7 @@
 /** The address of the page as React state. */
 import { useEffect, useSyncExternalStore } from 'react'
 import { fillAddress, type Fields } from './address.ts'
+import { escapeText, shortText } from './plain-text.ts'
 
 /** Returns the address after the `#`, such as `/transactions/127.0.0.1:8091:7`. */
 export function useAddress(): string {
@@ -22,7 +23,7 @@ export function follow(link: string, options: { readonly replace?: boolean } = {
 
 export function useTitle(title: string): void {
   useEffect(() => {
-    document.title = `${title} · Settee`
+    document.title = `${escapeText(shortText(title))} · Settee`
   }, [title])
 }
 

@@ -33,7 +33,8 @@ export function useModuleMessage(): TranslateModuleMessage {
   return ({ module, message }, key, values = {}) => {
     const section = sections.find(({ api }) => api.module === module)
     const t = createTranslate<never>(section?.messages ?? sharedMessages, language)
-    if (key === undefined) return t.text(message)
+    const rephrase = section?.rephrase ?? String
+    if (key === undefined) return rephrase(t.text(message))
     // Capitalize the message, because modules write their messages in lower case for terminals.
     const inEnglish = capitalize(message)
     const translatedValues = Object.entries(values).map(([name, value]) => [
@@ -42,6 +43,6 @@ export function useModuleMessage(): TranslateModuleMessage {
         ? t.orElse(name === 'reason' ? t.text(value) : value, `${name}.${value}`)
         : value,
     ])
-    return t.orElse(inEnglish, key, Object.fromEntries(translatedValues) as MessageValues)
+    return rephrase(t.orElse(inEnglish, key, Object.fromEntries(translatedValues) as MessageValues))
   }
 }

@@ -5,6 +5,8 @@ import {
   CodeSnippet,
   EmptyState,
   follow,
+  namespaceOf,
+  NamespaceSwitch,
 } from '@settee/console/internal/web'
 import {
   linkTo,
@@ -26,7 +28,7 @@ const snippet = `import { createApp } from 'settee'
 
 await createApp({ name: 'stock', version: '1.4.0' }).run()`
 
-export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+export function ListPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
   return (
     <>
@@ -35,7 +37,7 @@ export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
         {({ items, unreadable }) => (
           <>
             <UnreadableNotices unreadable={unreadable} />
-            {items.length > 0 ? <List all={items} text={text} /> : null}
+            {items.length > 0 ? <List all={items} fields={fields} /> : null}
             {items.length + unreadable.length === 0 ? (
               <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
                 <CodeSnippet code={snippet} />
@@ -48,30 +50,42 @@ export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
   )
 }
 
-function List(props: {
-  readonly all: readonly ApplicationRow[]
-  readonly text: string
-}): ReactNode {
+function List(props: PageProps & { readonly all: readonly ApplicationRow[] }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { all, text } = props
+  const { all, fields } = props
+  const { text = '' } = fields
+  const chosen = namespaceOf(fields)
   const columns = useColumns()
   const filterText = text.trim().toLowerCase()
-  const rows = all.filter(({ application, namespace }) =>
-    `${application} ${namespace}`.toLowerCase().includes(filterText),
-  )
+  const rows = all
+    .filter(chosen.isInNamespace)
+    .filter(({ application, namespace }) =>
+      `${application} ${namespace}`.toLowerCase().includes(filterText),
+    )
   return (
     <>
       <div className="toolbar">
         <SearchField
           label={t('search')}
           value={text}
-          onChange={(next) => follow(linkTo('/applications', { text: next }), { replace: true })}
+          onChange={(next) =>
+            follow(linkTo('/applications', { ...fields, text: next }), { replace: true })
+          }
+        />
+        <NamespaceSwitch
+          page="/applications"
+          fields={fields}
+          namespaces={all.map((row) => row.namespace)}
         />
       </div>
       {rows.length === 0 ? (
-        <EmptyState title={t('noMatch', { text })} />
+        <EmptyState title={t('noMatch', { text: text || chosen.namespace })} />
       ) : (
-        <StillList key={filterText} rows={rows.slice(0, maxRows)} rowKey={applicationLinkOf}>
+        <StillList
+          key={`${chosen.namespace} ${filterText}`}
+          rows={rows.slice(0, maxRows)}
+          rowKey={applicationLinkOf}
+        >
           {(shown) => (
             <RecordTable
               label={t('nav')}

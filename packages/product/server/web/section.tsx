@@ -8,6 +8,7 @@ export const section: Section = {
   api: applications,
   messages: applicationMessages,
   icon: <AppstoreOutlined />,
+  group: 'top',
   order: 5,
   pages: {
     '/applications': latePage(async () => (await import('./list-page.tsx')).ListPage),

@@ -8,6 +8,7 @@ export const section: Section = {
   api: gateway,
   messages: gatewayMessages,
   icon: <GlobalOutlined />,
+  group: 'traffic',
   order: 54,
   pages: { '/gateways': latePage(async () => (await import('./gateways-page.tsx')).GatewaysPage) },
 }

@@ -6,6 +6,9 @@ import {
   Label,
   linkTo,
   Loaded,
+  namespaceOf,
+  NamespaceSwitch,
+  UserText,
 } from '@settee/console/internal/web'
 import {
   PageHead,
@@ -24,14 +27,19 @@ import './section.css'
 const maxRows = 200
 const tones = { serving: 'good', draining: 'active', silent: 'bad', unreadable: 'bad' } as const
 
-export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+export function ListPage({ fields }: PageProps): ReactNode {
+  const { text = '' } = fields
+  const { namespace, isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const columns = useColumns()
   const query = useAnswer(mesh, 'list')
-  const rows = (query.data?.sidecars ?? []).filter((row) =>
-    `${nameOf(row)} ${row.id} ${row.ip}`.toLowerCase().includes(text.trim().toLowerCase()),
-  )
-  const search = (next: string) => follow(linkTo('/mesh', { text: next }), { replace: true })
+  const rows = (query.data?.sidecars ?? [])
+    .filter(isInNamespace)
+    .filter((row) =>
+      `${nameOf(row)} ${row.id} ${row.ip}`.toLowerCase().includes(text.trim().toLowerCase()),
+    )
+  const search = (next: string) =>
+    follow(linkTo('/mesh', { ...fields, text: next }), { replace: true })
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
@@ -45,9 +53,14 @@ export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
             <>
               <div className="toolbar">
                 <SearchField label={t('search')} value={text} onChange={search} />
+                <NamespaceSwitch
+                  page="/mesh"
+                  fields={fields}
+                  namespaces={sidecars.map((row) => row.namespace)}
+                />
               </div>
               {rows.length === 0 ? (
-                <EmptyState title={t('noMatch', { text })} />
+                <EmptyState title={t('noMatch', { text: text || namespace })} />
               ) : (
                 <div className="panel still-list">
                   <RecordTable
@@ -107,7 +120,7 @@ function useColumns(): readonly Column<SidecarRow>[] {
       place: 'lead',
       render: (row) => (
         <a className="row-link" href={linkTo('/mesh/:name', { name: row.id })}>
-          {nameOf(row)} <span className="quiet">{row.id}</span>
+          <UserText text={nameOf(row)} /> <span className="quiet">{row.id}</span>
         </a>
       ),
     },

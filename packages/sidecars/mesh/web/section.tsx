@@ -8,6 +8,7 @@ export const section: Section = {
   api: mesh,
   messages: meshMessages,
   icon: <GatewayOutlined />,
+  group: 'traffic',
   order: 52,
   pages: {
     '/mesh': latePage(async () => (await import('./list-page.tsx')).ListPage),

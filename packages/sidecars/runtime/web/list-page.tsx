@@ -5,6 +5,8 @@ import {
   follow,
   linkTo,
   Loaded,
+  namespaceOf,
+  NamespaceSwitch,
   PageHead,
 } from '@settee/console/internal/web'
 import { SearchField, useAnswer, useMessages, type PageProps } from '@settee/console/internal/web'
@@ -14,22 +16,30 @@ import { runtime } from './api.ts'
 import { ApplicationPanel } from './application-panel.tsx'
 import { pageMessages } from './page-messages.ts'
 
-export function ListPage({ fields: { name = '' } }: PageProps): ReactNode {
+export function ListPage({ fields }: PageProps): ReactNode {
+  const { name = '' } = fields
+  const { isInNamespace } = namespaceOf(fields)
   const { t } = useMessages(pageMessages)
   const query = useAnswer(runtime, 'list', { name })
-  const search = (next: string) => follow(linkTo('/runtime', { name: next }), { replace: true })
+  const search = (next: string) =>
+    follow(linkTo('/runtime', { ...fields, name: next }), { replace: true })
   const command = `settee runtime run --url ${location.origin} --app-id orders --app-port 8000 -- python app.py`
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
       <div className="toolbar">
         <SearchField label={t('search')} value={name} onChange={search} />
+        <NamespaceSwitch
+          page="/runtime"
+          fields={fields}
+          namespaces={(query.data?.runtimes ?? []).map((row) => row.namespace)}
+        />
       </div>
       <Loaded query={query}>
         {({ runtimes, omittedCount }) =>
           runtimes.length > 0 ? (
             <div className="stack">
-              {groupByApplication(runtimes).map((application) => (
+              {groupByApplication(runtimes.filter(isInNamespace)).map((application) => (
                 <ApplicationPanel key={application.title} application={application} />
               ))}
               {omittedCount > 0 && <p className="quiet">{t('more', { count: omittedCount })}</p>}

@@ -8,6 +8,7 @@ export const section: Section = {
   api: runtime,
   messages: runtimeMessages,
   icon: <FunctionOutlined />,
+  group: 'traffic',
   order: 53,
   pages: { '/runtime': latePage(async () => (await import('./list-page.tsx')).ListPage) },
 }

@@ -9,7 +9,7 @@ import {
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { Branch, TransactionDetail } from '../src/api.ts'
-import { nameActor, translateReason } from './explain.ts'
+import { nameActor, nameBranchKind, translateReason, withoutJdbc } from './explain.ts'
 import { BranchStatusLabel } from './status.tsx'
 import { pageMessages } from './page-messages.ts'
 
@@ -76,7 +76,7 @@ function useBranchColumns(): readonly Column<Branch>[] {
 
 function Resource({ branch }: { readonly branch: Branch }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { order, type, resourceId, clientId, status, lastError, statement } = branch
+  const { order, resourceId, clientId, status, lastError, statement } = branch
   const isSettled =
     branch.outcome === 'settled by hand' || /^PhaseTwo_(Committed|Rollbacked)$/.test(status)
   return (
@@ -88,11 +88,11 @@ function Resource({ branch }: { readonly branch: Branch }): ReactNode {
         <span>
           <strong>{clientId.split(':', 1)[0]}</strong>{' '}
           <span className="quiet">
-            {type} · {clientId.slice(clientId.indexOf(':') + 1)}
+            {nameBranchKind(branch, t)} · {clientId.slice(clientId.indexOf(':') + 1)}
           </span>
         </span>
         <code className="quiet">
-          <Breakable text={resourceId} />
+          <Breakable text={withoutJdbc(resourceId)} />
         </code>
         {statement === '' ? null : <code className="breakable">{statement}</code>}
         {lastError === null || lastError === status || isSettled ? null : (

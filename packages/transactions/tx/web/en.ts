@@ -5,6 +5,7 @@ import { stateLabels, xaOutcomeLabels } from '../src/labels.ts'
 export const en = {
   'list.search': 'Filter by xid, key, name or application',
   'list.state': 'State',
+  'list.countHint': 'Ended transactions are counted since the coordinator started',
   'list.all': 'All',
   'list.transaction': 'Transaction',
   'list.why': 'Reason',
@@ -36,7 +37,8 @@ export const en = {
   'transaction.ended': 'Ended',
   'transaction.duration': 'Duration',
   'transaction.timeout': 'Timeout',
-  'transaction.seata': 'Seata status',
+  'branchKind.mq': 'Message',
+  'branchKind.job': 'Job, saga or workflow',
   'transaction.traces': 'Traces',
   'transaction.showTraces': 'Show traces',
   'transaction.timeline': 'Timeline',

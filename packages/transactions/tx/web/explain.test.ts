@@ -7,7 +7,9 @@ import {
   explainOutcome,
   explainPhaseTwoEnd,
   nameActor,
+  nameBranchKind,
   translateReason,
+  withoutJdbc,
 } from './explain.ts'
 import { pageMessages } from './page-messages.ts'
 
@@ -133,4 +135,12 @@ test('actors are named by their application', () => {
   assert.equal(nameActor('shop-order:10.0.0.1:5000', t), 'shop-order')
   assert.equal(nameActor('coordinator', t), 'the coordinator')
   assert.equal(nameActor('', t), 'an unknown client')
+})
+
+test('a branch is named in the words of a Node application', () => {
+  const kinds = ['mq:order', 'job:order', 'card'].map((resourceId) =>
+    nameBranchKind({ type: 'TCC', resourceId }, t),
+  )
+  assert.deepEqual(kinds, ['Message', 'Job, saga or workflow', 'TCC'])
+  assert.equal(withoutJdbc('in "jdbc:postgresql://db/shop"'), 'in "postgresql://db/shop"')
 })

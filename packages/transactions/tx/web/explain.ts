@@ -4,7 +4,7 @@
  */
 import type { Localizer } from '@settee/console/internal/web'
 import type { Format } from '@settee/console/internal/messages'
-import type { TimelineEntry, TransactionDetail, TransactionOverview } from '../src/api.ts'
+import type { Branch, TimelineEntry, TransactionDetail, TransactionOverview } from '../src/api.ts'
 import type { TxTranslate } from './page-messages.ts'
 
 /** If phase two takes at least this long, its end is shown separately from the decision. */
@@ -112,11 +112,25 @@ function findFailure({ branches, timeline }: TransactionDetail, t: TxTranslate):
  * @param by the author to name if the text is unknown and must be quoted.
  */
 export function translateReason(reason: string, t: TxTranslate, by?: string): string {
-  return t
-    .text(reason, by)
-    .replaceAll(/\bPhase(One|Two)_\w+/g, (name) => t.orElse(name, `branchStatus.${name}`))
+  return withoutJdbc(t.text(reason, by)).replaceAll(/\bPhase(One|Two)_\w+/g, (name) =>
+    t.orElse(name, `branchStatus.${name}`),
+  )
 }
 
 function withReason(text: string, reason: string, t: TxTranslate): string {
   return reason === '' ? text : t('end.reason', { message: text, reason })
+}
+
+/** The id of a database starts with `jdbc:` only so that Java clients use the same id. */
+export function withoutJdbc(text: string): string {
+  return text.replaceAll(/\bjdbc:(?=\w+:)/g, '')
+}
+
+/** Messages, jobs, sagas and workflows join a transaction as TCC branches, which users never write. */
+export function nameBranchKind(
+  { type, resourceId }: Pick<Branch, 'type' | 'resourceId'>,
+  t: TxTranslate,
+): string {
+  const prefix = type === 'TCC' ? /^\w+(?=:)/.exec(resourceId)?.[0] : undefined
+  return t.orElse(type, `branchKind.${prefix}`)
 }

@@ -7,6 +7,7 @@ import {
   type Column,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { withoutJdbc } from './explain.ts'
 import type { Lock, TransactionDetail } from '../src/api.ts'
 import { pageMessages } from './page-messages.ts'
 
@@ -38,7 +39,7 @@ export function Locks({ transaction }: { readonly transaction: TransactionDetail
       place: 'wide',
       render: ({ resourceId }) => (
         <code className="quiet">
-          <Breakable text={resourceId} />
+          <Breakable text={withoutJdbc(resourceId)} />
         </code>
       ),
     },

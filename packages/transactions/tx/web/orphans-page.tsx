@@ -19,7 +19,7 @@ import {
 import { useState, type ReactNode } from 'react'
 import type { OrphanedBranch } from '../src/api.ts'
 import { tx } from './api.ts'
-import { shortXid } from './explain.ts'
+import { shortXid, withoutJdbc } from './explain.ts'
 import { RowImages } from './row-images.tsx'
 import { pageMessages } from './page-messages.ts'
 
@@ -137,7 +137,7 @@ function OrphanChanges({ orphan }: { readonly orphan: OrphanedBranch }): ReactNo
       <div>
         <strong>{application}</strong>{' '}
         <code className="quiet">
-          <Breakable text={resourceId} />
+          <Breakable text={withoutJdbc(resourceId)} />
         </code>
       </div>
       {orphan.type === 'XA' ? <p>{t('xa.orphan')}</p> : null}

@@ -2,7 +2,7 @@
 import { SwapOutlined } from '@ant-design/icons'
 import { addressOf, latePage, type Section } from '@settee/console/internal/web'
 import { tx } from './api.ts'
-import { explainDelays } from './explain.ts'
+import { explainDelays, withoutJdbc } from './explain.ts'
 import { TransactionCard } from './transaction-card.tsx'
 import { txMessages } from './messages.ts'
 import './section.css'
@@ -11,6 +11,7 @@ export const section: Section = {
   api: tx,
   messages: txMessages,
   icon: <SwapOutlined />,
+  group: 'work',
   order: 10,
   pages: {
     '/transactions': latePage(
@@ -21,6 +22,7 @@ export const section: Section = {
     ),
     '/orphans': latePage(async () => (await import('./orphans-page.tsx')).OrphansPage),
   },
+  rephrase: withoutJdbc,
   Card: TransactionCard,
   delays: {
     address: addressOf(tx, 'overview'),

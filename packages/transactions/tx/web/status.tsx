@@ -1,4 +1,4 @@
-/** Translated labels for states and statuses. The tooltip shows Seata's own name. */
+/** Translated labels for states and statuses. */
 import { Label, useServerNow, useMessages, type Tone } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { Branch, TransactionState } from '../src/api.ts'
@@ -20,11 +20,7 @@ export function StatusLabel(props: {
 }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { state, status } = props
-  return (
-    <Label tone={toneOfState[state]} title={status}>
-      {t.orElse(status, `status.${status}`)}
-    </Label>
-  )
+  return <Label tone={toneOfState[state]}>{t.orElse(status, `status.${status}`)}</Label>
 }
 
 export function BranchStatusLabel({ branch }: { readonly branch: Branch }): ReactNode {
@@ -33,7 +29,7 @@ export function BranchStatusLabel({ branch }: { readonly branch: Branch }): Reac
   const { status, outcome, lockedSince = now } = branch
   const isUnconfirmed = outcome === 'presumed ended' || outcome === 'settled by hand'
   return (
-    <Label tone={isUnconfirmed ? 'calm' : toneOfBranch(status)} title={status}>
+    <Label tone={isUnconfirmed ? 'calm' : toneOfBranch(status)}>
       {outcome === undefined
         ? t.orElse(status, `branchStatus.${status}`)
         : t(`xa.${outcome}`, { time: format.time(lockedSince, now) })}

@@ -5,7 +5,7 @@ import { useId, type ReactNode } from 'react'
 import type { FailingBranch } from '../src/api.ts'
 import { manualStepOf } from '../src/admin/manual-steps.ts'
 import { tx } from './api.ts'
-import { translateReason } from './explain.ts'
+import { translateReason, withoutJdbc } from './explain.ts'
 import { pageMessages } from './page-messages.ts'
 
 export function StuckNotice({ branch }: { readonly branch: FailingBranch }): ReactNode {
@@ -22,7 +22,7 @@ export function StuckNotice({ branch }: { readonly branch: FailingBranch }): Rea
       <WarningFilled aria-hidden="true" />
       <div className="repair-body">
         <h2 id={id} className="breakable">
-          {t(`stuck.${direction}`, { application, resourceId })}
+          {t(`stuck.${direction}`, { application, resourceId: withoutJdbc(resourceId) })}
         </h2>
         <p className="digits">{facts.join(' · ')}</p>
         <p className="error-text">{translateReason(lastError, t, application)}</p>

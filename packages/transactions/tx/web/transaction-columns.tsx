@@ -2,8 +2,9 @@
 import {
   CopyButton,
   linkTo,
-  useServerNow,
   useMessages,
+  UserText,
+  useServerNow,
   type Column,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
@@ -23,10 +24,16 @@ export function useTransactionColumns(): readonly Column<TransactionSummary>[] {
       render: ({ xid, name, key, application }) => (
         <>
           <a className="row-link" href={linkTo('/transactions/:xid', { xid })}>
-            {name || t('transaction.unnamed')}
+            <UserText text={name || t('transaction.unnamed')} />
           </a>{' '}
-          {key === '' ? null : <span className="business-key">{key}</span>}{' '}
-          <span className="quiet">{application}</span>
+          {key === '' ? null : (
+            <span className="business-key">
+              <UserText text={key} lines={1} />
+            </span>
+          )}{' '}
+          <span className="quiet">
+            <UserText text={application} lines={1} />
+          </span>
         </>
       ),
     },

@@ -124,7 +124,6 @@ function Head({ transaction }: { readonly transaction: TransactionDetail }): Rea
           [t('transaction.ended'), endedAt === null ? null : format.time(endedAt, now)],
           [t('transaction.duration'), duration],
           [t('transaction.timeout'), format.duration(timeoutMs)],
-          [t('transaction.seata'), <code key="status">{status}</code>],
           [
             t('transaction.traces'),
             <a key="traces" href={linkTo('/traces', { key: xid })}>

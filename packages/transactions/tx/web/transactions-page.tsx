@@ -22,20 +22,21 @@ import {
   type TimeRange,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
-import type { TransactionPage, TransactionState } from '../src/api.ts'
+import type { TransactionCounts, TransactionPage, TransactionState } from '../src/api.ts'
 import { tx } from './api.ts'
 import { transactionSnippet } from './snippet.ts'
 import { useTransactionColumns } from './transaction-columns.tsx'
 import { pageMessages } from './page-messages.ts'
 
-/** In the order in which the list offers them. */
-const states: readonly TransactionState[] = [
-  'active',
-  'retrying',
-  'failed',
-  'committed',
-  'rolledBack',
-]
+/** The count of each state, in the order in which the list offers them. */
+const countNames: Readonly<Record<TransactionState, keyof TransactionCounts>> = {
+  active: 'activeCount',
+  retrying: 'retryingCount',
+  failed: 'failedCount',
+  committed: 'committedTotal',
+  rolledBack: 'rolledBackTotal',
+}
+const states = Object.keys(countNames) as readonly TransactionState[]
 
 /** The fields of the address, which also has those of the time range. */
 interface Filter {
@@ -60,7 +61,7 @@ export function TransactionsPage({ fields }: PageProps): ReactNode {
   const pageLink = (cursor?: string) => linkTo('/transactions', { ...filter, before: cursor })
   return (
     <>
-      <PageHead title={t('nav')} />
+      <PageHead title={t('nav')} hint={t('list.countHint')} />
       <Toolbar filter={filter} range={range} />
       <Loaded query={query}>
         {(page) => (
@@ -90,10 +91,15 @@ export function TransactionsPage({ fields }: PageProps): ReactNode {
 function Toolbar(props: { readonly filter: Filter; readonly range: TimeRange }): ReactNode {
   const { filter, range } = props
   const { t } = useMessages(pageMessages)
+  const counts = useAnswer(tx, 'overview').data?.counts
+  // The counts cover all transactions, so they would not match a narrower list.
+  const isNarrowed = Object.values({ ...filter, state: undefined, before: undefined }).some(Boolean)
   const links = [undefined, ...states].map((state) => ({
     to: linkTo('/transactions', { ...filter, state, before: undefined }),
     name: state === undefined ? t('list.all') : t(`state.${state}`),
     isCurrent: state === filter.state,
+    count: state === undefined || isNarrowed ? undefined : counts?.[countNames[state]],
+    isProblem: state === 'failed',
   }))
   return (
     <div className="toolbar">

@@ -4,6 +4,7 @@ import type { en } from './en.ts'
 export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.search': '按 xid、业务键、名称或应用筛选',
   'list.state': '状态',
+  'list.countHint': '已结束的事务自协调器启动时起计数',
   'list.all': '全部',
   'list.transaction': '事务',
   'list.why': '原因',
@@ -37,7 +38,8 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'transaction.ended': '结束',
   'transaction.duration': '耗时',
   'transaction.timeout': '超时',
-  'transaction.seata': 'Seata 状态',
+  'branchKind.mq': '消息',
+  'branchKind.job': '任务、Saga 或工作流',
   'transaction.traces': '链路',
   'transaction.showTraces': '查看链路',
   'transaction.timeline': '时间线',

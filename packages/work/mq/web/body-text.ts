@@ -4,16 +4,8 @@ import type { MessageView } from '../src/api.ts'
 const maxDepth = 16
 
 export function formatBody({ body, encoding }: Pick<MessageView, 'body' | 'encoding'>): string {
-  if (encoding === 'text') return showInvisible(indentJson(body))
+  if (encoding === 'text') return indentJson(body)
   return (body.match(/.{1,32}/g) ?? []).map((line) => line.match(/.{1,4}/g)!.join(' ')).join('\n')
-}
-
-/** Escapes invisible format characters. A bidirectional override could display 0001 as 1000. */
-export function showInvisible(text: string): string {
-  return text.replaceAll(
-    /\p{Cf}/gu,
-    (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`,
-  )
 }
 
 /**

@@ -1,10 +1,9 @@
 /** Components that several of the queue's pages share. */
-import { Breakable, RecordTable } from '@settee/console/internal/web'
+import { Breakable, RecordTable, UserText } from '@settee/console/internal/web'
 import { useServerNow, useMessages, type Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupView, MessageView } from '../src/api.ts'
 import { groupLink, messageLink } from './api.ts'
-import { showInvisible } from './body-text.ts'
 import { pageMessages } from './page-messages.ts'
 import { GroupLabel } from './queue-card.tsx'
 import './section.css'
@@ -52,8 +51,7 @@ export function GroupTable(props: {
 export function useMessageColumns(linkClass: string): readonly Column<MessageView>[] {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
-  const renderShortText = (text: string) =>
-    text === '' ? null : <span className="mq-short">{text}</span>
+  const renderShortText = (text: string) => (text === '' ? null : <UserText text={text} />)
   const columns: readonly Column<MessageView>[] = [
     {
       key: 'offset',
@@ -75,7 +73,7 @@ export function Preview({ message }: { readonly message: MessageView }): ReactNo
   const { t } = useMessages(pageMessages)
   const { body, encoding, isCut, problem } = message
   if (problem !== '') return <span data-tone="bad">{t('unreadable', { problem })}</span>
-  const text = encoding === 'hex' ? `0x${body}` : showInvisible(body)
+  const text = encoding === 'hex' ? `0x${body}` : body
   return <code translate="no">{isCut ? `${text}…` : text}</code>
 }
 

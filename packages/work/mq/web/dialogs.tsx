@@ -30,7 +30,7 @@ export function DeadDialogs(props: {
         ...(isAll ? method === 'discard' && { all: true } : { offsets: which }),
       }}
       action={t(isAll ? `${method}All` : method, { count })}
-      title={`${topic} → ${group}`}
+      subject={`${topic} → ${group}`}
       isPrimary={method === 'revive'}
       onDone={onDone}
     >
@@ -64,7 +64,7 @@ export function MoveDialog(props: MoveProps): ReactNode {
       method={method}
       request={{ topic, group, [moves[method].field]: `@${move?.offset}` }}
       action={t(method)}
-      title={`${topic} → ${group}`}
+      subject={`${topic} → ${group}`}
       isReady={move !== undefined}
     >
       <p>{t(`${method}Hint`)}</p>

@@ -8,6 +8,7 @@ import {
   follow,
   Loaded,
   Panel,
+  UserText,
 } from '@settee/console/internal/web'
 import { Found } from '@settee/console/internal/web'
 import {
@@ -120,7 +121,7 @@ function DeadLetters({ view: { topic, group, deadCount } }: GroupProps): ReactNo
       key: 'reason',
       title: t('reason'),
       place: 'wide',
-      render: ({ reason }) => <span className="mq-name">{t.text(reason)}</span>,
+      render: ({ reason }) => <UserText text={t.text(reason)} lines={3} />,
     },
   ]
   return (
@@ -161,7 +162,7 @@ function Failures({ view: { topic, failures, maxAttempts } }: GroupProps): React
         {failures.map(({ offset, attempt, reason }) => (
           <li key={offset}>
             <a href={messageLink({ topic, id: '', offset })}>@{offset}</a>
-            <span className="mq-name">{t.text(reason)}</span>
+            <UserText text={t.text(reason)} lines={3} />
             <span className="quiet">{t('attemptOf', { attempt, maxAttempts })}</span>
           </li>
         ))}
@@ -215,7 +216,7 @@ function Subscription({ view }: GroupProps): ReactNode {
             method="unsubscribe"
             request={{ topic, group }}
             action={t('unsubscribe')}
-            title={`${topic} → ${group}`}
+            subject={`${topic} → ${group}`}
             onDone={() => follow(topicLink(view))}
           >
             <p>{t('unsubscribeHint', { lag, deadCount })}</p>

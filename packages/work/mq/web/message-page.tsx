@@ -179,7 +179,7 @@ function MissingGroupsNote({ detail }: DetailProps): ReactNode {
             method="endHalf"
             request={{ topic, id, outcome }}
             action={t(outcome)}
-            title={id}
+            subject={id}
             onDone={() => follow(topicLink(detail))}
           >
             <p>{t(`${outcome}Hint`)}</p>

@@ -41,7 +41,7 @@ export const queueMessages = defineMessages(
     'incident.overdue':
       '{consumer} 的处理函数超时后仍未结束，{topic} 的消息 @{offset} 及同一顺序键的后续消息都在等待；请重启该进程',
     'incident.undecided':
-      '{topic} 的 {count} 条半消息尚未被生产者提交或回滚；请启动生产者，或执行 settee mq end-half 手动处理',
+      '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或执行 settee mq end-half 手动处理',
     'incident.full': '队列已拒收消息：“{shortage}”',
     'incident.topicFull':
       '{topic} 已拒收消息：堆积达到 --mq.retention-size 的四分之一；请加快消费，或取消已弃用的订阅',
@@ -61,7 +61,7 @@ export const queueMessages = defineMessages(
     'change.acceptLossOfCopies': '接受了队列所等待副本的丢失',
     'timeline.stored': '{producer} 已发送',
     'timeline.delayed': '{producer} 已发送定时消息',
-    'timeline.half': '{producer} 已发送半消息，尚未决议',
+    'timeline.half': '{producer} 已发送未提交消息，尚未决议',
     'timeline.due': '将于此时投递',
     'timeline.acknowledged': '{group} 已确认',
     'timeline.failed': '{group} 消费失败',
@@ -89,7 +89,7 @@ export const queueMessages = defineMessages(
     'change.unsubscribe': '取消了 {group} 对 {topic} 的订阅',
     'change.declare': '声明了主题 {topic}',
     'change.remove': '删除了主题 {topic}',
-    'change.endHalf': '决议了 {topic} 的半消息 {id}：{outcome}',
+    'change.endHalf': '决议了 {topic} 的未提交消息 {id}：{outcome}',
   },
   translateCatalog(mqMessages, {
     'mq.topicNotFound': '主题 {name} 不存在',

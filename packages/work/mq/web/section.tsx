@@ -9,6 +9,7 @@ export const section: Section = {
   api: mq,
   messages: queueMessages,
   icon: <InboxOutlined />,
+  group: 'work',
   order: 22,
   pages: {
     '/topics': latePage(async () => (await import('./topics-page.tsx')).TopicsPage),

@@ -69,7 +69,7 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
               method="remove"
               request={{ topic }}
               action={t('remove')}
-              title={topic}
+              subject={topic}
               onDone={() => follow(linkTo('/topics'))}
             >
               <p>{t('removeHint')}</p>
@@ -103,7 +103,7 @@ function SendDialog({ topic }: { readonly topic: string }): ReactNode {
       method="send"
       request={{ topic, ...fields, keys: fields.keys || [] }}
       action={t('send')}
-      title={topic}
+      subject={topic}
       isReady={fields.body !== ''}
     >
       <label>

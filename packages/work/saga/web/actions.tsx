@@ -68,7 +68,7 @@ function ActionButton(props: {
         ...(result.trim() && { result }),
       }}
       action={t(labelKey, values)}
-      title={`${saga} ${id}`}
+      subject={`${saga} ${id}`}
       isPrimary={action === 'forward' || labelKey === 'repeat'}
       onOpen={props.onOpen}
     >

@@ -40,6 +40,7 @@ export function StatusLabel(props: {
 }
 
 export function groupLabel(t: Translator, group: string): string {
+  if (group === 'waiting') return t('status.resting')
   return group === 'open' || group === 'stuck' ? t(group) : t.orElse(group, `status.${group}`)
 }
 

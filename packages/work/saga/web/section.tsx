@@ -11,6 +11,7 @@ export const section: Section = {
   api: sagas,
   messages: sagaMessages,
   icon: <ForkOutlined />,
+  group: 'work',
   order: 15,
   pages: {
     '/sagas': SagasPage,

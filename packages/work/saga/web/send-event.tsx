@@ -22,7 +22,7 @@ export function SendEvent(props: {
       method="signal"
       request={{ saga, id, event, step, signalId, value: value.trim() }}
       action={t('signal', { event })}
-      title={`${saga} ${id}`}
+      subject={`${saga} ${id}`}
       isPrimary
       onOpen={props.onOpen}
     >

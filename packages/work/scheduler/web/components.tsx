@@ -8,6 +8,7 @@ import {
   RecordTable,
   useAnswer,
   useMessages,
+  UserText,
   type Column,
 } from '@settee/console/internal/web'
 import type { ComponentProps, ReactNode } from 'react'
@@ -34,14 +35,20 @@ export function StatusLabel({
   return <Label tone={toneOf(status)}>{parts.filter(Boolean).join(' · ')}</Label>
 }
 
-export function Reason({ why }: { readonly why: Why | null }): ReactNode {
+export function Reason(props: {
+  readonly why: Why | null
+  /** By default, a long reason is cut, as a list needs it. */
+  readonly isComplete?: boolean
+}): ReactNode {
+  const { why } = props
   const [{ t }, { t: translateWhy }] = [useMessages(pageMessages), useMessages(whyMessages)]
   if (why === null) return null
   // The server's English message is already in the right tense.
   const message = t('locale').startsWith('en')
     ? why.message
     : translateWhy.orElse(why.message, why.kind, why.values)
-  return <span className="job-text">{why.isPast ? t('past', { message }) : message}</span>
+  const text = why.isPast ? t('past', { message }) : message
+  return props.isComplete ? <span>{text}</span> : <UserText text={text} lines={3} />
 }
 
 type ActionProps = Partial<ComponentProps<typeof ReasonDialog>> & {
@@ -62,7 +69,7 @@ type ActionProps = Partial<ComponentProps<typeof ReasonDialog>> & {
 export function Action({ children, ...props }: ActionProps): ReactNode {
   const { t } = useMessages(pageMessages)
   return (
-    <ReasonDialog api={jobs} action={t(props.method)} title={props.request.job} {...props}>
+    <ReasonDialog api={jobs} action={t(props.method)} subject={props.request.job} {...props}>
       <p>{t(`${props.method}Hint`)}</p>
       {children}
     </ReasonDialog>
@@ -101,8 +108,7 @@ export function NextTimes({ timeZone, times }: Pick<Edited, 'timeZone' | 'times'
 export function Workers({ app }: { readonly app?: string }): ReactNode {
   const { t } = useMessages(pageMessages)
   const query = useAnswer(jobs, 'workers', { app, limit: 50 })
-  const text = (message: string) =>
-    message === '' ? null : <span className="job-text">{message}</span>
+  const text = (message: string) => (message === '' ? null : <UserText text={message} lines={3} />)
   const columns: readonly Column<WorkerView>[] = [
     { key: 'worker', title: t('worker'), place: 'lead', render: ({ worker }) => text(worker) },
     {
@@ -116,7 +122,7 @@ export function Workers({ app }: { readonly app?: string }): ReactNode {
     {
       key: 'app',
       title: t('app'),
-      render: ({ app: name }) => <ApplicationLink application={name}>{text(name)}</ApplicationLink>,
+      render: ({ app: name }) => <ApplicationLink application={name} />,
     },
     { key: 'runs', title: t('runs'), render: (one) => `${one.runCount} / ${one.concurrency}` },
     { key: 'place', title: t('place'), render: (one) => text(`${one.zone} ${one.labels}`.trim()) },

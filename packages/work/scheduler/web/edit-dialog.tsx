@@ -63,7 +63,7 @@ export function EditDialog({ view }: { readonly view: JobDetail }): ReactNode {
       method="edit"
       request={request}
       action={t('edit')}
-      title={view.job}
+      subject={view.job}
       isReady={edits.length > 0 && validatedJson === json && texts[kind] !== ''}
       onOpen={() => setForm({ base: view, kind: view.whenKind, typed: {} })}
     >

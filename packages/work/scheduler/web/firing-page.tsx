@@ -7,6 +7,7 @@ import {
   linkTo,
   Panel,
   RecordTable,
+  UserText,
 } from '@settee/console/internal/web'
 import { useAnswer, useServerNow, useTitle, useMessages } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
@@ -51,12 +52,12 @@ function Head({ firing }: FiringProps): ReactNode {
   const now = useServerNow()
   const { job, id, status, why } = firing
   const isIncident = status === 'dead' || why?.kind === 'rescheduled'
-  const action = { request: { job, firing: id }, title: `${job} #${id}` }
+  const action = { request: { job, firing: id }, subject: `${job} #${id}` }
   const code = (text: string) => (text === '' ? null : <code className="job-text">{text}</code>)
   return (
     <div className="panel stack">
       <div className="head-row">
-        <h1>{action.title}</h1>
+        <h1>{action.subject}</h1>
         <StatusLabel of={firing} />
         <div className="head-row head-row-end">
           {isIncident ? <Action method="retry" {...action} isPrimary /> : null}
@@ -68,7 +69,7 @@ function Head({ firing }: FiringProps): ReactNode {
       </div>
       {why && (
         <p className="toned-notice" data-tone={toneOf(status)}>
-          <Reason why={why} />
+          <Reason why={why} isComplete />
         </p>
       )}
       <Facts
@@ -212,8 +213,7 @@ function useColumns({ firing, shard }: ShardProps, now: number): readonly Column
       key: 'why',
       title: t('why'),
       place: 'wide',
-      render: ({ reason }) =>
-        reason === '' ? null : <span className="job-text">{t.text(reason)}</span>,
+      render: ({ reason }) => (reason === '' ? null : <UserText text={t.text(reason)} lines={4} />),
     },
   ]
 }

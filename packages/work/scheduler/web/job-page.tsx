@@ -4,10 +4,12 @@ import {
   BackLink,
   Choice,
   Facts,
+  FilterLinks,
   follow,
   Found,
   linkTo,
   Loaded,
+  UserText,
 } from '@settee/console/internal/web'
 import {
   IncidentNotices,
@@ -22,7 +24,7 @@ import { Button, Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { FiringView, JobDetail } from '../src/api.ts'
 import { statuses } from '../src/statuses.ts'
-import { firingLink, jobLink, jobs } from './api.ts'
+import { firingLink, jobs } from './api.ts'
 import { EditDialog } from './edit-dialog.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Action, NextTimes, Reason, StatusLabel, Workers } from './components.tsx'
@@ -32,11 +34,15 @@ import { JobTimeline, readSpanMs } from './timeline.tsx'
 const maxShownFirings = 500
 const firingStatuses = statuses.filter((one) => !['blocked', 'paused', 'idle'].includes(one))
 
+/** These have a tab even while no firing has them. */
+const usualStatuses: readonly string[] = ['dead', 'running', 'waiting', 'succeeded']
+const jobPattern = '/jobs/:job'
+
 interface JobProps {
   readonly view: JobDetail
 }
 
-export function JobPage({ fields: { job = '', span } }: PageProps): ReactNode {
+export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
   const spanMs = readSpanMs(span)
   useTitle(job)
@@ -57,10 +63,12 @@ export function JobPage({ fields: { job = '', span } }: PageProps): ReactNode {
                 items={[view]}
                 now={view.now}
                 spanMs={spanMs}
-                onSpan={(next) => follow(`${jobLink(view)}?span=${next}`, { replace: true })}
+                onSpan={(next) =>
+                  follow(linkTo(jobPattern, { job, only, span: next }), { replace: true })
+                }
               />
             </div>
-            <Firings view={view} />
+            <Firings view={view} only={only} span={span} />
             {view.version === 0 ? null : (
               <>
                 <div className="columns job-columns">
@@ -150,25 +158,33 @@ function Resume({ view: { job, owed, keepsTimes, timeZone } }: JobProps): ReactN
   )
 }
 
-function Firings({ view }: JobProps): ReactNode {
+function Firings(props: JobProps & Record<'only' | 'span', string | undefined>): ReactNode {
+  const { view, span } = props
   const { job, now } = view
   const { t, format } = useMessages(pageMessages)
   const columns = useColumns(now)
   const [limit, setLimit] = useState(10)
-  const [statusFilter, setStatusFilter] = useState<FiringView['status']>()
+  const statusFilter = firingStatuses.find((one) => one === props.only)
+  const query = useAnswer(jobs, 'firings', { job, only: statusFilter, limit }, true)
+  const counts = query.data?.counts
+  const tabs = firingStatuses.filter(
+    (one) => usualStatuses.includes(one) || one === statusFilter || counts?.[one] !== undefined,
+  )
+  const links = [undefined, ...tabs].map((only) => ({
+    to: linkTo(jobPattern, { job, only, span }),
+    name: t(only ?? 'all'),
+    isCurrent: only === statusFilter,
+    count: only && counts && (counts[only] ?? 0),
+    isProblem: only === 'dead',
+  }))
   return (
     <Panel title={t('firings')} className="figures-below">
       <div className="stack">
         <div className="head-row">
-          <Choice
-            label={t('state')}
-            value={statusFilter ?? 'all'}
-            options={(['all', ...firingStatuses] as const).map((one) => [one, t(one)])}
-            onChange={(next) => setStatusFilter(firingStatuses.find((one) => one === next))}
-          />
+          <FilterLinks label={t('state')} links={links} />
           <BulkActions view={view} />
         </div>
-        <Loaded query={useAnswer(jobs, 'firings', { job, only: statusFilter, limit }, true)}>
+        <Loaded query={query}>
           {({ items, count, keptSince }) => (
             <>
               {items.length === 0 ? (
@@ -253,7 +269,13 @@ function useColumns(now: number): readonly Column<FiringView>[] {
       key: 'cause',
       title: t('cause'),
       render: ({ cause, key }) =>
-        cause === 'call' ? <code className="job-text">{key}</code> : t(`cause.${cause}`),
+        cause === 'call' ? (
+          <code>
+            <UserText text={key} />
+          </code>
+        ) : (
+          t(`cause.${cause}`)
+        ),
     },
     ...(['delayMs', 'durationMs'] as const).map((key): Column<FiringView> => ({
       key,

@@ -71,7 +71,9 @@ function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactN
   const total = counts.reduce((sum, { count }) => sum + count, 0)
   const links = [{ status: undefined, count: total }, ...counts].map(({ status, count }) => ({
     to: linkWith({ only: status }),
-    name: `${t(status ?? 'all')} ${format.count(count)}`,
+    name: t(status ?? 'all'),
+    count,
+    isProblem: status === 'dead',
     isCurrent: status === fields['only'],
   }))
   const remarks = [

@@ -9,6 +9,7 @@ export const section: Section = {
   api: jobs,
   messages: jobMessages,
   icon: <ScheduleOutlined />,
+  group: 'work',
   order: 23,
   pages: {
     '/jobs': latePage(async () => (await import('./jobs-page.tsx')).JobsPage),

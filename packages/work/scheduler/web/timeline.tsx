@@ -4,7 +4,14 @@
  *
  *     settle   Late · 4 min  no worker…    ▍  ▍  ×  ▍  !┄┄┄┄│ ○  ○
  */
-import { Choice, Label, useMessages, useWidth } from '@settee/console/internal/web'
+import {
+  Choice,
+  Label,
+  shortText,
+  useMessages,
+  UserText,
+  useWidth,
+} from '@settee/console/internal/web'
 import type { CSSProperties, ReactNode } from 'react'
 import type { JobView, Mark } from '../src/api.ts'
 import type { Status } from '../src/statuses.ts'
@@ -80,7 +87,7 @@ export function JobTimeline({
           <li key={view.job} className="job-line">
             <div className="stacked job-text">
               <a className="job-name" href={jobLink(view)}>
-                {view.job}
+                <UserText text={view.job} />
               </a>
               <ScheduleText {...view} />
             </div>
@@ -118,7 +125,7 @@ function ScheduleText({ app, whenKind, when, timeZone }: JobView): ReactNode {
   const daily = /^(\d\d?) (\d\d?) \* \* \*$/.exec(when)
   const time = daily && [daily[2]!, daily[1]!].map((one) => one.padStart(2, '0')).join(':')
   const text = t(time ? 'when.daily' : `when.${whenKind}`, { when: time ?? when, timeZone })
-  return <small className="quiet">{app === '' ? text : `${app} · ${text}`}</small>
+  return <small className="quiet">{app === '' ? text : `${shortText(app, 30)} · ${text}`}</small>
 }
 
 function StatusSummary({ view, now }: { readonly view: JobView; readonly now: number }): ReactNode {

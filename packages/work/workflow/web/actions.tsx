@@ -43,7 +43,7 @@ function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
       method="signal"
       request={{ workflow, id, ...draft, value: draft.value.trim() }}
       action={t('send')}
-      title={`${workflow} ${id}`}
+      subject={`${workflow} ${id}`}
       isPrimary={awaitedEvents.length > 0}
       isReady={draft.event !== ''}
       onOpen={() => {
@@ -89,7 +89,7 @@ function OfferButton({
         ...(action === 'terminate' && { withoutCleanUp: true }),
       }}
       action={t(labelKey, values)}
-      title={`${workflow} ${id}`}
+      subject={`${workflow} ${id}`}
       isPrimary={action === 'retry'}
       onOpen={onOpen}
     >
@@ -120,7 +120,7 @@ export function RewindButton(props: {
       method="retry"
       request={{ workflow, id, step, signalId }}
       action={t('rewind')}
-      title={`${workflow} ${id}`}
+      subject={`${workflow} ${id}`}
       onOpen={() => setSignalId(createSignalId())}
       onDone={() => follow(linkToWorkflow(detail))}
     >

@@ -20,7 +20,6 @@ const serverMessagesInChinese = {
   'incident.full':
     '无法启动新的工作流“{workflow}”；请调高 --job.max-open 或 --job.max-history-size',
   'timeline.start': '工作流已启动',
-  'timeline.workflow': '工作流{status}',
   'change.start': '启动了 {workflow} {id}',
   'change.signal': '向 {workflow} {id} 发送了 {event}',
   'change.cancel': '请求取消 {workflow} {id}',
@@ -37,6 +36,7 @@ const texts = extendMessages(
   {
     ...workflowLabels,
     nav: 'Workflows',
+    'timeline.workflow': 'Workflow: {status}',
     hint: 'Async functions that survive crashes, with steps, waits and compensation',
     emptyTitle: 'No workflows yet',
     emptyHint: 'A workflow appears here when an application orchestrates it.',
@@ -133,6 +133,7 @@ const texts = extendMessages(
     'status.halted': '已中止',
     'status.timedOut': '已超时',
     nav: '工作流',
+    'timeline.workflow': '工作流{status}',
     hint: '崩溃后可继续执行的异步函数，支持步骤、等待和补偿',
     emptyTitle: '还没有工作流',
     emptyHint: '应用开始编排某个工作流后，该工作流会显示在这里。',

@@ -15,6 +15,7 @@ export const section: Section = {
   api,
   messages,
   icon: <RetweetOutlined />,
+  group: 'work',
   order: 16,
   pages: {
     '/workflows': WorkflowsPage,

@@ -19,10 +19,8 @@ export function createHandlers(
   }
 
   function rowOf([key, lock]: [string, Lock]): ResponseOf<Methods['release']> {
-    const application = applicationOf(key)
     return {
-      application,
-      name: application === '' ? key : key.slice(application.length + separator.length),
+      ...splitKey(key),
       owner: lock.owner,
       fencingToken: String(lock.token),
       acquiredAt: lock.acquiredAtMs,
@@ -45,6 +43,16 @@ export function createHandlers(
       )
       return { locks: held.slice(0, limit).map(rowOf), total: held.length }
     },
+    sequences({ application, limit }) {
+      const { sequences: all, usages } = server.state
+      const sequences = all
+        .entries()
+        .filter(([key]) => application === undefined || applicationOf(key) === application)
+        .take(limit)
+        .map(([key, last]) => ({ ...splitKey(key), last: String(last) }))
+      const total = application === undefined ? all.size : usages.get(application)?.sequenceCount
+      return { sequences: sequences.toArray(), total: total ?? 0 }
+    },
     async release({ fencingToken }, { describe }) {
       // The token names one acquisition, so the operator cannot release a later owner's lock.
       const found = listHeldLocks().find(([, lock]) => String(lock.token) === fencingToken)
@@ -63,4 +71,10 @@ export function createHandlers(
       return row
     },
   }
+}
+
+function splitKey(key: string): Record<'application' | 'name', string> {
+  const application = applicationOf(key)
+  const name = application === '' ? key : key.slice(application.length + separator.length)
+  return { application, name }
 }

@@ -1,6 +1,7 @@
 /** The alerts card of the overview: the firing rules, and a notice if no webhook is configured. */
 import { Card, Label, linkTo, Loaded, useAnswer, useMessages } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { Alert } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
 import { alertMessages } from './messages.ts'
@@ -25,7 +26,7 @@ function FiringRules({ alertList }: { readonly alertList: readonly Alert[] }): R
   const { t } = useMessages(alertMessages)
   const byRule = Map.groupBy(
     alertList.filter(({ state }) => state === 'firing'),
-    ({ rule }) => rule,
+    ({ rule }) => withCurrentNames(rule),
   )
   if (byRule.size === 0) return <p className="quiet">{t('list.none')}</p>
   return (

@@ -4,15 +4,16 @@ import {
   RecordTable,
   system,
   useAnswer,
-  useServerNow,
-  useModuleMessage,
   useMessages,
+  useModuleMessage,
+  UserText,
+  useServerNow,
   type Column,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { Alert } from '../../src/alerts/api.ts'
 import { formatLabels } from '../../src/core/readings.ts'
-import { showText } from '../plain-text.ts'
 import { StateLabel } from './alert-card.tsx'
 import { FieldDialog } from './field-dialog.tsx'
 import { pageMessages, translateSummary } from './page-messages.ts'
@@ -56,7 +57,7 @@ export function AlertList({ rows }: { readonly rows: readonly Alert[] }): ReactN
               {t('list.muted')}
             </span>
           )
-        const preset = { match: matcherOf(alert), until: '2h' }
+        const preset = { match: withCurrentNames(matcherOf(alert)), until: '2h' }
         return (
           <FieldDialog
             method="silence"
@@ -88,16 +89,21 @@ function AlertDescription({ alert }: { readonly alert: Alert }): ReactNode {
   const isOnMap = service !== undefined && labels['job'] === undefined
   const link = isOnMap ? linkTo('/map/:service', { service }) : page && `#${page}`
   const incident = useAnswer(system, 'incidents').data?.find(({ id }) => id === labels['id'])
-  const text = showText(
+  const text =
     incident === undefined
       ? translateSummary(t, alert.message)
-      : translate(incident, `incident.${incident.kind}`, incident.values),
-  )
+      : translate(incident, `incident.${incident.kind}`, incident.values)
   return (
     <span className="stacked">
-      {link === '' ? text : <a href={link}>{text}</a>}
+      {link === '' ? (
+        text
+      ) : (
+        <a href={link}>
+          <UserText text={text} lines={3} />
+        </a>
+      )}
       <code className="quiet">
-        {rule} {value === null ? '' : showText(formatLabels(labels))}
+        {withCurrentNames(rule)} {value === null ? '' : formatLabels(labels)}
       </code>
     </span>
   )

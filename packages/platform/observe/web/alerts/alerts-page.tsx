@@ -10,6 +10,7 @@ import {
   useMessages,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { Mute, WebhookState } from '../../src/alerts/api.ts'
 import { AlertList } from './alert-list.tsx'
 import { alerts } from './api.ts'
@@ -101,7 +102,7 @@ function Mutes({ rows }: { readonly rows: readonly Mute[] }): ReactNode {
               {'endsAt' in mute
                 ? t('mutes.until', { time: format.time(mute.endsAt, now) })
                 : `${mute.name} · ${mute.days} ${mute.hours} · ${mute.timeZone}`}
-              <code className="quiet">{mute.match}</code>
+              <code className="quiet">{withCurrentNames(mute.match)}</code>
             </span>
             <div>
               <ReasonDialog
@@ -109,7 +110,7 @@ function Mutes({ rows }: { readonly rows: readonly Mute[] }): ReactNode {
                 method="unquiet"
                 request={{ name: mute.name }}
                 action={t('remove')}
-                title={t('remove.title', { name: mute.name })}
+                title={t('remove.title', { name: withCurrentNames(mute.name) })}
               >
                 <p>{t('mutes.hint')}</p>
               </ReasonDialog>

@@ -5,6 +5,7 @@
 import { Choice, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { Input } from 'antd'
 import { useEffect, useState, type ReactNode } from 'react'
+import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { RecurringMute, Rule } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
 import { pageMessages } from './page-messages.ts'
@@ -32,7 +33,7 @@ export function FieldDialog(props: {
       method={method}
       request={{ name, ...fields }}
       action={action}
-      title={name ?? action}
+      subject={name && withCurrentNames(name)}
     >
       <p>{props.hint}</p>
       <Inputs fields={fields} onChange={setEditedFields} />

@@ -9,6 +9,7 @@ import {
   type Column,
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { withCurrentNames } from '../../src/alerts/former-names.ts'
 import type { CheckedRule, Rule } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
 import { FieldDialog } from './field-dialog.tsx'
@@ -33,9 +34,9 @@ export function RuleList({ rows }: { readonly rows: readonly CheckedRule[] }): R
       render: ({ name, summary, condition }) => (
         <span className="stacked">
           <span>
-            <strong>{name}</strong> {translateSummary(t, summary)}
+            <strong>{withCurrentNames(name)}</strong> {translateSummary(t, summary)}
           </span>
-          <code className="quiet">{condition}</code>
+          <code className="quiet">{withCurrentNames(condition)}</code>
         </span>
       ),
     },
@@ -59,14 +60,14 @@ export function RuleList({ rows }: { readonly rows: readonly CheckedRule[] }): R
             name={name}
             action={t('rules.change')}
             hint={t('rules.hint')}
-            preset={preset}
+            preset={{ ...preset, condition: withCurrentNames(preset.condition) }}
           />{' '}
           <ReasonDialog
             api={alerts}
             method="remove"
             request={{ name }}
             action={t('remove')}
-            title={t('remove.title', { name })}
+            title={t('remove.title', { name: withCurrentNames(name) })}
           >
             <p>{t('rules.removeHint')}</p>
           </ReasonDialog>

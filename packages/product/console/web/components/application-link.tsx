@@ -1,6 +1,7 @@
 /** The name of an application, as a link to its page. */
 import type { ReactNode } from 'react'
 import { linkTo } from '../use-address.ts'
+import { UserText } from './user-text.tsx'
 
 export interface ApplicationName {
   readonly application: string
@@ -24,7 +25,7 @@ export function ApplicationLink(
   if (props.application === '') return null
   return (
     <a className="application-link" href={applicationLinkOf(props)} translate="no">
-      {props.children ?? props.application}
+      {props.children ?? <UserText text={props.application} />}
     </a>
   )
 }

@@ -1,4 +1,4 @@
-/** A long identifier that may wrap between its words, but never inside a word. */
+/** A long identifier that may wrap between its words. A word breaks only if it cannot fit. */
 import { Fragment, type ReactNode } from 'react'
 
 export function Breakable({ text }: { readonly text: string }): ReactNode {

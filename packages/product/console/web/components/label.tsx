@@ -8,7 +8,7 @@ export type Tone = 'good' | 'calm' | 'active' | 'waiting' | 'bad'
 
 export function Label(props: {
   readonly tone: Tone
-  /** A tooltip, such as the name that other tools use for this status. */
+  /** A tooltip. */
   readonly title?: string
   readonly children: ReactNode
 }): ReactNode {

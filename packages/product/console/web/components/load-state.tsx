@@ -1,6 +1,6 @@
 /** Placeholders for data that is loading, missing or could not be loaded. */
 import type { UseQueryResult } from '@tanstack/react-query'
-import { Button, Skeleton } from 'antd'
+import { Button } from 'antd'
 import type { ComponentProps, ReactNode } from 'react'
 import { useMessages } from '../messages/language.tsx'
 import { ApiError, isForbidden } from '../live/api.ts'
@@ -8,11 +8,7 @@ import { capitalize } from '../messages/translate.ts'
 import { useLive } from '../live/live.tsx'
 
 export function PageSkeleton(): ReactNode {
-  return (
-    <div aria-busy="true">
-      <Skeleton active title={{ width: '14em' }} paragraph={{ rows: 6 }} />
-    </div>
-  )
+  return <div className="skeleton" aria-busy="true" />
 }
 
 /** Renders `children` with the loaded value. If a refresh fails, the old value stays below a notice. */

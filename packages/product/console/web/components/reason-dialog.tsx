@@ -1,14 +1,14 @@
 /**
  * The dialog for every operator action. It explains what will happen, and asks for the operator's
- * name and reason. A native `<dialog>` traps the focus, closes with Escape and returns the focus to
- * its button.
+ * name and reason, except under `settee dev`. A native `<dialog>` traps the focus, closes with
+ * Escape and returns the focus to its button.
  */
 import { hasRole, leastRoleOf } from '@settee/kit/internal/contract'
 import { Button, Input } from 'antd'
 import { useId, useLayoutEffect, useRef, useState, type ReactNode } from 'react'
 import type { Fields } from '../address.ts'
-import { useChange } from '../live/answers.ts'
-import { ApiError } from '../live/api.ts'
+import { system, useAnswer, useChange } from '../live/answers.ts'
+import { ApiError, type Reason } from '../live/api.ts'
 import type { Api } from '../live/module-api.ts'
 import { readSetting, writeSetting } from '../settings.ts'
 import { useUser } from '../use-user.ts'
@@ -29,7 +29,10 @@ export interface ReasonDialogProps {
   readonly request: Fields | readonly Fields[]
   /** The label of the button that opens the dialog, and of the button that confirms it. */
   readonly action: string
-  readonly title: string
+  /** Says what the action does. Default: the action, followed by `subject`. */
+  readonly title?: string
+  /** What the action applies to, such as the name of a job. */
+  readonly subject?: string | undefined
   readonly isPrimary?: boolean
   readonly isDisabled?: boolean
   readonly onOpen?: () => void
@@ -73,6 +76,7 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
   const { t } = useMessages()
   const user = useUser()
   const requiredRole = leastRoleOf(props.api.contract.methods[props.method]!)
+  const { action, subject, title = subject ? `${action} · ${subject}` : action } = props
   const close = (): void => dialog.current?.close()
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {
@@ -82,7 +86,7 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
   }, [])
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={props.onClosed}>
-      <h2 id={id}>{props.title}</h2>
+      <h2 id={id}>{title}</h2>
       {user === null || hasRole(user.role, requiredRole) ? (
         <>
           {props.children}
@@ -111,45 +115,26 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   const translateMessage = useModuleMessage()
   const { api, method, request, action, onClose } = props
   const user = useUser()
-  const [typedName, setTypedName] = useState(() => readSetting('name') ?? '')
-  const by = user?.name ?? typedName
-  const [why, setWhy] = useState('')
+  const defaultOperator = useAnswer(system, 'overview').data?.defaultOperator
+  const [typed, setTyped] = useState(() => ({ by: readSetting('name') ?? '', why: '' }))
+  const by = (user?.name ?? defaultOperator ?? typed.by).trim()
+  const why = typed.why.trim()
+  const asksReason = defaultOperator === undefined
   const { mutate, isPending, error } = useChange(api, method, request)
 
   function send(event: React.FormEvent): void {
     event.preventDefault()
-    writeSetting('name', by.trim())
+    if (asksReason) writeSetting('name', by)
     const onSuccess = (response: unknown): void => {
       onClose()
       props.onDone?.(response)
     }
-    mutate({ by: by.trim(), why: why.trim() }, { onSuccess })
+    mutate({ by, why }, { onSuccess })
   }
 
   return (
     <form onSubmit={send}>
-      <label>
-        <FieldName name={t('reason.by')} isRequired={user === null} />
-        <Input
-          required
-          value={by}
-          disabled={user !== null}
-          maxLength={maxNameLength}
-          autoComplete="name"
-          onChange={({ target }) => setTypedName(target.value)}
-        />
-      </label>
-      <label>
-        <FieldName name={t('reason.why')} isRequired />
-        <Input.TextArea
-          required
-          rows={2}
-          value={why}
-          maxLength={maxReasonLength}
-          onChange={({ target }) => setWhy(target.value)}
-        />
-      </label>
-      <p className="quiet">{t('reason.kept')}</p>
+      {asksReason && <ReasonFields reason={typed} onChange={setTyped} />}
       {error === null ? null : (
         <p className="error-text" role="alert">
           {error instanceof ApiError
@@ -163,12 +148,47 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
           type="primary"
           htmlType="submit"
           loading={isPending}
-          disabled={props.isReady === false || by.trim() === '' || why.trim() === ''}
+          disabled={props.isReady === false || (asksReason && (by === '' || why === ''))}
         >
           {action}
         </Button>
       </div>
     </form>
+  )
+}
+
+function ReasonFields(props: {
+  readonly reason: Reason
+  readonly onChange: (reason: Reason) => void
+}): ReactNode {
+  const { t } = useMessages()
+  const { reason, onChange } = props
+  const user = useUser()
+  return (
+    <>
+      <label>
+        <FieldName name={t('reason.by')} isRequired={user === null} />
+        <Input
+          required
+          value={user?.name ?? reason.by}
+          disabled={user !== null}
+          maxLength={maxNameLength}
+          autoComplete="name"
+          onChange={({ target }) => onChange({ ...reason, by: target.value })}
+        />
+      </label>
+      <label>
+        <FieldName name={t('reason.why')} isRequired />
+        <Input.TextArea
+          required
+          rows={2}
+          value={reason.why}
+          maxLength={maxReasonLength}
+          onChange={({ target }) => onChange({ ...reason, why: target.value })}
+        />
+      </label>
+      <p className="quiet">{t('reason.kept')}</p>
+    </>
   )
 }
 

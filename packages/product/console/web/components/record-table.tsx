@@ -64,7 +64,7 @@ function RecordCell<Row>({ column, row }: { column: Column<Row>; row: Row }): Re
       // A card hides empty cells.
       data-empty={content === null || undefined}
     >
-      {content}
+      <div className="cell">{content}</div>
     </td>
   )
 }

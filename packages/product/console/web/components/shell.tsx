@@ -2,26 +2,20 @@
  * The layout of every page: search, navigation, live indicator, language switch and stale-data
  * notice.
  */
-import {
-  BellOutlined,
-  DashboardOutlined,
-  HistoryOutlined,
-  TranslationOutlined,
-} from '@ant-design/icons'
+import { TranslationOutlined } from '@ant-design/icons'
 import { Button } from 'antd'
 import { Suspense, useEffect, useRef, type ReactNode } from 'react'
 import { latePage } from '../late-page.ts'
 import { system, useAnswer } from '../live/answers.ts'
 import { useLive } from '../live/live.tsx'
-import { homeOf } from '../sections.ts'
 import { useAddress } from '../use-address.ts'
-import { UserContext, useLoggedInUser, useUser } from '../use-user.ts'
+import { UserContext, useLoggedInUser } from '../use-user.ts'
 import { useSections } from '../use-sections.ts'
 import { useLanguage, useMessages } from '../messages/language.tsx'
-import { createTranslate } from '../messages/translate.ts'
 import { Brand } from './brand.tsx'
 import { FindField } from './find-field.tsx'
 import { LiveIndicator } from './live-indicator.tsx'
+import { Navigation } from './navigation.tsx'
 import { PageGuard } from './page-guard.tsx'
 import { StaleNotice } from './stale-notice.tsx'
 
@@ -54,7 +48,7 @@ export function Shell(props: {
           {needsToken ? null : (
             <>
               <FindField />
-              <Navigation pattern={props.pattern} incidentCount={data?.incidentCount ?? 0} />
+              <Navigation pattern={props.pattern} />
             </>
           )}
           <div className="shell-tools">
@@ -62,7 +56,7 @@ export function Shell(props: {
             <LanguageSwitch />
           </div>
         </header>
-        <main ref={main} tabIndex={-1} data-stale={isStale || undefined}>
+        <main id="main" ref={main} tabIndex={-1} data-stale={isStale || undefined}>
           {needsToken ? (
             <PageGuard>
               <Suspense>
@@ -81,73 +75,6 @@ export function Shell(props: {
   )
 }
 
-interface NavigationEntry {
-  readonly to: string
-  readonly icon: ReactNode
-  readonly label: string
-  /** The number in the badge. */
-  readonly count?: number
-  readonly patterns: readonly string[]
-}
-
-function Navigation(props: {
-  readonly pattern: string | undefined
-  readonly incidentCount: number
-}): ReactNode {
-  const { pattern, incidentCount } = props
-  const { t, format } = useMessages()
-  const { language } = useLanguage()
-  const createEntry = (to: string, icon: ReactNode, label: string, count = 0): NavigationEntry => ({
-    to,
-    icon,
-    label,
-    count,
-    patterns: [to],
-  })
-  const [sections, user] = [useSections(), useUser()]
-  const entries = [
-    createEntry('/', <DashboardOutlined />, t('overview.nav')),
-    createEntry('/incidents', <BellOutlined />, t('incidents.nav'), incidentCount),
-    ...sections
-      .filter(({ Entrance }) => !Entrance)
-      .map((section) => ({
-        to: homeOf(section),
-        icon: section.icon,
-        label: createTranslate(section.messages, language)('nav'),
-        count: 0,
-        patterns: Object.keys(section.pages),
-      })),
-    createEntry('/changes', <HistoryOutlined />, t('changes.nav')),
-    ...sections.flatMap((one) =>
-      one.Entrance && user
-        ? createEntry(homeOf(one), one.icon, `${user.name} · ${t(`role.${user.role}`)}`)
-        : [],
-    ),
-  ]
-  const list = useRef<HTMLElement>(null)
-  useEffect(() => {
-    // On a narrow screen the navigation scrolls horizontally, so scroll the active link into view.
-    const activeLink =
-      list.current?.querySelector('[aria-current]') ?? list.current?.querySelector('a')
-    activeLink?.scrollIntoView({ block: 'nearest' })
-  }, [pattern])
-  return (
-    <nav ref={list} aria-label={t('app.navigation')}>
-      <ul>
-        {entries.map(({ to, icon, label, count = 0, patterns }) => (
-          <li key={to}>
-            <a href={`#${to}`} aria-current={patterns.includes(pattern ?? '') ? 'page' : undefined}>
-              <span aria-hidden="true">{icon}</span>
-              {label}
-              {count === 0 ? null : <strong className="badge">{format.count(count)}</strong>}
-            </a>
-          </li>
-        ))}
-      </ul>
-    </nav>
-  )
-}
-
 function LanguageSwitch(): ReactNode {
   const { t } = useMessages()
   const { language, setLanguage } = useLanguage()
@@ -156,7 +83,7 @@ function LanguageSwitch(): ReactNode {
       type="text"
       size="small"
       icon={<TranslationOutlined />}
-      aria-label={t('app.languageHint')}
+      aria-label={`${t('app.language')}: ${t('app.languageHint')}`}
       lang={language === 'zh' ? 'en' : 'zh-CN'}
       onClick={() => setLanguage(language === 'zh' ? 'en' : 'zh')}
     >

@@ -4,6 +4,7 @@
  * behind a path prefix.
  */
 import type { Shown } from '@settee/boot/internal/api'
+import { splitPathFields } from '@settee/boot/internal/path-fields'
 import type { AnyMethod, Methods, RequestOf, ResponseOf } from '@settee/kit/internal/contract'
 import { fillAddress, type Fields } from '../address.ts'
 import { consoleCatalog } from '../messages/message-catalog.ts'
@@ -43,7 +44,15 @@ export function addressOf<ApiMethods extends Methods, Name extends keyof ApiMeth
   name: Name,
   request?: Question<ApiMethods[Name]>,
 ): string {
-  return `/${module}${fillAddress(routeOf(contract.methods[name]).pattern, request)}`
+  return `/${module}${fillRoute(routeOf(contract.methods[name]).pattern, request)}`
+}
+
+/** Like `fillAddress`, but also for the values that a browser removes from the path of a request. */
+function fillRoute(pattern: string, fields: Fields = {}): string {
+  const { path, query } = splitPathFields(pattern, fields)
+  const address = fillAddress(pattern, { ...fields, ...path })
+  const carried = String(new URLSearchParams(query))
+  return carried === '' ? address : `${address}${address.includes('?') ? '&' : '?'}${carried}`
 }
 
 /**
@@ -84,7 +93,7 @@ export async function change(
       Object.entries(request).filter(([field]) => pathFields.includes(field) === isInPath),
     ),
   )
-  const response = await fetchApi(`/${module}${fillAddress(pattern, path)}`, {
+  const response = await fetchApi(`/${module}${fillRoute(pattern, path)}`, {
     method: verb,
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ ...body, ...reason }),

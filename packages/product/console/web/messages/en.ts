@@ -16,6 +16,12 @@ export const en = {
   'app.details': 'Technical details',
   'app.reload': 'Reload the console',
 
+  'group.work': 'Work',
+  'group.traffic': 'Traffic',
+  'group.data': 'Data',
+  'group.operations': 'Operations',
+  'group.unused': 'Not in use ({count})',
+
   'live.live': 'Live',
   'live.connecting': 'Connecting',
   'live.waiting': 'Reconnecting since {time}',
@@ -56,6 +62,7 @@ export const en = {
   'common.update': 'Update the list',
   'common.address': 'Address',
   'common.application': 'Application',
+  'common.allNamespaces': 'All namespaces',
   'common.cancel': 'Cancel',
 
   'unit.ms': '{n} ms',

@@ -16,6 +16,12 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'app.details': '技术细节',
   'app.reload': '重新加载控制台',
 
+  'group.work': '业务',
+  'group.traffic': '流量',
+  'group.data': '数据',
+  'group.operations': '运维',
+  'group.unused': '未使用（{count}）',
+
   'live.live': '实时',
   'live.connecting': '连接中',
   'live.waiting': '{time} 起重连中',
@@ -53,6 +59,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'common.update': '更新列表',
   'common.address': '地址',
   'common.application': '应用',
+  'common.allNamespaces': '全部命名空间',
   'common.cancel': '取消',
 
   'unit.ms': '{n} 毫秒',

@@ -7,6 +7,7 @@ import { PageHead } from '../components/page-head.tsx'
 import { ReasonDialog } from '../components/reason-dialog.tsx'
 import { RecordTable, type Column } from '../components/record-table.tsx'
 import { StillList } from '../components/still-list.tsx'
+import { UserText } from '../components/user-text.tsx'
 import { system, useAnswer, useServerNow } from '../live/answers.ts'
 import { useSections, useModuleMessage } from '../use-sections.ts'
 import { useMessages } from '../messages/language.tsx'
@@ -51,7 +52,7 @@ function ChainHead(): ReactNode {
           {t('changes.broken', data.break)}
         </p>
       )}
-      <p className="quiet chain-head">
+      <p className="quiet">
         {t('changes.head')} <code>{data.head}</code>
       </p>
     </>
@@ -82,7 +83,11 @@ function useColumns(): readonly Column<Change>[] {
       key: 'who',
       title: t('changes.who'),
       isObvious: true,
-      render: ({ by }) => <strong>{by}</strong>,
+      render: ({ by }) => (
+        <strong>
+          <UserText text={by} />
+        </strong>
+      ),
     },
     {
       key: 'what',

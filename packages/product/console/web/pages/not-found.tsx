@@ -9,8 +9,11 @@ export function NotFoundPage({ path }: { readonly path: string }): ReactNode {
   const title = t('app.notFound', { path })
   useTitle(title)
   return (
-    <EmptyState title={title} hint={t('app.notFoundHint')}>
-      <a href="#/">{t('app.home')}</a>
-    </EmptyState>
+    <>
+      <h1 className="visually-hidden">{t('common.gone')}</h1>
+      <EmptyState title={title} hint={t('app.notFoundHint')}>
+        <a href="#/">{t('app.home')}</a>
+      </EmptyState>
+    </>
   )
 }

@@ -108,8 +108,8 @@ test('the page of an application shows a deployment, and what each section knows
     ['Consumers', 'orders → reservations'],
     ['Jobs', 'recount'],
     ['Sagas', /restock/],
-    ['Limits', /deduct/],
-    ['Limits', 'Calls per second on all instances, over the last ten seconds.'],
+    ['Rate limits', /deduct/],
+    ['Rate limits', 'Calls per second on all instances, over the last ten seconds.'],
     ['Settings', 'shop.limit'],
     ['Recent changes', 'shop.limit=3'],
   ] as const)

@@ -277,7 +277,7 @@ describe('the console in Chromium', () => {
   })
 
   test('the list is filtered by state and by text, and Back restores the previous filter', async () => {
-    await page.getByRole('link', { name: 'Waiting', exact: true }).click()
+    await page.getByRole('link', { name: 'Waiting 1', exact: true }).click()
     await page.waitForFunction(() => document.querySelectorAll('tbody tr').length === 1)
     await page.goBack()
     await rowOf('one too dear').waitFor()

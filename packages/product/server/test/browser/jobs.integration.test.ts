@@ -35,8 +35,10 @@ test('a run is shown live, its failure on the timeline, and the next times of a 
   }
   async function act(name: string, fill?: () => Promise<void>): Promise<void> {
     await page.getByRole('button', { name, exact: true }).click()
+    await page.getByRole('dialog', { name: `${name} · settle` }).waitFor()
     await fill?.()
     await page.getByLabel('Your name').fill('Ada')
+    assert.equal(await page.locator('dialog [type=submit]').isDisabled(), true)
     await page.locator('dialog textarea').fill('the bank has called')
     await page.click('dialog [type=submit]')
     await page.locator('dialog').waitFor({ state: 'detached' })
@@ -102,5 +104,9 @@ test('a run is shown live, its failure on the timeline, and the next times of a 
   await track.locator('.job-sign', { hasText: '×3' }).waitFor()
   const sign = (await track.locator('.job-sign').boundingBox())!
   assert.ok(sign.y + sign.height <= (await track.locator('.job-run').first().boundingBox())!.y)
+  await page.goto(`${url}/#/jobs/mail`)
+  await page.getByRole('link', { name: 'Dead 3' }).waitFor()
+  await page.getByRole('link', { name: 'Done 0' }).click()
+  await page.getByRole('link', { name: /^#/ }).first().waitFor({ state: 'detached' })
   assert.deepEqual(browser.complaints, [])
 })

@@ -24,7 +24,6 @@ test('the console of a registry that runs alone asks for no other module', async
     'Services',
     'Settings',
     'Access',
-    'Nodes',
     'Changes',
   ])
   await keepScreenshot(page, 'alone-overview')

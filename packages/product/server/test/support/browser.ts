@@ -37,6 +37,9 @@ const defaultContext: BrowserContextOptions = {
   reducedMotion: 'reduce',
 }
 
+/** How long a test waits for a page. Playwright's 30 s are too short on a starved machine. */
+const timeoutMs = 120_000
+
 /** More tab stops than any page has. */
 const maxTabs = 80
 
@@ -91,6 +94,7 @@ export async function openTestBrowser(): Promise<TestBrowser> {
     async openPage(options) {
       const context = await browser.newContext({ ...defaultContext, ...options })
       contexts.push(context)
+      context.setDefaultTimeout(timeoutMs)
       await context.addInitScript(() => {
         addEventListener('securitypolicyviolation', (violation) =>
           console.error(

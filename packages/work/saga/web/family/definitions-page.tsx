@@ -1,5 +1,11 @@
 /** Lists all definitions of a kind with their counts, or the versions of one, above their instances. */
-import { ApplicationLink, BackLink, CodeSnippet, EmptyState } from '@settee/console/internal/web'
+import {
+  ApplicationLink,
+  BackLink,
+  CodeSnippet,
+  EmptyState,
+  UserText,
+} from '@settee/console/internal/web'
 import { IncidentNotices, Label, linkTo, Loaded, PageHead } from '@settee/console/internal/web'
 import { Panel, RecordTable, useAnswer, useMessages } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
@@ -84,7 +90,9 @@ function Definitions({
       place: 'lead',
       render: (one) => (
         <span className="saga-text">
-          <a href={linkOf(titleOf(one))}>{titleOf(one)}</a>{' '}
+          <a href={linkOf(titleOf(one))}>
+            <UserText text={titleOf(one)} />
+          </a>{' '}
           {one.isPaused ? <Label tone="waiting">{t('paused')}</Label> : null}
         </span>
       ),

@@ -1,5 +1,11 @@
 /** The list of open, ended and archived sagas or workflows, with its filters. */
-import { ArchivePager, archivePresets, FilterLinks, follow } from '@settee/console/internal/web'
+import {
+  ArchivePager,
+  archivePresets,
+  FilterLinks,
+  follow,
+  UserText,
+} from '@settee/console/internal/web'
 import { Found, linkTo, RecordTable, SearchField } from '@settee/console/internal/web'
 import { sinceAndUntilOf, timeRangeFields, timeRangeOf } from '@settee/console/internal/web'
 import { TimeRangePicker, useAnswer, useMessages, useServerNow } from '@settee/console/internal/web'
@@ -8,7 +14,7 @@ import type { ReactNode } from 'react'
 import type { SagaView, WaitView } from '../../src/api.ts'
 import type { sagas } from '../api.ts'
 import { groupLabel, StatusLabel, Waits } from '../components.tsx'
-import { listPageOf, titleOf, type KindView, type Named } from './kind.ts'
+import { listPageOf, titleOf, useVersions, type KindView, type Named } from './kind.ts'
 
 type Item = Named<Pick<SagaView, 'id' | 'version' | 'why' | 'startedAt'>> & {
   readonly status: string
@@ -35,16 +41,22 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
   const { t } = useMessages(kind.messages)
   const columns = useColumns(props)
   const { [kind.name]: name = '', text, app, before } = fields
-  const only = kind.groups.find((one) => one === fields['only'])
+  const groups = kind.groups.flatMap((one) => (one === 'open' ? [one, 'waiting'] : one))
+  const only = groups.find((one) => one === fields['only'])
   const range = timeRangeOf(fields)
   const page = listPageOf(kind, name)
   const extra = extraFilter && { [extraFilter.field]: fields[extraFilter.field] }
   const selection = { [kind.name]: name, only, text, app, ...extra }
   const filter = { ...selection, ...timeRangeFields(range) }
-  const links = [undefined, ...kind.groups].map((group) => ({
+  // The counts are kept for each version, so they would not match a list that is narrowed further.
+  const isNarrowed = Object.values({ text, ...extra, ...timeRangeFields(range) }).some(Boolean)
+  const countOf = useCounts(kind, name, app)
+  const links = [undefined, ...groups].map((group) => ({
     to: linkTo(page, { ...filter, only: group }),
     name: group === undefined ? t('all') : groupLabel(t, group),
     isCurrent: group === only,
+    count: group === undefined || isNarrowed ? undefined : countOf(group),
+    isProblem: group === 'stuck',
   }))
   const request: ListFilter = { ...selection, ...sinceAndUntilOf(range) }
   const query = useAnswer(kind.api as typeof sagas, 'list', { ...request, before, limit }, true)
@@ -92,6 +104,17 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
   )
 }
 
+/** Returns a function that counts a group. An earlier release does not count the waiting ones. */
+function useCounts(kind: KindView, name: string, app = ''): (group: string) => number | undefined {
+  const versions = (useVersions(kind).data ?? [])
+    .filter((one) => name === '' || `${titleOf(one)}@`.startsWith(`${name}@`))
+    .filter((one) => app === '' || one.app === app)
+  return (group) =>
+    versions.some(({ counts }) => group in counts)
+      ? versions.reduce((sum, { counts }) => sum + (counts[group] ?? 0), 0)
+      : undefined
+}
+
 function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Row>): Column<Row>[] {
   const { messages } = kind
   const { t, format } = useMessages(messages)
@@ -104,8 +127,8 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       render: (one) => (
         <span className="saga-lead">
           {renderMark?.(one)}
-          <a className="saga-text saga-id" href={pageOf(one)}>
-            {one.id}
+          <a href={pageOf(one)}>
+            <UserText text={one.id} />
           </a>
         </span>
       ),
@@ -116,7 +139,12 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       place: 'mark',
       render: ({ status }) => <StatusLabel status={status} messages={messages} />,
     },
-    { key: 'saga', title: t('definition'), isObvious: true, render: titleOf },
+    {
+      key: 'saga',
+      title: t('definition'),
+      isObvious: true,
+      render: (one) => <UserText text={titleOf(one)} />,
+    },
     {
       key: 'at',
       title: t('startedAt'),
@@ -130,7 +158,7 @@ function useColumns<Row extends Item>({ kind, pageOf, renderMark }: ListProps<Ro
       render: ({ waits, why }) => (
         <div className="saga-text">
           <Waits waits={waits.slice(0, 2)} />
-          {t.text(why)}
+          <UserText text={t.text(why)} lines={3} />
         </div>
       ),
     },

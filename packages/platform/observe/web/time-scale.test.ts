@@ -2,16 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTranslate } from '@settee/console/internal/messages'
 import { formatElapsed } from './elapsed.ts'
-import { shortText, showText } from './plain-text.ts'
 import { joinExtents, listTicks, intervalToExtent } from './time-scale.ts'
 import { pageMessages } from './page-messages.ts'
-
-test('invisible characters are escaped, and all others are unchanged', () => {
-  assert.equal(showText('余额 😀\n\t<b>'), '余额 😀\n\t<b>')
-  assert.equal(showText('\u0000\u001B[31m\u202Efdp'), String.raw`\u{0}\u{1b}[31m\u{202e}fdp`)
-  // A character that was cut in two.
-  assert.equal(shortText('a😀', 2), String.raw`a\u{d83d}…`)
-})
 
 test('durations have three digits at most', () => {
   const t = createTranslate(pageMessages, 'en')
