@@ -5,6 +5,7 @@
 import { historyOf, type Job } from '@settee/scheduler/internal/module'
 import type { Instances } from './index.ts'
 import { splitName } from './kind.ts'
+import { countWaiting } from './list.ts'
 import { jobOf, sortByVersion } from './lookup.ts'
 import { callAll, defineService } from './services.ts'
 
@@ -47,6 +48,7 @@ export const listVersionsService = defineService(
       const counts: Record<string, number> = {
         stuck: stuck.get(job)?.length ?? 0,
         open: scheduler.openWork.count(job),
+        waiting: countWaiting(monitor, [job], stuck.get(job) ?? []),
         ...Object.fromEntries(endings.map((status) => [status, ended.get(status)?.length ?? 0])),
       }
       const { name, policy, isPaused } = job
@@ -55,7 +57,7 @@ export const listVersionsService = defineService(
   },
 )
 
-/** Returns each version with its workers, and its counts for the open ones and for `endings`. */
+/** Returns each version with its workers, and its counts for `open`, `waiting`, `stuck` and `endings`. */
 export async function listVersions(instances: Instances, endings: readonly string[]) {
   const all = (await callAll(instances, listVersionsService, endings)).flat()
   const versions = Array.from(Map.groupBy(all, ({ name }) => name).values(), (copies) => {

@@ -14,7 +14,9 @@ import {
   rowOf,
   type Service,
 } from '@settee/saga/internal/family-admin'
+import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import type { ActionResult } from '../api.ts'
+import { badOption } from '../errors.ts'
 import { encodeInput } from '../values.ts'
 import { cancelWorkflow, createAction, dismiss, retry, sendEvent, skip } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
@@ -133,6 +135,8 @@ async function start(
   { workflow, id, input }: Parameters<Handlers['start']>[0],
   { describe }: ApiCall,
 ) {
+  const problem = findNewIdProblem(id)
+  if (problem !== undefined) throw badOption(problem)
   const { job, workerCount } = await findVersion(instances, workflow)
   const payload = encodeInput(parseJsonOption(workflowKind, 'input', input))
   const call = { job: job.name, id, payload }

@@ -68,7 +68,7 @@ export function queryHandlersById(instances: Instances): Pick<Handlers, 'show' |
 
 export async function listWorkflows(instances: Instances, request: ListRequest) {
   const { workflow: name, awaits, only = awaits ? 'open' : undefined, ...filter } = request
-  if (awaits && only !== 'open' && only !== 'stuck')
+  if (awaits && only !== 'open' && only !== 'stuck' && only !== 'waiting')
     throw badOption(`a workflow that has ended as ${only} waits for no event`)
   const page = await listForOperator(instances, listService, { ...filter, name, only, awaits })
   return awaits ? { ...page, count: page.items.length } : page
