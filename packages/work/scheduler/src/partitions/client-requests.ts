@@ -43,12 +43,15 @@ export class ClientRequests {
     this.#call = call
   }
 
-  readonly services: Pick<ServiceHandlers, 'client' | 'leave' | 'readStaged' | 'unstage'> = {
+  readonly services: Pick<
+    ServiceHandlers,
+    'client' | 'leave' | 'holdsRun' | 'readStaged' | 'unstage'
+  > = {
     client: ({ session, name, request, hops }) => {
       const { index } = this.#locator.requireLayout()
       if (name === 'pollShare') return this.#poll(session, request as SharePoll)
       if (name === 'joinShare')
-        return this.#answer(session, 'join', (request as { profile: Profile }).profile)
+        return this.#join(session, (request as { profile: Profile }).profile)
       const firing = firingOfRequest(name, request)
       if (firing === undefined) return this.#answer(session, name, request)
       return this.#locator.locate(firing.job, firing.id, (partition) => {
@@ -70,6 +73,8 @@ export class ClientRequests {
       if (member !== undefined && (this.#sessions.get(member) ?? id) === id)
         this.#scheduler.leave(worker)
     },
+    holdsRun: ({ worker, token }) =>
+      this.#scheduler.roster.members.get(worker)?.runs.has(token) ?? false,
     readStaged: ({ job, text }) => resolveText(this.#scheduler.state, job, text),
     unstage: ({ job, stageId }) => this.#scheduler.longHistories.staging.unstage(job, stageId),
   }
@@ -82,6 +87,11 @@ export class ClientRequests {
       this.#answerers.set(session, answerer)
     }
     return answerer[name]!(request)
+  }
+
+  #join({ worker, silenceMs, caller }: Session, profile: Profile): Promise<readonly string[]> {
+    const rights = rightsOf(this.#access, caller)
+    return this.#scheduler.workerApiOf(worker, silenceMs, rights).join(profile)
   }
 
   async #poll(session: Session, { held, foreign, unnamed }: SharePoll): Promise<ShareAssignments> {

@@ -2,7 +2,10 @@
 import type { Clock, Random } from '@settee/kit/internal'
 import { RequestRouter, type Send } from '../client/partitions/request-router.ts'
 import { badOption } from '../errors.ts'
-import { maxPartitions, type PartitionMap, type ShareApi } from '../protocol/partitions.ts'
+import { maxPartitions, partitionOfToken } from '../protocol/partitions.ts'
+import type { PartitionMap, ShareApi } from '../protocol/partitions.ts'
+import type { WorkerApi } from '../protocol/worker-api.ts'
+import type { WorkerSession } from '../server/listener.ts'
 import type { CallPartition, Session } from './services.ts'
 
 export interface SessionOptions {
@@ -13,7 +16,12 @@ export interface SessionOptions {
   readonly readMap: () => PartitionMap
 }
 
-export class ClientSession {
+export class ClientSession implements WorkerSession {
+  readonly api = {
+    join: (profile) => this.answer('join', profile),
+    poll: (held) => this.answer('poll', held),
+    report: (report) => this.answer('report', report),
+  } as WorkerApi
   readonly #options: SessionOptions
   readonly #router: RequestRouter
   /** The partitions that this connection has joined or polled. */
@@ -35,6 +43,19 @@ export class ClientSession {
     // The client now polls each partition itself.
     this.#router.forgetWorker()
     return this.#sendShare(name, request as { partition: number })
+  }
+
+  partitionOf(token: number): number {
+    return partitionOfToken(this.#options.readMap(), token)
+  }
+
+  holds(token: number): Promise<boolean> {
+    const { call, session } = this.#options
+    return call(this.partitionOf(token), 'holdsRun', { worker: session.worker, token })
+  }
+
+  detach(): void {
+    this.#router.forgetWorker()
   }
 
   /** A partition that is not told declares the worker dead after its timeout. */

@@ -5,7 +5,6 @@ import { hashDefinitions, listPlacedJobs, reviseLayout } from '../core/partition
 import type { PartitionReport, RevisionInput } from '../core/partitions/revise.ts'
 import type { Job } from '../core/state.ts'
 import { familyOf } from '../protocol/partitions.ts'
-import { anyHandler } from '../protocol/worker-api.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { Pause } from './pause.ts'
 import type { CallPartition, Definition, SyncRequest } from './services.ts'
@@ -91,14 +90,13 @@ export class LayoutManager {
   }
 
   #buildInput(): RevisionInput {
-    const { state, roster } = this.#scheduler
+    const { state } = this.#scheduler
     for (const [name, job] of this.#jobs) if (state.jobs.get(name) !== job) this.#jobs.delete(name)
     return {
       layout: this.#layout,
       count: this.wantedCount,
       jobs: [...this.#jobs.values()],
       findJob: (name) => state.jobs.get(name),
-      hasLocalWorker: (job) => roster.workersOf(job).some(({ offers }) => offers.has(anyHandler)),
       reports: this.reports,
     }
   }

@@ -66,6 +66,7 @@ function createInstance(
     onStarted: () => node?.startMain(),
     onStopping: () => node?.stopMain(),
     welcome: (worker, caller) => node?.welcome(worker, caller),
+    connect: (worker) => node?.connect(worker),
   }
   const admin = async () => (await import('./admin.ts')).createHandlers(await load())
   return {

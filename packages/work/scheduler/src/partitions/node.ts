@@ -20,7 +20,7 @@ import { ClientSession } from './client-session.ts'
 import { PartitionIncidents } from './incidents.ts'
 import { Partition } from './partition.ts'
 import { RoutesFeed } from './routes.ts'
-import type { CallPartition, Services } from './services.ts'
+import type { CallPartition, Services, Session } from './services.ts'
 import type { PartitionSettings } from './settings.ts'
 
 export interface NodeOptions {
@@ -140,6 +140,17 @@ export class PartitionNode {
     return this.main.state.partition && this.#createVisit(worker, caller)
   }
 
+  connect(client: Omit<Session, 'id'>): ClientSession {
+    const { clock, random } = this.ctx
+    return new ClientSession({
+      session: { id: randomUUID(), ...client },
+      clock,
+      random,
+      call: this.call,
+      readMap: () => indexOf(this.layout),
+    })
+  }
+
   readonly call = (async (partition: number, name: string, request: unknown): Promise<unknown> => {
     try {
       return await this.host.call(partition, { name, request } satisfies ServiceCall)
@@ -192,14 +203,7 @@ export class PartitionNode {
   }
 
   #createVisit(worker: string, caller: Caller | undefined): Visit {
-    const { clock, random } = this.ctx
-    const session = new ClientSession({
-      session: { id: randomUUID(), worker, caller },
-      clock,
-      random,
-      call: this.call,
-      readMap: () => indexOf(this.layout),
-    })
+    const session = this.connect({ worker, caller })
     const answers = Object.keys(clientExchanges).map((name) => [
       name,
       (request: unknown) => session.answer(name, request),

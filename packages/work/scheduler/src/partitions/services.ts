@@ -14,6 +14,8 @@ export interface Session {
   /** The id from the client's hello, which is the same on all its connections. */
   readonly worker: string
   readonly caller: Caller | undefined
+  /** Replaces `--job.worker-timeout` for this worker. */
+  readonly silenceMs?: number
 }
 
 /** A job as partition 0 has defined it, without its schedule. */
@@ -37,6 +39,7 @@ export interface SyncRequest {
 export interface Services {
   client(request: { session: Session; name: string; request: unknown; hops: number }): unknown
   leave(session: Session): void
+  holdsRun(request: { worker: string; token: number }): boolean
   /** Calls a handler from `Scheduler.services`. */
   module(request: { name: string; request: unknown }): unknown
   /** Returns them by module. */

@@ -50,6 +50,26 @@ export interface Partitioning {
   onStopping(): void
   /** Returns undefined while there is only one partition. */
   welcome(worker: string, caller: Caller | undefined): Visit | undefined
+  /** Like `welcome`, for a worker that the control plane itself represents. */
+  connect(worker: RepresentedWorker): WorkerSession | undefined
+}
+
+export interface RepresentedWorker {
+  readonly worker: string
+  readonly caller: Caller | undefined
+  /** The worker is declared dead after this long without a request. */
+  readonly silenceMs: number
+}
+
+/** All partitions as one scheduler. */
+export interface WorkerSession {
+  readonly api: WorkerApi
+  partitionOf(token: number): number
+  /** Asks the attempt's partition whether it still counts it as running on this worker. */
+  holds(token: number): Promise<boolean>
+  /** Stops polling. Unlike `leave`, it does not tell the partitions that the worker is gone. */
+  detach(): void
+  leave(): void
 }
 
 const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges }

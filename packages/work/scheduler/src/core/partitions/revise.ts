@@ -28,8 +28,6 @@ export interface RevisionInput {
   /** The jobs that are declared in code, and those of the layout's families. */
   readonly jobs: readonly Job[]
   readonly findJob: (name: string) => Job | undefined
-  /** Whether a worker that can reach only partition 0 may run the job. */
-  readonly hasLocalWorker: (job: Job) => boolean
   /** The newest report of each partition. */
   readonly reports: readonly (PartitionReport | undefined)[]
 }
@@ -94,7 +92,7 @@ function placeFamilies(input: RevisionInput, since: number): Family[] {
   }
   const defined = input.jobs.filter(({ version }) => version > 0)
   for (const [name, versions] of Map.groupBy(defined, (job) => familyOf(job.name))) {
-    const maySpread = versions.every((job) => isSpreadable(job) && !input.hasLocalWorker(job))
+    const maySpread = versions.every(isSpreadable)
     if (families.has(name)) {
       if (!maySpread) gather(name)
     } else if (maySpread && families.size < maxFamilies)

@@ -8,18 +8,17 @@ import { messageCatalog } from '../../message-catalog.ts'
 import {
   anyHandler,
   maxReasonLength,
-  type WorkerApi,
   type Assignments,
   type Start,
 } from '../../protocol/worker-api.ts'
-import { rightsOf } from '../../server/job-access.ts'
 import { buildStart } from '../../server/worker-registry.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 import { callTimeoutMs, post, type Peer, type Sender } from '../http.ts'
 import { codes, registerIntervalMs } from '../messages.ts'
 import { WakeableTimer } from '../wakeable-timer.ts'
 import { RemoteAttempt, type ExecutorState } from './remote-attempt.ts'
-import type { ExecutorStore } from './executor-store.ts'
+import { ExecutorLink } from './executor-link.ts'
+import type { Entry, ExecutorStore, SentRun } from './executor-store.ts'
 import type { AdminConfig } from './settings.ts'
 
 export interface AdapterOptions {
@@ -50,7 +49,7 @@ export function workerNameOf(app: string, address: string): string {
 
 export class ExecutorAdapter implements ExecutorState {
   peer: Peer
-  readonly api: WorkerApi
+  readonly api: ExecutorLink
   /** By token. */
   readonly attempts: Map<number, RemoteAttempt> = new Map()
   isAnswering = false
@@ -88,15 +87,18 @@ export class ExecutorAdapter implements ExecutorState {
       ? config.token
       : (sender?.token ?? new Secret(''))
     this.peer = { app, address, token, signal: this.#stopController.signal }
-    this.api = scheduler.workerApiOf(
-      this.#name,
-      Math.max(Math.ceil(config['executor-timeout']), beatIntervalMs),
-      (action, job) => rightsOf(options.access, this.#authentication.caller)(action, job),
-    )
+    this.api = new ExecutorLink({
+      scheduler,
+      access: options.access,
+      worker: this.#name,
+      silenceMs: Math.max(Math.ceil(config['executor-timeout']), beatIntervalMs),
+      readCaller: () => this.#authentication.caller,
+    })
     if (entry?.isWithdrawn) this.#unregisteredMs = Infinity
-    for (const [token, jobId] of entry?.sent ?? []) {
+    for (const [token, jobId, remote] of entry?.sent ?? []) {
       const run = scheduler.roster.members.get(this.#name)?.runs.get(token)
-      if (run !== undefined) void this.#track(this.#addAttempt(buildStart(run), jobId))
+      const sent = remote ? { token, ...remote } : run && buildStart(run)
+      if (sent !== undefined) void this.#track(this.#addAttempt(sent, jobId))
     }
     void this.#beatLoop()
     void this.#pollLoop()
@@ -121,14 +123,15 @@ export class ExecutorAdapter implements ExecutorState {
     return this.#unregisteredMs >= registrationTtlMs
   }
 
-  holds(token: number): boolean {
-    return this.#options.scheduler.roster.members.get(this.#name)?.runs.has(token) ?? false
+  holds(token: number): Promise<boolean> {
+    return this.api.holds(token)
   }
 
   async register({ authentication, token }: Sender): Promise<void> {
     const { scheduler, config } = this.#options
     if (authentication.caller?.name !== this.#authentication.caller?.name) scheduler.reviewRights()
     this.#authentication = authentication
+    this.api.reviewCaller()
     // An executor expects its own token from the admin, and must not learn `--xxl.token`.
     this.peer = { ...this.peer, token: authentication.hasSharedToken ? config.token : token }
     this.#unregisteredMs = 0
@@ -155,6 +158,7 @@ export class ExecutorAdapter implements ExecutorState {
   #end(): void {
     this.#isStopping = true
     this.#stopController.abort()
+    this.api.close()
     for (const timer of Object.values(this.#timers)) timer.wake()
     for (const { timer } of this.attempts.values()) timer.wake()
   }
@@ -185,7 +189,7 @@ export class ExecutorAdapter implements ExecutorState {
       if (!this.#isStopping && this.#isGone()) {
         this.#end()
         this.#onGone()
-        scheduler.leave(this.#name)
+        this.api.leave()
         await store.write(this.#name, null)
       } else void this.#reconcile()
     }
@@ -250,20 +254,23 @@ export class ExecutorAdapter implements ExecutorState {
    */
   #startAttempts(starts: readonly Start[]): void {
     const usedJobIds = new Set(this.attempts.values().map(({ jobId }) => jobId))
+    const { jobs } = this.#options.scheduler.state
     const attempts = starts.map((start) => {
-      let jobId = firstJobId + ((start.jobId * idsPerJob) % firstJobId)
+      // Each partition numbers the jobs in its own way.
+      const ownId = jobs.get(start.job)?.id ?? start.jobId
+      let jobId = firstJobId + ((ownId * idsPerJob) % firstJobId)
       while (usedJobIds.has(jobId)) jobId++
       usedJobIds.add(jobId)
       return this.#addAttempt(start, jobId)
     })
     const savePromise = this.#save()
-    for (const attempt of attempts) {
-      attempt.sending = savePromise.then((isSaved) => attempt.send(isSaved))
+    for (const [i, attempt] of attempts.entries()) {
+      attempt.sending = savePromise.then((isSaved) => attempt.send(starts[i]!, isSaved))
       void this.#track(attempt)
     }
   }
 
-  #addAttempt(start: Start, jobId: number): RemoteAttempt {
+  #addAttempt(start: SentRun, jobId: number): RemoteAttempt {
     const attempt = new RemoteAttempt(this, this.#options.scheduler.clock, start, jobId)
     this.attempts.set(start.token, attempt)
     return attempt
@@ -292,7 +299,10 @@ export class ExecutorAdapter implements ExecutorState {
 
   #save(): Promise<boolean> {
     const { app, address } = this.peer
-    const sent = Array.from(this.attempts, ([token, { jobId }]) => [token, jobId] as const)
+    const sent: Entry['sent'] = Array.from(this.attempts, ([token, { jobId, start }]) => {
+      const { startedAt, wantsResult } = start
+      return this.api.isRemote(token) ? [token, jobId, { startedAt, wantsResult }] : [token, jobId]
+    })
     return this.#options.store.write(this.#name, {
       app,
       address,

@@ -2,6 +2,10 @@
 import { JsonCommands, type AppContext } from '@settee/boot/internal'
 import type { Replica } from '@settee/journal/internal'
 import type { Authentication } from '@settee/wire/internal'
+import type { Start } from '../../protocol/worker-api.ts'
+
+/** What is needed to follow an attempt after it was sent. */
+export type SentRun = Pick<Start, 'token' | 'startedAt' | 'wantsResult'>
 
 export interface Entry {
   readonly app: string
@@ -12,9 +16,14 @@ export interface Entry {
   readonly isWithdrawn: boolean
   /**
    * The runs that were sent. This list is durable before `/run` is sent, so a run that is not
-   * listed was never sent.
+   * listed was never sent. A run of another partition has `remote`, because partition 0 has no
+   * other record of it.
    */
-  readonly sent: readonly (readonly [token: number, jobId: number])[]
+  readonly sent: readonly (readonly [
+    token: number,
+    jobId: number,
+    remote?: Omit<SentRun, 'token'>,
+  ])[]
 }
 
 type Command = readonly [worker: string, entry: Entry | null]

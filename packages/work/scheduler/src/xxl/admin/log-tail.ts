@@ -1,8 +1,9 @@
 /** Tails an attempt's log on its executor, for the console and to detect the attempt's progress. */
 import { describeEntry, type Clock } from '@settee/kit/internal'
-import type { WorkerApi, Start } from '../../protocol/worker-api.ts'
+import type { WorkerApi } from '../../protocol/worker-api.ts'
 import { post, type Peer } from '../http.ts'
 import { readLogPage } from '../messages.ts'
+import type { SentRun } from './executor-store.ts'
 
 interface Endpoints {
   readonly peer: Peer
@@ -21,12 +22,12 @@ export class LogTail {
   progress: 'unknown' | 'begun' | 'ended' | 'succeeded' = 'unknown'
   readonly #endpoints: Endpoints
   readonly #clock: Clock
-  readonly #start: Start
+  readonly #start: SentRun
   #reading = Promise.resolve(true)
   #readCount = 0
   #reportedCount = 0
 
-  constructor(endpoints: Endpoints, clock: Clock, start: Start) {
+  constructor(endpoints: Endpoints, clock: Clock, start: SentRun) {
     this.#endpoints = endpoints
     this.#clock = clock
     this.#start = start

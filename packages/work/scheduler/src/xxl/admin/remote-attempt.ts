@@ -20,6 +20,7 @@ import {
 import { post, unsent, type Peer } from '../http.ts'
 import { codes, paramsOf, registerIntervalMs, type Callback, type Trigger } from '../messages.ts'
 import { WakeableTimer } from '../wakeable-timer.ts'
+import type { SentRun } from './executor-store.ts'
 import { LogTail } from './log-tail.ts'
 
 /** The state that all attempts on one executor share. */
@@ -31,7 +32,7 @@ export interface ExecutorState {
   isAnswering: boolean
   runPath: string
   /** Whether the scheduler still counts the attempt as running. */
-  holds(token: number): boolean
+  holds(token: number): Promise<boolean>
 }
 
 /**
@@ -47,7 +48,7 @@ const callbackWaitMs = 2 * registerIntervalMs + 5000
 const minIdleMs = 2000
 
 export class RemoteAttempt {
-  readonly start: Start
+  readonly start: SentRun
   readonly jobId: number
   readonly timer: WakeableTimer
   sending: Promise<void> = Promise.resolve()
@@ -61,7 +62,7 @@ export class RemoteAttempt {
   #hasCallback = false
   #idleMs: number | undefined
 
-  constructor(executor: ExecutorState, clock: Clock, start: Start, jobId: number) {
+  constructor(executor: ExecutorState, clock: Clock, start: SentRun, jobId: number) {
     this.#executor = executor
     this.start = start
     this.jobId = jobId
@@ -83,8 +84,8 @@ export class RemoteAttempt {
   }
 
   /** Never rejects. */
-  async send(isSaved: boolean): Promise<void> {
-    if (isSaved && this.#executor.isReady && !this.isEnding) await this.#trigger()
+  async send(start: Start, isSaved: boolean): Promise<void> {
+    if (isSaved && this.#executor.isReady && !this.isEnding) await this.#trigger(start)
     else this.#setOutcome('released', 'the run was not sent to its executor')
     await this.#report().catch(() => {})
   }
@@ -141,9 +142,9 @@ export class RemoteAttempt {
     )
   }
 
-  async #trigger(): Promise<void> {
+  async #trigger(start: Start): Promise<void> {
     const executor = this.#executor
-    const { token, handler, payload, startedAt, shard, shardCount } = this.start
+    const { token, handler, payload, startedAt, shard, shardCount } = start
     // prettier-ignore
     const trigger: Trigger = {
       jobId: this.jobId, executorHandler: handler, executorParams: paramsOf(payload),
@@ -166,7 +167,7 @@ export class RemoteAttempt {
 
   async #pollExecutor(elapsedMs: number): Promise<void> {
     const executor = this.#executor
-    if (executor.isDead || !executor.holds(this.start.token))
+    if (executor.isDead || !(await executor.holds(this.start.token)))
       return this.#setOutcome('lost', 'the executor did not respond within --xxl.executor-timeout')
     if (!executor.isAnswering) return
     // Check for idleness first: once the executor is idle, its log is complete.
