@@ -78,7 +78,10 @@ export class Directory {
 
   /** If no node is eligible, all are, so that no check can leave a partition without a leader. */
   computePlan(count: number, previous: readonly Assignment[]): Assignment[] {
-    const eligible = this.nodes.filter(({ report }) => report.isEligible)
+    // A former main leader that has not noticed its replacement hangs, although it is still reachable.
+    const isOutdated = ({ id, report }: ReportingNode): boolean =>
+      id !== this.#cluster.self.id && report.replicas.some(({ partition }) => partition === 0)
+    const eligible = this.nodes.filter((node) => node.report.isEligible && !isOutdated(node))
     return balance({
       mainNode: this.#cluster.self.id,
       nodes: (eligible.length > 0 ? eligible : this.nodes).map(({ id }) => id).sort(),

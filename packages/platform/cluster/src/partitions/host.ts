@@ -34,6 +34,8 @@ export interface HostOptions {
   readonly leadsMain: () => boolean
   /** Returns why the replica's journal is not the one that belongs to its partition. */
   readonly findMismatch: (partition: number, replica: PartitionReplica) => string | undefined
+  /** Whether the replica has read enough to know that it has the right journal. */
+  readonly isVerified: (partition: number, replica: PartitionReplica) => boolean
   /** Serves a call to a partition that this node leads. */
   readonly serve: (partition: number, request: never) => unknown
 }
@@ -49,8 +51,8 @@ interface Failure {
 }
 
 const retryMs = 1000
-/** How long a node reports a failure of a replica that it no longer runs. */
-const failureMemoryMs = 30_000
+/** A node reports a failure until a replica works. If the plan has none for it, it tries this often. */
+const probeMs = 5000
 /** A node that others cannot reach gives up its partitions after this many lease periods. */
 const isolatedLeases = 3
 const maxLeaderWaitMs = 1000
@@ -225,17 +227,28 @@ export class PartitionHost {
     const replica = this.replicas.get(partition)
     const { leader, standby } = this.plan[partition] ?? {}
     const isWanted = leader === id || standby === id
-    if (replica === undefined) return isWanted ? this.#start(partition) : undefined
+    if (replica === undefined) return this.#startIfDue(partition, isWanted)
     if (replica.phase === 'stopped') return
     const mismatch = this.#options.findMismatch(partition, replica)
     if (mismatch !== undefined) return this.#end(partition, replica, new Error(mismatch))
-    if (replica.phase !== 'joining') this.#failures.delete(partition)
+    if (this.#isUsable(partition, replica)) this.#failures.delete(partition)
     const mustStop =
       replica.phase === 'leading' && leader !== undefined
         ? this.#shouldYield(partition)
-        : !isWanted && replica.journals.epoch === 0
+        : !isWanted && replica.journals.epoch === 0 && !this.#failures.has(partition)
     if (mustStop || (leader === undefined && replica.phase === 'leading'))
       this.#end(partition, replica)
+  }
+
+  #isUsable(partition: number, replica: PartitionReplica): boolean {
+    return replica.phase !== 'joining' && this.#options.isVerified(partition, replica)
+  }
+
+  #startIfDue(partition: number, isWanted: boolean): void {
+    const failure = this.#failures.get(partition)
+    const dueMs = failure && failure.atMs + (isWanted ? retryMs : probeMs)
+    if (dueMs === undefined ? isWanted : this.#options.ctx.clock.monotonic() >= dueMs)
+      this.#start(partition)
   }
 
   /** Whether the planned leader is another node, and could take over now. */
@@ -247,7 +260,6 @@ export class PartitionHost {
 
   #start(partition: number): void {
     const { ctx, modules, urlOf, meterOf } = this.#options
-    if (ctx.clock.monotonic() < (this.#failures.get(partition)?.atMs ?? -Infinity) + retryMs) return
     const replica: PartitionReplica = new PartitionReplica({
       ctx,
       node: this.#node,
@@ -257,10 +269,10 @@ export class PartitionHost {
       meter: meterOf(partition),
       shouldYield: () => this.#shouldYield(partition),
       onLead: () => {
-        ctx.log.info(`this node leads partition ${partition}, in epoch ${replica.journals.epoch}`)
         const mismatch = this.#options.findMismatch(partition, replica)
-        if (mismatch === undefined) this.update()
-        else this.#end(partition, replica, new Error(mismatch))
+        if (mismatch !== undefined) return this.#end(partition, replica, new Error(mismatch))
+        ctx.log.info(`this node leads partition ${partition}, in epoch ${replica.journals.epoch}`)
+        this.update()
       },
       onEnded: (error) => this.#end(partition, replica, error),
     })
@@ -289,18 +301,17 @@ export class PartitionHost {
   }
 
   #buildReport(): NodeReport {
-    const { ctx, isDrained, leadsMain, readClientAddress } = this.#options
+    const { isDrained, leadsMain, readClientAddress } = this.#options
     const { epoch, fitness } = this.#node
     const replicas: ReplicaReport[] = []
     if (leadsMain()) replicas.push({ partition: 0, epoch, isStandby: false, problem: '' })
-    for (const [partition, { atMs }] of this.#failures)
-      if (ctx.clock.monotonic() > atMs + failureMemoryMs) this.#failures.delete(partition)
     for (const partition of new Set([...this.replicas.keys(), ...this.#failures.keys()])) {
-      const { phase, journals } = this.replicas.get(partition) ?? {}
+      const replica = this.replicas.get(partition)
+      const { phase, journals } = replica ?? {}
       replicas.push({
         partition,
         epoch: phase === 'leading' ? journals!.epoch : 0,
-        isStandby: phase === 'following',
+        isStandby: phase === 'following' && this.#isUsable(partition, replica!),
         problem: journals?.databaseProblem ?? this.#failures.get(partition)?.message ?? '',
       })
     }

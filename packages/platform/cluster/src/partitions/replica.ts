@@ -11,7 +11,7 @@ import { Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
 import { parseEngineAddress } from '../server/engine/address.ts'
 import { openEngine } from '../server/engine/sql-engine.ts'
 import { openTableDatabase } from '../server/engine/table-database.ts'
-import { createFileWatermark } from '../server/journal/commit-watermark.ts'
+import { createWatermarkPerJournal } from '../server/journal/commit-watermark.ts'
 import { SharedJournal } from '../server/journal/shared-journal.ts'
 import { snapshotWorkerUrl, type Node } from '../server/node.ts'
 
@@ -132,7 +132,9 @@ export class PartitionReplica {
       acceptedLoss: settings['accept-loss'],
       clock: ctx.clock,
       log,
-      watermark: dataDir ? createFileWatermark(dataDir, (problem) => log.warn(problem)) : undefined,
+      watermark: dataDir
+        ? createWatermarkPerJournal(dataDir, (problem) => log.warn(problem))
+        : undefined,
       defer: setImmediate,
       openEngine: () => openEngine(url),
       buildInWorker: (job, signal) => runBeside(snapshotWorkerUrl, { ...job, url }, signal),

@@ -102,6 +102,7 @@ export class PartitionNode {
       setDrained: (isDrained) => void drainedProcesses[isDrained ? 'add' : 'delete'](ctx.identity),
       leadsMain: () => this.led.has(0),
       findMismatch: (partition, replica) => this.#findMismatch(partition, replica),
+      isVerified: (partition, replica) => this.#isVerified(partition, replica),
       serve: (partition, call: ServiceCall) => this.#serve(partition, call),
     })
     this.host.onChange(() => this.#review())
@@ -248,6 +249,13 @@ export class PartitionNode {
   #unlead(index: number): void {
     this.led.get(index)?.stop()
     this.led.delete(index)
+  }
+
+  #isVerified(index: number, replica: PartitionReplica): boolean {
+    const expectedId = this.layout.journalIds[index] ?? ''
+    return (
+      expectedId === '' || schedulerOf(replica.context).state.partition?.journalId === expectedId
+    )
   }
 
   /** An empty or foreign journal must never be taken for a partition without work. */

@@ -28,7 +28,7 @@ export function createFileWatermark(dir: string, warn: LogFunction): CommitWater
   let hasFailed = false
   return {
     open(secret) {
-      journalId = hash('sha256', secret).slice(0, 16)
+      journalId = journalIdOf(secret)
       file = openOrExplain(dir, path)
       const line = readFileSync(file, 'latin1')
       refuseNewerMarker(path, line, newerFormatError)
@@ -57,6 +57,26 @@ export function createFileWatermark(dir: string, warn: LogFunction): CommitWater
       file = undefined
     },
   }
+}
+
+/**
+ * For a journal whose identity is checked in another way. Each journal gets its own folder in `dir`,
+ * so that a node that once had a wrong address can open the right journal afterwards.
+ */
+export function createWatermarkPerJournal(dir: string, warn: LogFunction): CommitWatermark {
+  let watermark: CommitWatermark | undefined
+  return {
+    open(secret) {
+      watermark = createFileWatermark(join(dir, journalIdOf(secret)), warn)
+      return watermark.open(secret)
+    },
+    write: (position) => watermark?.write(position),
+    close: () => watermark?.close(),
+  }
+}
+
+function journalIdOf(secret: string): string {
+  return hash('sha256', secret).slice(0, 16)
 }
 
 function openOrExplain(dir: string, path: string): number {
