@@ -24,10 +24,7 @@ function declare(definitions: Record<string, Definition>): Job[] {
 
 function revise(layout: Layout, jobs: Job[], reports: RevisionInput['reports'] = []): Layout {
   const findJob = (name: string) => jobs.find((job) => job.name === name)
-  return (
-    reviseLayout({ layout, count: 3, jobs, findJob, hasLocalWorker: () => false, reports }) ??
-    layout
-  )
+  return reviseLayout({ layout, count: 3, jobs, findJob, reports }) ?? layout
 }
 
 function report(version: number, more: Partial<UnitReport> = {}, lastToken = 0): PartitionReport {
