@@ -40,11 +40,9 @@ function defineFamily(steps: string[]) {
     flow.step('work', () => void steps.push(name)).then(() => name.length),
   )
   const parent = defineWorkflow('parent', async (flow, name: string) => {
-    const event = await flow.waitFor(go)
-    const lengths = await Promise.all(
-      range(3).map((i) => flow.child(child, `${name}/${i}`)),
-    )
-    return event.value + lengths.length
+    const value = await flow.waitFor(go)
+    const lengths = await Promise.all(range(3).map((i) => flow.child(child, `${name}/${i}`)))
+    return value + lengths.length
   })
   return { parent, modules: [clients, orchestrate(parent), orchestrate(child)] }
 }

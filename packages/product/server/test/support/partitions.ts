@@ -2,6 +2,7 @@
 import type { TestContext } from 'node:test'
 import { createApp, type Module, type RunningApp } from '@settee/boot'
 import type { TestCluster } from '@settee/cluster/internal/testing'
+import { jobSettings } from '@settee/scheduler'
 import { until } from '@settee/test-support/until'
 import { call, listenerAddressOf, quiet } from './nodes.ts'
 
@@ -45,7 +46,7 @@ export async function startApp(
 ) {
   const url = nodes.map((node) => listenerAddressOf(node)).join(',')
   const app = await createApp({ name: 'shop' })
-    .use(modules)
+    .use([jobSettings, ...modules])
     .start({ argv: [`--url=${url}`, '--job.timeout=1m'] })
   t.after(() => app.stop())
   return app
