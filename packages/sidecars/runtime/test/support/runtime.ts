@@ -27,7 +27,7 @@ import { defaultLimits, type Component, type RuntimeConfig } from '../../src/con
 import { Runtime } from '../../src/runtime.ts'
 import { runtimeServer } from '../../src/server/module.ts'
 
-const services: readonly Module[] = [
+export const services: readonly Module[] = [
   config,
   runtimeServer,
   registry,
@@ -40,7 +40,7 @@ const services: readonly Module[] = [
   http({ port: 0, acceptsApplications: true }),
 ]
 
-const defaultArgv = ['--registry.push-pause=0', '--registry.warm-up=0']
+export const defaultArgv = ['--registry.push-pause=0', '--registry.warm-up=0']
 
 const clientModules = [log, queueSettings, jobSettings, dynamicSettings]
 
@@ -58,22 +58,25 @@ export async function startEnvironment(
 ) {
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const start = async (app: App, argv: readonly string[]) => {
-    const running = await app.use(log).start({ argv: ['--log.level=error', ...argv] })
-    onCleanUp(stack, () => running.stop())
-    return running
-  }
   const controlPlane = await startControlPlane(
     stack,
     createApp({ name: 'settee' }).use([log, ...firstModules, ...services]),
     { argv: [...defaultArgv, ...controlPlaneArgv] },
   )
-  const { url } = controlPlane
+  return { controlPlane, ...useControlPlane(stack, controlPlane.url) }
+}
+
+/** Returns the functions that start runtimes and applications for the control plane at `url`. */
+export function useControlPlane(stack: AsyncDisposableStack, url: string) {
+  const start = async (app: App, argv: readonly string[]) => {
+    const running = await app.use(log).start({ argv: ['--log.level=error', ...argv] })
+    onCleanUp(stack, () => running.stop())
+    return running
+  }
   const servers = stack.use(new AsyncDisposableStack())
   /** Starts an ordinary application of Settee. */
   const startApp = (app: App, argv: readonly string[] = []) => start(app, ['--url', url, ...argv])
   return {
-    controlPlane,
     url,
     startApp,
     /** Starts and opens a runtime on free ports. With `opens: false`, the test opens it. */
