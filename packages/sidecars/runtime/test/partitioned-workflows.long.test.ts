@@ -30,7 +30,7 @@ test('a Dapr workflow and its children in other partitions run, end and are purg
   const nodes = stack.use(new TestCluster(database.url, app))
   const url = listenerAddressOf(await nodes.start(0, { 'log.level': 'error' }))
   await nodes.start(1, { 'log.level': 'error' })
-  const orders = await useControlPlane(stack, `http://${url}`).startRuntime('orders')
+  const orders = await useControlPlane(stack, url).startRuntime('orders')
   const { start, post, read, reach } = workflowClient(orders)
   const worker = await connectWorker(orders.grpc)
   const get = async <Body>(path: string) => (await ask(url, `/api/v1${path}`)).json() as Body
@@ -53,8 +53,8 @@ test('a Dapr workflow and its children in other partitions run, end and are purg
     await worker.turn('root')
   ).answer(children.map((id, i) => ({ id: i + 1, child: { id, name: 'ship' } })))
   for (const id of children) await (await worker.turn(id)).answer([task(1, 'pack')])
-  const { items } = await get<{ items: { run: number }[] }>('/workflow/workflows')
-  assert.ok(new Set(items.map(({ run }) => partitionOfFiring(run))).size > 2)
+  const runs = children.map((id) => get<{ run: number }>(`/workflow/workflows/dapr:orders/${id}`))
+  assert.ok(new Set((await Promise.all(runs)).map(({ run }) => partitionOfFiring(run))).size > 2)
 
   await (await worker.activity('child-0')).answer('"packed"')
   await (await worker.turn('child-0')).answer([done('7')])

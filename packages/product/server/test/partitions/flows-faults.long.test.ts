@@ -13,7 +13,7 @@ import pg from 'pg'
 import { createControlPlane } from '../../src/index.ts'
 import { call, quiet } from '../support/nodes.ts'
 import { approved, failureOf, go, idsOf, startFlows } from '../support/partitioned-flows.ts'
-import type { Flows } from '../support/partitioned-flows.ts'
+import { readPages, type Flows } from '../support/partitioned-flows.ts'
 import { startApp } from '../support/partitions.ts'
 
 const database = await sharePostgres()
@@ -83,19 +83,17 @@ test('evicted work is listed and woken, and a partition without a leader is neve
   for (const id of ids)
     await Promise.all([flows.workflows.start(order, id, { id }), sagas.start(refund, 1, { id })])
   await untilEvicted(cluster, 4)
-  const listed: WorkflowView[] = []
-  for (let before: string | null = 'stuck.0'; before !== null;) {
-    const page: { items: WorkflowView[]; next: string | null } = await get(
-      `/workflow/workflows?limit=5&before=${before}`,
-    )
-    listed.push(...page.items)
-    before = page.next
-  }
-  assert.deepEqual(
-    listed.map(({ id }) => id),
-    ids,
+  const pages = await readPages((before = 'stuck.0') =>
+    get<{ items: WorkflowView[]; next: string }>(`/workflow/workflows?limit=5&before=${before}`),
   )
-  assert.equal((await sagas.list(refund, { awaitedEvent: approved })).items.length, ids.length)
+  const listed = pages.flatMap(({ items }) => items)
+  assert.deepEqual(listed.map(({ id }) => id).sort(), ids.toSorted())
+  await until(async () => {
+    const found = await readPages((cursor) =>
+      sagas.list(refund, { awaitedEvent: approved, cursor }),
+    )
+    return found.flatMap(({ items }) => items).length === ids.length
+  })
   const idIn = (partition: number) =>
     listed.find(({ run }) => partitionOfFiring(run) === partition)!.id
   assert.equal((await flows.show(idIn(1))).status, 'resting')

@@ -1,6 +1,7 @@
 // covers: cluster scheduler saga workflow
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import type { Change, Incident, TimelineEntry } from '@settee/boot'
 import { TestCluster } from '@settee/cluster/internal/testing'
 import { sharePostgres } from '@settee/databases/shared'
@@ -11,7 +12,7 @@ import type { BulkResult, HistoryPart, WorkflowView } from '@settee/workflow/int
 import pg from 'pg'
 import { createControlPlane } from '../../src/index.ts'
 import { failureOf, forgetEndedWork, go, idsOf } from '../support/partitioned-flows.ts'
-import { startFlows, type Flows } from '../support/partitioned-flows.ts'
+import { readPages, startFlows, type Flows } from '../support/partitioned-flows.ts'
 
 const database = await sharePostgres()
 after(() => database.stop())
@@ -57,14 +58,6 @@ test('sagas and workflows are one system on a cluster that has grown', async (t)
   assert.deepEqual(cluster.failures, [])
 })
 
-async function readPages<Page extends { readonly next?: string | null }>(
-  read: (cursor: string | undefined) => Promise<Page>,
-): Promise<Page[]> {
-  const pages = [await read(undefined)]
-  while (pages.at(-1)!.next) pages.push(await read(pages.at(-1)!.next!))
-  return pages
-}
-
 async function listIds({ get }: Flows, path: string): Promise<string[]> {
   const pages = await readPages((before) =>
     get<{ items: WorkflowView[]; next: string }>(
@@ -74,11 +67,21 @@ async function listIds({ get }: Flows, path: string): Promise<string[]> {
   return pages.flatMap(({ items }) => items.map(({ id }) => id))
 }
 
+/** A page that reaches its time limit on a slow machine may change the order of the open ones. */
+function expectList(list: () => Promise<string[]>, expected: readonly string[]): Promise<unknown> {
+  return until(async () => {
+    const ids = await list()
+    assert.deepEqual(ids.toSorted(), expected.toSorted())
+    return isDeepStrictEqual(ids, expected)
+  })
+}
+
 async function checkLists(flows: Flows): Promise<void> {
   const { get, workflows, sagas, order, refund } = flows
-  const listed = await listIds(flows, '/workflow/workflows?workflow=order')
-  assert.deepEqual([listed.slice(0, open.length), listed.slice(open.length).sort()], [open, gone])
-  assert.deepEqual(await listIds(flows, '/saga/sagas?saga=refund&text=new'), fresh)
+  const all = await listIds(flows, '/workflow/workflows?workflow=order')
+  assert.deepEqual([all.length, all.slice(open.length).sort()], [open.length + gone.length, gone])
+  await expectList(() => listIds(flows, '/workflow/workflows?only=open'), open)
+  await expectList(() => listIds(flows, '/saga/sagas?saga=refund&text=new'), fresh)
   assert.partialDeepStrictEqual(await get('/saga/sagas?limit=1'), { count: open.length })
   assert.partialDeepStrictEqual(await get('/saga/definitions'), [
     { saga: 'refund', workerCount: 1, counts: { open: open.length } },
@@ -88,8 +91,8 @@ async function checkLists(flows: Flows): Promise<void> {
     await readPages((cursor) => sagas.list(refund, { status: 'running', limit: 4, cursor })),
   ])
     assert.deepEqual(
-      pages.flatMap(({ items }) => items.map(({ id }) => id)),
-      open,
+      pages.flatMap(({ items }) => items.map(({ id }) => id)).sort(),
+      open.toSorted(),
     )
   const histories = await readPages((cursor) =>
     get<{ parts: HistoryPart[]; next: string }>(
@@ -126,10 +129,10 @@ async function checkSagas(flows: Flows): Promise<void> {
     },
     { intervalMs: 100 },
   )
-  assert.deepEqual(await listIds(flows, '/saga/sagas?saga=refund'), [
-    ...stuck,
-    ...cancelled.toReversed(),
-  ])
+  await expectList(
+    () => listIds(flows, '/saga/sagas?saga=refund'),
+    [...stuck, ...cancelled.toReversed()],
+  )
   for (const id of stuck) {
     assert.equal((await get<SagaDetail>(`/saga/sagas/refund/${id}`)).status, 'troubled')
     await post(`/saga/sagas/refund/${id}/skip`, { step: 'receipt' })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { defineModule } from '@settee/boot'
+import { defineModule, type RunningApp } from '@settee/boot'
 import { TestCluster } from '@settee/cluster/internal/testing'
 import { sharePostgres } from '@settee/databases/shared'
 import { defineSaga, orchestrate, sagas } from '@settee/saga'
@@ -18,6 +18,12 @@ import {
   startNodes,
   untilLeading,
 } from '../support/partitions.ts'
+
+interface WorkflowPage {
+  readonly count: number
+  readonly items: readonly { readonly id: string }[]
+  readonly next: string | null
+}
 
 const database = await sharePostgres()
 after(() => database.stop())
@@ -47,13 +53,26 @@ function defineFamily(steps: string[]) {
   return { parent, modules: [clients, orchestrate(parent), orchestrate(child)] }
 }
 
+/** The pages of the list have each parent once, and its id finds it. */
+async function checkQueries(node: RunningApp, count: number): Promise<void> {
+  const ids: string[] = []
+  for (let before: string | null = 'stuck.0'; before !== null;) {
+    const page: WorkflowPage = await call(node, `GET /workflow/workflows?limit=10&before=${before}`)
+    assert.equal(page.count, count)
+    ids.push(...page.items.map(({ id }) => id))
+    await call(node, `GET /workflow/workflows/parent/${ids.at(-1)}`)
+    before = page.next
+  }
+  assert.deepEqual([ids.length, new Set(ids).size], [count, count])
+}
+
 test('a running cluster grows, and its work survives moves of the leaders', async (t) => {
   await using cluster = new TestCluster(database.url, createControlPlane())
   const nodes = await startNodes(cluster, 3)
   const steps: string[] = []
   const { parent, modules } = defineFamily(steps)
   const app = await startApp(t, nodes, modules)
-  const { start, signal, result } = workflows(app.context)
+  const { start, signal, result, status } = workflows(app.context)
   const startAll = (prefix: string) =>
     Promise.all(range(12).map((i) => start(parent, `${prefix}${i}`, { id: `${prefix}${i}` })))
 
@@ -71,6 +90,8 @@ test('a running cluster grows, and its work survives moves of the leaders', asyn
       (await startAll(prefix)).every((one) => one.isDuplicate === true),
       prefix,
     )
+  await checkQueries(nodes[1]!, 36)
+  assert.equal((await status(parent, 'six-1')).status, 'running')
 
   await call(nodes[0]!, 'POST /partition/drain', { address: addressOf(nodes[2]!) })
   await untilLeading(nodes, [3, 3, 0])

@@ -103,6 +103,14 @@ export function idsOf(prefix: string, length: number): string[] {
   return Array.from({ length }, (_, i) => `${prefix}-${i}`)
 }
 
+export async function readPages<Page extends { readonly next?: string | null }>(
+  read: (cursor: string | undefined) => Promise<Page>,
+): Promise<Page[]> {
+  const pages = [await read(undefined)]
+  while (pages.at(-1)!.next) pages.push(await read(pages.at(-1)!.next!))
+  return pages
+}
+
 /** Returns the status and the error message of a request that must fail. */
 export async function failureOf(node: RunningApp, route: string, fields = {}): Promise<string> {
   const [method, path] = route.split(' ') as [string, string]
