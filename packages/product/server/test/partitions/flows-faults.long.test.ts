@@ -175,5 +175,6 @@ async function checkRetryOfParent(flows: Flows): Promise<void> {
   await post(`${path}/terminate`, { withoutCleanUp: true })
   await post(`${path}/retry`, { step: 'prepare' })
   await flows.reach(['retried'], 'failed', 'batch')
-  assert.match((await flows.show('retried', 'batch')).why, /terminated/)
+  // It starts each terminated child again, and the ids of those are taken.
+  assert.match((await flows.show('retried', 'batch')).why, /exists already/)
 }
