@@ -12,7 +12,6 @@ import { Counters } from './counters.ts'
 import { createCombiners } from './incidents.ts'
 import { isOfKind, type Kind } from './kind.ts'
 import { Monitor } from './monitor.ts'
-import type { Service } from './services.ts'
 
 export { createCodec } from './archive-codec.ts'
 export {
@@ -32,6 +31,13 @@ export interface Instances {
   readonly monitor: Monitor
   readonly archive: Archive<Firing>
   readonly cluster: AppContext['cluster']
+}
+
+/** A function that the same module of another partition can call. Its values are copied as JSON. */
+export interface Service<Request = never, Response = unknown> {
+  /** @format */
+  readonly name: string
+  readonly run: (instances: Instances, request: Request) => Response | Promise<Response>
 }
 
 type Hooks = Required<

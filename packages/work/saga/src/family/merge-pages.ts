@@ -101,7 +101,7 @@ function resumeAt({ rest, next }: Source<unknown>): Position | undefined {
 
 function joinCursor(sources: readonly Source<unknown>[]): string | null {
   const positions = new Map(sources.map((one) => [one.partition, resumeAt(one)]))
-  const [first] = [...positions.values().filter((one) => one !== undefined)].sort(compare)
+  const [first] = [...positions.values()].filter((one) => one !== undefined).sort(compare)
   if (first === undefined) return null
   if (first.part === 'ended') return `ended.${first.at}.${first.id}`
   const ids = Array.from({ length: Math.max(...positions.keys()) + 1 }, (_, partition) => {

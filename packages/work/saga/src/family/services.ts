@@ -3,14 +3,9 @@
  * these calls runs it once, here.
  */
 import { callName } from '@settee/scheduler/internal/module'
-import type { Instances } from './index.ts'
+import type { Instances, Service } from './index.ts'
 
-/** A function that the same module of another partition can call. Its values are copied as JSON. */
-export interface Service<Request = never, Response = unknown> {
-  /** @format */
-  readonly name: string
-  readonly run: (instances: Instances, request: Request) => Response | Promise<Response>
-}
+export type { Service }
 
 /** `name` is `NAME` or `NAME@VERSION`. All versions share their ids. */
 export interface Identity {
