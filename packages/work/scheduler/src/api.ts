@@ -18,6 +18,11 @@ const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullabl
 const status = v.picklist(statuses)
 const statusFields = { status, standing: deprecatedField(status, 'status') }
 
+/** Set if the response lacks the firings of partitions that have not answered. */
+const missingPartitions = v.optional(numbers)
+/** Set if partitions do not have the change yet. They get it as soon as they answer. */
+const laggingPartitions = v.optional(numbers)
+
 /** The reason for a delay or failure. `message` is the English text. */
 export const Why = v.object({
   kind: v.picklist(Object.keys(reasonTemplates) as WhyKind[]),
@@ -158,6 +163,7 @@ export const JobList = v.object({
   workerCount: number,
   upcoming: v.array(v.object({ job: string, at: number })),
   items: v.array(JobView),
+  missingPartitions,
 })
 export type JobList = ShownBy<typeof JobList>
 
@@ -178,6 +184,7 @@ export const JobDetail = v.object({
   options: v.array(
     v.object({ name: string, value: string, isDefault: boolean, inCode: v.nullable(string) }),
   ),
+  missingPartitions,
 })
 export type JobDetail = ShownBy<typeof JobDetail>
 
@@ -227,6 +234,7 @@ export const Edited = v.object({
    * on which the job fires in Settee.
    */
   warning: v.optional(string),
+  laggingPartitions,
 })
 export type Edited = ShownBy<typeof Edited>
 
@@ -279,7 +287,7 @@ const firing = v.pipe(whole('Number of the firing.'), v.minValue(1), v.safeInteg
 const spanMs = v.optional(whole('How far back to search for problems, in ms.'), 3_600_000)
 const statusFilter = v.optional(v.pipe(status, v.description('Show only items with this status.')))
 const countResponse = v.object({ count: number })
-const jobResponse = v.object({ job: string })
+const jobResponse = v.object({ job: string, laggingPartitions })
 
 /**
  * The options of `settee job import`. The import is not an API method, so that the database
@@ -342,6 +350,7 @@ export const jobApi = defineContract('settee.Job', {
       counts: v.optional(v.record(v.string(), number)),
       keptSince: instant,
       items: v.array(FiringView),
+      missingPartitions,
     }),
   }),
   firing: method({
@@ -371,7 +380,7 @@ export const jobApi = defineContract('settee.Job', {
       app: v.optional(text('Show only the workers of this application.')),
       limit: countUpTo(500, 200),
     }),
-    response: v.object({ count: number, items: v.array(WorkerView) }),
+    response: v.object({ count: number, items: v.array(WorkerView), missingPartitions }),
   }),
   add: method({
     http: 'POST /jobs/:job/add',
@@ -454,6 +463,7 @@ export const jobApi = defineContract('settee.Job', {
       wasPaused: boolean,
       dropped: timeRange,
       caughtUp: timeRange,
+      laggingPartitions,
     }),
   }),
   cancel: method({
@@ -501,6 +511,7 @@ export const jobApi = defineContract('settee.Job', {
       job: string,
       /** Times that were due and had not fired. */
       dropped: v.optional(timeRange),
+      laggingPartitions,
     }),
   }),
   calendars: method({

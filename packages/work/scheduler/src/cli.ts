@@ -7,6 +7,7 @@ import {
 } from '@settee/boot/internal/cli'
 import { quoteArgument, quoteName, readInstant, renderKeyChanges } from '@settee/boot/internal/cli'
 import { renderTable, usageError, type Fields, type ModuleCli } from '@settee/boot/internal/cli'
+import type { MethodCommand } from '@settee/boot/internal/cli'
 import { several, writeJsonText } from '@settee/kit/internal'
 import { formatTimes, type jobApi } from './api.ts'
 import { followLog, renderLog } from './cli/log.ts'
@@ -105,10 +106,35 @@ const methods: NonNullable<Cli['methods']> = {
 export const cli: Cli = {
   summary: 'Scheduled jobs, their firings, logs, workers and calendars.',
   methods: Object.fromEntries(
-    Object.entries(methods).map(([name, command]) => [name, { ...command, completeRequests }]),
+    Object.entries(methods).map(([name, command]) => [
+      name,
+      { ...addPartitionWarnings(command as MethodCommand), completeRequests },
+    ]),
   ),
   commands: [importCommand],
   prepareFiles: { jobs: encodePayload },
+}
+
+interface PartitionGaps {
+  readonly missingPartitions?: readonly number[]
+  readonly laggingPartitions?: readonly number[]
+}
+
+function addPartitionWarnings(command: MethodCommand): MethodCommand {
+  if (command.render === undefined) return command
+  const name = (partitions: readonly number[]): string =>
+    `partition${partitions.length > 1 ? 's' : ''} ${partitions.join(', ')}`
+  const render = (response: unknown, request: unknown): string => {
+    const { missingPartitions: missing, laggingPartitions: lagging } = response as PartitionGaps
+    return paragraphs(
+      command.render!(response, request as never),
+      missing !== undefined &&
+        `Warning: this lacks the firings in ${name(missing)}, which did not answer. See: settee partition list`,
+      lagging !== undefined &&
+        `Warning: the change is stored, but is not yet in effect in ${name(lagging)}. See: settee partition list`,
+    )
+  }
+  return { ...command, render }
 }
 
 /**

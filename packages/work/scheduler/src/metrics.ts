@@ -44,6 +44,19 @@ export const metrics = defineMetrics({
     summary: 'Delay from the due time of a firing to the first start of a run.',
     unit: 'seconds',
   },
+  settee_partition_partitions: { type: 'gauge', summary: 'Number of partitions.' },
+  settee_partition_leaders: {
+    type: 'gauge',
+    summary: 'Number of partitions that this node leads.',
+  },
+  settee_partition_unreachable: {
+    type: 'gauge',
+    summary: 'Number of partitions that do not answer. Gauges keep their last values from them.',
+  },
+  settee_partition_outbox_messages: {
+    type: 'gauge',
+    summary: 'Number of messages between workflows that are on their way to another partition.',
+  },
   settee_job_run_seconds: {
     type: 'histogram',
     summary: 'Duration of one attempt of a handler.',

@@ -19,9 +19,12 @@ import * as v from 'valibot'
 import { incidentDelayMs } from './admin/status.ts'
 import { jobApi } from './api.ts'
 import { defaultEvictionLimits, defaultLimits, defaultLongLimits } from './core/limits.ts'
-import { JobMonitor } from './admin/monitor.ts'
+import { incidentCombiners, JobMonitor } from './admin/monitor.ts'
+import type { Admin } from './admin/routing.ts'
 import { createListener } from './server/listener.ts'
+import { adminService } from './server/partition-peers.ts'
 import { Scheduler, type SchedulerContext, type SchedulerLimits } from './server/scheduler.ts'
+import { shareIncidents } from './server/shared-incidents.ts'
 
 // Internal exports for `@settee/saga`, which reads the scheduler's state. They are not a stable
 // API.
@@ -36,8 +39,8 @@ export { isTerminated } from './core/long-signals.ts'
 export type { Firing, Job } from './core/state.ts'
 export { isRowError } from './server/eviction/failures.ts'
 export { toOpenItem, type OpenItem } from './server/open-work.ts'
-export { shareIncidents } from './server/shared-incidents.ts'
-export { incidentDelayMs, type Scheduler }
+export { shareGauges } from './server/shared-gauges.ts'
+export { incidentDelayMs, shareIncidents, type Scheduler }
 
 /** @deprecated Use `incidentDelayMs`. */
 export const patienceMs: number = incidentDelayMs
@@ -129,7 +132,8 @@ export const scheduler: Module = defineModule({
     const listener = isSecondary ? undefined : createListener(engine, ctx, config.host, config.port)
     let subscriptions: (() => void)[] = []
     const monitor = new JobMonitor(engine)
-    const serve = async () => (await import('./admin/handlers.ts')).createHandlers(engine, monitor)
+    const serve = connectAdmin(engine, monitor)
+    const listIncidents = () => [...monitor.incidents(), ...engine.eviction.incidents()]
     return {
       engine,
       leaderPorts: [{ name: 'job', host: config.host, port: config.port }],
@@ -137,7 +141,7 @@ export const scheduler: Module = defineModule({
       accessResources: {
         listNames: { jobs: () => engine.state.jobs.keys().map((job) => job.split('@', 1)[0]!) },
       },
-      incidents: () => [...monitor.incidents(), ...engine.eviction.incidents()],
+      incidents: shareIncidents(engine, 'job', listIncidents, incidentCombiners),
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
@@ -187,6 +191,17 @@ export function schedulerOf(
 /** Returns the partition whose journal the context writes to. */
 export function partitionIndexOf({ cluster }: Pick<AppContext, 'cluster'>): number {
   return cluster !== undefined && 'partition' in cluster ? Number(cluster.partition) : 0
+}
+
+/** Returns the function that loads the handlers, which also serve the requests of partition 0. */
+function connectAdmin(engine: Scheduler, monitor: JobMonitor): () => Promise<Admin['handlers']> {
+  let loading: Promise<Admin> | undefined
+  const load = () =>
+    (loading ??= import('./admin/routing.ts').then(({ createAdmin }) =>
+      createAdmin(engine, monitor),
+    ))
+  engine.services.set(adminService, async (call) => (await load()).serve(call))
+  return async () => (await load()).handlers
 }
 
 function limitsOf(config: Config<typeof settings>): SchedulerLimits {

@@ -266,6 +266,7 @@ export const whyMessages = defineMessages(reasonTemplates, {
   busyWorkers: '应用“{app}”的执行器都在忙',
   concurrency: '已达并发上限 {limit}',
   group: '任务组“{group}”已达并发上限 {limit}',
+  turn: '任务设有限制，且多个分区中都有其触发，目前轮到其他分区',
   overlap: '之前的触发尚未结束',
   overlapFailing: '排在触发 {firing} 之后，该触发有一次尝试失败：{reason}',
   overlapPaused: '排在已暂停任务更早的触发之后；请恢复任务，或取消那次触发',

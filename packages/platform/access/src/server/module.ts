@@ -77,6 +77,7 @@ export const accessServer: Module = defineModule({
     })
     return {
       access,
+      trafficCounts: reports.trafficCounts,
       handlers: handlers!,
       leaderPorts: [],
       async start() {

@@ -6,7 +6,7 @@ import type { InstanceRow } from '../api.ts'
 import { isAhead, stampsOf, type PolicyUpdate, type Stamps } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
 import type { AccessState } from '../core/state.ts'
-import { TrafficTable, type CountedAttempt } from '../core/traffic.ts'
+import { TrafficTable, type CountedAttempt, type TrafficBatch } from '../core/traffic.ts'
 import type { PolicyAccess } from '../policy-access.ts'
 import { hashToken } from '../tokens.ts'
 
@@ -74,6 +74,15 @@ export class Reports {
   collectTraffic(): TrafficTable {
     this.#traffic.add(this.#access.permissions.collect(), '', this.#ctx.clock.now())
     return this.#traffic
+  }
+
+  /** A node that leads partitions of the scheduler takes its checks, and the leader adds them. */
+  readonly trafficCounts = {
+    take: (): TrafficBatch | undefined => {
+      const batch = this.#access.permissions.collect()
+      return batch.rows.length + batch.overflowCount === 0 ? undefined : batch
+    },
+    add: (batch: TrafficBatch): void => this.#traffic.add(batch, '', this.#ctx.clock.now()),
   }
 
   receive(input: unknown, from: Instance): PolicyUpdate {

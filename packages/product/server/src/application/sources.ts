@@ -63,7 +63,11 @@ export class Sources {
       const handler = instance.handlers![name] as (request: unknown, call: object) => Promise<never>
       const call = { by: '', why: '', describe() {} }
       const fields = v.parse(requestSchema as v.GenericSchema, request)
-      return await readDurably(running, this.#ctx.clock, () => handler(fields, call))
+      const response = await readDurably(running, this.#ctx.clock, () => handler(fields, call))
+      const { missingPartitions } = response as { readonly missingPartitions?: readonly number[] }
+      if (missingPartitions?.length)
+        this.#problems.set(module, `no answer from partition ${missingPartitions.join(', ')}`)
+      return response
     } catch (error) {
       this.#problems.set(module, messageOf(error))
       return null

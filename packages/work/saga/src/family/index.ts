@@ -6,7 +6,12 @@ import {
   type archiveSettings,
 } from '@settee/boot/internal/archive'
 import type { Config } from '@settee/kit/internal'
-import { schedulerOf, shareIncidents, type Firing } from '@settee/scheduler/internal/module'
+import {
+  schedulerOf,
+  shareGauges,
+  shareIncidents,
+  type Firing,
+} from '@settee/scheduler/internal/module'
 import { createArchive } from './archive.ts'
 import { Counters } from './counters.ts'
 import { createCombiners } from './incidents.ts'
@@ -59,7 +64,7 @@ export function attachKind(
   { answerQuery, loadServices }: LazyCode,
 ): { readonly instances: Instances; readonly hooks: Hooks } {
   const scheduler = schedulerOf(ctx)
-  const monitor = new Monitor(kind, scheduler, leaderMeter(ctx))
+  const monitor = new Monitor(kind, scheduler, shareGauges(scheduler, leaderMeter(ctx)))
   const archive = createArchive(ctx, settings, monitor)
   const counters = new Counters(monitor, ctx.meter)
   const instances = { monitor, archive, cluster: ctx.cluster }

@@ -125,7 +125,7 @@ function firingActions(
 ): Pick<Handlers, 'run' | 'cancel' | 'retry' | 'promote'> {
   const { state, catalog, roster } = scheduler
   return {
-    async run({ job, payload, id = `by-hand-${randomBytes(6).toString('hex')}` }, { describe }) {
+    async run({ job, payload, id = createManualId() }, { describe }) {
       const manager = managerOf(job)
       if (manager) throw refusalError(`job "${job}" is a ${manager}; use "settee ${manager} start"`)
       const { policy, timing } = catalog.jobOf(job)
@@ -185,6 +185,10 @@ function firingActions(
       return { count }
     },
   }
+}
+
+export function createManualId(): string {
+  return `by-hand-${randomBytes(6).toString('hex')}`
 }
 
 function checkNotManaged(job: string): void {

@@ -8,6 +8,7 @@ import { stripLog } from '../core/failure-log.ts'
 import { shortageOf } from '../core/limits.ts'
 import type { Firing, Job } from '../core/state.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import type { IncidentCombiners, ModuleIncident } from '../server/shared-incidents.ts'
 import { JobScan, sliceLength } from './job-scan.ts'
 import {
   findMissingWorkerCause,
@@ -18,7 +19,6 @@ import {
 } from './status.ts'
 import type { WhyKind } from '../statuses.ts'
 
-type ModuleIncident = Omit<Incident, 'module'>
 type Problem = 'dead' | 'unserved' | 'undeclared' | 'unplanned' | 'ahead' | 'crowded' | 'stopped'
 
 /**
@@ -311,23 +311,13 @@ export class JobMonitor {
     { job, firing, jobCount, deadCount }: Finding,
   ): ModuleIncident {
     const id = `job:${problemKind}:${cause}`
-    const jobs = jobCount === 1 ? job.name : `${job.name} (+${jobCount - 1})`
-    const subject = `job "${job.name}"${jobCount === 1 ? '' : ` and ${jobCount - 1} more`}`
-    const page = jobCount === 1 ? pageOf(job.name) : '/jobs'
+    const { jobs, subject, page } = nameJobs(job.name, jobCount)
     if (problemKind === 'dead') {
       const reason = oneLine(
         stripLog(firing!.runs.find(({ phase }) => phase === 'dead')?.reason ?? ''),
       )
-      const message = `${several(deadCount, 'firing')} of ${subject} failed permanently (${reason}); fix the cause, then run "settee job retry"`
       const since = firing!.endedAt || this.#scheduler.now
-      return {
-        id,
-        kind: problemKind,
-        values: { jobs, count: deadCount, reason },
-        message,
-        since,
-        page,
-      }
+      return { id, since, ...describeDead(job.name, jobCount, deadCount, reason) }
     }
     const kind =
       problemKind === 'unserved' ? findMissingWorkerCause(this.#scheduler, job) : problemKind
@@ -338,4 +328,48 @@ export class JobMonitor {
     const values = { jobs, ...why.values, ...(problem !== undefined && { problem }) }
     return { id, kind, values, message, since: this.#scheduler.now, page }
   }
+}
+
+function nameJobs(name: string, count: number): Record<'jobs' | 'subject' | 'page', string> {
+  return count === 1
+    ? { jobs: name, subject: `job "${name}"`, page: pageOf(name) }
+    : {
+        jobs: `${name} (+${count - 1})`,
+        subject: `job "${name}" and ${count - 1} more`,
+        page: '/jobs',
+      }
+}
+
+function describeDead(
+  name: string,
+  jobCount: number,
+  count: number,
+  reason: string,
+): Omit<ModuleIncident, 'id' | 'since'> {
+  const { jobs, subject, page } = nameJobs(name, jobCount)
+  const message = `${several(count, 'firing')} of ${subject} failed permanently (${reason}); fix the cause, then run "settee job retry"`
+  return { kind: 'dead', values: { jobs, count, reason }, message, page }
+}
+
+/** The number of jobs is a lower bound, because each partition names only its first one. */
+function combineDead(group: readonly ModuleIncident[]): ModuleIncident {
+  const parts = group.map(({ values }) => /^(.*?)(?: \(\+(\d+)\))?$/s.exec(String(values['jobs']))!)
+  const names = new Set(parts.map((one) => one[1]))
+  const jobCount = Math.max(names.size, ...parts.map((one) => 1 + Number(one[2] ?? 0)))
+  const count = group.reduce((sum, { values }) => sum + Number(values['count']), 0)
+  const first = group[0]!
+  return {
+    ...first,
+    ...describeDead(parts[0]![1]!, jobCount, count, String(first.values['reason'])),
+  }
+}
+
+const takeFirst = (group: readonly ModuleIncident[]): ModuleIncident => group[0]!
+
+/** The incidents that are about a whole job, whichever partitions have its firings. */
+export const incidentCombiners: IncidentCombiners = {
+  ...Object.fromEntries(
+    [...Object.keys(remedies), 'disputed', 'refused'].map((kind) => [kind, takeFirst]),
+  ),
+  dead: combineDead,
 }

@@ -45,7 +45,9 @@ const rowsPerYield = 5
 const maxShownShards = 100
 const maxNamedHandlers = 20
 
-function createCachedScan(scheduler: Scheduler): (target: Job | string) => Promise<JobScan> {
+export type CachedScan = (target: Job | string) => Promise<JobScan>
+
+export function createCachedScan(scheduler: Scheduler): CachedScan {
   const cache = new Map<Job | string, { scan: JobScan; untilMs: number }>()
   return async (target) => {
     for (const [key, { untilMs }] of cache) if (untilMs <= scheduler.steadyMs) cache.delete(key)
@@ -84,7 +86,7 @@ export function jobQueries(
         if (state.jobs.get(row.job.name) !== row.job) continue
         if (items.push(views.job(row, spanMs)) % rowsPerYield === 0) await turn()
       }
-      items.sort((one, other) => rankOf(one) - rankOf(other) || (one.job < other.job ? -1 : 1))
+      items.sort(compareJobs)
       return {
         now: views.now,
         countedAt: at,
@@ -164,6 +166,10 @@ export async function listEvicted(
   return firings.filter((one) => one !== undefined)
 }
 
+export function compareJobs(one: JobView, other: JobView): number {
+  return rankOf(one) - rankOf(other) || (one.job < other.job ? -1 : 1)
+}
+
 /**
  * The sort key of a job in the list. All healthy statuses rank equally, so that a job does not
  * change its position each time it runs.
@@ -238,7 +244,7 @@ export function firingQueries(
     },
     async log({ shard, from, ...request }) {
       const job = catalog.jobOf(request.job)
-      const { id, runs, phase } =
+      const firing =
         request.firing === undefined
           ? findNewestFiring(
               state,
@@ -246,6 +252,8 @@ export function firingQueries(
               await listEvicted(scheduler, job, job.backlog?.firings.size ? 0 : 1),
             )
           : await peekFiring(scheduler, job, request.firing)
+      if (firing === undefined) throw notFound(`job "${job.name}" has no stored firings`)
+      const { id, runs, phase } = firing
       const run = runs[shard]
       if (shard >= (runs[0]?.shardCount || Infinity))
         throw notFound(`firing ${id} has no shard ${shard}`)
@@ -304,11 +312,15 @@ export function firingOf(state: State, job: Job, id: number): Firing {
 /**
  * Returns the newest firing that has started. If no firing has started, returns the newest firing.
  */
-function findNewestFiring(state: State, job: Job, evicted: readonly Firing[]): Firing {
+export function findNewestFiring(
+  state: State,
+  job: Job,
+  evicted: readonly Firing[],
+): Firing | undefined {
   const hasStarted = ({ runs }: Firing) => runs.some(({ attempts }) => attempts.length > 0)
   const firings = [...historyOf(state, job), ...(job.backlog?.firings ?? []), ...evicted]
   const startedFirings = firings.filter(hasStarted)
-  if (firings.length === 0) throw notFound(`job "${job.name}" has no stored firings`)
+  if (firings.length === 0) return undefined
   return (startedFirings.length > 0 ? startedFirings : firings).reduce((one, other) =>
     other.id > one.id ? other : one,
   )
@@ -336,13 +348,7 @@ export function otherQueries(
       const members = [...roster.members.values()].filter(
         ({ profile }) => app === undefined || profile?.app === app,
       )
-      const items = members.slice(0, limit).map(toWorkerView)
-      return {
-        count: members.length,
-        items: items.sort((one, other) =>
-          one.app + one.worker < other.app + other.worker ? -1 : 1,
-        ),
-      }
+      return listWorkers(members.slice(0, limit).map(toWorkerView), members.length)
     },
     calendars: () =>
       [...state.calendars.keys()]
@@ -357,7 +363,15 @@ export function calendarOf({ calendars }: State, name: string): readonly string[
   throw notFound(`there is no calendar "${name}"`)
 }
 
-function toWorkerView({
+export function listWorkers(
+  items: WorkerView[],
+  count: number,
+): { count: number; items: WorkerView[] } {
+  items.sort((one, other) => (one.app + one.worker < other.app + other.worker ? -1 : 1))
+  return { count, items }
+}
+
+export function toWorkerView({
   id,
   profile,
   offers,

@@ -5,6 +5,7 @@
 import { oneLine } from '@settee/kit/internal'
 import type { Why } from '../api.ts'
 import { lateMs } from '../core/catch-up.ts'
+import { waitsForTurn } from '../core/partitions/ownership.ts'
 import {
   hasSucceeded,
   type Attempt,
@@ -128,6 +129,7 @@ export function delayCauseOf(scheduler: Scheduler, job: Job, firing?: Firing): W
   if (scheduler.roster.workersOf(job).length === 0) return findMissingWorkerCause(scheduler, job)
   if (firing === undefined && scheduler.findStopReason(job) !== undefined) return 'stopped'
   if (firing === undefined) return job.plan === 'crowded' ? 'crowded' : 'behind'
+  if (waitsForTurn(scheduler.state, job)) return 'turn'
   if (firing.phase === 'queued') return 'overlap'
   const run = firing.runs.find(({ phase }) => phase === 'ready')
   return run === undefined ? 'busyWorkers' : scheduler.dispatcher.obstacleOf(run)

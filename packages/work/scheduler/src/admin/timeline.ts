@@ -12,7 +12,7 @@ import { pageOf } from './status.ts'
 import type { Views } from './views.ts'
 
 /** A timeline has at most this many ended firings, and at most this many open firings. */
-const maxTimelineFirings = 20
+export const maxTimelineFirings = 20
 
 const messages: Readonly<Record<Firing['phase'], string>> = {
   deferred: 'will fire',
@@ -58,20 +58,21 @@ export async function timelineOf(
     }
   })
   if (job === undefined) return events
-  const count = openWork.count(job)
-  const message = `a job with ${several(count, 'open firing')}`
   return [
     ...events,
     {
       at: views.now,
       kind: 'job',
-      message,
+      ...describeOpenCount(openWork.count(job)),
       subject: key,
       why: '',
-      values: { count },
       page: pageOf(key),
     },
   ]
+}
+
+export function describeOpenCount(count: number): Pick<TimelineEvent, 'message' | 'values'> {
+  return { message: `a job with ${several(count, 'open firing')}`, values: { count } }
 }
 
 /** Finds an evicted firing only by its enqueue id, and only while that is remembered. */

@@ -28,8 +28,8 @@ import {
 import { hasProblem, isWorse, type Status } from '../statuses.ts'
 import type { JobMonitor } from './monitor.ts'
 
-const slotCount = 60
-const maxOpenMarks = 20
+export const slotCount = 60
+export const maxOpenMarks = 20
 /** How many of a job's oldest open firings are searched for the firing that blocks the queue. */
 const maxSearchedFirings = 200
 

@@ -10,6 +10,7 @@ interface Source {
   readonly layout: Layout
   readonly wantedCount: number
   findGrowthObstacle(): string | undefined
+  findSyncProblem(partition: number): string | undefined
 }
 
 type Finding = Pick<Incident, 'kind' | 'message' | 'values'>
@@ -54,6 +55,7 @@ export class PartitionIncidents {
     for (const partition of layout.journalIds.keys()) {
       const problem = describeProblems(host, partition)
       const values = { partition, problem }
+      const syncProblem = this.#source.findSyncProblem(partition)
       if (host.directory.leaders[partition] === undefined) {
         const remedy = problem || 'check its database and the logs of the nodes'
         const message = `Partition ${partition} has no leader, so its jobs, sagas and workflows wait; ${remedy}`
@@ -61,6 +63,14 @@ export class PartitionIncidents {
       } else if (problem !== '') {
         const message = `A node cannot run partition ${partition}; ${problem}`
         yield [String(partition), { kind: 'partitionUnusable', message, values }]
+      }
+      if (syncProblem !== undefined && host.directory.leaders[partition] !== undefined) {
+        const message = `Partition ${partition} does not get changes of jobs, so it may run paused or edited ones as before: ${syncProblem}`
+        const kind = 'partitionOutdated'
+        yield [
+          `${partition}/outdated`,
+          { kind, message, values: { partition, problem: syncProblem } },
+        ]
       }
     }
   }

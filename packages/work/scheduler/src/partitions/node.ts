@@ -8,7 +8,7 @@ import {
   PartitionHost,
   type PartitionReplica,
 } from '@settee/cluster/internal/partitions'
-import { isSetteeError, silentMeter, type Caller } from '@settee/kit/internal'
+import { isSetteeError, type Caller } from '@settee/kit/internal'
 import { formatAddress, parseAddress, type Listener } from '@settee/wire/internal'
 import { emptyLayout, indexOf, type Layout } from '../core/partitions/layout.ts'
 import { jobError } from '../errors.ts'
@@ -18,10 +18,13 @@ import { clientExchanges, createClientListener } from '../server/listener.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { ClientSession } from './client-session.ts'
 import { PartitionIncidents } from './incidents.ts'
+import type { MeasurementRelay } from './measurement-relay.ts'
+import { measurePartitions } from './node-metrics.ts'
 import { Partition } from './partition.ts'
 import { RoutesFeed } from './routes.ts'
 import type { CallPartition, Services, Session } from './services.ts'
 import type { PartitionSettings } from './settings.ts'
+import { TrafficRelay } from './traffic-relay.ts'
 
 export interface NodeOptions {
   readonly ctx: AppContext
@@ -54,6 +57,8 @@ export class PartitionNode {
   readonly #listener: Listener
   readonly #routes: RoutesFeed
   readonly #incidents = new PartitionIncidents(this)
+  readonly #meter: MeasurementRelay
+  readonly #traffic: TrafficRelay
   #isPartitioned: boolean
 
   constructor(options: NodeOptions) {
@@ -64,6 +69,8 @@ export class PartitionNode {
     this.urlOf = locateJournals(url, config.journals.reveal())
     this.main = schedulerOf(ctx)
     this.#isPartitioned = this.main.state.partition !== undefined
+    this.#meter = measurePartitions(this)
+    this.#traffic = new TrafficRelay(this)
     this.#routes = new RoutesFeed(ctx.clock)
     const address = { name: 'partition', host: this.#host, port: config.port }
     this.#listener = createClientListener(ctx, address, (worker, _connection, caller) =>
@@ -95,7 +102,7 @@ export class PartitionNode {
       ctx,
       modules: [...modules, this.#createPartitionModule()],
       urlOf: this.urlOf,
-      meterOf: () => silentMeter,
+      meterOf: () => this.#meter,
       readCount: () => this.layout.journalIds.length,
       readClientAddress: () => this.#findClientAddress(),
       isDrained: () => this.isDrained,
@@ -105,6 +112,8 @@ export class PartitionNode {
       isVerified: (partition, replica) => this.#isVerified(partition, replica),
       serve: (partition, call: ServiceCall) => this.#serve(partition, call),
     })
+    this.#meter.start()
+    this.#traffic.start()
     this.host.onChange(() => this.#review())
     this.#review()
     if (this.main.isRunning) this.startMain()
@@ -112,6 +121,8 @@ export class PartitionNode {
 
   async stop(): Promise<void> {
     await this.host.stop()
+    this.#meter.stop()
+    this.#traffic.stop()
     this.#routes.release()
     await this.#listener.stop()
   }
@@ -170,8 +181,14 @@ export class PartitionNode {
     return this.main.state.partition === undefined ? this.main.findEarlierNode() : undefined
   }
 
+  /** Why partition 0 has failed to send its definitions to a partition. */
+  findSyncProblem(partition: number): string | undefined {
+    return this.led.get(0)?.manager?.problems[partition]
+  }
+
   listIncidents(): Omit<Incident, 'module'>[] {
-    return this.led.has(0) ? this.#incidents.list() : []
+    const main = this.led.get(0)
+    return main === undefined ? [] : [...this.#incidents.list(), ...main.listIncidents()]
   }
 
   #review(): void {

@@ -2,8 +2,8 @@
 import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import type { Scheduler } from '../server/scheduler.ts'
+import { shareIncidents, type ModuleIncident } from '../server/shared-incidents.ts'
 import { ClientRequests } from './client-requests.ts'
-import { IncidentCollector } from './incident-collector.ts'
 import { LayoutFollower } from './layout-follower.ts'
 import { LayoutManager } from './layout-manager.ts'
 import { Locator } from './locator.ts'
@@ -11,6 +11,8 @@ import { MessageRelay } from './message-relay.ts'
 import { Pause } from './pause.ts'
 import { createPeers } from './peers.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
+import { StatusCollector } from './status-collector.ts'
+import { findUndelivered } from './undelivered.ts'
 
 export interface PartitionOptions {
   readonly index: number
@@ -29,7 +31,9 @@ export class Partition {
   readonly locator: Locator
   readonly relay: MessageRelay
   readonly pause: Pause
-  readonly incidents: IncidentCollector
+  readonly collector: StatusCollector
+  /** In partition 0, it includes those of the others. */
+  readonly listIncidents: () => ModuleIncident[]
   /** Only in partition 0. */
   readonly manager: LayoutManager | undefined
   #timer: Timer | undefined
@@ -43,12 +47,15 @@ export class Partition {
     this.locator = new Locator(scheduler, call)
     this.relay = new MessageRelay(scheduler, this.locator, call, this.pause)
     this.manager = index === 0 ? new LayoutManager(scheduler, call, this.pause) : undefined
-    this.incidents = new IncidentCollector(scheduler, call)
+    this.collector = new StatusCollector(scheduler, call)
+    this.listIncidents = shareIncidents(scheduler, 'partition', () =>
+      findUndelivered(scheduler.state.partition, this.relay.problems, scheduler.now),
+    )
     const follower = new LayoutFollower(scheduler, index, this.pause)
     this.services = {
       ...this.locator.services,
       ...this.relay.services,
-      ...this.incidents.services,
+      ...this.collector.services,
       ...new ClientRequests(scheduler, access, this.locator, call).services,
       sync: (request) => follower.sync(request),
       module: ({ name, request }) => {
@@ -83,7 +90,7 @@ export class Partition {
     this.manager?.step(true)
     if (this.#stepCount++ % stepsPerSweep > 0 || this.scheduler.state.partition === undefined)
       return
-    if (this.index === 0) this.incidents.collect()
+    if (this.index === 0) this.collector.collect()
     this.relay.sweep()
     this.locator.prefetch()
   }

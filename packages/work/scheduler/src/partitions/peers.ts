@@ -5,16 +5,16 @@ import { countOwners, earlierOwnersOf, indexOf, ownerOf } from '../core/partitio
 import { jobError } from '../errors.ts'
 import type { PartitionAnswers, PartitionPeers } from '../server/partition-peers.ts'
 import type { Scheduler } from '../server/scheduler.ts'
-import type { IncidentCollector } from './incident-collector.ts'
 import type { LayoutManager } from './layout-manager.ts'
 import type { Locator } from './locator.ts'
 import type { CallPartition } from './services.ts'
+import type { StatusCollector } from './status-collector.ts'
 
 interface Source {
   readonly index: number
   readonly scheduler: Scheduler
   readonly locator: Locator
-  readonly incidents: IncidentCollector
+  readonly collector: StatusCollector
   readonly manager: LayoutManager | undefined
 }
 
@@ -22,7 +22,7 @@ const definitionWaitMs = 3000
 const definitionPollMs = 10
 
 export function createPeers(
-  { index, scheduler, locator, incidents, manager }: Source,
+  { index, scheduler, locator, collector, manager }: Source,
   call: CallPartition,
 ): PartitionPeers {
   const { clock } = scheduler
@@ -49,7 +49,8 @@ export function createPeers(
       if (missing.length > 0) throw jobError('SETTEE_JOB_BUSY', describeMissing(missing))
       return answers.map(({ response }) => response)
     },
-    addIncidents: (module, own, combiners) => incidents.add(module, own, combiners),
+    addIncidents: (module, own, combiners) => collector.addIncidents(module, own, combiners),
+    sumGauge: (name) => collector.sumGauge(name),
     locate: async (job, id) => call(index, 'locate', { job, id, hops: 0 }),
     listOwners(job, id) {
       const [{ layout }, name] = [locator.requireLayout(), callName(job, id)]

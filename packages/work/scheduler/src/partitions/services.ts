@@ -35,6 +35,13 @@ export interface SyncRequest {
     | undefined
 }
 
+export interface PartitionStatus {
+  /** By module. */
+  readonly incidents: Readonly<Record<string, ModuleIncident[]>>
+  readonly gauges: Readonly<Record<string, number>>
+  readonly outboxSize: number
+}
+
 /** `hops` counts how often a request was forwarded to the partition of its id. */
 export interface Services {
   client(request: { session: Session; name: string; request: unknown; hops: number }): unknown
@@ -42,8 +49,7 @@ export interface Services {
   holdsRun(request: { worker: string; token: number }): boolean
   /** Calls a handler from `Scheduler.services`. */
   module(request: { name: string; request: unknown }): unknown
-  /** Returns them by module. */
-  listIncidents(request: object): Record<string, ModuleIncident[]>
+  readStatus(request: object): PartitionStatus
   locate(request: { job: string; id: string; hops: number }): number
   /** This and the next one are refused as busy until the partition has layout `version`. */
   holds(request: { job: string; id: string; version: number }): {

@@ -1,5 +1,8 @@
 /** What the modules of one partition can ask of all partitions, their own included. */
-import type { IncidentCombiners, ModuleIncident } from './shared-incidents.ts'
+import type { AddIncidents } from './shared-incidents.ts'
+
+/** The service by which the job API of partition 0 reaches the others. */
+export const adminService = 'job.admin'
 
 export interface PartitionAnswers<Response> {
   /** By rising partition. */
@@ -34,12 +37,10 @@ export interface PartitionPeers {
     request: unknown,
     partitions?: readonly number[],
   ): Promise<Response[]>
+  /** The sum of a gauge in the further partitions. Modules use `shareGauges` instead. */
+  sumGauge(name: string): number
   /** Modules use `shareIncidents` instead. */
-  addIncidents(
-    module: string,
-    own: readonly ModuleIncident[],
-    combiners: IncidentCombiners,
-  ): ModuleIncident[]
+  readonly addIncidents: AddIncidents
   /**
    * Returns the partition that holds an id or would take it. If that changes before the next
    * command, the command is refused with SETTEE_JOB_BUSY.

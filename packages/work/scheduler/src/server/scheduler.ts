@@ -51,6 +51,7 @@ import type { PartitionPeers } from './partition-peers.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
 import type { Claim } from './scheduler-core.ts'
+import { shareGauges } from './shared-gauges.ts'
 import { JournalWriter } from './journal-writer.ts'
 
 export type SchedulerContext = Pick<
@@ -163,7 +164,8 @@ export class Scheduler {
     this.log = log
     this.limits = limits
     this.state = machine.state
-    this.#measures = measureScheduler(meter, this.state, this.roster)
+    const sharedMeter = shareGauges(this, meter)
+    this.#measures = measureScheduler(sharedMeter, this.state, this.roster)
     const stamp = () => ({ at: this.now, steadyMs: this.steadyMs })
     const replica = replicate(machine)
     this.replica = replica
@@ -172,7 +174,7 @@ export class Scheduler {
     this.eviction = new Eviction(this, {
       store: openRows?.(replica),
       tuning: limits.evictionTuning,
-      meter,
+      meter: sharedMeter,
       findEarlierNode: this.findEarlierNode,
       rowHolders: this.rowHolders,
       onLoaded: this.#onLoaded,

@@ -1,6 +1,5 @@
 /** Lets a module of partition 0 report the incidents of its instances in all partitions. */
 import type { Incident } from '@settee/boot/internal'
-import type { Scheduler } from './scheduler.ts'
 
 export type ModuleIncident = Omit<Incident, 'module'>
 
@@ -12,6 +11,17 @@ export type IncidentCombiners = Readonly<
   Record<string, (group: readonly ModuleIncident[]) => ModuleIncident>
 >
 
+export type AddIncidents = (
+  module: string,
+  own: readonly ModuleIncident[],
+  combiners: IncidentCombiners,
+) => ModuleIncident[]
+
+interface Host {
+  readonly services: Map<string, (request: never) => unknown>
+  readonly peers: { readonly addIncidents: AddIncidents } | undefined
+}
+
 export const incidentServicePrefix = 'incidents:'
 
 /**
@@ -20,7 +30,7 @@ export const incidentServicePrefix = 'incidents:'
  * their id and their message name the partition.
  */
 export function shareIncidents(
-  scheduler: Pick<Scheduler, 'services' | 'peers'>,
+  scheduler: Host,
   module: string,
   listOwn: () => ModuleIncident[],
   combiners: IncidentCombiners = {},
