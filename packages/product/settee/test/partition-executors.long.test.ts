@@ -12,7 +12,7 @@ after(() => database.stop())
 
 const limit = 24
 const flags = ['--cluster.lease=10s', '--xxl.enabled', `--xxl.concurrency=${limit}`]
-const invoice = job<number>('invoice')
+const invoice = job<string>('invoice')
 
 /** Only an ordinary worker can declare a job in code. */
 async function declare(t: TestContext, nodes: readonly PartitionNode[]): Promise<void> {
@@ -30,7 +30,11 @@ async function startExecutor(t: TestContext, nodes: readonly PartitionNode[]) {
     invoice,
     { workerConcurrency: 100 },
     ({ payload, fencingToken: token, signal }) => {
-      runs.push({ payload, partition: token % 64, isAborted: () => signal.aborted })
+      runs.push({
+        payload: Number(payload),
+        partition: token % 64,
+        isAborted: () => signal.aborted,
+      })
       return promise
     },
   )
@@ -42,7 +46,9 @@ async function startExecutor(t: TestContext, nodes: readonly PartitionNode[]) {
 async function startProducer(t: TestContext, nodes: readonly PartitionNode[]) {
   const app = await startApp(t, nodes, [], { name: 'checkout' })
   const enqueue = (numbers: readonly number[]) =>
-    Promise.all(numbers.map((i) => jobs(app.context).enqueue(invoice, i, { id: `invoice-${i}` })))
+    Promise.all(
+      numbers.map((i) => jobs(app.context).enqueue(invoice, String(i), { id: `invoice-${i}` })),
+    )
   return { enqueue, stop: () => app.stop() }
 }
 

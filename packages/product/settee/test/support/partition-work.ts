@@ -1,8 +1,7 @@
 /** An application with a job, a saga and a workflow, whose ids can be chosen by their partition. */
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { emptyLayout, growTable } from '../../../../work/scheduler/src/core/partitions/layout.ts'
-import { slotOf } from '../../../../work/scheduler/src/protocol/partitions.ts'
+import { emptyLayout, growTable, slotOf } from '@settee/scheduler/internal/placement'
 import { defineSaga, defineWorkflow, job, jobs, orchestrate, sagas } from '../../src/index.ts'
 import { schedule, workflowEvent, workflows } from '../../src/index.ts'
 import { poll, range, startApp, untilSpread, type PartitionNode } from './partition-nodes.ts'
