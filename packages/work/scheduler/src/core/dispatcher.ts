@@ -10,7 +10,7 @@
  * that nothing keeps waiting can even be reserved a slot before the journal has created it.
  */
 import { assert, MinHeap } from '@settee/kit/internal'
-import { maxPartitions } from '../protocol/partitions.ts'
+import { maxPartitions } from '../protocol/partition-map.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
 import { adjustCount, candidatesOf, pickWorker, priorityOf, rankOf, takeFirst } from './lanes.ts'

@@ -1,9 +1,9 @@
 /** The journal commands for long histories. Release 0.2.0 cannot read them. */
-import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
-import type { ValueOf } from '@settee/kit/internal/fields'
+import { list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { checkpointFields, longSignals, longText, variants } from '../protocol/long-fields.ts'
 import { signalEffect, startEffect } from '../protocol/long-fields.ts'
 import { replyKinds, type Effect, type Reply } from '../protocol/long-history.ts'
+import { signalContent, signalLimits } from './signal-content.ts'
 import { causes } from './state.ts'
 
 /** An effect as the leader has decided it. */
@@ -32,18 +32,6 @@ const effect = variants<DecidedEffect>({
 })
 
 export const parentField = optional(struct({ job: text, id: text }))
-
-/** The limits for the signals of one firing. They are twice as high for an action. */
-const signalLimits = struct({ maxUnseen: uint, maxLength: uint })
-export type SignalLimits = ValueOf<typeof signalLimits>
-
-export const signalContent = struct({
-  signalId: text,
-  text: longText,
-  isAction: flag,
-  limits: signalLimits,
-})
-export type SignalContent = ValueOf<typeof signalContent>
 
 // prettier-ignore
 export const longCommandFields = {

@@ -10,7 +10,7 @@ import type { PartitionState } from '../core/partitions/state.ts'
 import { callName } from '../core/memory.ts'
 import { jobError, movedError } from '../errors.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
-import { familyOf } from '../protocol/partitions.ts'
+import { familyOf } from '../protocol/partition-map.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
 

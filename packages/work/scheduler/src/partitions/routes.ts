@@ -1,6 +1,7 @@
 /** Tells clients where the partitions are, as soon as that changes. */
 import { hash53, type Clock } from '@settee/kit/internal'
-import { routesWaitMs, type PartitionMap, type Routes } from '../protocol/partitions.ts'
+import type { PartitionMap } from '../protocol/partition-map.ts'
+import { routesWaitMs, type Routes } from '../protocol/partitions.ts'
 
 export class RoutesFeed {
   readonly #clock: Clock

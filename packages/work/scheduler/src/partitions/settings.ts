@@ -1,7 +1,7 @@
 /** The settings of partitions. They apply only with `--journal` in PostgreSQL or MySQL. */
 import type { Config, ConfigSchema } from '@settee/kit/internal'
 import * as v from 'valibot'
-import { maxPartitions } from '../protocol/partitions.ts'
+import { maxPartitions } from '../protocol/partition-map.ts'
 
 export const topLevelSettings = {
   partitions: {

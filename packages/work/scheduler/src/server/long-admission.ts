@@ -6,7 +6,7 @@
  */
 import { defaultLongLimits, describeEvictedLimit, findIdShortage } from '../core/limits.ts'
 import { shortageOf, totalShortageOf } from '../core/limits.ts'
-import type { SignalLimits } from '../core/long-commands.ts'
+import type { SignalLimits } from '../core/signal-content.ts'
 import { overheadBytes } from '../core/long-memory.ts'
 import { jobError } from '../errors.ts'
 import { maxHistoryLength, maxRecordBytes } from '../protocol/long-history.ts'

@@ -1,7 +1,7 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
 import { isSetteeError } from '@settee/kit/internal'
 import { longResults, type LongResult } from '../core/long-commands.ts'
-import type { SignalContent, SignalLimits } from '../core/long-commands.ts'
+import type { SignalContent, SignalLimits } from '../core/signal-content.ts'
 import { isErased } from '../core/erase.ts'
 import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'

@@ -7,7 +7,7 @@
  */
 import { backoffMs, isSetteeError, type Clock, type Random, type Timer } from '@settee/kit/internal'
 import { adjustCount } from '../../core/lanes.ts'
-import { partitionOfToken, type PartitionMap } from '../../protocol/partitions.ts'
+import { partitionOfToken, type PartitionMap } from '../../protocol/partition-map.ts'
 import type { ShareApi, ShareAssignments, SharePoll } from '../../protocol/partitions.ts'
 import { pollWaitMs } from '../../protocol/worker-api.ts'
 import type { Assignments, HeldRuns, Profile, Report, Stop } from '../../protocol/worker-api.ts'

@@ -2,7 +2,7 @@
 import { bytes, list, struct, text, uint } from '@settee/kit/internal/fields'
 import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
 import { longText, variants } from '../../protocol/long-fields.ts'
-import { signalContent } from '../long-commands.ts'
+import { signalContent } from '../signal-content.ts'
 import { Backlog, type Firing, type State } from '../state.ts'
 import { addToInbox } from './inbox.ts'
 import type { Delivery } from './stubs.ts'

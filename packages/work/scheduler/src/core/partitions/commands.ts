@@ -3,7 +3,7 @@ import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/int
 import type { ValueOf } from '@settee/kit/internal/fields'
 import { longText, variants } from '../../protocol/long-fields.ts'
 import { replyKinds, type Reply } from '../../protocol/long-history.ts'
-import { signalContent, type SignalContent } from '../long-commands.ts'
+import { signalContent, type SignalContent } from '../signal-content.ts'
 import { layoutField } from './layout.ts'
 
 /** What a workflow sends to one that may be in another partition. */

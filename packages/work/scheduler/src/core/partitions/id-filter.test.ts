@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { slotOf } from '../../protocol/partitions.ts'
+import { slotOf } from '../../protocol/partition-map.ts'
 import { State } from '../state.ts'
 import { IdFilter, listFingerprints } from './id-filter.ts'
 import { PartitionState } from './state.ts'

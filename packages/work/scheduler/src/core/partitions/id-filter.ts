@@ -3,7 +3,7 @@
  * ids knows without a request that nearly every new id is not there.
  */
 import { hash32 } from '@settee/kit/internal'
-import { slotOf, slotOfWord } from '../../protocol/partitions.ts'
+import { slotOf, slotOfWord } from '../../protocol/partition-map.ts'
 import { hashCallName } from '../eviction/name-index.ts'
 import type { State } from '../state.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { slotCount, slotOf } from '../../protocol/partitions.ts'
+import { slotCount, slotOf } from '../../protocol/partition-map.ts'
 import { earlierOwnersOf, emptyLayout, growTable, ownerOf, type Layout } from './layout.ts'
 
 function grow(layout: Layout, count: number): Layout {

@@ -9,7 +9,7 @@
  */
 import { flag, list, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import type { ValueOf } from '@settee/kit/internal/fields'
-import { familyOf, slotCount, slotOf, type PartitionMap } from '../../protocol/partitions.ts'
+import { familyOf, slotCount, slotOf, type PartitionMap } from '../../protocol/partition-map.ts'
 
 /** `since` is the version of the layout that gave the family its present placement. */
 const family = struct({ name: text, isGathered: flag, since: uint })

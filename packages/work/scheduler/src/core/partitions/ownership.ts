@@ -1,5 +1,5 @@
 /** Which ids and runs belong to this partition. Without partitions, all of them do. */
-import { familyOf } from '../../protocol/partitions.ts'
+import { familyOf } from '../../protocol/partition-map.ts'
 import { callName, idOfCall } from '../memory.ts'
 import { hasSchedule, type Policy } from '../options.ts'
 import type { Job, State } from '../state.ts'

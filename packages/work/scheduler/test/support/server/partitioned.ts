@@ -4,7 +4,7 @@ import { callName } from '../../../src/core/memory.ts'
 import { emptyLayout, growTable, type Layout } from '../../../src/core/partitions/layout.ts'
 import { Partition } from '../../../src/partitions/partition.ts'
 import type { CallPartition, Services } from '../../../src/partitions/services.ts'
-import { slotOf } from '../../../src/protocol/partitions.ts'
+import { slotOf } from '../../../src/protocol/partition-map.ts'
 import type { SchedulerLimits } from '../../../src/server/scheduler.ts'
 import { TestCluster } from './cluster.ts'
 
