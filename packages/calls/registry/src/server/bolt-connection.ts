@@ -1,6 +1,12 @@
 /** Serves one connection to the registry's Bolt port. */
 import { BoltPeer, codecId, type BoltFrame } from '@settee/bolt/internal'
-import { isSetteeError, messageOf, type Access, type Logger } from '@settee/kit/internal'
+import {
+  isSetteeError,
+  messageOf,
+  type Access,
+  type InternalAccess,
+  type Logger,
+} from '@settee/kit/internal'
 import { callerOfSocket, closeWhenLatestRevoked } from '@settee/wire/internal'
 import type { ByteReader, Connection, ConnectionHandler, TimerWheel } from '@settee/wire/internal'
 import { quoteService } from '../admin/service-names.ts'
@@ -109,7 +115,10 @@ function identify(client: JsonClient, proof: string): Provider {
   if (caller === undefined) {
     // A refusal would fail the registration. After a closed connection, the client just repeats it.
     if (access.checkProofLimit?.(proof)) client.peer.connection.socket.destroy()
-    throw accessDenied('the token of this process is unknown or revoked; give it a new one')
+    const reason = (access as InternalAccess).explainProof?.(proof)
+    throw accessDenied(
+      reason ?? 'the token of this process is unknown or revoked; give it a new one',
+    )
   }
   closeWhenLatestRevoked(access, client.peer.connection.socket, caller)
   if (client.provider.caller !== caller) client.provider = { ...client.provider, caller }

@@ -1,16 +1,32 @@
-// covers: access rpc
+// covers: access rpc tx
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { InternalAccess } from '@settee/kit/internal'
 import { createProver } from '@settee/access/internal'
+import { defineModule } from '@settee/boot'
 import { client, defineContract, method, serve } from '@settee/rpc'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
+import { createTx, transactions } from '@settee/tx'
 import { createApp } from '../../src/application.ts'
 import { AccessSite } from '../support/access-site.ts'
 
 const timeoutMs = 60_000
 const bank = defineContract('shop.Bank', { who: method<string, string>({ timeoutMs }) })
+
+/** Starts an application that connects to the coordinator before it has its access rules. */
+async function startEarlyClient(site: AccessSite, token: string) {
+  const warnings: unknown[] = []
+  const early = defineModule({
+    name: 'early',
+    create(ctx) {
+      transactions(ctx, { onWarning: (warning) => warnings.push(warning) })
+      return {}
+    },
+  })
+  const { context } = await site.startApp(createApp({ name: 'order' }).use(early), token)
+  return { tx: transactions(context), warnings }
+}
 
 test('a provider that reads proofs that expire gets no other, and old ones can be turned off', async (t) => {
   const site = await AccessSite.start()
@@ -42,9 +58,28 @@ test('a provider that reads proofs that expire gets no other, and old ones can b
   assert.match(access.explainProof!(oldProof)!, /restore-old-proofs/)
   assert.equal(await findForm(), '2')
 
+  const planeAccess = site.controlPlane.context.access
+  await until(() => planeAccess.callerOfProof(oldProof, 'shop.Bank') === undefined, { timeoutMs })
+  const { tx, warnings } = await startEarlyClient(site, token)
+  await tx.run({ name: 'first' }, () => {})
+  assert.deepEqual(warnings, [])
+
   const changes = JSON.stringify(await site.get('/system/changes'))
   assert.match(changes, /turned off the proofs that do not expire/)
   assert.match(changes, /restoreOldProofs/)
   await site.post('/access/old-proofs/restore')
   await until(() => access.callerOfProof(oldProof, 'shop.Bank'))
+})
+
+test('the coordinator tells a client that its token is unknown', async (t) => {
+  const site = await AccessSite.start()
+  t.after(() => site.stop())
+  const access = { proofFor: createProver(`settee_svc1_${'A'.repeat(43)}`) }
+  const address = site.controlPlane.addressOf('tx')
+  const tx = createTx({ applicationId: 'order', address, access, onWarning: () => {} })
+  t.after(() => tx.close())
+  await assert.rejects(
+    tx.run({ name: 'first' }, () => {}),
+    { code: 'SETTEE_TX_REGISTRATION_REFUSED', message: /: the token .* is unknown or revoked/ },
+  )
 })

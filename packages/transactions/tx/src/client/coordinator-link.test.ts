@@ -9,6 +9,7 @@ import {
 } from '@settee/kit'
 import { TimerWheel } from '@settee/wire/internal'
 import { MessageType, ResultCode, type RegisterRMRequest } from '../protocol/index.ts'
+import { appendRefusal, outdatedProofReason } from '../protocol/refusal.ts'
 import { CoordinatorLink, type CoordinatorLinkOptions } from './coordinator-link.ts'
 import {
   TestCoordinator,
@@ -220,6 +221,28 @@ describe('the link to the coordinator', () => {
     while (!link.isReady) await new Promise(setImmediate)
     await begin(link)
     assert.equal(coordinator.ofType(MessageType.RegisterRM).length, 2)
+  })
+
+  test('an outdated proof is reported, with its reason, only if it is refused three times', async () => {
+    const clock = createManualClock()
+    const version = appendRefusal('2.6.0', outdatedProofReason)
+    const coordinator = await startCoordinator({ react: () => ({ ...refusal, version }) })
+    const warned = Promise.withResolvers<SetteeError>()
+    const link = createLink(coordinator.port, { clock, onWarning: warned.resolve })
+    const count = () => coordinator.ofType(MessageType.RegisterRM).length
+    const waiting = assert.rejects(begin(link, 3_600_000), {
+      code: 'SETTEE_TX_REGISTRATION_REFUSED',
+    })
+    link.register()
+    // The clock stands still, so each registration follows the refusal of the one before.
+    for (const sent of [1, 2]) {
+      await coordinator.until(() => count() === sent)
+      while (link.refusalCount < sent) await new Promise(setImmediate)
+      link.repeatRegistration()
+    }
+    assert.match((await warned.promise).message, /"group": the proof of its token is out of date/)
+    assert.equal(count(), 3)
+    await waiting
   })
 
   test('a registration without an answer is tried on a new connection', async () => {

@@ -42,6 +42,7 @@ import {
   type RequestMessage,
   type ResponseMessage,
 } from '../protocol/index.ts'
+import { outdatedProofReason, readRefusal } from '../protocol/refusal.ts'
 
 /** The Seata version that this client reports. It determines the format of the responses. */
 export const clientVersion = '2.6.0'
@@ -88,6 +89,11 @@ const heartbeatIdleMs = 5000
 const registrationTimeoutMs = 10_000
 /** Shorter outages, such as a restart of the coordinator, are not reported; in ms. */
 const briefOutageMs = 2000
+/**
+ * So many refusals of an outdated proof are not reported. A starting process may connect before the
+ * control plane has told it which proofs it accepts, and registers again as soon as it knows.
+ */
+const quietRefusalCount = 2
 const refusedBackoff = { minMs: 5000, maxMs: 60_000 }
 
 export class CoordinatorLink {
@@ -103,6 +109,7 @@ export class CoordinatorLink {
   #lastFailure: unknown
   #refusal: SetteeError | undefined
   #refusalCount = 0
+  #registrationCount = 0
   #refusalBackoffTimer: Timer | undefined
   /** The start of the current outage, in monotonic ms. */
   #outageSinceMs: number | undefined
@@ -141,6 +148,11 @@ export class CoordinatorLink {
   /** The coordinator's version; '' before the first registration. */
   get serverVersion(): string {
     return this.#serverVersion
+  }
+
+  /** The registrations that were refused since the last accepted one. */
+  get refusalCount(): number {
+    return this.#refusalCount
   }
 
   /** Connects, or registers again because the result of `registration` has changed. */
@@ -301,12 +313,14 @@ export class CoordinatorLink {
   #register(peer: SeataPeer): void {
     // After a refused registration, wait until the backoff ends, even on a new connection.
     if (this.#refusalBackoffTimer !== undefined) return
+    const number = ++this.#registrationCount
     peer.call(
       new RegisterCall(
         this.#options.registration(),
         (response) => {
           if (response.identified) this.#onRegistered(peer, response.version)
-          else this.#onRefused(response.msg)
+          // If a later registration is on its way, its response decides.
+          else if (number === this.#registrationCount) this.#onRefused(readRefusal(response))
         },
         // A connection that could not register is useless; close it and try a new one.
         (error) => peer.connection.destroy(error),
@@ -331,19 +345,22 @@ export class CoordinatorLink {
     const { applicationId, transactionServiceGroup } = this.#options.registration()
     this.#isReady = false
     this.#refusalCount++
-    this.#refusal = txError(
+    const refusal = txError(
       'SETTEE_TX_REGISTRATION_REFUSED',
       `${this.#dialer.describePeer('the coordinator')} refused the application "${applicationId}" of ` +
-        `the group "${transactionServiceGroup}"${reason === '' ? '' : `: ${reason}`}; check both ` +
-        'names and what the coordinator allows',
+        `the group "${transactionServiceGroup}"` +
+        (reason === '' ? ' without a reason; check both names and its log' : `: ${reason}`),
     )
     const pauseMs = backoffMs(this.#refusalCount, refusedBackoff, this.random)
     this.#refusalBackoffTimer = this.clock.after(pauseMs, () => {
       this.#refusalBackoffTimer = undefined
       if (this.#peer !== undefined) this.#register(this.#peer)
     })
-    this.#failWaiting(this.#refusal)
-    this.#options.onWarning(this.#refusal)
+    this.#lastFailure = refusal
+    if (reason === outdatedProofReason && this.#refusalCount <= quietRefusalCount) return
+    this.#refusal = refusal
+    this.#failWaiting(refusal)
+    this.#options.onWarning(refusal)
   }
 }
 

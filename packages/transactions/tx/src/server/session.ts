@@ -49,6 +49,7 @@ import {
 import { unmarkXid } from '../protocol/carried.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
+import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
 import { BranchEndCall } from './branch-end-call.ts'
 import { findBranchOwner } from './branch-owner.ts'
 import {
@@ -424,7 +425,7 @@ export class Session implements Channel {
     const caller = this.#findCaller(message.extraData)
     const isUnknown = caller === 'unknown'
     const refusal = isUnknown
-      ? 'the token of this process is unknown or revoked'
+      ? explainUnknownCaller(this.access, message.extraData)
       : this.#checkResources(resourceIds)
     if (!isUnknown && refusal === '') this.#identify(message, caller)
     respond({
@@ -432,7 +433,7 @@ export class Session implements Channel {
       resultCode: refusal === '' ? ResultCode.Success : ResultCode.Failed,
       msg: refusal,
       identified: refusal === '',
-      version: serverVersion,
+      version: appendRefusal(serverVersion, refusal),
     })
     if (refusal !== '') return
     for (const resourceId of resourceIds) {
