@@ -37,7 +37,8 @@ export const settings = {
   single: {
     type: 'boolean',
     default: false,
-    summary: 'Refuse to start while another node leads, instead of following it.',
+    summary:
+      'Run as the only node: refuse to start while another node leads, and accept one replica of the queue.',
   },
   lease: {
     type: 'durationMs',

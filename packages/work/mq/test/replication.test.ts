@@ -56,10 +56,21 @@ async function leaveOneBehind(nodes: TestCluster): Promise<RunningApp> {
   await assert.rejects(ask(first, 'acceptLoss'), { code: 'SETTEE_MQ_REFUSED' })
   await second.stop()
   await ask(first, 'send', { body: 'late' })
-  assert.match(await incidentOf(first, 'oneCopy'), /the queue has only one in-sync replica/)
+  assert.match(
+    await incidentOf(first, 'oneCopy'),
+    /the queue has only one in-sync replica.*--cluster\.single/,
+  )
   await first.stop()
   return first
 }
+
+test('a server with --cluster.single has no incident for its only replica', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  const node = await nodes.start(0, { ...eager, 'cluster.single': 'true' })
+  await ask(node, 'send', { body: 'alone' })
+  const { instance } = node.context.modules.find(({ module }) => module === mq)!
+  assert.deepEqual(instance.incidents!(), [])
+})
 
 test('a lagging leader names the node to start, and fetches from it', async () => {
   await using nodes = new TestCluster(database.url, app)

@@ -47,7 +47,7 @@ export const queueMessages = defineMessages(
       '{topic} 已拒收消息：堆积达到 --mq.retention-size 的四分之一；请加快消费，或取消已弃用的订阅',
     'incident.problem': '队列故障：“{problem}”；排除原因后会自动恢复',
     'incident.oneCopy':
-      '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点',
+      '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点，或用 --cluster.single 运行单机服务端',
     'incident.noCopy':
       '队列不可用：运行中的节点都没有全部消息；请启动 {nodes} 所在节点，或执行 settee mq accept-loss 继续运行（主节点缺少的消息将丢失）',
     'incident.copyFails': '{node} 上的队列副本不可用：“{problem}”',

@@ -218,7 +218,7 @@ export class ReplicatedQueue {
         'or run `settee mq accept-loss` to continue and lose the messages that the leader lacks'
       yield ['noCopy', { nodes: nodes || 'DIR/mq' }, message]
     } else if (phase === 'serving' && inSyncSet.members.length === 1 && !isSingleNode) {
-      const message = `the queue has only one in-sync replica, at ${nodes}, and its messages are lost if that disk fails; start another node`
+      const message = `the queue has only one in-sync replica, at ${nodes}, and its messages are lost if that disk fails; start another node, or run a single server with --cluster.single`
       yield ['oneCopy', { nodes }, message]
     }
     for (const { node, damagedFiles } of followers.values()) {
