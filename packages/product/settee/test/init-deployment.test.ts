@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
+import { toApplicationName } from '../src/commands/init-names.ts'
 import { copyTemplate } from '../src/commands/init.ts'
 import { client, createApp } from '../src/index.ts'
 import { ordersContract } from '../templates/two-services/src/contracts.ts'
@@ -44,6 +45,7 @@ for (const template of ['minimal', 'fastify', 'nestjs', 'two-services']) {
     for (const { containers, securityContext, terminationGracePeriodSeconds } of pods) {
       const { name, image, command, lifecycle, ...container } = containers[0]!
       assert.equal(image, 'my-shop:0.1.0')
+      assert.match(name, pods.length === 1 ? /^my-shop$/ : /^my-shop-(orders|inventory)$/)
       assert.ok(existsSync(join(folder, command[1]!.replace(/^dist(.*)js$/, 'src$1ts'))))
       const sources = readdirSync(join(folder, 'src')).filter((file) => file.endsWith('.ts'))
       const read = (file: string): string => readFileSync(join(folder, 'src', file), 'utf8')
@@ -63,6 +65,11 @@ for (const template of ['minimal', 'fastify', 'nestjs', 'two-services']) {
     }
   })
 }
+
+test("an application's name is a DNS label that begins with a letter", () => {
+  const names = ['claims', '2027.claims_v2', `${'a'.repeat(39)}.${'b'.repeat(60)}`]
+  assert.deepEqual(names.map(toApplicationName), ['claims', 'app-2027-claims-v2', 'a'.repeat(39)])
+})
 
 test('the pods pass their probes with a service token, work, fill their caches and stop', async (t) => {
   const runner = await PodRunner.start(t)

@@ -17,6 +17,8 @@ export interface Template {
 export interface TemplateService {
   /** The application's name in the code. */
   readonly name: string
+  /** The source file that gives the application its name. */
+  readonly nameFile: string
   readonly main: string
   /** The code that serves `/actuator/…`. */
   readonly server: 'framework' | 'serveHttp' | 'httpModule'
@@ -27,25 +29,61 @@ const templates: Readonly<Record<string, Template>> = {
   minimal: {
     contents: 'one service with an HTTP API and no framework',
     shared: ['base', 'esm'],
-    services: [{ name: 'greeter', main: 'src/app.ts', server: 'serveHttp', database: 'none' }],
+    services: [
+      {
+        name: 'greeter',
+        nameFile: 'src/app.ts',
+        main: 'src/app.ts',
+        server: 'serveHttp',
+        database: 'none',
+      },
+    ],
   },
   fastify: {
     contents: 'Fastify, Drizzle and PostgreSQL',
     shared: ['base', 'esm', 'shop'],
-    services: [{ name: 'shop', main: 'src/main.ts', server: 'framework', database: 'postgres' }],
+    services: [
+      {
+        name: 'shop',
+        nameFile: 'src/app.ts',
+        main: 'src/main.ts',
+        server: 'framework',
+        database: 'postgres',
+      },
+    ],
   },
   nestjs: {
     contents: 'NestJS, TypeORM and PostgreSQL',
     shared: ['base', 'shop'],
-    services: [{ name: 'shop', main: 'dist/main.js', server: 'framework', database: 'postgres' }],
+    services: [
+      {
+        name: 'shop',
+        nameFile: 'src/app.module.ts',
+        main: 'dist/main.js',
+        server: 'framework',
+        database: 'postgres',
+      },
+    ],
     isCompiled: true,
   },
   'two-services': {
     contents: 'the services inventory and orders, and a transaction over both',
     shared: ['base', 'esm'],
     services: [
-      { name: 'orders', main: 'src/orders.ts', server: 'httpModule', database: 'sqlite' },
-      { name: 'inventory', main: 'src/inventory.ts', server: 'httpModule', database: 'sqlite' },
+      {
+        name: 'orders',
+        nameFile: 'src/orders.ts',
+        main: 'src/orders.ts',
+        server: 'httpModule',
+        database: 'sqlite',
+      },
+      {
+        name: 'inventory',
+        nameFile: 'src/inventory.ts',
+        main: 'src/inventory.ts',
+        server: 'httpModule',
+        database: 'sqlite',
+      },
     ],
   },
 }

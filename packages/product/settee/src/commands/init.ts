@@ -11,6 +11,7 @@ import { basename, join, resolve } from 'node:path'
 import { cliError, onInterrupt, print, usageError } from '@settee/boot/internal/cli'
 import { messageOf, parseConfig } from '@settee/kit/internal'
 import { writeDeployment } from './init-deployment.ts'
+import { nameApplications, toApplicationName } from './init-names.ts'
 import { describeTemplates, findTemplate, initOptions } from './init-templates.ts'
 import { packSettee } from './pack-settee.ts'
 import { addNodeIfNeeded, useTarballs, type ProjectManifest } from './project-manifest.ts'
@@ -97,8 +98,10 @@ export async function copyTemplate(
     for (const source of sources) await cp(join(templatesDir, source), folder, { recursive: true })
     for (const file of hiddenFiles) await rename(join(folder, file), join(folder, `.${file}`))
     const readme = join(folder, 'README.md')
-    await writeFile(readme, (await readFile(readme, 'utf8')).replaceAll('PROJECT_NAME', name))
-    await writeDeployment(folder, name, template)
+    const application = toApplicationName(name)
+    const text = (await readFile(readme, 'utf8')).replaceAll('APPLICATION_NAME', application)
+    await writeFile(readme, text.replaceAll('PROJECT_NAME', name))
+    await writeDeployment(folder, name, await nameApplications(folder, application, template))
   } catch (error) {
     throw unusableFolderError(folder, error)
   }

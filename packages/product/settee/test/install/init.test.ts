@@ -132,7 +132,7 @@ test('a service that is started manually prints its address, and that it finds n
   service.child.kill('SIGTERM')
   assert.match(
     printed,
-    /^inventory is ready, rpc at 127\.0\.0\.1:\d+, http at \S+, but no control plane answers at \S+:2 yet; Ctrl-C stops it\n$/,
+    /^my-shop-inventory is ready, rpc at 127\.0\.0\.1:\d+, http at \S+, but no control plane answers at \S+:2 yet; Ctrl-C stops it\n$/,
   )
   assert.equal((await service.ended).code, 0)
 })

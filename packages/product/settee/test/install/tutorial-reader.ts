@@ -44,7 +44,7 @@ export class TutorialReader implements AsyncDisposable {
   }
 
   /** Sets the URL that the reader copies from the output of `npm start`. */
-  useDevelopmentDatabase(url: string): void {
+  #useDevelopmentDatabase(url: string): void {
     this.#replacements.set('DATABASE_URL=postgres://… ', `DATABASE_URL=${url} `)
   }
 
@@ -114,7 +114,7 @@ export class TutorialReader implements AsyncDisposable {
     this.#terminals.push({ step, running })
     await this.#awaitLines(running, step.output!)
     if (command !== 'npm start') return
-    this.useDevelopmentDatabase(/DATABASE_URL=(\S+)/.exec(running.output)![1]!)
+    this.#useDevelopmentDatabase(/DATABASE_URL=(\S+)/.exec(running.output)![1]!)
     this.#compiled = { sources: this.#readSources(), outputLength: running.output.length }
   }
 
