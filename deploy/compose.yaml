@@ -1,5 +1,6 @@
-# One server with its database. Without the final settee-0, three nodes start, to try a failover.
+# One server with its database. Without the echo and the final settee-0, three nodes start.
 #   sh deploy/secrets.sh deploy/secrets settee-0 settee-1 settee-2
+#   echo SETTEE_CLUSTER_SINGLE=true >> deploy/secrets/secrets.env
 #   docker compose -f deploy/compose.yaml up --build --wait settee-0
 name: settee
 
