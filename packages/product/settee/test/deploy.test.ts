@@ -130,6 +130,8 @@ test('a node has the documented listeners and metrics, and stays alive without i
     start(process.execPath, [join(root, 'deploy/probe.js'), what], { env }).ended
   await until(async () => (await probe('ready')).code === 0)
 
+  // The queue opens its port when it has read its log, which may be after the node is ready.
+  await until(() => node.listeners.some(({ name }) => name === 'mq'), { timeoutMs: 60_000 })
   const listeners = new Set(node.listeners.map(({ name }) => name))
   assert.deepEqual(new Set(find(all, /name: (\w+), containerPort/g).flat()), listeners)
   assert.deepEqual(new Set(find(all, /- port: (\w+)/g).flat()), listeners)
