@@ -24,6 +24,7 @@ spec:
         - port: job
         - port: mq
         - port: observe
+        - port: partition
         - port: registry
         - port: state
         - port: tx
@@ -40,6 +41,7 @@ spec:
   selector: { app.kubernetes.io/name: settee }
   ports:
     - { name: http, port: 7091, appProtocol: https }
+    - { name: partition, port: 7098 }
 ---
 # Routes to any ready node, for operators and OpenTelemetry SDKs.
 apiVersion: v1

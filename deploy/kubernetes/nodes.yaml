@@ -75,6 +75,7 @@ spec:
             - { name: job, containerPort: 7094 }
             - { name: mq, containerPort: 7095 }
             - { name: observe, containerPort: 4318 }
+            - { name: partition, containerPort: 7098 }
             - { name: registry, containerPort: 9600 }
             - { name: state, containerPort: 7096 }
             - { name: tx, containerPort: 8091 }

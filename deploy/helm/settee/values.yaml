@@ -33,6 +33,17 @@ journal:
   # Confirms that the same database has a new address. The refusal of the change shows the value.
   movedFrom: ''
 
+# Spreads jobs, sagas and workflows over the nodes. It needs a database, not Raft.
+partitions:
+  # The cluster grows to this number, and never shrinks.
+  count: 1
+  # The databases of partitions that are not in that of the journal, with whole URLs:
+  # '3=postgres://… 4-5=postgres://…'. Name a database before its partition exists, and keep it.
+  journals: ''
+  # In place of journals: a Secret that has this text, and the key under which it has it.
+  existingSecret: ''
+  existingSecretKey: SETTEE_PARTITION_JOURNALS
+
 # What is empty is generated at the installation, and kept by upgrades and by helm uninstall.
 secrets:
   # The shared token; NEW,OLD while you change it.

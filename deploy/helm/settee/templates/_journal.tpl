@@ -17,11 +17,12 @@
 {{- $url }}
 {{- end }}
 
-{{/* The `data` of a Secret for journal.url and journal.ca. */}}
+{{/* The `data` of a Secret for journal.url, journal.ca and partitions.journals. */}}
 {{- define "settee.journalData" -}}
 {{- $data := dict }}
 {{- if .Values.journal.url }}{{ $_ := set $data "SETTEE_JOURNAL" (include "settee.databaseUrl" . | b64enc) }}{{ end }}
 {{- with .Values.journal.ca }}{{ $_ := set $data "ca.crt" (b64enc .) }}{{ end }}
+{{- with .Values.partitions.journals }}{{ $_ := set $data "SETTEE_PARTITION_JOURNALS" (b64enc .) }}{{ end }}
 {{- toJson $data }}
 {{- end }}
 
@@ -42,6 +43,30 @@
       name: {{ $journal.existingSecret | default (index . 1) | quote }}
       key: {{ ternary "SETTEE_JOURNAL" $journal.existingSecretKey (empty $journal.existingSecret) | quote }}
   {{- end }}
+{{- end }}
+
+{{/* The entries of `env` for partitions, if any. Takes the same arguments. */}}
+{{- define "settee.partitionEnv" -}}
+{{- $partitions := (index . 0).Values.partitions }}
+{{- if gt (int $partitions.count) 1 }}
+- { name: SETTEE_PARTITIONS, value: {{ quote $partitions.count }} }
+{{- end }}
+{{- if or $partitions.journals $partitions.existingSecret }}
+- name: SETTEE_PARTITION_JOURNALS
+  valueFrom:
+    secretKeyRef:
+      name: {{ $partitions.existingSecret | default (index . 1) | quote }}
+      key: {{ ternary "SETTEE_PARTITION_JOURNALS" $partitions.existingSecretKey (empty $partitions.existingSecret) | quote }}
+{{- end }}
+{{- end }}
+
+{{/* The text from the values or from the existing Secret; empty if that cannot be read. */}}
+{{- define "settee.partitionJournals" -}}
+{{- with .Values.partitions.existingSecret }}
+{{- lookup "v1" "Secret" $.Release.Namespace . | dig "data" $.Values.partitions.existingSecretKey "" | b64dec }}
+{{- else }}
+{{- .Values.partitions.journals }}
+{{- end }}
 {{- end }}
 
 {{/* The source of a projected volume for the database's CA, if any. Takes the same arguments. */}}

@@ -71,7 +71,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* The ports for applications, by the name of the listener. */}}
 {{- define "settee.clientPorts" -}}
-{{- $ports := dict "observe" 4318 "http" 7091 "config" 7093 "job" 7094 "mq" 7095 "state" 7096 "tx" 8091 "registry" 9600 }}
+{{- $ports := dict "observe" 4318 "http" 7091 "config" 7093 "job" 7094 "mq" 7095 "state" 7096 "partition" 7098 "tx" 8091 "registry" 9600 }}
 {{- merge $ports .Values.extraPorts | toJson }}
 {{- end }}
 

@@ -31,5 +31,7 @@
 
 {{/* Changes with the secrets that a node reads only at its start. Certificates are not among them. */}}
 {{- define "settee.secretChecksum" -}}
-{{ list (include "settee.secretData" .) (include "settee.journalUrl" .) .Values.journal.ca | toJson | sha256sum }}
+{{- $secrets := list (include "settee.secretData" .) (include "settee.journalUrl" .) .Values.journal.ca }}
+{{- with include "settee.partitionJournals" . }}{{ $secrets = append $secrets . }}{{ end }}
+{{- toJson $secrets | sha256sum }}
 {{- end }}

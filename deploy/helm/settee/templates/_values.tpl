@@ -25,9 +25,17 @@
 {{- if and $journal.raft (not (has (int $values.replicas) (list 3 5 7))) }}
 {{- fail "with journal.raft, replicas must be 3, 5 or 7" }}
 {{- end }}
+{{- $partitions := $values.partitions }}
+{{- if and $journal.raft (or (gt (int $partitions.count) 1) $partitions.journals $partitions.existingSecret) }}
+{{- fail "partitions need a journal in PostgreSQL or MySQL, and not journal.raft" }}
+{{- end }}
+{{- if not (regexMatch "^\\s*([1-9]\\d?(-[1-9]\\d?)?=(postgres|postgresql|mysql|mariadb)://\\S+(\\s+|$))*$" $partitions.journals) }}
+{{- fail "partitions.journals must look like \"3=postgres://… 4-5=mysql://…\". Partition 0 is always in the database of the journal" }}
+{{- end }}
 
 {{- range $problem, $isFound := dict
   "journal.ca and journal.caSecret" (and $journal.ca $journal.caSecret)
+  "partitions.journals and partitions.existingSecret" (and $partitions.journals $partitions.existingSecret)
   "journal.raft and the CA of a database" (and $journal.raft (or $journal.ca $journal.caSecret))
   "secrets.existingSecret and other values of secrets" (and $values.secrets.existingSecret (or $values.secrets.token $values.secrets.configKey $values.secrets.metricsToken))
   "admin.existingSecret and admin.password" (and $values.admin.existingSecret $values.admin.password)
@@ -53,7 +61,7 @@
 
 {{- $ports := merge (include "settee.nodePorts" . | fromJson) (include "settee.clientPorts" . | fromJson) }}
 {{- $owned := list "POD" "NAMESPACE" }}
-{{- range splitList " " "JOURNAL DATA TOKEN TOKEN_FILE METRICS_TOKEN CONFIG_KEY CLUSTER_NAME CLUSTER_ADVERTISE TX_ADVERTISE TLS_CA TLS_CERT TLS_KEY LOGIN_ENABLED LOGIN_ADMIN_PASSWORD_FILE" }}
+{{- range splitList " " "JOURNAL PARTITIONS PARTITION_JOURNALS DATA TOKEN TOKEN_FILE METRICS_TOKEN CONFIG_KEY CLUSTER_NAME CLUSTER_ADVERTISE TX_ADVERTISE TLS_CA TLS_CERT TLS_KEY LOGIN_ENABLED LOGIN_ADMIN_PASSWORD_FILE" }}
 {{- $owned = append $owned (printf "SETTEE_%s" .) }}
 {{- end }}
 {{- range keys $ports }}

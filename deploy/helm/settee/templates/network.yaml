@@ -13,6 +13,7 @@ spec:
   selector: {{ $selector }}
   ports:
     - { name: http, port: 7091, appProtocol: https }
+    - { name: partition, port: 7098 }
 ---
 # Routes to any ready node, for operators and OpenTelemetry SDKs.
 apiVersion: v1

@@ -48,6 +48,7 @@ spec:
             {{- if or (ne .Values.journal.existingSecret (include "settee.envSecret" .)) (ne .Values.journal.existingSecretKey "SETTEE_JOURNAL") }}
             {{- include "settee.journalEnv" $journal | nindent 12 }}
             {{- end }}
+            {{- include "settee.partitionEnv" $journal | nindent 12 }}
             {{- if .Values.journal.raft }}
             - { name: SETTEE_CLUSTER_NAME, value: $(POD) }
             {{- end }}

@@ -17,7 +17,7 @@ metadata:
     helm.sh/hook-delete-policy: hook-failed
 spec: {{- include "settee.dataClaim" . | nindent 2 }}
 {{- end }}
-{{- if or .Values.journal.url .Values.journal.ca }}
+{{- if include "settee.journalData" . | fromJson }}
 ---
 # The Secrets of the release do not exist yet.
 apiVersion: v1
@@ -64,6 +64,7 @@ spec:
             {{- end }}
           env:
             {{- include "settee.journalEnv" $journal | nindent 12 }}
+            {{- include "settee.partitionEnv" $journal | nindent 12 }}
             {{- include "settee.extraEnv" . | nindent 12 }}
           resources: {{ toJson .Values.jobResources }}
           volumeMounts:

@@ -20,7 +20,7 @@ metadata:
   annotations: { helm.sh/resource-policy: keep }
 data: {{ toJson $data.admin }}
 {{- end }}
-{{- if or .Values.journal.url .Values.journal.ca }}
+{{- if include "settee.journalData" . | fromJson }}
 ---
 apiVersion: v1
 kind: Secret

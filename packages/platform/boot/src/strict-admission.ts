@@ -16,7 +16,9 @@ import { defineModule, type AppContext, type ModuleInstance } from './module.ts'
  * certificate, so a new listener is closed by default.
  */
 const listenersWithSecret =
-  'http http-api observe config mq job state nacos nacos-grpc rocketmq remoting xxl'.split(' ')
+  'http http-api observe config mq job partition state nacos nacos-grpc rocketmq remoting xxl'.split(
+    ' ',
+  )
 /** At most one refusal per listener and reason is logged in this time, in ms. */
 const logIntervalMs = 10_000
 const minCheckMs = 10

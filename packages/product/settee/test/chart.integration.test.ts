@@ -116,6 +116,35 @@ test('passwords and variables keep every character', () => {
   assert.match(journalOf(raft, 'raft'), /^raft:\/\/(raft-(\d)=raft-\2\.raft-nodes\S+?:7097,?){5}$/)
 })
 
+test('the nodes and a restore get the partitions, and applications reach their port', async () => {
+  const config = configOf(postgres, 'postgres')
+  assert.equal(config['partitions'], 6)
+  const journals = (config['partition.journals'] as Secret).reveal()
+  assert.equal(journals, valueSets.postgres.partitions.journals)
+  assert.equal(configOf(raft, 'raft')['partitions'], 1)
+  const port = { name: 'partition', port: config['partition.port'] }
+  assert.partialDeepStrictEqual(findManifest(postgres, 'Service', 'postgres-nodes').spec.ports, [
+    port,
+  ])
+  const [, forClients] = findManifest(postgres, 'NetworkPolicy', 'postgres').spec.ingress
+  assert.partialDeepStrictEqual(forClients.ports, [{ port: 'partition' }])
+
+  const [restore] = findManifest(mysql, 'Job', 'mysql-restore').spec.template.spec.containers
+  const env = envOf(mysql, restore, 'job')
+  assert.equal(env['SETTEE_PARTITION_JOURNALS'], valueSets.mysql.partitions.journals)
+
+  const partitions = { existingSecret: 'shards', existingSecretKey: 'urls' }
+  const values = { journal: { existingSecret: 'a' }, tls: { existingSecret: 'a' }, partitions }
+  const { spec } = findManifest(
+    parseManifests(await renderChart(values, 'own')),
+    'StatefulSet',
+    'own',
+  )
+  const valueFrom = { secretKeyRef: { name: 'shards', key: 'urls' } }
+  const expected = [{ name: 'SETTEE_PARTITION_JOURNALS', valueFrom }]
+  assert.partialDeepStrictEqual(spec.template.spec.containers[0].env, expected)
+})
+
 test('the generated certificates have the names by which nodes and applications are called', () => {
   const names = {
     'postgres-tls': ['postgres-2.postgres-nodes.test.svc', 'postgres.test.svc', 'member'],
@@ -183,6 +212,11 @@ test('values that cannot work are refused, with the remedy', async () => {
   const refusals: readonly (readonly [object, RegExp])[] = [
     [{ journal: {} }, /exactly one of journal\.url/],
     [{ journal: { url: 'postgres://a:se/cret@db/a' } }, /^(?!.*cret).*into journal\.password/s],
+    [{ partitions: { count: 2 } }, /partitions need a journal in PostgreSQL or MySQL/],
+    [
+      { journal: { existingSecret: 'a' }, partitions: { journals: 'postgres://a:secret@db/a' } },
+      /^(?!.*secret).*journals must look like/s,
+    ],
     [{ replicas: 2 }, /3, 5 or 7/],
     [{ replica: 3 }, /'replica' not allowed/],
     [{ env: { SETTEE_DATA: '/tmp' } }, /env\.SETTEE_DATA is set by the chart/],

@@ -132,7 +132,8 @@ test('a node has the documented listeners and metrics, and stays alive without i
 
   // The queue opens its port when it has read its log, which may be after the node is ready.
   await until(() => node.listeners.some(({ name }) => name === 'mq'), { timeoutMs: 60_000 })
-  const listeners = new Set(node.listeners.map(({ name }) => name))
+  // A running cluster can get partitions, and only then opens their port.
+  const listeners = new Set(node.listeners.map(({ name }) => name)).add('partition')
   assert.deepEqual(new Set(find(all, /name: (\w+), containerPort/g).flat()), listeners)
   assert.deepEqual(new Set(find(all, /- port: (\w+)/g).flat()), listeners)
   const ports = [...listeners].map((listener) => String(deployments[0]![`${listener}.port`]))

@@ -253,6 +253,44 @@ test('a command names what is missing: https, the authority or the login', async
   }
 })
 
+test('the partition port requires TLS and the token, like the job port', async (t) => {
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+  const grow = { method: 'POST', headers, body: JSON.stringify({ count: 2, by: 'ada' }) }
+  await until(
+    async () => (await anonymous.fetch(`${urlAt(nodes[0]!)}/api/v1/partition/grow`, grow)).ok,
+  )
+  const node = nodes[1]!
+  const { address } = await until(() => node.listeners.find(({ name }) => name === 'partition'))
+  assert.match(address, /0\.0\.0\.0:/)
+  const [port, refusals] = [portOf({ address }), refusalsOf(node)]
+  assert.equal(await closed(connect(port, host).end('GET /health HTTP/1.0\r\n\r\n')), '')
+  assert.ok(refusals.includes('plaintext'))
+
+  // This leads a client to the partition port, whichever token it has.
+  const listeners = [{ name: 'job', address: `${host}:${port}` }]
+  await using discovery = createServer(authority.issue('discovery'), (_request, response) =>
+    response.setHeader('connection', 'close').end(JSON.stringify({ listeners })),
+  )
+  await once(discovery.listen(0, host), 'listening')
+  const url = `https://${host}:${(discovery.address() as AddressInfo).port}`
+  const connectWith = async (secret: string, timeout: string) => {
+    const settings = { 'tls.ca': service['tls.ca']!, url, token: secret, 'job.timeout': timeout }
+    const argv = flagsOf({ ...settings, 'log.level': 'off' })
+    const app = await createApp({ name: 'direct' }).start({ argv })
+    t.after(() => app.stop())
+    return () => jobs(app.context).enqueue(job<string>('direct'), 'run')
+  }
+  const enqueue = await connectWith(token, '1m')
+  await enqueue()
+  const guess = await connectWith('another-long-secret', '200ms')
+  await until(() =>
+    guess().then(
+      () => assert.fail('the port has accepted a wrong token'),
+      (error: Error) => error.message.includes('the token is wrong'),
+    ),
+  )
+})
+
 test('guesses are limited at each listener that has a secret', async (t) => {
   const ports = Object.keys(plane.settings).filter((key) => key.endsWith('.port'))
   const node = await plane.start({

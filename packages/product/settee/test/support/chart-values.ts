@@ -9,6 +9,7 @@ const ca = createCertificate('database', { isAuthority: true }).cert
 export const valueSets = {
   postgres: {
     journal: { url: 'postgres://ada@db-a,db-b:5433/settee?cluster=x', password: awkwardText, ca },
+    partitions: { count: 6, journals: '3=postgres://ada:$(POD)@db-c/a 4-5=mysql://ada@db-d/a' },
     admin: { password: awkwardText },
     applications: { order: { namespace: 'shop' } },
     backup: { enabled: true },
@@ -22,6 +23,7 @@ export const valueSets = {
   },
   mysql: {
     journal: { url: 'mysql://ada@db/settee?ssl-mode=VERIFY_CA', password: awkwardText, ca },
+    partitions: { count: 2, journals: '1=mysql://ada@db-b/settee' },
     secrets: { configKey: 'ab'.repeat(32) },
     tls: { existingSecret: 'own-tls' },
     restore: { claim: 'old-backups', file: 'monday $(POD).settee' },
