@@ -3,6 +3,7 @@ import { checkGateway } from './gateway/check-fixture.ts'
 import { checkIds } from './ids/check-fixture.ts'
 import { checkKvBackup } from './kv-backup/check-fixture.ts'
 import { checkKv } from './kv/check-fixture.ts'
+import { checkPartitions } from './partitions/check-fixture.ts'
 import { checkProtocols } from './protocols/check-fixture.ts'
 import { snapshotFiles as files, type SnapshotFile } from './releases.ts'
 import { checkRuntime } from './runtime/check-fixture.ts'
@@ -26,4 +27,5 @@ export const serviceChecks: readonly FixtureCheck[] = [
   [files.protocols, "remoting offsets, filters and Nacos's updates still hold", checkProtocols],
   [files.runtime, 'a Dapr workflow, the outbox and a cron binding continue', checkRuntime],
   [files.ids, 'displaced ids are remembered', checkIds],
+  [files.partitions, 'partitions and their backup open', checkPartitions],
 ]

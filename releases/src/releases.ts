@@ -23,6 +23,7 @@ export const snapshotFiles = {
   runtime: 'runtime.tar.gz',
   kvBackup: 'kv-backup.tar.gz',
   ids: 'ids.tar.gz',
+  partitions: 'partitions.tar.gz',
 } as const
 
 export type SnapshotFile = (typeof snapshotFiles)[keyof typeof snapshotFiles]

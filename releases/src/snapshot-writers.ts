@@ -36,6 +36,7 @@ export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.runtime]: (root, target) => writeData(root, target, 'runtime'),
   [snapshotFiles.kvBackup]: (root, target) => writeData(root, target, 'kv-backup'),
   [snapshotFiles.ids]: (root, target) => writeData(root, target, 'ids'),
+  [snapshotFiles.partitions]: (root, target) => writeWithPostgres(root, target, 'partitions'),
 }
 
 async function writeWithPostgres(root: string, archive: string, kind: string): Promise<void> {

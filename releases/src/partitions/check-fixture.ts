@@ -1,0 +1,39 @@
+/** Opens the partitions of a release and their backup with today's code, and ends their work. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { sharePostgres } from '@settee/databases/shared'
+import { withPool } from '../data/postgres.ts'
+import { runSettee } from '../processes.ts'
+import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
+import { backupName, connect, order, paid, payment, startNode } from './orders.ts'
+import type { PartitionsRecord } from './orders.ts'
+
+export async function checkPartitions(release: string): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const folder = stack.use(unpackFixture(release, snapshotFiles.partitions)).path
+  const record = readRecord<PartitionsRecord>(folder)
+  const { url } = stack.adopt(await sharePostgres(), (database) => database.stop())
+  await withPool(url, (pool) => pool.query(readFileSync(join(folder, 'database.sql'), 'utf8')))
+  await finishOrders(join(folder, 'data'), url, record)
+
+  const [data, journal] = [join(folder, 'restored'), `${url}?cluster=restored`]
+  const flags = [`--data=${data}`, `--journal=${journal}`, `--partition.journals=2=${url}`]
+  assert.match(await runSettee(['restore', join(folder, backupName), ...flags]), /3 partitions/)
+  await finishOrders(data, journal, record)
+}
+
+async function finishOrders(
+  data: string,
+  journal: string,
+  record: PartitionsRecord,
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const node = stack.use(await startNode(data, journal))
+  const { start, signal, result } = await connect(stack, node.url)
+  for (const [amount, id] of record.orderIds.entries()) {
+    assert.equal((await start(order, id, { id })).isDuplicate, true)
+    await signal(payment, id, paid, amount)
+    assert.equal(await result(order, id), amount)
+  }
+}
