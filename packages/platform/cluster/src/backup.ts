@@ -3,6 +3,7 @@
  * transaction. With Raft, both work on the folder of a stopped node.
  */
 import type { JournalCut } from '@settee/journal/internal'
+import { reservedCheckpoint } from './core/reading.ts'
 import type { SqlEngine } from './server/engine/sql-engine.ts'
 import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
 
@@ -11,6 +12,18 @@ export { openEngine } from './server/engine/sql-engine.ts'
 export { readCut, readCutDespiteLoss } from './server/journal/cut.ts'
 export { isRaftUrl } from './server/raft/address.ts'
 export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
+
+/** Creates a journal on which no node starts until {@link writeCut} has filled it. Throws like that. */
+export function reserveJournal(engine: SqlEngine, secret: string): Promise<void> {
+  return engine.atomically(async () => {
+    assertNoOtherJournal((await engine.prepare(secret)) === secret)
+    assertNoOtherJournal(await engine.beat(await engine.readLease(0), 0, reservedCheckpoint))
+  })
+}
+
+export async function isReserved(engine: SqlEngine): Promise<boolean> {
+  return (await engine.readLease(0)).checkpoint === reservedCheckpoint
+}
 
 /**
  * Writes a backup into existing tables.

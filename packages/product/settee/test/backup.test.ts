@@ -142,7 +142,7 @@ test('a truncated, modified or newer file is refused before anything is written'
     [whole.subarray(0, 20), /truncated or modified/],
     [whole.subarray(0, -1), /truncated or modified/],
     [change('seven', 'Seven'), /truncated or modified/],
-    [forge('backup 1', 'backup 2'), /newer release/],
+    [forge('backup 1', 'backup 3'), /newer release/],
     [forge(version, `9${version.slice(1)}`), /newer release 9/],
   ] as const) {
     writeFileSync(at('bad'), bytes)

@@ -10,6 +10,9 @@ export interface DurablePosition extends Position {
   readonly term?: number
 }
 
+/** In place of the checkpoint while a restore writes the journals of further partitions. @format */
+export const reservedCheckpoint = '{"format":0}'
+
 /** The batch that follows `position`. */
 export function nextBatch(position: Position, bytes: Uint8Array): Batch {
   return { number: position.number + 1, sum: crc32c(bytes, 0, bytes.length, position.sum), bytes }
@@ -22,7 +25,7 @@ export function nextBatch(position: Position, bytes: Uint8Array): Batch {
  *
  * @param contradictsWatermark detects a loss from the checkpoint, in case the row of that batch has
  *   already been deleted.
- * @throws SETTEE_CLUSTER_COMMITS_LOST.
+ * @throws SETTEE_CLUSTER_COMMITS_LOST, or SETTEE_CLUSTER_OTHER_JOURNAL during a restore.
  */
 export async function verify(
   engine: Engine,
@@ -30,6 +33,12 @@ export async function verify(
   contradictsWatermark?: (checkpoint: string, watermark: DurablePosition) => boolean,
 ): Promise<LeaseView> {
   const view = await engine.readLease(watermark.number)
+  if (view.checkpoint === reservedCheckpoint) {
+    throw clusterError(
+      'SETTEE_CLUSTER_OTHER_JOURNAL',
+      'a restore into this journal did not finish; run the same settee restore command again',
+    )
+  }
   const { history, first, last } = view
   let { loss } = view
   const hasDiverged =

@@ -16,6 +16,7 @@ import type { Assignment } from '../core/balance.ts'
 import { clusterError } from '../errors.ts'
 import type { Node } from '../server/node.ts'
 import { roundsPerLease } from '../server/peers.ts'
+import { findAcceptedLoss, nameLossFlag } from './accepted-loss.ts'
 import { Directory, type NodeReport, type ReplicaReport } from './directory.ts'
 import { NodeCalls } from './node-calls.ts'
 import { PartitionReplica } from './replica.ts'
@@ -24,6 +25,8 @@ export interface HostOptions {
   readonly ctx: AppContext
   readonly modules: readonly Module[]
   readonly urlOf: (partition: number) => string
+  /** The value of `--partition.accept-loss`. */
+  readonly acceptedLosses: string
   readonly meterOf: (partition: number) => Meter
   /** The number of partitions, as the main journal stores it. */
   readonly readCount: () => number
@@ -265,6 +268,7 @@ export class PartitionHost {
       node: this.#node,
       partition,
       url: urlOf(partition),
+      acceptedLoss: findAcceptedLoss(this.#options.acceptedLosses, partition),
       modules,
       meter: meterOf(partition),
       shouldYield: () => this.#shouldYield(partition),
@@ -274,7 +278,7 @@ export class PartitionHost {
         ctx.log.info(`this node leads partition ${partition}, in epoch ${replica.journals.epoch}`)
         this.update()
       },
-      onEnded: (error) => this.#end(partition, replica, error),
+      onEnded: (error) => this.#end(partition, replica, nameLossFlag(error, partition)),
     })
     this.replicas.set(partition, replica)
     replica.start(() => this.update())

@@ -21,6 +21,8 @@ export interface ReplicaOptions {
   readonly node: Node
   readonly partition: number
   readonly url: string
+  /** See `SharedJournalOptions`. */
+  readonly acceptedLoss: number
   /** Their `start` is called when the replica leads. */
   readonly modules: readonly Module[]
   readonly meter: Meter
@@ -129,7 +131,7 @@ export class PartitionReplica {
       leaseMs: lease,
       pollMs: lease / pollsPerLease,
       checkpointBytes: settings['checkpoint-size'],
-      acceptedLoss: settings['accept-loss'],
+      acceptedLoss: this.#options.acceptedLoss,
       clock: ctx.clock,
       log,
       watermark: dataDir

@@ -44,7 +44,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
   if (head.version.localeCompare(version, 'en', { numeric: true }) > 0) {
     throw unreadableError(`was written by the newer release ${head.version}; use that release`)
   }
-  const { at, hasQueue, hasArchive, gaps } = head
+  const { at, hasQueue, hasArchive, gaps, partitionCount } = head
   const { evictedCount, lostWork } = await checkEvictedWork(file)
   if (lostWork !== undefined && !options?.acceptDamage) {
     throw serverError(
@@ -59,6 +59,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
     hasQueue,
     ...(gaps && { gaps }),
     ...(hasArchive && { hasArchive }),
+    ...(partitionCount !== undefined && { partitionCount }),
     ...(evictedCount > 0 && { evictedCount }),
     ...(lostWork !== undefined && { lostWork }),
     sizeBytes,

@@ -3,6 +3,8 @@
  *
  *     "settee backup 1\n" | entry … | SHA-256 of all preceding bytes
  *     entry: | size of head (u32) | size of body (u32) | head as JSON | body |
+ *
+ * A backup of a cluster with partitions has format 2, in which entries may name a partition.
  */
 import { createHash } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
@@ -24,6 +26,13 @@ export interface BackupMetadata {
   readonly hasArchive?: true
   /** What the backup lacks or may lack, in sentences. Absent if it is known to be complete. */
   readonly gaps?: readonly string[]
+  /** The number of the scheduler's partitions. Absent if it has never had more than one. */
+  readonly partitionCount?: number
+}
+
+interface InPartition {
+  /** Absent for partition 0. */
+  readonly partition?: number
 }
 
 /**
@@ -32,12 +41,12 @@ export interface BackupMetadata {
  */
 type EntryHeader =
   | BackupMetadata
-  | { readonly kind: 'snapshot'; readonly name: string; readonly index: number }
-  | { readonly kind: 'records'; readonly name: string }
+  | ({ readonly kind: 'snapshot'; readonly name: string; readonly index: number } & InPartition)
+  | ({ readonly kind: 'records'; readonly name: string } & InPartition)
   /** The body is padded with zeros to `sizeBytes` when it is read. */
   | { readonly kind: 'queue'; readonly name: string; readonly sizeBytes: number }
   /** The body is a pack of pieces of rows, in the order of their keys. */
-  | { readonly kind: 'rows'; readonly name: string; readonly version: number }
+  | ({ readonly kind: 'rows'; readonly name: string; readonly version: number } & InPartition)
   /** The body is a whole file of the archive `name`. */
   | { readonly kind: 'archive'; readonly name: string; readonly file: string }
 
@@ -55,21 +64,21 @@ export type Entry = readonly [head: EntryHeader, body: Uint8Array]
 /** The number of bytes hashed per turn of the event loop. */
 export const pieceBytes: number = 2 ** 20
 const magicPrefix = 'settee backup '
-const firstLine = `${magicPrefix}1\n`
+const firstLineOf = (format: number): string => `${magicPrefix}${format}\n`
+const firstLineBytes = firstLineOf(1).length
 const lengthFieldsBytes = 8
 const checksumBytes = 32
 
 export async function* encodeBackup(entries: AsyncIterable<Entry>): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
-  // The first line is sent together with the first entry, so that a failure before that entry can
-  // still be reported as an HTTP error response.
-  let prefix = firstLine
   for await (const [head, body] of entries) {
+    // The first line is sent together with the first entry, so that a failure before that entry can
+    // still be reported as an HTTP error response.
+    const prefix = head.kind === 'about' ? firstLineOf(head.partitionCount ? 2 : 1) : ''
     const [sizes, json] = [Buffer.alloc(lengthFieldsBytes), Buffer.from(JSON.stringify(head))]
     sizes.writeUint32BE(json.length)
     sizes.writeUint32BE(body.length, 4)
     const bytes = Buffer.concat([Buffer.from(prefix), sizes, json, body])
-    prefix = ''
     hash.update(bytes)
     yield bytes
     await new Promise(setImmediate)
@@ -82,11 +91,11 @@ export async function verifyChecksum(
   file: FileHandle,
 ): Promise<{ sizeBytes: number; checksum: string }> {
   const { size } = await file.stat()
-  const line = (await read(file, 0, 2 * firstLine.length)).toString()
+  const line = (await read(file, 0, 2 * firstLineBytes)).toString()
   if (!line.startsWith(magicPrefix)) throw unreadableError('is not a Settee backup')
   const format = Number.parseInt(line.slice(magicPrefix.length), 10)
-  refuseNewerVersion('the backup', format, 1, newerBackupError)
-  if (!line.startsWith(firstLine)) throw damagedError()
+  refuseNewerVersion('the backup', format, 2, newerBackupError)
+  if (format < 1 || !line.startsWith(firstLineOf(format))) throw damagedError()
   const [hash, end] = [createHash('sha256'), Math.max(size - checksumBytes, 0)]
   for (let at = 0; at < end; at += pieceBytes) {
     hash.update(await read(file, at, Math.min(pieceBytes, end - at)))
@@ -96,11 +105,14 @@ export async function verifyChecksum(
   return { sizeBytes: size, checksum }
 }
 
-/** Returns the journal of the backup, or one of its streams. */
-export async function readJournalCut(file: FileHandle, stream?: string): Promise<JournalCut> {
+/** Returns the journal of a partition, by default the main one, or one of its streams. */
+export async function readJournalCut(
+  file: FileHandle,
+  { stream, partition }: { stream?: string } & InPartition = {},
+): Promise<JournalCut> {
   const cut = new JournalCut()
   const pieces = new Map<string, Uint8Array[]>()
-  for await (const [head, body] of readEntries(file, ['snapshot', 'records'])) {
+  for await (const [head, body] of readEntries(file, ['snapshot', 'records'], partition)) {
     if (head.kind === 'about' || head.name !== (stream ?? head.name)) continue
     if (head.kind === 'snapshot') {
       cut.of(head.name).index = head.index
@@ -113,13 +125,14 @@ export async function readJournalCut(file: FileHandle, stream?: string): Promise
   return cut
 }
 
-/** Reads the entries of these kinds from a file whose checksum has been verified. */
+/** Reads a partition's entries of these kinds from a file whose checksum has been verified. */
 export async function* readEntries(
   file: FileHandle,
   kinds: readonly EntryHeader['kind'][],
+  partition = 0,
 ): AsyncGenerator<Entry, undefined> {
   const end = (await file.stat()).size - checksumBytes
-  for (let at = firstLine.length; at < end;) {
+  for (let at = firstLineBytes; at < end;) {
     const sizes = await read(file, at, lengthFieldsBytes)
     const [headBytes, start] = [sizes.readUint32BE(), at + lengthFieldsBytes]
     at = start + headBytes + sizes.readUint32BE(4)
@@ -131,7 +144,9 @@ export async function* readEntries(
     if (head.kind !== 'about' && !isEntryName(head.name)) throw damagedError()
     if (head.kind === 'archive' && !isEntryName(head.file)) throw damagedError()
     const bodyAt = start + headBytes
-    if (kinds.includes(head.kind)) yield [head, await read(file, bodyAt, at - bodyAt)]
+    const owner = 'partition' in head ? head.partition : 0
+    if (kinds.includes(head.kind) && owner === partition)
+      yield [head, await read(file, bodyAt, at - bodyAt)]
   }
 }
 

@@ -22,9 +22,8 @@ import {
   type FileHandle,
 } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isRaftUrl, openEngine, writeCut, writeRaftCut } from '@settee/cluster/internal/backup'
-import { openCopySession } from '@settee/cluster/internal/backup'
-import { nodeFiles, type JournalCut } from '@settee/journal/internal'
+import { isRaftUrl, writeRaftCut } from '@settee/cluster/internal/backup'
+import { nodeFiles } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
 import { tablesDirName, tablesMarkName } from '@settee/journal/internal/tables-backup'
 import { several } from '@settee/kit/internal'
@@ -33,7 +32,13 @@ import { archiveDirName, restoreArchive } from './archive-files.ts'
 import { checkFile, type CheckOptions, type Summary } from './check.ts'
 import { readEntries, readJournalCut } from './format.ts'
 import { markName, restoredMarkName } from './folder.ts'
-import { prepareRowsInDatabase, restoreRowsToFolder } from './rows.ts'
+import {
+  inspectTargets,
+  listJournalUrls,
+  refuseOtherJournals,
+  writeDatabases,
+} from './restore-databases.ts'
+import { restoreRowsToFolder } from './rows.ts'
 
 /**
  * Files that a new disk, an operator, the lock or the registry may leave in a folder that still
@@ -41,6 +46,11 @@ import { prepareRowsInDatabase, restoreRowsToFolder } from './rows.ts'
  */
 const ignoredNames = ['lost+found', 'config.key', 'owner', 'owner.json', 'registry.json']
 const stateNames = ['mq', 'journal', 'witness', 'raft-import', tablesDirName, tablesMarkName]
+
+interface RestoreOptions extends CheckOptions {
+  /** The value of `--partition.journals`. Default: all partitions go into the database of `url`. */
+  readonly partitionJournals?: string
+}
 
 /**
  * Restores a backup. If it fails, no control plane can start on the partial result.
@@ -53,30 +63,36 @@ export async function restoreBackup(
   path: string,
   dir: string,
   url: string,
-  options?: CheckOptions,
+  options?: RestoreOptions,
 ): Promise<Summary> {
   await using resources = new AsyncDisposableStack()
   const file = resources.use(await open(path))
   const summary = await checkFile(file, options)
-  if (isRaftUrl(url)) refuseEvictedWork(summary)
+  const engineKind = url === '' ? 'folder' : isRaftUrl(url) ? 'raft' : 'database'
+  if (engineKind !== 'database') refusePartitions(summary)
+  if (engineKind === 'raft') refuseEvictedWork(summary)
+  const others = options?.partitionJournals ?? ''
+  const urls = engineKind === 'database' ? listJournalUrls(url, others, summary.partitionCount) : []
   const restoredNames = summary.hasArchive ? [...stateNames, archiveDirName] : stateNames
   await nodeFiles.makeDir(dir)
   // Check the folder before locking it, because the lock creates files in it. Check it again while
   // holding the lock.
-  const engineKind = url === '' ? 'folder' : isRaftUrl(url) ? 'raft' : 'database'
   const subject = ` ${engineKind} ${summary.checksum}`
   await readMark(dir, subject, restoredNames)
   resources.defer(await nodeFiles.lockDir(dir))
   const found = await readMark(dir, subject, restoredNames)
   const id = found.id || randomUUID()
   const secret = hash('sha256', id + summary.checksum, 'base64')
-  const existingSecret = engineKind === 'database' ? await findSecret(url) : undefined
-  if (found.isFinished) {
-    if (engineKind !== 'database' || existingSecret === secret) return summary
+  const targets = await inspectTargets(urls, secret)
+  const status = targets[0]?.status
+  if (found.isFinished && (status ?? 'restored') !== 'restored')
     throw notEmptyError(dir, restoredMarkName)
-  }
-  if (existingSecret === undefined) {
-    await writeFile(join(dir, markName), id + subject, { mode: 0o600, flush: true })
+  refuseOtherJournals(targets)
+  if (found.isFinished) return summary
+  if (status !== 'restored') {
+    // Only the id in the mark can finish a reserved journal, so that mark is never rewritten.
+    if (status !== 'reserved')
+      await writeFile(join(dir, markName), id + subject, { mode: 0o600, flush: true })
     await nodeFiles.syncDir(dir)
     for (const name of restoredNames) await rm(join(dir, name), { recursive: true, force: true })
     await mkdir(join(dir, 'mq'), 0o700)
@@ -88,19 +104,23 @@ export async function restoreBackup(
     await restoreQueue(file, join(dir, 'mq'))
     await restoreArchive(file, dir)
     if (url === '') await restoreRowsToFolder(file, dir)
-    const cut = await readJournalCut(file)
     await nodeFiles.syncDir(dir)
-    if (url === '') await writeFileJournalGroup(join(dir, 'journal'), cut)
-    else if (isRaftUrl(url)) await writeRaftCut(dir, url, secret, cut)
-    else await writeDatabase(file, url, secret, cut)
-  } else if (existingSecret !== secret) {
-    const message =
-      'the database already has a journal; use an empty database, or another ?cluster=NAME'
-    throw serverError('SETTEE_BACKUP_REFUSED', message)
+    if (engineKind === 'database') await writeDatabases(file, targets)
+    else if (engineKind === 'raft') await writeRaftCut(dir, url, secret, await readJournalCut(file))
+    else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
   }
   await rename(join(dir, markName), join(dir, restoredMarkName))
   await nodeFiles.syncDir(dir)
   return summary
+}
+
+function refusePartitions({ partitionCount }: Summary): void {
+  if (partitionCount === undefined) return
+  throw serverError(
+    'SETTEE_BACKUP_REFUSED',
+    `the backup has ${partitionCount} partitions, and a single server or a Raft journal has only ` +
+      'one. Restore it with a --journal in PostgreSQL or MySQL',
+  )
 }
 
 function refuseEvictedWork({ evictedCount }: Summary): void {
@@ -111,23 +131,6 @@ function refuseEvictedWork({ evictedCount }: Summary): void {
       'table for rows. Run the old control plane, or a single server that is restored from this ' +
       'file, with --job.evict-after 0 until the metric settee_job_evicted_firings is 0, and take another backup',
   )
-}
-
-/** Closes its connection, which would sit idle while the queue files are written. */
-async function findSecret(url: string): Promise<string | undefined> {
-  const engine = await openEngine(url)
-  return engine.findSecret().finally(() => engine.close())
-}
-
-async function writeDatabase(
-  file: FileHandle,
-  url: string,
-  secret: string,
-  cut: JournalCut,
-): Promise<void> {
-  await using session = await openCopySession(url)
-  const replaceRows = await prepareRowsInDatabase(file, session.tables)
-  await writeCut(session.engine, secret, cut, () => replaceRows(session.query))
 }
 
 /**

@@ -25,8 +25,8 @@ export async function openRowEntries(
   return entries()
 }
 
-export async function* readPieces(file: FileHandle): AsyncGenerator<Piece[]> {
-  for await (const [head, body] of readEntries(file, ['rows'])) {
+export async function* readPieces(file: FileHandle, partition = 0): AsyncGenerator<Piece[]> {
+  for await (const [head, body] of readEntries(file, ['rows'], partition)) {
     if (head.kind !== 'rows') continue
     refuseNewerVersion('a row of the backup', head.version, rowSchema.version, newerBackupError)
     const pieces = decodePack(body)
@@ -55,11 +55,13 @@ export async function restoreRowsToFolder(file: FileHandle, dir: string): Promis
 export async function prepareRowsInDatabase(
   file: FileHandle,
   tables: Tables,
+  partition: number,
 ): Promise<(query: Query) => Promise<void>> {
-  if (!(await readPieces(file).next()).done) await tables.prepare(rowSchema)
+  if (!(await readPieces(file, partition).next()).done) await tables.prepare(rowSchema)
   const hasTable = await tables.has(rowSchema)
   return async (query) => {
     if (hasTable) await query('DELETE FROM settee_row WHERE cluster = ?', [tables.cluster])
-    for await (const pieces of readPieces(file)) await insertPieces(query, tables.cluster, pieces)
+    for await (const pieces of readPieces(file, partition))
+      await insertPieces(query, tables.cluster, pieces)
   }
 }

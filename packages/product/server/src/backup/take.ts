@@ -4,14 +4,14 @@
  * in the queue files, or in both.
  *
  * The rows of evicted work must include all that the cut refers to. A running leader removes none
- * until the backup has ended. A backup directly from the database reads both in one transaction.
+ * until the backup has ended. A backup directly from the database reads both in one transaction, and
+ * so does every backup of partitions.
  */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AppContext } from '@settee/boot/internal'
 import { tablesOf } from '@settee/boot/internal/tables'
-import { isRaftUrl, openCopySession, readCut, readRaftCut } from '@settee/cluster/internal/backup'
-import { readCutDespiteLoss } from '@settee/cluster/internal/backup'
+import { isRaftUrl, readRaftCut } from '@settee/cluster/internal/backup'
 import { createFileJournalGroup, JournalCut } from '@settee/journal/internal'
 import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/internal/backup'
 import { hasProblem, openSqlite, Tables } from '@settee/journal/internal/tables'
@@ -21,23 +21,20 @@ import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 import { assertArchiveInFolder, readArchiveEntries } from './archive-files.ts'
+import type { DatabaseSnapshot, State } from './database-snapshot.ts'
 import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
 import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
 import { Gaps, prepareQueue } from './gaps.ts'
 import { openRowEntries } from './rows.ts'
+import { hasPartitions, readDatabases, readRunningPartitions } from './take-partitions.ts'
+import type { ClusterState } from './take-partitions.ts'
 
 interface OnlineOptions {
   /** Whether to include the files of the archive. Default false. */
   readonly archive?: boolean
 }
 
-/** The journal, and the rows that it may refer to. */
-interface State {
-  readonly cut: JournalCut
-  readonly rows?: AsyncIterable<Entry> | undefined
-}
-
-interface Content extends State {
+interface Content extends ClusterState {
   /** The `--data` folder, if its archive is included. */
   readonly archiveOf: string | undefined
   readonly queue: readonly HeldFile[] | undefined
@@ -46,6 +43,8 @@ interface Content extends State {
 interface OfflineOptions extends OnlineOptions {
   /** Whether to go on if the folder or the database is known to lack something. Default false. */
   readonly acceptIncomplete?: boolean
+  /** The value of `--partition.journals`. Default: all partitions are in one database. */
+  readonly partitionJournals?: string
 }
 
 /** Reading is retried, because a snapshot can replace the data that is being read. */
@@ -60,21 +59,37 @@ export async function* takeOnline(
   const [{ dataDir }, at] = [ctx, ctx.clock.now()]
   const tables = tablesOf(ctx)
   if (options.archive) assertArchiveInFolder(dataDir, tables?.isShared === true)
-  resources.use(tables?.hold())
-  const cut = await withRetries(() => ctx.cutJournal())
-  const rows = tables && (await openRowEntries(tables))
+  const state = await readRunning(ctx, resources)
   const holdQueueFiles = () =>
     holdLogFiles(join(dataDir!, 'mq'), brokerOf(ctx).store.journal, resources)
   const hasQueue = dataDir !== null && ctx.modules.some(({ module }) => module === mq)
   const queue = hasQueue ? await withRetries(holdQueueFiles) : undefined
   // Confirm that this node is still the leader. If another node has taken over, this node's queue
   // may be older than the journal cut.
-  await new Promise<void>((resolve, reject) => {
-    if (ctx.journal.confirm === undefined) resolve()
-    else ctx.journal.confirm((error) => (error ? reject(error) : resolve()))
-  })
-  const content = { cut, rows, queue, archiveOf: options.archive ? dataDir! : undefined }
+  await confirmLead(ctx)
+  const content = { ...state, queue, archiveOf: options.archive ? dataDir! : undefined }
   yield* encodeBackup(entriesOf({ at, gaps: [] }, content, (name) => verifyQueueFile(ctx, name)))
+}
+
+async function readRunning(
+  ctx: AppContext,
+  resources: AsyncDisposableStack,
+): Promise<ClusterState> {
+  if (hasPartitions(ctx)) return readRunningPartitions(ctx, resources)
+  const tables = tablesOf(ctx)
+  resources.use(tables?.hold())
+  const cut = await withRetries(() => ctx.cutJournal())
+  // The cut has the first layout of partitions only if this node has applied it by now.
+  await confirmLead(ctx)
+  if (hasPartitions(ctx)) return readRunningPartitions(ctx, resources)
+  return { cut, rows: tables && (await openRowEntries(tables)) }
+}
+
+function confirmLead({ journal }: AppContext): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (journal.confirm === undefined) resolve()
+    else journal.confirm((error) => (error ? reject(error) : resolve()))
+  })
 }
 
 /**
@@ -96,12 +111,12 @@ export async function* takeOffline(
   }
   const gaps = new Gaps(options?.acceptIncomplete === true)
   if (options?.archive) assertArchiveInFolder(dir, url !== '' && !isRaftUrl(url))
-  const { cut, rows } = await (url === ''
+  const state = await (url === ''
     ? readFolder(dir, gaps, resources)
-    : readCluster(dir, url, gaps, resources))
-  const hasQueue = await prepareQueue(dir, url !== '', cut, { gaps, resources })
+    : readCluster(dir, url, options?.partitionJournals ?? '', gaps, resources))
+  const hasQueue = await prepareQueue(dir, url !== '', state.cut, { gaps, resources })
   const queue = hasQueue ? await holdLogFiles(join(dir, 'mq'), undefined, resources) : undefined
-  const content = { cut, rows, queue, archiveOf: options?.archive ? dir : undefined }
+  const content = { ...state, queue, archiveOf: options?.archive ? dir : undefined }
   yield* encodeBackup(entriesOf({ at: Date.now(), gaps: gaps.texts }, content))
 }
 
@@ -147,25 +162,13 @@ async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<
 async function readCluster(
   dir: string,
   url: string,
+  partitionJournals: string,
   gaps: Gaps,
   resources: AsyncDisposableStack,
-): Promise<State> {
+): Promise<ClusterState> {
   if (isRaftUrl(url))
     return { cut: await readRaftCut(dir, (text) => void gaps.texts.push(String(text))) }
-  const { engine, tables, query, beginSnapshot } = resources.use(await openCopySession(url))
-  if (!(await engine.findSecret())) {
-    const message = 'the database of --journal has no journal for this cluster name'
-    throw serverError('SETTEE_BACKUP_REFUSED', message)
-  }
-  await beginSnapshot()
-  // A retry would use a new connection, outside the transaction.
-  const cut = await readCut(engine).catch(async (error: unknown) => {
-    if (!isSetteeError(error, 'SETTEE_CLUSTER_COMMITS_LOST')) throw error
-    const { loss } = await engine.readLease(0)
-    gaps.add(`the backup lacks the decisions that the database has lost (${loss})`, error)
-    return readCutDespiteLoss(engine)
-  })
-  return { cut, rows: await openRowEntries(tables, query) }
+  return readDatabases(url, partitionJournals, gaps, resources)
 }
 
 function withRetries<Result>(
@@ -179,24 +182,20 @@ function withRetries<Result>(
 
 async function* entriesOf(
   { at, gaps }: { at: number; gaps: readonly string[] },
-  { cut, rows, queue, archiveOf }: Content,
+  { cut, rows, partitions, queue, archiveOf }: Content,
   verify?: (name: string) => Promise<void>,
 ): AsyncGenerator<Entry> {
   const hasQueue = Boolean(queue?.length)
   const optional = {
     ...(archiveOf !== undefined && { hasArchive: true as const }),
     ...(gaps.length > 0 && { gaps }),
+    ...(partitions && { partitionCount: partitions.count }),
   }
   yield [{ kind: 'about', version, at, hasQueue, ...optional }, emptyBody]
-  for (const [name, { index, snapshot, packs }] of cut) {
-    for (let start = 0; start <= snapshot.length; start += pieceBytes) {
-      yield [{ kind: 'snapshot', name, index }, snapshot.subarray(start, start + pieceBytes)]
-    }
-    for (const pack of packs) yield [{ kind: 'records', name }, pack]
-  }
-  cut.clear()
+  yield* journalEntriesOf(cut)
   if (archiveOf !== undefined) yield* readArchiveEntries(archiveOf)
   yield* rows ?? []
+  for (const snapshot of partitions?.snapshots ?? []) yield* partitionEntriesOf(snapshot)
   const zeros = Buffer.alloc(pieceBytes)
   for (const { name, handle, endsAt } of queue ?? []) {
     // Verifying may repair the file. A repair writes in place, so the open file handle sees the
@@ -210,4 +209,24 @@ async function* entriesOf(
     }
     await handle.close()
   }
+}
+
+/** Empties `cut`, to free its memory. */
+function* journalEntriesOf(cut: JournalCut): Generator<Entry> {
+  for (const [name, { index, snapshot, packs }] of cut) {
+    for (let start = 0; start <= snapshot.length; start += pieceBytes) {
+      yield [{ kind: 'snapshot', name, index }, snapshot.subarray(start, start + pieceBytes)]
+    }
+    for (const pack of packs) yield [{ kind: 'records', name }, pack]
+  }
+  cut.clear()
+}
+
+/** Ends the snapshot's transaction as soon as it is copied. */
+async function* partitionEntriesOf(snapshot: DatabaseSnapshot): AsyncGenerator<Entry> {
+  await using source = snapshot
+  const { cut, rows = [] } = await source.read()
+  const tag = { partition: source.partition }
+  for (const entries of [journalEntriesOf(cut), rows])
+    for await (const [head, body] of entries) yield [{ ...head, ...tag }, body]
 }

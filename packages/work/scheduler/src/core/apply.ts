@@ -28,7 +28,7 @@ import { isLong } from './long-memory.ts'
 import { post, replyToParents } from './long-signals.ts'
 import { launch, reopen } from './long-starts.ts'
 import { addSignalId, callName, extend, findDurableStub, hasSignal } from './memory.ts'
-import { forget, receive, settle } from './partitions/messages.ts'
+import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
@@ -276,6 +276,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   receive,
   settle,
   forget,
+  skip,
 }
 
 const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {

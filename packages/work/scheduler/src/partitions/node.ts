@@ -4,6 +4,7 @@ import type { Visit } from '@settee/bolt/internal'
 import { defineModule, type AppContext, type Incident, type Module } from '@settee/boot/internal'
 import type { ModuleInstance } from '@settee/boot/internal'
 import {
+  countLosses,
   locateJournals,
   PartitionHost,
   type PartitionReplica,
@@ -103,6 +104,7 @@ export class PartitionNode {
       modules: [...modules, this.#createPartitionModule()],
       urlOf: this.urlOf,
       meterOf: () => this.#meter,
+      acceptedLosses: this.#options.config['accept-loss'],
       readCount: () => this.layout.journalIds.length,
       readClientAddress: () => this.#findClientAddress(),
       isDrained: () => this.isDrained,
@@ -259,6 +261,7 @@ export class PartitionNode {
       scheduler: schedulerOf(context),
       access,
       call: this.call,
+      lossCount: countLosses(context.cluster!.epoch),
     })
     this.led.set(index, partition)
   }

@@ -8,6 +8,7 @@ import { LayoutFollower } from './layout-follower.ts'
 import { LayoutManager } from './layout-manager.ts'
 import { Locator } from './locator.ts'
 import { MessageRelay } from './message-relay.ts'
+import { servePauses } from './pause-all.ts'
 import { Pause } from './pause.ts'
 import { createPeers } from './peers.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
@@ -19,8 +20,11 @@ export interface PartitionOptions {
   readonly scheduler: Scheduler
   readonly access: Access
   readonly call: CallPartition
+  /** How many losses of commits an operator has accepted for this journal, or more. Default 0. */
+  readonly lossCount?: number
 }
 
+const sequencesPerLoss = 10 ** 12
 const stepMs = 250
 const stepsPerSweep = 4
 
@@ -40,10 +44,11 @@ export class Partition {
   #stepCount = 0
 
   /** Call this after the scheduler has started. */
-  constructor({ index, scheduler, access, call }: PartitionOptions) {
+  constructor({ index, scheduler, access, call, lossCount = 0 }: PartitionOptions) {
     this.index = index
     this.scheduler = scheduler
     this.pause = new Pause(scheduler.clock)
+    servePauses(scheduler, this.pause)
     this.locator = new Locator(scheduler, call)
     this.relay = new MessageRelay(scheduler, this.locator, call, this.pause)
     this.manager = index === 0 ? new LayoutManager(scheduler, call, this.pause) : undefined
@@ -73,6 +78,10 @@ export class Partition {
       onMessage: (name) => this.relay.add(name),
       onLayout: () => queueMicrotask(() => this.locator.prefetch()),
     }
+    // A receiver would take a new message with the number of a lost one for a repetition.
+    const lastSequence = lossCount * sequencesPerLoss
+    if (lastSequence > (scheduler.state.partition?.lastSequence ?? Infinity))
+      scheduler.writer.decide('skip', { lastSequence })
     this.relay.start()
     this.manager?.start()
     this.#timer = runWithContext({}, () => scheduler.clock.after(0, this.#step))

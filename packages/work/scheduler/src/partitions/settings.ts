@@ -26,6 +26,13 @@ export const settings = {
     summary:
       'Databases of partitions that are not in that of --journal, as "3=postgres://… 4-5=postgres://…"; set the same on all nodes.',
   },
+  'accept-loss': {
+    type: 'string',
+    default: '',
+    schema: v.pipe(v.string(), v.regex(/^([1-9]\d?=\d{1,9}(,|$))*$/, 'must look like 3=1,5=2')),
+    summary:
+      'Losses of commits to accept in partitions other than 0, as PARTITION=NUMBER from the error messages, comma-separated.',
+  },
 } as const satisfies ConfigSchema
 
 export type PartitionSettings = Config<typeof settings>

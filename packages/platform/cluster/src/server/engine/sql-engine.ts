@@ -22,7 +22,7 @@ const maxReadBytes = 2 * 2 ** 20
  * Added to the epoch when a loss is accepted. It exceeds the number of epochs that the lost commits
  * could contain, so that no epoch is issued twice.
  */
-const epochJumpAfterLoss = 1_000_000
+export const epochJumpAfterLoss = 1_000_000
 /**
  * Creating a table is retried, because if several nodes create it concurrently, PostgreSQL lets
  * only one node succeed.

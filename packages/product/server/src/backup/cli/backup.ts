@@ -18,6 +18,11 @@ import type { Summary } from '../index.ts'
 const stateOptions = {
   data: { type: 'string', default: '', summary: 'The data folder, as for settee server.' },
   journal: { type: 'secret', default: '', summary: 'The journal URL, as for settee server.' },
+  'partition.journals': {
+    type: 'secret',
+    default: '',
+    summary: 'The databases of partitions, as for settee server.',
+  },
   'accept-damage': booleanOption(
     'Continue even if queue files or rows of waiting work in the backup are damaged.',
   ),
@@ -64,8 +69,11 @@ async function runAndReport(
   if (positional.length !== 1) throw usageError(`usage: settee ${verb} FILE`)
   // Only the flags are refused. The same settings in environment variables may belong to a server
   // on the same machine.
-  if (options['offline'] === false && argv.some((one) => /^--(data|journal)\b/.test(one))) {
-    throw usageError('--data and --journal need --offline')
+  if (
+    options['offline'] === false &&
+    argv.some((one) => /^--(data|journal|partition\.journals)\b/.test(one))
+  ) {
+    throw usageError('--partition.journals, --data and --journal need --offline')
   }
   const path = positional[0]!
   const summary = await action(path, context).catch((cause: unknown) => {
@@ -78,6 +86,7 @@ async function runAndReport(
   print(`${path} ${options['verify'] === false ? 'was restored' : verdict}: ${sizeBytes} bytes.
 Taken at ${new Date(at).toISOString()} by Settee ${version}, ${hasQueue ? 'with' : 'WITHOUT'} the queue's messages.
 Not included: ${summary.hasArchive ? '' : 'the archive, '}traces, and config.key, without which secret settings cannot be decrypted.`)
+  if (summary.partitionCount !== undefined) print(`It has ${summary.partitionCount} partitions.`)
   if (lostWork !== undefined) print(`Warning: it was taken with ${printable(lostWork)}.`)
   for (const gap of gaps) print(`Warning: ${printable(gap)}.`)
   if (damage === undefined) return
@@ -101,7 +110,7 @@ async function backUp(path: string, { options, client }: CommandContext): Promis
     const acceptIncomplete = options['accept-incomplete'] === true
     const archive = options['archive'] === true
     const bytes = isOffline
-      ? takeOffline(dir, url, { acceptIncomplete, archive })
+      ? takeOffline(dir, url, { acceptIncomplete, archive, ...partitionOptionsOf(options) })
       : await client.call(backupApi.methods.take, archive ? { archive } : {})
     await writeFile(partialPath, bytes as AsyncIterable<Uint8Array>, { flush: true }).catch(
       (cause: NodeJS.ErrnoException) => {
@@ -161,11 +170,18 @@ async function restore(path: string, { options }: CommandContext): Promise<Summa
   const { checkBackup, restoreBackup } = await import('../index.ts')
   if (options['verify'] === true) return checkBackup(path, checkOptionsOf(options))
   if (options['data'] === '') throw usageError('settee restore needs an empty folder: --data DIR')
-  return restoreBackup(path, ...readStateLocation(options), checkOptionsOf(options))
+  return restoreBackup(path, ...readStateLocation(options), {
+    ...checkOptionsOf(options),
+    ...partitionOptionsOf(options),
+  })
 }
 
 function checkOptionsOf(options: CommandContext['options']): { acceptDamage: boolean } {
   return { acceptDamage: options['accept-damage'] === true }
+}
+
+function partitionOptionsOf(options: CommandContext['options']): { partitionJournals: string } {
+  return { partitionJournals: (options['partition.journals'] as Secret).reveal() }
 }
 
 function readStateLocation({

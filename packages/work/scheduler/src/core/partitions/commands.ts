@@ -52,4 +52,6 @@ export const partitionCommandFields = {
   settle: struct({ sequence: uint, reply: replyField }),
   /** Removes the receipts of the messages that their sender has settled. */
   forget: struct({ from: uint, settledUpTo: uint, unsettled: list(uint) }),
+  /** Raises the number of the last message, past those that lost commits may have used. */
+  skip: struct({ lastSequence: uint }),
 }

@@ -82,6 +82,11 @@ export function isNews({ inboxes }: PartitionState, settled: Settled): boolean {
   return inbox?.unsettled.values().some((one) => one <= settledUpTo && !open.has(one)) === true
 }
 
+export function skip({ partition }: State, { lastSequence }: Content<'skip'>): number {
+  partition!.lastSequence = Math.max(partition!.lastSequence, lastSequence)
+  return 1
+}
+
 export function forget(state: State, { from, settledUpTo, unsettled }: Content<'forget'>): number {
   const partition = state.partition!
   const inbox = partition.inboxOf(from)

@@ -17,6 +17,9 @@ export interface RowCheck {
   readonly lostCount: number
   /** Names the first few of them. */
   readonly examples: readonly string[]
+  /** With partitions: the id of this journal, and the ids in its layout. */
+  readonly journalId: string | undefined
+  readonly journalIds: readonly string[] | undefined
 }
 
 interface OpenFiring {
@@ -37,6 +40,7 @@ export async function checkRows(
   rows: AsyncIterable<StoredRow>,
 ): Promise<RowCheck> {
   const state = replay(cut)
+  cut.clear()
   const completeIds = await listCompleteIds(state, rows)
   const examples: string[] = []
   let lostCount = 0
@@ -45,13 +49,19 @@ export async function checkRows(
     if (lostCount++ < maxExamples) examples.push(`firing ${id} of "${job.name}"`)
   }
   const evictedCount = state.stubs.size + [...listFiringsWithRows(state)].length
-  return { evictedCount, lostCount, examples }
+  const { journalId, layout } = state.partition ?? {}
+  return { evictedCount, lostCount, examples, journalId, journalIds: layout?.journalIds }
+}
+
+/** Returns the id of each partition's journal, or undefined without partitions. */
+export function readJournalIds(cut: JournalCut): readonly string[] | undefined {
+  return replay(cut).partition?.layout.journalIds
 }
 
 function replay(cut: JournalCut): State {
   const machine = createMachine()
-  const stream = cut.of('job')
-  cut.clear()
+  const stream = cut.get('job')
+  if (stream === undefined) return machine.state
   if (stream.index > 0) machine.restore(stream.snapshot)
   let { index } = stream
   for (const pack of stream.packs)

@@ -1,0 +1,134 @@
+/**
+ * The journal and the rows of one partition at one instant. They are read in one transaction, so
+ * the database keeps the rows that the leader removes meanwhile, whichever node leads.
+ */
+import { openCopySession, openEngine } from '@settee/cluster/internal/backup'
+import { readCut, readCutDespiteLoss } from '@settee/cluster/internal/backup'
+import { nameLossFlag } from '@settee/cluster/internal/partitions'
+import type { JournalCut } from '@settee/journal/internal'
+import { rowSchema } from '@settee/journal/internal/tables-backup'
+import { isSetteeError } from '@settee/kit/internal'
+import { serverError } from '../errors.ts'
+import type { Entry } from './format.ts'
+import type { Gaps } from './gaps.ts'
+import { openRowEntries } from './rows.ts'
+
+/** A journal, and the rows that it may refer to. */
+export interface State {
+  readonly cut: JournalCut
+  readonly rows?: AsyncIterable<Entry> | undefined
+}
+
+type Session = Awaited<ReturnType<typeof openCopySession>>
+
+/** A database ends a transaction that is idle for long. */
+const keepAliveMs = 30_000
+
+export class DatabaseSnapshot implements AsyncDisposable {
+  readonly partition: number
+  readonly #url: string
+  readonly #session: Session
+  #lease = { last: 0, loss: '' }
+  #hasRows = false
+  #keepAlive: NodeJS.Timeout | undefined
+
+  constructor(partition: number, url: string, session: Session) {
+    this.partition = partition
+    this.#url = url
+    this.#session = session
+  }
+
+  /** Connects, and resolves with whether the journal exists. */
+  exists(): Promise<boolean> {
+    return this.#explain(async () => (await this.#session.engine.findSecret()) !== undefined)
+  }
+
+  /** Fixes the instant. */
+  begin(): Promise<void> {
+    const { beginSnapshot, engine, query } = this.#session
+    return this.#explain(async () => {
+      const hadRows = await this.#mayHaveRows()
+      await beginSnapshot()
+      this.#hasRows = await this.#mayHaveRows()
+      if (this.#hasRows && !hadRows) {
+        await query('ROLLBACK')
+        await beginSnapshot()
+      }
+      this.#lease = await engine.readLease(0)
+      // After a failure, every later `query` fails too.
+      this.#keepAlive = setInterval(() => void query('SELECT 1').catch(() => {}), keepAliveMs)
+    })
+  }
+
+  /** Refuses a journal that has lost commits, unless the gap is accepted. */
+  async checkLoss(gaps: Gaps): Promise<void> {
+    const { loss } = this.#lease
+    if (loss === '') return
+    await this.#explain(() => readCut(this.#session.engine)).catch((error: unknown) => {
+      if (!isSetteeError(error, 'SETTEE_CLUSTER_COMMITS_LOST')) throw error
+      const database = this.partition === 0 ? 'database' : `database of partition ${this.partition}`
+      gaps.add(`the backup lacks the decisions that the ${database} has lost (${loss})`, error)
+    })
+  }
+
+  /** Whether a node has written to the journal since {@link begin}. */
+  hasChanged(): Promise<boolean> {
+    return this.#explain(async () => {
+      const engine = await openEngine(this.#url)
+      const { last } = await engine.readLease(0).finally(() => engine.close())
+      return last !== this.#lease.last
+    })
+  }
+
+  read(): Promise<State> {
+    const { engine, tables, query } = this.#session
+    return this.#explain(async () => {
+      const cut = await (this.#lease.loss === '' ? readCut(engine) : readCutDespiteLoss(engine))
+      // The engine would have used a new connection, outside the transaction.
+      await query('SELECT 1')
+      return { cut, rows: this.#hasRows ? await openRowEntries(tables, query) : undefined }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#keepAlive)
+    await this.#session[Symbol.asyncDispose]()
+  }
+
+  /** MySQL refuses to read a table that was created after the transaction began. */
+  async #mayHaveRows(): Promise<boolean> {
+    const { tables } = this.#session
+    return tables.dialect !== 'mysql' || tables.has(rowSchema, 'search')
+  }
+
+  #explain<Result>(work: () => Promise<Result>): Promise<Result> {
+    return inPartition(this.partition, work)
+  }
+}
+
+export async function openSnapshot(partition: number, url: string): Promise<DatabaseSnapshot> {
+  const session = await inPartition(partition, () => openCopySession(url))
+  return new DatabaseSnapshot(partition, url, session)
+}
+
+export function missingJournalError(partition: number): Error {
+  const message =
+    partition === 0
+      ? 'the database of --journal has no journal for this cluster name'
+      : `the journal of partition ${partition} is not in its database; check --partition.journals`
+  return serverError('SETTEE_BACKUP_REFUSED', message)
+}
+
+/** Names a further partition in the error of `work`. */
+export async function inPartition<Result>(
+  partition: number,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work()
+  } catch (error) {
+    if (partition > 0 && isSetteeError(error))
+      error.message = `partition ${partition}: ${error.message}`
+    throw nameLossFlag(error, partition)
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Writes the journals and the rows of a backup into databases, each partition in one transaction.
+ *
+ *     with partitions:   reserve the main journal ─► the further partitions ─► the main journal
+ *
+ * No node starts on a reserved journal. Each journal's secret is derived from that of the restore,
+ * so a second run skips what the first has committed.
+ */
+import { hash } from 'node:crypto'
+import type { FileHandle } from 'node:fs/promises'
+import { isReserved, openCopySession, openEngine } from '@settee/cluster/internal/backup'
+import { reserveJournal, writeCut } from '@settee/cluster/internal/backup'
+import { locateJournals } from '@settee/cluster/internal/partitions'
+import { serverError } from '../errors.ts'
+import { inPartition } from './database-snapshot.ts'
+import { readJournalCut } from './format.ts'
+import { prepareRowsInDatabase } from './rows.ts'
+
+export interface Target {
+  readonly partition: number
+  readonly url: string
+  readonly secret: string
+  readonly status: 'empty' | 'reserved' | 'restored' | 'foreign'
+}
+
+/** Returns the address of each partition's journal. */
+export function listJournalUrls(url: string, others: string, partitionCount?: number): string[] {
+  if (partitionCount === undefined) return [url]
+  const urlOf = locateJournals(url, others)
+  return Array.from({ length: partitionCount }, (_, partition) => urlOf(partition))
+}
+
+/** Closes its connections, which would sit idle while the queue files are written. */
+export async function inspectTargets(urls: readonly string[], secret: string): Promise<Target[]> {
+  const targets: Target[] = []
+  for (const [partition, url] of urls.entries()) {
+    const own = partition === 0 ? secret : hash('sha256', `${secret} ${partition}`, 'base64')
+    const status = await inPartition(partition, () => readStatus(url, own))
+    targets.push({ partition, url, secret: own, status })
+  }
+  return targets
+}
+
+async function readStatus(url: string, secret: string): Promise<Target['status']> {
+  const engine = await openEngine(url)
+  try {
+    const found = await engine.findSecret()
+    if (found !== secret) return found === undefined ? 'empty' : 'foreign'
+    return (await isReserved(engine)) ? 'reserved' : 'restored'
+  } finally {
+    engine.close()
+  }
+}
+
+/** @throws SETTEE_BACKUP_REFUSED. */
+export function refuseOtherJournals(targets: readonly Target[]): void {
+  const foreign = targets.find(({ status }) => status === 'foreign')
+  if (foreign !== undefined) {
+    const { partition } = foreign
+    const database = partition === 0 ? 'database' : `database of partition ${partition}`
+    const message = `the ${database} already has a journal; use an empty database, or another ?cluster=NAME`
+    throw serverError('SETTEE_BACKUP_REFUSED', message)
+  }
+  const missing = targets.find(({ status }) => status !== 'restored')
+  if (targets[0]?.status !== 'restored' || missing === undefined) return
+  const message = `this backup was restored with partition ${missing.partition} in another database; check --partition.journals`
+  throw serverError('SETTEE_BACKUP_REFUSED', message)
+}
+
+export async function writeDatabases(file: FileHandle, targets: readonly Target[]): Promise<void> {
+  const [main, ...others] = targets as [Target, ...Target[]]
+  if (others.length > 0 && main.status === 'empty') {
+    const engine = await openEngine(main.url)
+    await reserveJournal(engine, main.secret).finally(() => engine.close())
+  }
+  for (const target of [...others, main]) {
+    if (target.status !== 'restored')
+      await inPartition(target.partition, () => writeDatabase(file, target))
+  }
+}
+
+async function writeDatabase(file: FileHandle, { partition, url, secret }: Target): Promise<void> {
+  const cut = await readJournalCut(file, { partition })
+  await using session = await openCopySession(url)
+  const replaceRows = await prepareRowsInDatabase(file, session.tables, partition)
+  await writeCut(session.engine, secret, cut, () => replaceRows(session.query))
+}
