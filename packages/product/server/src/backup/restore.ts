@@ -95,16 +95,7 @@ export async function restoreBackup(
       await writeFile(join(dir, markName), id + subject, { mode: 0o600, flush: true })
     await nodeFiles.syncDir(dir)
     for (const name of restoredNames) await rm(join(dir, name), { recursive: true, force: true })
-    await mkdir(join(dir, 'mq'), 0o700)
-    // A later start uses the presence of `journal` or `witness` to detect whether the folder needs
-    // `--journal`. The file `witness` holds the commit watermark, and is empty until the first
-    // commit.
-    if (url === '') await mkdir(join(dir, 'journal'), 0o700)
-    else await writeFile(join(dir, 'witness'), '', { mode: 0o600 })
-    await restoreQueue(file, join(dir, 'mq'))
-    await restoreArchive(file, dir)
-    if (url === '') await restoreRowsToFolder(file, dir)
-    await nodeFiles.syncDir(dir)
+    await fillFolder(file, dir, url === '')
     if (engineKind === 'database') await writeDatabases(file, targets)
     else if (engineKind === 'raft') await writeRaftCut(dir, url, secret, await readJournalCut(file))
     else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
@@ -112,6 +103,20 @@ export async function restoreBackup(
   await rename(join(dir, markName), join(dir, restoredMarkName))
   await nodeFiles.syncDir(dir)
   return summary
+}
+
+/** Writes everything except the journal. */
+async function fillFolder(file: FileHandle, dir: string, isSingleServer: boolean): Promise<void> {
+  await mkdir(join(dir, 'mq'), 0o700)
+  // A later start uses the presence of `journal` or `witness` to detect whether the folder needs
+  // `--journal`. The file `witness` holds the commit watermark, and is empty until the first
+  // commit.
+  if (isSingleServer) await mkdir(join(dir, 'journal'), 0o700)
+  else await writeFile(join(dir, 'witness'), '', { mode: 0o600 })
+  await restoreQueue(file, join(dir, 'mq'))
+  await restoreArchive(file, dir)
+  if (isSingleServer) await restoreRowsToFolder(file, dir)
+  await nodeFiles.syncDir(dir)
 }
 
 function refusePartitions({ partitionCount }: Summary): void {
