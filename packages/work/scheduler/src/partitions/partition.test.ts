@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { callOf, job } from '../../test/support/server/long.ts'
+import { callOf, job, signalOf } from '../../test/support/server/long.ts'
 import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
 import { HandledRun, type Run } from '../client/run.ts'
 import { never } from '../protocol/durable.ts'
@@ -43,6 +43,18 @@ for (const hasFilter of [true, false]) {
   })
 }
 
+it('a repeated message finds its receipt after a growth, although its target is missing', async () => {
+  const cluster = new PartitionedCluster()
+  const id = findId(job, [1, 2])
+  await cluster.grow(2)
+  await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, waitForever] })
+  await cluster.pass(250)
+  const replies = await deliverSignal(cluster, id)
+  await cluster.grow(3)
+  await cluster.ask('launch', { call: callOf(id) })
+  assert.deepEqual(await deliverSignal(cluster, id), replies)
+})
+
 it('a message gets its reply if the target has ended and its rows are gone', async () => {
   const evictionTuning = { inlineLength: 0 }
   const cluster = new PartitionedCluster({ evictAfterMs: 1, maxEvicted: 10, evictionTuning })
@@ -62,6 +74,34 @@ it('a message gets its reply if the target has ended and its rows are gone', asy
   await cluster.restart(0)
   await assert.rejects(main.scheduler.durables.find(job, id), { code: 'SETTEE_JOB_NOT_FOUND' })
   assert.deepEqual(await deliverSignal(cluster, id), [{ tag: 'tag', kind: 'closed', result: '' }])
+})
+
+it('a signal to a workflow in the same partition overtakes no message in the outbox', async () => {
+  const cluster = new PartitionedCluster()
+  await cluster.grow(2)
+  const { scheduler } = cluster.clusters[1]!
+  await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, waitForever] })
+  await cluster.pass(250)
+  const [sender, id] = [findId(job, [1], 'sender'), findId(job, [1])]
+  await cluster.clusters[1]!.addWorker('bob', { [job]: [{}, waitForever] })
+  await cluster.ask('launch', { call: callOf(sender) })
+  await cluster.pass(250)
+  const { token } = scheduler.durables.firingOf(job, sender).runs[0]!
+  const signal = (from: number, text: string) => {
+    const progress = { from, entries: [text], seen: 0, wakeAt: 0, trouble: '' }
+    const effects = [signalOf(text, id)]
+    return scheduler.longHistories.attempts.append('bob', token, { ...progress, effects })
+  }
+  cluster.partitions[1]!.pause.begin('backup', 1000)
+  await signal(0, 'first')
+  await cluster.ask('launch', { call: callOf(id) })
+  await signal(1, 'second')
+  await cluster.pass(3000)
+  const { signals } = scheduler.durables.firingOf(job, id).memory!
+  assert.deepEqual(
+    signals.map(({ text }) => text),
+    ['first', 'second'],
+  )
 })
 
 it('after a job has got an order, a new firing waits for the retry of one in another partition', async () => {

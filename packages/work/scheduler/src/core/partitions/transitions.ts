@@ -14,7 +14,7 @@ export function identify(state: State, { index, journalId }: Content<'identify'>
 export function adoptLayout(state: State, layout: Content<'layout'>): number {
   const partition = (state.partition ??= new PartitionState(0, ''))
   if (layout.version <= partition.layout.version) return 0
-  const busyJobs = [...state.jobs.values().filter((job) => job.backlog !== undefined)]
+  const busyJobs = [...state.jobs.values()].filter((job) => job.backlog !== undefined)
   const wasWaiting = busyJobs.map((job) => waitsForTurn(state, job))
   partition.layout = layout
   for (const [i, job] of busyJobs.entries())

@@ -1,0 +1,33 @@
+/** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
+import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
+
+// prettier-ignore
+export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+  'apply-ignores-ownership': ['scheduler/src/core/apply', '    if (!mayCreate(state, job, key)) return 0\n', ''],
+  'owner-asks-nobody': ['scheduler/src/partitions/locator', 'return candidates.length === 0 ? index', 'return true ? index'],
+  'asks-only-latest-owner': ['scheduler/src/core/partitions/layout', '  return owners\n', '  return owners.slice(0, 1)\n'],
+  'answers-before-layout': ['scheduler/src/partitions/locator', 'partition.layout.version >= version', 'partition.layout.version >= 1'],
+  'filter-outlives-layout': ['scheduler/src/partitions/locator', 'filter !== undefined && filter.version >= version', 'filter !== undefined'],
+  'filter-lacks-ids': ['scheduler/src/core/partitions/id-filter', 'if (isWanted(slotOfWord(first))) fingerprints.push(second)', ''],
+  'gathered-asks-nobody': ['scheduler/src/partitions/locator', 'index === 0 || this.#filterOf', 'index !== 0 && this.#filterOf'],
+  'ignores-receipts': ['scheduler/src/core/partitions/messages', 'inbox.receipts.has(envelope.sequence) || ', ''],
+  'ignores-settled': ['scheduler/src/core/partitions/messages', ' || inbox.isSettled(envelope.sequence)', ''],
+  'forgets-unsettled': ['scheduler/src/partitions/message-relay', 'return { settledUpTo, unsettled }', 'return { settledUpTo, unsettled: [] }'],
+  'batch-in-reverse': ['scheduler/src/partitions/message-relay', '  return batch\n', '  return batch.reverse()\n'],
+  'new-leader-ignores-outbox': ['scheduler/src/partitions/partition', '    this.relay.start()\n', ''],
+  'keeps-receipts': ['scheduler/src/partitions/partition', '    this.relay.sweep()\n', ''],
+  'snapshot-forgets-receipts': ['scheduler/src/core/partitions/snapshot', 'of receipts) {', 'of []) {'],
+  'runs-without-turn': ['scheduler/src/core/dispatcher', ' || waitsForTurn(this.#ports.state, job)', ''],
+  'turn-ignores-running': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.isCurrent'],
+  'turn-trusts-old-reports': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.runningCount === 0'],
+  'token-names-no-partition': ['scheduler/src/core/dispatcher', ' + (partition?.index ?? 0)', ''],
+  'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
+  'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
+}
+
+/** @param name the bug to plant; undefined loads the unchanged code. */
+export function loadSimulation(name?: string): Promise<SimulateSeed> {
+  const url = new URL('./simulate.ts', import.meta.url).href
+  const owner = mutants[name ?? '']?.[0].split('/')[0] ?? 'scheduler'
+  return importAcrossPackages(url, ['scheduler', owner], mutants, name)
+}
