@@ -6,6 +6,7 @@ import {
   Label,
   Loaded,
   IncidentNotices,
+  NodesPanels,
 } from '@settee/console/internal/web'
 import { PageHead, Panel, ReasonDialog, RecordTable } from '@settee/console/internal/web'
 import { useAnswer, useServerNow, useMessages, type Column } from '@settee/console/internal/web'
@@ -71,6 +72,7 @@ function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
       )}
       <RecordTable label={t('nav')} columns={columns} rows={nodes} rowKey={(one) => one.address} />
       {raft === undefined ? null : <RaftMembers {...raft} />}
+      <NodesPanels />
       <Panel title={t('journal')}>
         <Facts
           facts={[

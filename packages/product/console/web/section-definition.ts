@@ -34,6 +34,8 @@ export interface Section {
    * fields `application` and `namespace`. Wrap it in `latePage`.
    */
   readonly applicationPanel?: { readonly order: number; readonly Panel: ComponentType<PageProps> }
+  /** The section's part of the page of nodes. Wrap it in `latePage`. */
+  readonly NodesPanel?: ComponentType<PageProps>
   /**
    * The login page, which replaces all other pages while no user is logged in. Only the login
    * section sets it.

@@ -14,6 +14,7 @@ import type { JobList, JobView } from '../src/api.ts'
 import { jobLink, jobs } from './api.ts'
 import { Reason, StatusLabel } from './components.tsx'
 import { jobMessages } from './messages.ts'
+import { MissingPartitions } from './missing-partitions.tsx'
 
 const messages = extendMessages(
   jobMessages,
@@ -45,6 +46,7 @@ export function ApplicationPanel({ fields: { application = '' } }: PageProps): R
           const isComplete = list.count === list.items.length
           return (
             <>
+              <MissingPartitions of={list} />
               {rows.length > 0 ? <JobTable rows={rows} now={list.now} /> : null}
               {rows.length === 0 && isComplete ? <p className="quiet">{t('noJobs')}</p> : null}
               {isComplete ? null : <a href={linkTo('/jobs', { match })}>{t('mayHaveMore')}</a>}

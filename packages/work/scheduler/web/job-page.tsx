@@ -26,6 +26,7 @@ import type { FiringView, JobDetail } from '../src/api.ts'
 import { statuses } from '../src/statuses.ts'
 import { firingLink, jobs } from './api.ts'
 import { EditDialog } from './edit-dialog.tsx'
+import { MissingPartitions } from './missing-partitions.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Action, NextTimes, Reason, StatusLabel, Workers } from './components.tsx'
 import { JobTimeline, readSpanMs } from './timeline.tsx'
@@ -58,6 +59,7 @@ export function JobPage({ fields: { job = '', span, only } }: PageProps): ReactN
               <Actions view={view} />
             </div>
             <IncidentNotices fits={({ page }) => page === `/jobs/${encodeURIComponent(job)}`} />
+            <MissingPartitions of={view} />
             <div className="panel">
               <JobTimeline
                 items={[view]}

@@ -19,6 +19,7 @@ import type { ReactNode } from 'react'
 import type { JobList } from '../src/api.ts'
 import { statuses } from '../src/statuses.ts'
 import { jobLink, jobs } from './api.ts'
+import { MissingPartitions } from './missing-partitions.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Workers } from './components.tsx'
 import { JobTimeline, readSpanMs } from './timeline.tsx'
@@ -48,6 +49,7 @@ export function JobsPage({ fields }: PageProps): ReactNode {
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
       <IncidentNotices fits={({ page }) => page === '/jobs'} />
+      <MissingPartitions of={query.data} />
       <Loaded query={query}>
         {(list) =>
           list.counts.length === 0 && match === '' && !query.isPlaceholderData ? (

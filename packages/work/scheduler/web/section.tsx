@@ -21,5 +21,6 @@ export const section: Section = {
     order: 40,
     Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
   },
+  NodesPanel: latePage(async () => (await import('./partitions-panel.tsx')).PartitionsPanel),
   delays,
 }

@@ -27,6 +27,14 @@ export const serverMessagesInChinese = {
   'timeline.archiveIncomplete': '未能完整搜索归档',
   'incident.chainBroken':
     '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee acknowledge-break {mark}',
+  'incident.partitionGrowth': '集群无法扩展到 {count} 个分区：“{problem}”',
+  'incident.partitionLeaderless':
+    '分区 {partition} 没有主节点，其中的任务都在等待；请检查其数据库和节点的日志',
+  'incident.partitionUnusable': '有节点无法运行分区 {partition}：“{problem}”',
+  'incident.partitionOutdated':
+    '分区 {partition} 收不到任务的变更，已暂停或修改的任务可能照旧运行：“{problem}”',
+  'incident.partitionUndelivered':
+    '工作流之间有 {count} 条消息无法送达，正在重试；最早的一条发往 {job}（{id}）：“{problem}”',
 
   'least.operator': '运维人员',
   'least.admin': '管理员',

@@ -1,0 +1,175 @@
+/** The partitions and the nodes that lead them, for the page of nodes. */
+import { defineMessages } from '@settee/console/internal/messages'
+import { Breakable, IncidentNotices, Label, Loaded, Panel } from '@settee/console/internal/web'
+import { ReasonDialog, RecordTable, useAnswer, useMessages } from '@settee/console/internal/web'
+import type { Column } from '@settee/console/internal/web'
+import type { ReactNode } from 'react'
+import { partitionApi, type PartitionRow, type Partitions } from '../src/partitions/api.ts'
+
+const partitions = { module: 'partition', contract: partitionApi } as const
+
+const messages = defineMessages(
+  {
+    partitions: 'Partitions',
+    partition: 'Partition',
+    name: 'Partition {partition}',
+    leader: 'Leader',
+    noLeader: 'No leader',
+    standby: 'Standby',
+    share: 'Share of new work',
+    database: 'Database',
+    placement: 'Partitions by node',
+    node: 'Node',
+    state: 'State',
+    leads: 'Leads',
+    active: 'Active',
+    drained: 'Drained',
+    action: 'Action',
+    drain: 'Drain',
+    drainHint:
+      'Other nodes take over everything that this node leads. It leads nothing until it is resumed or restarted.',
+    resume: 'Resume',
+    resumeHint: 'The node gets its share of the partitions again.',
+  },
+  {
+    partitions: '分区',
+    partition: '分区',
+    name: '分区 {partition}',
+    leader: '主节点',
+    noLeader: '没有主节点',
+    standby: '备用节点',
+    share: '新任务占比',
+    database: '数据库',
+    placement: '各节点的分区',
+    node: '节点',
+    state: '状态',
+    leads: '负责的分区',
+    active: '正常',
+    drained: '已排空',
+    action: '操作',
+    drain: '排空',
+    drainHint: '此节点负责的一切都将由其他节点接管。恢复或重启之前，它不再担任主节点。',
+    resume: '恢复',
+    resumeHint: '此节点将重新分到分区。',
+  },
+)
+
+export function PartitionsPanel(): ReactNode {
+  const { t } = useMessages(messages)
+  const query = useAnswer(partitions, 'list')
+  return (
+    <>
+      <IncidentNotices fits={({ module }) => module === partitions.module} />
+      {query.data === undefined || query.data.items.length === 1 ? null : (
+        <Loaded query={query}>
+          {(view) => (
+            <>
+              <Panel title={t('partitions')}>
+                <PartitionTable items={view.items} />
+              </Panel>
+              <Panel title={t('placement')}>
+                <NodeTable {...view} />
+              </Panel>
+            </>
+          )}
+        </Loaded>
+      )}
+    </>
+  )
+}
+
+function PartitionTable({ items }: Pick<Partitions, 'items'>): ReactNode {
+  const { t } = useMessages(messages)
+  const columns: readonly Column<PartitionRow>[] = [
+    {
+      key: 'partition',
+      title: t('partition'),
+      place: 'lead',
+      render: ({ partition, problem }) => (
+        <span className="stacked">
+          <strong>{t('name', { partition })}</strong>
+          {problem === '' ? null : <span className="quiet breakable">{t.text(problem)}</span>}
+        </span>
+      ),
+    },
+    {
+      key: 'leader',
+      title: t('leader'),
+      render: ({ leader }) => leader || <Label tone="bad">{t('noLeader')}</Label>,
+    },
+    { key: 'standby', title: t('standby'), render: ({ standby }) => standby || null },
+    {
+      key: 'share',
+      title: t('share'),
+      align: 'end',
+      render: ({ share }) => `${Math.round(100 * share)} %`,
+    },
+    {
+      key: 'database',
+      title: t('database'),
+      place: 'wide',
+      render: ({ database }) => <Breakable text={database} />,
+    },
+  ]
+  const rowKey = ({ partition }: PartitionRow) => String(partition)
+  return <RecordTable label={t('partitions')} columns={columns} rows={items} rowKey={rowKey} />
+}
+
+function NodeTable({ items, drained }: Partitions): ReactNode {
+  const { t } = useMessages(messages)
+  const addresses = new Set([...items.flatMap((one) => [one.leader, one.standby]), ...drained])
+  addresses.delete('')
+  const rows = [...addresses].sort().map((address) => ({
+    address,
+    isDrained: drained.includes(address),
+    led: items.filter(({ leader }) => leader === address).map(({ partition }) => partition),
+  }))
+  const activeCount = rows.filter(({ isDrained }) => !isDrained).length
+  const columns: readonly Column<(typeof rows)[number]>[] = [
+    {
+      key: 'node',
+      title: t('node'),
+      place: 'lead',
+      render: ({ address }) => <strong className="breakable">{address}</strong>,
+    },
+    {
+      key: 'state',
+      title: t('state'),
+      place: 'mark',
+      render: ({ isDrained }) => (
+        <Label tone={isDrained ? 'waiting' : 'good'}>{t(isDrained ? 'drained' : 'active')}</Label>
+      ),
+    },
+    { key: 'leads', title: t('leads'), render: ({ led }) => led.join(', ') || null },
+    {
+      key: 'action',
+      title: t('action'),
+      place: 'wide',
+      isObvious: true,
+      render({ address, isDrained }) {
+        const method = isDrained ? 'resume' : 'drain'
+        return (
+          <ReasonDialog
+            key={method}
+            api={partitions}
+            method={method}
+            request={{ address }}
+            action={t(method)}
+            title={`${t(method)} · ${address}`}
+            isDisabled={!isDrained && activeCount === 1}
+          >
+            <p>{t(`${method}Hint`)}</p>
+          </ReasonDialog>
+        )
+      },
+    },
+  ]
+  return (
+    <RecordTable
+      label={t('placement')}
+      columns={columns}
+      rows={rows}
+      rowKey={(one) => one.address}
+    />
+  )
+}
