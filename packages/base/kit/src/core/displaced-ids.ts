@@ -35,6 +35,14 @@ export function hashName(name: string, hash: Int32Array): Int32Array {
   return hash
 }
 
+export type HashVisitor = (first: number, second: number) => void
+
+/** Calls `visit` with the first two words of each hash in a buffer of `DisplacedIds.save`. */
+export function visitDisplacedHashes(bytes: Uint8Array, visit: HashVisitor): void {
+  const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4)
+  for (let at = headWords; at < words.length; at += rowWords) visit(words[at]!, words[at + 1]!)
+}
+
 export class DisplacedIds {
   /** Oldest first. */
   #blocks: Block[] = []
@@ -68,11 +76,6 @@ export class DisplacedIds {
       if (value !== undefined) return value
     }
     return undefined
-  }
-
-  /** Calls `visit` with the first two words of each hash. */
-  forEachHash(visit: (first: number, second: number) => void): void {
-    for (const block of this.#blocks) block.forEachHash(visit)
   }
 
   /** Returns one buffer for each block. Later calls do not change their content. */
@@ -142,11 +145,6 @@ class Block {
     if (row === 0) return undefined
     const at = headWords + (row - 1) * rowWords
     return (this.#words[at + 2]! >> 16) * 2 ** 32 + (this.#words[at + 3]! >>> 0)
-  }
-
-  forEachHash(visit: (first: number, second: number) => void): void {
-    const end = headWords + this.count * rowWords
-    for (let at = headWords; at < end; at += rowWords) visit(this.#words[at]!, this.#words[at + 1]!)
   }
 
   save(): Uint8Array {

@@ -7,7 +7,7 @@
  *
  * With 96 bits and half a million rows, one in 10^23 new names is mistaken for a known one.
  */
-import { DisplacedIds, hashName } from './displaced-ids.ts'
+import { DisplacedIds, hashName, visitDisplacedHashes, type HashVisitor } from './displaced-ids.ts'
 
 const rowBytes = 20
 
@@ -79,14 +79,6 @@ export class RecentIds {
     this.#linkNextRow()
   }
 
-  /** Calls `visit` with the first two words of the hash of each name that {@link find} finds. */
-  forEachHash(visit: (first: number, second: number) => void): void {
-    const end = Math.min(this.#count, this.#capacity) * rowBytes
-    for (let at = 0; at < end; at += rowBytes)
-      visit(this.#rows.getInt32(at), this.#rows.getInt32(at + 4))
-    this.#displaced?.forEachHash(visit)
-  }
-
   /**
    * Returns the blocks of displaced names, and then the rows, oldest first, in two buffers. Release
    * 0.2.0 reads only as many of the last bytes as it has rows.
@@ -131,5 +123,15 @@ export class RecentIds {
     if (name === this.#lastName) return this.#hash
     this.#lastName = name
     return hashName(name, this.#hash)
+  }
+}
+
+/** Calls `visit` with the first two words of the hash of each name that `find` finds. */
+export function visitRecentHashes(ids: RecentIds, visit: HashVisitor): void {
+  const buffers = ids.save()
+  for (const bytes of buffers.slice(0, -2)) visitDisplacedHashes(bytes, visit)
+  for (const { buffer, byteOffset, length } of buffers.slice(-2)) {
+    const rows = new DataView(buffer, byteOffset, length)
+    for (let at = 0; at < length; at += rowBytes) visit(rows.getInt32(at), rows.getInt32(at + 4))
   }
 }

@@ -1,4 +1,4 @@
-// covers: cluster
+// covers: cluster scheduler
 /** Tests the nodes page in a real Chromium. `--keep-screenshots` saves screenshots. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,6 +13,7 @@ import {
   wide,
 } from '../support/browser.ts'
 import { listenerAddressOf, quiet } from '../support/nodes.ts'
+import { addressOf, startNodes, untilLeading } from '../support/partitions.ts'
 
 test('the console of a follower shows the nodes, and stays live when the leader steps down', async (t) => {
   const database = await sharePostgres()
@@ -50,4 +51,38 @@ test('the console of a follower shows the nodes, and stays live when the leader 
   await page.click('dialog [type=submit]')
   const row = page.getByRole('row').filter({ hasText: second.context.cluster!.self.address })
   await row.getByText('Leader', { exact: true }).waitFor()
+})
+
+test('the console shows the partitions, and drains and resumes a node', async (t) => {
+  const database = await sharePostgres()
+  t.after(() => database.stop())
+  const browser = await openTestBrowser()
+  t.after(() => browser.close())
+  await using cluster = new TestCluster(database.url, createControlPlane())
+  const nodes = await startNodes(cluster, 2, { partitions: '2' })
+  await untilLeading(nodes, [1, 1])
+  const page = await browser.openPage()
+  const chinese = await browser.openPage({ locale: 'zh-CN', colorScheme: 'dark' })
+  for (const one of [page, chinese]) await one.goto(`${listenerAddressOf(nodes[0]!)}/#/nodes`)
+  await page.getByText('Partition 1', { exact: true }).waitFor()
+  const placement = page.getByRole('table', { name: 'Partitions by node' })
+  const row = placement.getByRole('row').filter({ hasText: addressOf(nodes[1]!) })
+  for (const [action, state] of [
+    ['Drain', 'Drained'],
+    ['Resume', 'Active'],
+  ] as const) {
+    await row.getByRole('button', { name: action }).click()
+    await page.locator('dialog[open]').getByLabel('Your name').fill('Ada')
+    await page.locator('dialog[open] textarea').fill('its disk is replaced')
+    await page.click('dialog[open] [type=submit]')
+    await row.getByText(state, { exact: true }).waitFor()
+  }
+  await chinese.getByText('分区 1', { exact: true }).waitFor()
+  for (const [name, one] of Object.entries({ en: page, zh: chinese })) {
+    for (const viewport of [narrow, wide]) {
+      await one.setViewportSize(viewport)
+      await assertNoHorizontalScrolling(one, name)
+      await keepScreenshot(one, `${viewport.width}-partitions-${name}`)
+    }
+  }
 })

@@ -2,6 +2,7 @@
  * Finds the partition of an id. The owner takes a new id only when every earlier owner has stopped
  * taking such ids and does not hold this one, so an id is never in two partitions.
  */
+import { messageOf } from '@settee/kit/internal'
 import { IdFilter, listFingerprints } from '../core/partitions/id-filter.ts'
 import { earlierOwnersOf, indexOf, ownerOf, sealedVersionOf } from '../core/partitions/layout.ts'
 import { isNews, listSettled, type Settled } from '../core/partitions/messages.ts'
@@ -118,7 +119,7 @@ export class Locator {
       return self
     } catch (cause) {
       // The question has no effect, even if its answer was lost.
-      const message = `it is not known yet whether another partition has the id "${request.id}": ${(cause as Error).message}`
+      const message = `it is not known yet whether another partition has the id "${request.id}": ${messageOf(cause)}`
       throw jobError('SETTEE_JOB_BUSY', message, { cause })
     }
   }

@@ -2,7 +2,7 @@
  * A list of 32-bit fingerprints of the ids that a partition holds. With it, a later owner of those
  * ids knows without a request that nearly every new id is not there.
  */
-import { hash32 } from '@settee/kit/internal'
+import { hash32, visitRecentHashes } from '@settee/kit/internal'
 import { slotOf, slotOfWord } from '../../protocol/partition-map.ts'
 import { hashCallName } from '../eviction/name-index.ts'
 import type { State } from '../state.ts'
@@ -13,7 +13,7 @@ const fingerprintOf = (name: string): number => hash32(name, 6)
 /** @param isWanted selects the slots. Evicted firings are all listed, because their slot is unknown. */
 export function listFingerprints(state: State, isWanted: (slot: number) => boolean): Int32Array {
   const fingerprints: number[] = []
-  state.recentCalls.forEachHash((first, second) => {
+  visitRecentHashes(state.recentCalls, (first, second) => {
     if (isWanted(slotOfWord(first))) fingerprints.push(second)
   })
   for (const names of [state.durables.keys(), state.partition!.receiptCounts.keys()])
