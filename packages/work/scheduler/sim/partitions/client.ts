@@ -4,7 +4,7 @@
  */
 import { isSetteeError, type Clock } from '@settee/kit'
 import { RequestRouter } from '../../src/client/partitions/request-router.ts'
-import { partitionOfToken } from '../../src/protocol/partitions.ts'
+import { partitionOfToken } from '../../src/protocol/partition-map.ts'
 import type { PartitionMap, ShareApi } from '../../src/protocol/partitions.ts'
 import type { WorkerApi } from '../../src/protocol/worker-api.ts'
 import type { Cluster } from './cluster.ts'
