@@ -1,8 +1,9 @@
 /** Stores the layout and the job definitions that partition 0 sends, and reports what this one runs. */
 import { policy as policies, timing as timings } from '../core/commands.ts'
 import { defaultTiming } from '../core/options.ts'
-import { indexOf } from '../core/partitions/layout.ts'
+import { indexOf, type Layout } from '../core/partitions/layout.ts'
 import { unitOf } from '../core/partitions/ownership.ts'
+import { continuesLayout } from '../core/partitions/reconcile.ts'
 import type { PartitionReport } from '../core/partitions/revise.ts'
 import type { Job } from '../core/state.ts'
 import { jobError } from '../errors.ts'
@@ -40,7 +41,15 @@ export class LayoutFollower {
       (journalId !== '' && journalId !== state.partition.journalId)
     )
       throw jobError('SETTEE_JOB_CONFLICT', `the leader of partition ${index} uses another journal`)
-    if (update !== undefined && update.layout.version > state.partition.layout.version) {
+    const own = state.partition.layout
+    if (index > 0 && journalId === '' && own.version > 0) {
+      const message = `the journal of partition ${index} has the work of an earlier cluster; delete its rows, or use another database`
+      throw jobError('SETTEE_JOB_CONFLICT', message)
+    }
+    const isNewer = (layout: Layout): boolean =>
+      layout.version > own.version && continuesLayout(layout, own)
+    const keptLayout = update === undefined || isNewer(update.layout) ? undefined : own
+    if (update !== undefined && keptLayout === undefined) {
       this.#pause.check()
       await Promise.all(this.#define(update.definitions))
       this.#pause.check()
@@ -52,7 +61,13 @@ export class LayoutFollower {
     // A start that was decided under an earlier layout may still wait for its flush.
     if (turns.length > 0 && writer.pendingCount > 0) await writer.durable()
     const { lastToken } = state.leases
-    return { journalId: state.partition.journalId, version, lastToken, units: this.#reportUnits() }
+    return {
+      journalId: state.partition.journalId,
+      version,
+      lastToken,
+      units: this.#reportUnits(),
+      keptLayout,
+    }
   }
 
   #define(definitions: readonly Definition[]): Promise<number>[] {

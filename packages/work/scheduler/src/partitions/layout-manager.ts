@@ -1,6 +1,7 @@
 /** On the leader of partition 0: writes each new layout, and sends it to the other partitions. */
 import { messageOf, runWithContext } from '@settee/kit/internal'
 import { emptyLayout, indexOf, type Layout } from '../core/partitions/layout.ts'
+import { reconcileLayouts } from '../core/partitions/reconcile.ts'
 import { hashDefinitions, listPlacedJobs, reviseLayout } from '../core/partitions/revise.ts'
 import type { PartitionReport, RevisionInput } from '../core/partitions/revise.ts'
 import type { Job } from '../core/state.ts'
@@ -123,7 +124,13 @@ export class LayoutManager {
     this.#syncing.add(partition)
     try {
       const previous = JSON.stringify(this.reports[partition])
-      this.reports[partition] = await this.#call(partition, 'sync', request)
+      const { keptLayout, ...report } = await this.#call(partition, 'sync', request)
+      const repaired = keptLayout && reconcileLayouts(this.#layout, keptLayout)
+      if (repaired !== undefined) {
+        if (!this.#isWriting && !this.#pause.isActive) void this.#write(repaired)
+        return
+      }
+      this.reports[partition] = report
       this.problems[partition] = undefined
       if (JSON.stringify(this.reports[partition]) !== previous) this.schedule()
     } catch (error) {

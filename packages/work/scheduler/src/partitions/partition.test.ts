@@ -123,3 +123,31 @@ it('after a job has got an order, a new firing waits for the retry of one in ano
   await cluster.pass(6000)
   assert.deepEqual(runs, ['old', 'old', 'new'])
 })
+
+for (const lead of [0, 5]) {
+  it(`partition 0 learns a placement that it has lost, ${lead} versions ahead`, async () => {
+    const cluster = new PartitionedCluster()
+    await cluster.grow(2)
+    const [main, other] = cluster.clusters
+    const { layout } = other!.scheduler.state.partition!
+    const version = layout.version + 1 + lead
+    const families = [{ name: 'mail', isGathered: false, since: version }]
+    await other!.scheduler.writer.submit('layout', { ...layout, version, families })
+    const call = { ...callOf(findId('mail', [1])), job: 'mail' }
+    await other!.scheduler.enqueue(call)
+    await main!.scheduler.writer.submit('layout', { ...layout, version: layout.version + 2 })
+    await cluster.restart(0)
+    await cluster.pass(1000)
+    assert.equal(await cluster.ask('enqueue', call), 'duplicate')
+    assert.deepEqual(
+      other!.scheduler.state.partition!.layout,
+      main!.scheduler.state.partition!.layout,
+    )
+  })
+}
+
+it('a growth does not take over the journal of an earlier cluster', async () => {
+  const cluster = new PartitionedCluster()
+  await cluster.grow(2)
+  await assert.rejects(cluster.call(1, 'sync', { journalId: '' }), /an earlier cluster/)
+})

@@ -19,6 +19,8 @@ export interface PartitionReport {
   readonly version: number
   readonly lastToken: number
   readonly units: readonly UnitReport[]
+  /** Its own layout, if it has not taken the one that was sent. */
+  readonly keptLayout?: Layout | undefined
 }
 
 export interface RevisionInput {
