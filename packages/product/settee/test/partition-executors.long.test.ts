@@ -56,7 +56,10 @@ function untilSucceeded(node: PartitionNode, count: number) {
   return poll(async () => {
     const path = '/job/jobs/invoice/firings?limit=100'
     const { items } = await callApi<{ items: { status: string }[] }>(node, path)
-    return items.filter(({ status }) => ['succeeded', 'wasLate'].includes(status)).length === count
+    return (
+      items.filter(({ status }) => ['succeeded', 'wasLate', 'wasLong'].includes(status)).length ===
+      count
+    )
   })
 }
 
