@@ -9,7 +9,7 @@ import { freePort } from '@settee/databases/free-port'
 import { startPostgres } from '@settee/databases/postgres'
 import { until } from '@settee/test-support/until'
 
-export type Operation = 'workflow' | 'saga' | 'job'
+export type Operation = 'workflow' | '1,024 workflows' | 'saga' | 'job'
 
 export interface Throughput {
   readonly count: number
@@ -86,7 +86,7 @@ export async function startCluster(
   }
 }
 
-/** Returns the leaders' addresses, once they are even and all three kinds of work are spread. */
+/** Returns the leaders' addresses, once they are even and all kinds of work are spread. */
 async function findEvenLeaders(url: string, partitionCount: number): Promise<string | undefined> {
   const response = await fetch(`${url}/api/v1/partition/partitions`)
   const { items, spread } = (await response.json()) as Placement
@@ -101,5 +101,5 @@ async function findEvenLeaders(url: string, partitionCount: number): Promise<str
       share > 0 &&
       (partition === 0 || standby !== ''),
   )
-  return isEven && spread.length === 3 ? leaders.join() : undefined
+  return isEven && spread.length === 4 ? leaders.join() : undefined
 }

@@ -143,6 +143,11 @@ export class Forecast {
       if (firing === undefined || !this.#isSuspended(firing)) return undefined
       return judgeSignal(state, name, content.signal) === 'stored' ? firing : undefined
     }
+    return this.#findNewFiring(kind, content)
+  }
+
+  #findNewFiring(kind: 'call' | 'launch', content: Content<'call'>): Firing | undefined {
+    const state = this.#state
     const { key, payload, cause, at } = content
     const job = state.jobs.get(content.job)
     if (job === undefined || at !== 0 || !activatesAtOnce(job)) return undefined

@@ -46,7 +46,7 @@ function apply(
   if (message.kind === 'signal')
     return replyToSignal(tag, target.id, postSignal(state, name, message.signal))
   if (message.kind === 'reply') {
-    if (!storeReply(state, name, message.text)) keepLateReply(state, name, message.text)
+    storeOrKeep(state, name, message.text)
     return undefined
   }
   if (!isIdFree(state, target.job, target.id, message.payload))
@@ -56,12 +56,16 @@ function apply(
   return message.isDetached ? { tag, kind: 'done', result: '' } : undefined
 }
 
+function storeOrKeep(state: State, name: string, reply: string): void {
+  if (!storeReply(state, name, reply)) keepLateReply(state, name, reply)
+}
+
 export function settle(state: State, { sequence, reply }: Content<'settle'>): number {
   const envelope = takeFromOutbox(state, sequence)
   if (envelope === undefined) return 0
   const { job, id } = envelope.sender
   if (reply !== undefined && reply.tag !== '')
-    storeReply(state, callName(job, id), encodeReply(reply))
+    storeOrKeep(state, callName(job, id), encodeReply(reply))
   return 1
 }
 
