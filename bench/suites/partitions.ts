@@ -1,6 +1,6 @@
 /**
  * Compares one partition with six, on three nodes with PostgreSQL and 64 operations in flight, or
- * 1,024 in the case `many`. The two clusters take turns, so each has its own database server and application. See bench/README.md.
+ * also 1,024 in the case `given-ids`. The two clusters take turns, so each has its own database server and application. See bench/README.md.
  */
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,11 +11,15 @@ import manifest from '../package.json' with { type: 'json' }
 import { startCluster, type Cluster, type Operation, type Turn } from './partitions/cluster.ts'
 import { limitCpu } from './partitions/cpu-quota.ts'
 
-const usualCases = ['many', 'workflows', 'quota', 'operations']
+const usualCases = ['workflows', 'quota', 'operations', 'given-ids']
 const coreShare = 0.25
-const fullPlan = { warmUpMs: 15_000, otherWarmUpMs: 6000, turnMs: 3000, roundCount: 5 }
+const fullPlan = { warmUpMs: 25_000, otherWarmUpMs: 4000, turnMs: 3000, roundCount: 5 }
 const quickPlan = { warmUpMs: 1000, otherWarmUpMs: 300, turnMs: 700, roundCount: 1 }
 const otherRoundCount = 3
+const otherOperations: Readonly<Record<string, readonly Operation[]>> = {
+  operations: ['saga', 'job'],
+  'given-ids': ['given ids', 'given ids, 1,024 in flight'],
+}
 
 interface Comparison {
   readonly report: Report
@@ -32,23 +36,17 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const clusters = [await startCluster(stack, 1), await startCluster(stack, 6)]
   const comparison = { report, clusters, plan }
   for (const cluster of clusters) await cluster.runTurn('workflow', plan.warmUpMs)
-  if (cases.includes('many')) {
-    await compareCosts(comparison, '1,024 workflows')
-    await compareUnderQuota(comparison, '1,024 workflows')
-  }
   if (cases.includes('workflows') || cases.includes('operations')) {
     await compareCosts(comparison, 'workflow')
     printTarget(report, 'workflow, busiest node', 'cpuUsPerOp', 'at most 0.5')
     printTarget(report, 'workflow, all nodes', 'cpuUsPerOp', 'at most 1.4')
   }
-  if (cases.includes('quota')) await compareUnderQuota(comparison, 'workflow')
+  if (cases.includes('quota')) await compareUnderQuota(comparison)
   if (cases.includes('profile')) await writeProfiles(comparison)
-  if (cases.includes('operations')) {
-    const otherPlan = { ...plan, roundCount: Math.min(plan.roundCount, otherRoundCount) }
-    for (const operation of ['saga', 'job'] as const) {
-      for (const cluster of clusters) await cluster.runTurn(operation, plan.otherWarmUpMs)
-      await compareCosts({ ...comparison, plan: otherPlan }, operation)
-    }
+  const otherPlan = { ...plan, roundCount: Math.min(plan.roundCount, otherRoundCount) }
+  for (const operation of cases.flatMap((name) => otherOperations[name] ?? [])) {
+    for (const cluster of clusters) await cluster.runTurn(operation, plan.otherWarmUpMs)
+    await compareCosts({ ...comparison, plan: otherPlan }, operation)
   }
   return report.rows()
 }
@@ -79,15 +77,15 @@ async function compareCosts(comparison: Comparison, operation: Operation): Promi
   }
 }
 
-async function compareUnderQuota(comparison: Comparison, operation: Operation): Promise<void> {
+async function compareUnderQuota(comparison: Comparison): Promise<void> {
   const { report, clusters } = comparison
-  const title = `${operation}, a quarter of a core`
+  const title = 'workflow, a quarter of a core'
   using quota = limitCpu(
     clusters.flatMap(({ nodes }) => nodes.map(({ pid }) => pid)),
     coreShare,
   )
   console.log(`quota ${report.name}: each node has ${quota.description}`)
-  for (const [cluster, turns] of await takeTurns(comparison, operation)) {
+  for (const [cluster, turns] of await takeTurns(comparison, 'workflow')) {
     // The busiest node's share shows whether the quota was what limited the rate.
     const rounds = turns.map((turn) => ({
       ...figuresOfNodes(turn),
@@ -95,7 +93,7 @@ async function compareUnderQuota(comparison: Comparison, operation: Operation): 
     }))
     addRounds(report, describe(cluster, title), rounds)
   }
-  if (operation === 'workflow') printTarget(report, title, 'opsPerSecond', 'at least 1.8')
+  printTarget(report, title, 'opsPerSecond', 'at least 1.8')
 }
 
 async function writeProfiles({ clusters, plan }: Comparison): Promise<void> {

@@ -42,14 +42,20 @@ const { context } = await createApp({ name: 'bench' })
   })
 const clients = { workflows: workflows(context), sagas: sagas(context), jobs: jobs(context) }
 
-async function runWorkflow(definition: Workflow<number, number>, input: number): Promise<void> {
-  const { id } = await clients.workflows.start(definition, input)
+async function runWorkflow(
+  definition: Workflow<number, number>,
+  input: number,
+  options: { id?: string } = {},
+): Promise<void> {
+  const { id } = await clients.workflows.start(definition, input, options)
   assert.equal(await clients.workflows.result(definition, id), input + 3)
 }
 
 const operations: Record<Operation, (input: number) => Promise<void>> = {
   workflow: (input) => runWorkflow(workflow, input),
-  '1,024 workflows': (input) => runWorkflow(manyWorkflows, input),
+  'given ids': (input) => runWorkflow(workflow, input, { id: `order-${input}` }),
+  'given ids, 1,024 in flight': (input) =>
+    runWorkflow(manyWorkflows, input, { id: `order-${input}` }),
   async saga(input) {
     const { id } = await clients.sagas.start(saga, input)
     assert.equal((await clients.sagas.result(saga, id)).third, 3)
@@ -66,7 +72,7 @@ let total = 0
 async function run(operation: Operation, durationMs: number): Promise<Throughput> {
   const [startMs, totalBefore] = [performance.now(), total]
   const hasTime = (): boolean => performance.now() < startMs + durationMs
-  const laneCount = operation === '1,024 workflows' ? manyInFlight : inFlight
+  const laneCount = operation === 'given ids, 1,024 in flight' ? manyInFlight : inFlight
   await inLanes(laneCount, hasTime, () => operations[operation](total++))
   const count = total - totalBefore
   return { count, opsPerSecond: (count * 1000) / (performance.now() - startMs) }

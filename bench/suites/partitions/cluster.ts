@@ -9,7 +9,7 @@ import { freePort } from '@settee/databases/free-port'
 import { startPostgres } from '@settee/databases/postgres'
 import { until } from '@settee/test-support/until'
 
-export type Operation = 'workflow' | '1,024 workflows' | 'saga' | 'job'
+export type Operation = 'workflow' | 'given ids' | 'given ids, 1,024 in flight' | 'saga' | 'job'
 
 export interface Throughput {
   readonly count: number

@@ -148,6 +148,7 @@ function createJobClient(ctx: AppContext): JobClient {
   const schedulerClient = linkOf(ctx)
   const idPrefix = `${randomBytes(9).toString('hex')}-`
   let count = 0
+  const generateId = (): string => idPrefix + count++
   const enqueueInTransaction = defineEnqueueBranch(ctx, schedulerClient, signals)
 
   async function enqueue(
@@ -159,7 +160,8 @@ function createJobClient(ctx: AppContext): JobClient {
   ) {
     const job = jobOf(jobOrName)
     checkOptionNames('enqueue()', options, optionNames, badOption)
-    const { id = idPrefix + count++ } = options
+    const { id = schedulerClient.caller.partitions?.pickId(job.name, generateId) ?? generateId() } =
+      options
     const span = tracer.open('producer', `enqueue ${job.name}`, context.span)
     span?.set('job.name', job.name)
     span?.set('job.key', id)

@@ -14,6 +14,7 @@ import type { PartitionMap } from '../../protocol/partition-map.ts'
 import type { Routes, ShareApi } from '../../protocol/partitions.ts'
 import { pollWaitMs } from '../../protocol/worker-api.ts'
 import { RequestRouter } from './request-router.ts'
+import { StickyIds } from './sticky-ids.ts'
 import { isOutage } from './worker-multiplexer.ts'
 
 /** How a request is sent; see `Caller`. */
@@ -40,6 +41,7 @@ export class PartitionClient {
   readonly #options: CallerOptions
   readonly #sendOnFirst: SendOn
   readonly #router: RequestRouter
+  readonly #ids: StickyIds
   /** By address. */
   readonly #callers = new Map<string, Caller>()
   #routes: Routes | undefined
@@ -51,6 +53,7 @@ export class PartitionClient {
     const { clock, random } = options
     this.#options = options
     this.#sendOnFirst = sendOnFirst
+    this.#ids = new StickyIds(random.u32())
     const shares = {
       join: (partition, profile) =>
         this.#send(partition, 'call', 'joinShare', { partition, profile }, 0),
@@ -62,6 +65,11 @@ export class PartitionClient {
 
   partitionOf(token: number): number {
     return this.#map === undefined ? 0 : partitionOfToken(this.#map, token)
+  }
+
+  /** Returns one of the ids that `generate` makes; see sticky-ids.ts. */
+  pickId(job: string, generate: () => string): string {
+    return this.#map === undefined ? generate() : this.#ids.pick(this.#map, job, generate)
   }
 
   readonly send: SendOn = (kind, exchange, content, amount) => {
