@@ -5,16 +5,24 @@ import {
   startEnvironment,
 } from '../../../packages/sidecars/runtime/test/support/runtime.ts'
 
+type Environment = Awaited<ReturnType<typeof startEnvironment>> & {
+  readonly app: string
+  readonly events: unknown[]
+}
+
 const outbox = { outboxPublishPubsub: 'bus', outboxPublishTopic: 'saved' }
 
-export const components = [
+export const components: ReturnType<typeof component>[] = [
   component('bus', 'pubsub.settee'),
   component('db', 'state.settee', outbox),
   component('nightly', 'bindings.cron', { schedule: 'CRON_TZ=Asia/Tokyo 30 2 29 2 *' }),
 ]
 
 /** Also starts the application, which collects the events of the topic `saved`. */
-export async function startControlPlane(stack: AsyncDisposableStack, folder: string) {
+export async function startControlPlane(
+  stack: AsyncDisposableStack,
+  folder: string,
+): Promise<Environment> {
   const owner = { after: (stop?: unknown) => stack.defer(stop as () => Promise<void>) }
   const argv = [`--data=${join(folder, 'data')}`, '--mq.min-free=64MiB']
   const environment = await startEnvironment(owner, argv)

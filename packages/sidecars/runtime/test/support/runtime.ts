@@ -40,7 +40,7 @@ export const services: readonly Module[] = [
   http({ port: 0, acceptsApplications: true }),
 ]
 
-export const defaultArgv = ['--registry.push-pause=0', '--registry.warm-up=0']
+const defaultArgv = ['--registry.push-pause=0', '--registry.warm-up=0']
 
 const clientModules = [log, queueSettings, jobSettings, dynamicSettings]
 

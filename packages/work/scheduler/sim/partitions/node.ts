@@ -1,5 +1,5 @@
 /** One process of the control plane. A node that restarts is a new one. */
-import type { PartitionMap } from '../../src/protocol/partitions.ts'
+import type { PartitionMap } from '../../src/protocol/partition-map.ts'
 
 export class Node {
   readonly id: string

@@ -35,7 +35,7 @@ export interface RevisionInput {
 }
 
 /** Further families stay in partition 0, so that a layout stays small. */
-export const maxFamilies = 1000
+const maxFamilies = 1000
 
 /** Returns undefined if nothing changes. */
 export function reviseLayout(input: RevisionInput): Layout | undefined {
