@@ -11,6 +11,7 @@ import { liveEvicted } from '../../test/support/core/evicted.ts'
 import { liveErased } from '../../test/support/core/erased.ts'
 import { liveLong } from '../../test/support/core/long.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
+import { goldenPartitionCommands } from '../../test/support/core/partition-commands.ts'
 
 const read = (hex: string) => journalRecord.read(new ByteReader(Buffer.from(hex, 'hex')))
 
@@ -28,7 +29,13 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
       [hex, last.get(kind)],
     )
   }
-  const newer = Object.keys(goldenRecords).length.toString(16).padStart(2, '0')
+  for (const [command, hex] of goldenPartitionCommands) {
+    const [writer, record] = [new ByteWriter(), { at: 0, steadyMs: 0, commands: [command] }]
+    journalRecord.write(writer, record)
+    assert.deepEqual([Buffer.from(writer.bytes()).toString('hex'), read(hex)], [hex, record])
+  }
+  const kindCount = Object.keys(goldenRecords).length + goldenPartitionCommands.length
+  const newer = kindCount.toString(16).padStart(2, '0')
   assert.throws(() => read(`000001${newer}`), { code: 'SETTEE_FIELD_FORMAT' })
 })
 

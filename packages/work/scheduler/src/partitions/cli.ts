@@ -1,6 +1,26 @@
 /** `settee partition`. */
-import { paragraphs, renderFields, renderTable, type ModuleCli } from '@settee/boot/internal/cli'
-import type { partitionApi } from './api.ts'
+import {
+  defineShowCommand,
+  paragraphs,
+  renderFields,
+  renderTable,
+  type ModuleCli,
+} from '@settee/boot/internal/cli'
+import { partitionApi, type PartitionRow } from './api.ts'
+
+const formatShare = ({ share }: PartitionRow): string => `${Math.round(100 * share)} %`
+
+const show = defineShowCommand({
+  noun: 'partition',
+  itemName: 'partition',
+  argument: 'NUMBER',
+  summary: 'Show one partition, by its number.',
+  async find(client, number) {
+    const { items } = await client.call(partitionApi.methods.list)
+    return items.find(({ partition }) => String(partition) === number)
+  },
+  render: (one) => renderFields({ ...one, share: formatShare(one) }),
+})
 
 export const cli: ModuleCli<typeof partitionApi.methods> = {
   summary: 'The partitions of jobs, sagas and workflows, and their leaders.',
@@ -13,7 +33,7 @@ export const cli: ModuleCli<typeof partitionApi.methods> = {
               partition: (one) => one.partition,
               leader: (one) => one.leader,
               standby: (one) => one.standby,
-              share: (one) => `${Math.round(100 * one.share)} %`,
+              share: formatShare,
               database: (one) => one.database,
             },
             footnote: ({ partition, problem }) => problem && `partition ${partition}: ${problem}`,
@@ -29,4 +49,5 @@ export const cli: ModuleCli<typeof partitionApi.methods> = {
     drain: { render: ({ outcome }) => outcome },
     resume: { render: ({ outcome }) => outcome },
   },
+  commands: [show],
 }
