@@ -90,6 +90,8 @@ export class RequestRouter {
     const map = this.#options.readMap()
     const partitionOf = ({ token }: { token: number }): number => partitionOfToken(map, token)
     const partitions = new Set([...report.outcomes, ...report.notes].map(partitionOf))
+    // A stopping worker sends an empty report, to wait for the assignments that are in flight.
+    if (partitions.size === 0) for (let one = 0; one < map.count; one++) partitions.add(one)
     this.#worker.noteReport(report)
     if (partitions.size <= 1) return send(partitions.values().next().value ?? 0, name, report)
     const responses = await Promise.all(
