@@ -169,7 +169,9 @@ export class PartitionHost {
       resolve()
     }
     const timer = this.#options.ctx.clock.after(this.#isStopping ? 0 : maxLeaderWaitMs, end)
-    const unsubscribe = this.onChange(() => this.#hasLeader(partition) && end())
+    const unsubscribe = this.onChange(
+      () => (this.#isStopping || this.#hasLeader(partition)) && end(),
+    )
     this.#leaderWaits.set(partition, promise)
     return promise
   }
@@ -250,8 +252,13 @@ export class PartitionHost {
   #startIfDue(partition: number, isWanted: boolean): void {
     const failure = this.#failures.get(partition)
     const dueMs = failure && failure.atMs + (isWanted ? retryMs : probeMs)
-    if (dueMs === undefined ? isWanted : this.#options.ctx.clock.monotonic() >= dueMs)
+    const isDue = dueMs === undefined ? isWanted : this.#options.ctx.clock.monotonic() >= dueMs
+    if (!isDue) return
+    try {
       this.#start(partition)
+    } catch (error) {
+      this.#noteFailure(partition, error)
+    }
   }
 
   /** Whether the planned leader is another node, and could take over now. */
@@ -286,22 +293,24 @@ export class PartitionHost {
 
   /** A replica that fails is started again. The node and its other partitions go on. */
   #end(partition: number, replica: PartitionReplica, error?: unknown): void {
-    const { clock, log } = this.#options.ctx
     if (replica.phase === 'stopped') return
-    if (isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED')) {
-      log.warn(`partition ${partition}: ${error.message}`)
-    } else if (error !== undefined) {
-      const message = messageOf(error).slice(0, maxProblemLength)
-      if (message !== this.#failures.get(partition)?.message)
-        log.error(`this node cannot run partition ${partition}: ${message}`)
-      this.#failures.set(partition, { message, atMs: clock.monotonic() })
-    }
+    if (isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED'))
+      this.#options.ctx.log.warn(`partition ${partition}: ${error.message}`)
+    else if (error !== undefined) this.#noteFailure(partition, error)
     void replica.stop().then(() => {
       this.replicas.delete(partition)
       this.#sentReport = ''
       this.update()
     })
     this.update()
+  }
+
+  #noteFailure(partition: number, error: unknown): void {
+    const { clock, log } = this.#options.ctx
+    const message = messageOf(error).slice(0, maxProblemLength)
+    if (message !== this.#failures.get(partition)?.message)
+      log.error(`this node cannot run partition ${partition}: ${message}`)
+    this.#failures.set(partition, { message, atMs: clock.monotonic() })
   }
 
   #buildReport(): NodeReport {

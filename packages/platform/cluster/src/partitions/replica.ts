@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { AppContext, Module, ModuleInstance, RunningModule } from '@settee/boot/internal'
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import { createReplica, runBeside } from '@settee/journal/internal'
-import { Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
+import { messageOf, Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
 import { parseEngineAddress } from '../server/engine/address.ts'
 import { openEngine } from '../server/engine/sql-engine.ts'
 import { openTableDatabase } from '../server/engine/table-database.ts'
@@ -81,7 +81,7 @@ export class PartitionReplica {
     if (this.#leaseHolder.startsWith(`${nodeId}.`)) this.journals.suspect(this.#leaseHolder)
   }
 
-  /** A leader writes what it has accepted, and vacates the lease. */
+  /** A leader writes what it has accepted, and vacates the lease. Never rejects. */
   stop(): Promise<void> {
     this.phase = 'stopped'
     return (this.#stopped ??= this.#stop())
@@ -89,11 +89,20 @@ export class PartitionReplica {
 
   async #stop(): Promise<void> {
     await this.#transition
+    const { clock, log } = this.#options.ctx
     const instances = this.#started.map((one) => ({
       name: 'a module',
-      stop: async () => one.stop?.(),
+      // The journal must stop in any case, because it would go on renewing the lease.
+      stop: async () => {
+        try {
+          await one.stop?.()
+        } catch (error) {
+          log.error(
+            `a module of partition ${this.#options.partition} failed to stop: ${messageOf(error)}`,
+          )
+        }
+      },
     }))
-    const { clock } = this.#options.ctx
     await stopAll([...this.#storage, ...instances], stopLimitMs, clock)
   }
 
