@@ -125,7 +125,7 @@ export class PartitionNode {
     await this.host.stop()
     this.#meter.stop()
     this.#traffic.stop()
-    this.#routes.release()
+    this.#routes.stop()
     await this.#listener.stop()
   }
 
