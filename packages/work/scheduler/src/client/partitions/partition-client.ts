@@ -47,6 +47,7 @@ export class PartitionClient {
   #routes: Routes | undefined
   #map: PartitionMap | undefined
   #timer: Timer | undefined
+  #reconnectTimer: Timer | undefined
   #isClosed = false
 
   constructor(options: CallerOptions, sendOnFirst: SendOn) {
@@ -83,6 +84,7 @@ export class PartitionClient {
     this.#isClosed = true
     this.#map = undefined
     this.#timer?.cancel()
+    this.#reconnectTimer?.cancel()
     this.#router.forgetWorker()
     for (const address of this.#callers.keys()) this.#disconnect(address)
   }
@@ -133,7 +135,11 @@ export class PartitionClient {
     this.#map = { ...routes, spread: new Set(routes.spread) }
     for (const address of this.#callers.keys())
       if (!routes.addresses.includes(address)) this.#disconnect(address)
-    for (const address of routes.addresses)
+    this.#connectMissing()
+  }
+
+  #connectMissing(): void {
+    for (const address of this.#routes!.addresses)
       if (address !== '' && !this.#callers.has(address)) this.#connect(address)
   }
 
@@ -152,10 +158,14 @@ export class PartitionClient {
     this.#callers.set(address, caller)
   }
 
+  /** A new caller connects at once, so the pause prevents a busy loop with a port that closes each one. */
   #reconnect(address: string, caller: Caller): void {
     if (this.#callers.get(address) !== caller) return
     this.#disconnect(address)
-    this.#connect(address)
+    this.#reconnectTimer ??= this.#options.clock.after(retryMs, () => {
+      this.#reconnectTimer = undefined
+      this.#connectMissing()
+    })
   }
 
   #disconnect(address: string): void {
