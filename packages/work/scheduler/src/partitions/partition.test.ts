@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { callOf, job, signalOf } from '../../test/support/server/long.ts'
+import { callOf, job, signalOf, startOf } from '../../test/support/server/long.ts'
 import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
 import { HandledRun, type Run } from '../client/run.ts'
 import { never } from '../protocol/durable.ts'
+import { decodeReply } from '../protocol/long-history.ts'
 import type { Envelope } from '../core/partitions/commands.ts'
 
 const waitForever = (): Promise<void> => new Promise(() => {})
@@ -101,6 +102,42 @@ it('a signal to a workflow in the same partition overtakes no message in the out
   assert.deepEqual(
     signals.map(({ text }) => text),
     ['first', 'second'],
+  )
+})
+
+it('a parent gets the last signal of a child before its end, also after a change of leader', async () => {
+  const cluster = new PartitionedCluster()
+  await cluster.grow(2)
+  const [parent, child] = [findId(job, [0], 'parent'), findId(job, [1], 'child')]
+  const handle = (run: Run<unknown>): void => {
+    const attempt = HandledRun.attemptOf(run)
+    const { key, history } = attempt.start
+    const isNew = history!.entries.length === 0
+    const effect = key === parent ? startOf(child) : signalOf('last', parent)
+    attempt.checkpoint = {
+      from: history!.entries.length,
+      entries: isNew ? ['sent'] : [],
+      effects: isNew ? [effect] : [],
+      seen: history!.signals.length,
+      wakeAt: key === parent ? never : 0,
+      trouble: '',
+    }
+  }
+  await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, handle] })
+  await cluster.pass(250)
+  await cluster.ask('launch', { call: callOf(parent) })
+  await cluster.pass(250)
+  cluster.refused.add('deliver')
+  await cluster.clusters[1]!.addWorker('bob', { [job]: [{}, handle] })
+  await cluster.pass(250)
+  assert.equal(cluster.clusters[1]!.scheduler.state.partition!.outbox.size, 2)
+  await cluster.restart(1)
+  cluster.refused.clear()
+  await cluster.pass(1500)
+  const { signals } = cluster.clusters[0]!.scheduler.durables.firingOf(job, parent).memory!
+  assert.deepEqual(
+    signals.map(({ text }) => decodeReply(text)?.kind ?? text),
+    ['last', 'ended'],
   )
 })
 
