@@ -1,5 +1,7 @@
 // covers: cluster scheduler saga workflow
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer, type AddressInfo } from 'node:net'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { defineModule, type RunningApp } from '@settee/boot'
@@ -168,5 +170,21 @@ test('limits and order hold across partitions, also a limit that is added later'
     range(60),
   )
   await Promise.all([worker.stop(), starter.stop()])
+  assert.deepEqual(cluster.failures, [])
+})
+
+test('a bad address of a journal ends the start, and a port in use does not stop a growth', async (t) => {
+  await using cluster = new TestCluster(database.url, createControlPlane())
+  await assert.rejects(startNodes(cluster, 1, { 'partition.journals': '3:postgres://db/settee' }), {
+    code: 'SETTEE_CLUSTER_BAD_OPTION',
+  })
+  const other = createServer().listen(0, '127.0.0.1')
+  t.after(() => other.close())
+  await once(other, 'listening')
+  const port = String((other.address() as AddressInfo).port)
+  const nodes = await startNodes(cluster, 1, { 'partition.port': port })
+  await call(nodes[0]!, 'POST /partition/grow', { count: 2 })
+  await untilLeading(nodes, [2])
+  assert.ok(!nodes[0]!.listeners.some(({ name }) => name === 'partition'))
   assert.deepEqual(cluster.failures, [])
 })

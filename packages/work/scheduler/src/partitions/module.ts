@@ -55,7 +55,9 @@ function createInstance(
     }))
   }
   const loadIfUsed = async (): Promise<void> => {
-    if (wantedCount > 1 || engine.state.partition !== undefined) await load()
+    // Loading checks --partition.journals, so that a mistake shows now and not at a growth.
+    const hasJournals = hasDatabase && !config.journals.isEmpty
+    if (wantedCount > 1 || hasJournals || engine.state.partition !== undefined) await load()
   }
   engine.state.onLayoutApplied = () => {
     if (node !== undefined) node.noteLayout()

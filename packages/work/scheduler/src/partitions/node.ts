@@ -61,6 +61,7 @@ export class PartitionNode {
   readonly #meter: MeasurementRelay
   readonly #traffic: TrafficRelay
   #isPartitioned: boolean
+  #isListening = false
 
   constructor(options: NodeOptions) {
     const { ctx, config, url, wantedCount } = options
@@ -89,7 +90,7 @@ export class PartitionNode {
 
   get listeners(): NonNullable<ModuleInstance['listeners']> {
     const { address, connectionCount } = this.#listener
-    return [{ address, protocol: 'Bolt v1', connectionCount }]
+    return this.#isListening ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
   }
 
   get #host(): string {
@@ -98,7 +99,7 @@ export class PartitionNode {
 
   async start(): Promise<void> {
     const { ctx, modules } = this.#options
-    await this.#listener.start()
+    await this.#listen()
     this.host = new PartitionHost({
       ctx,
       modules: [...modules, this.#createPartitionModule()],
@@ -191,6 +192,19 @@ export class PartitionNode {
   listIncidents(): Omit<Incident, 'module'>[] {
     const main = this.led.get(0)
     return main === undefined ? [] : [...this.#incidents.list(), ...main.listIncidents()]
+  }
+
+  /** The first growth opens the port on a running node, which must not end because of it. */
+  async #listen(): Promise<void> {
+    try {
+      await this.#listener.start()
+      this.#isListening = true
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_WIRE_LISTEN_FAILED')) throw error
+      this.ctx.log.error(
+        `${error.message}; until then, the main leader forwards to this node's partitions`,
+      )
+    }
   }
 
   #review(): void {
@@ -291,6 +305,7 @@ export class PartitionNode {
   }
 
   #findClientAddress(): string {
+    if (!this.#isListening) return ''
     const isWildcard = /^[0:.]+$/.test(this.#host)
     const host = isWildcard ? parseAddress(this.ctx.cluster!.self.address)!.host : this.#host
     return formatAddress(host, this.#listener.port)
