@@ -21,6 +21,7 @@ export const subjects: Readonly<Record<string, string>> = {
   mesh: 'Sidecars',
   mq: 'Topics, messages and dead letters',
   observe: 'Traces and the service map',
+  partition: 'The partitions of jobs, sagas and workflows',
   registry: 'Services, their providers and their callers',
   rpc: 'Calls to a service',
   runtime: "The runtime for Dapr's and Layotto's APIs",
@@ -36,6 +37,7 @@ const sectionFolders: Readonly<Record<string, string>> = {
   alerts: 'observe/web/alerts',
   application: 'server/web',
   job: 'scheduler/web',
+  partition: 'cluster/web',
   sharding: 'dbproxy/web',
 }
 

@@ -30,7 +30,7 @@ export function createHandlers(node: PartitionNode): Handlers {
     async drain({ address }) {
       await setDrained(node, address, true)
       return {
-        outcome: `The node at ${address} hands its partitions over. Watch it with: settee partition list`,
+        outcome: `The node at ${address} hands its partitions over. Stop it when it leads none in: settee partition list`,
       }
     },
     async resume({ address }) {
@@ -70,7 +70,8 @@ async function grow(node: PartitionNode, count: number): Promise<Outcome> {
   const { clock } = node.ctx
   const current = node.layout.journalIds.length
   if (count > maxPartitions) throw badOption(`the limit is ${maxPartitions} partitions`)
-  if (count < current) throw badOption(`the cluster has ${current} partitions, and cannot shrink`)
+  if (count < current)
+    throw badOption(`a cluster cannot shrink, so the number must be at least ${current}`)
   const obstacle = count > 1 ? node.findGrowthObstacle() : undefined
   if (obstacle !== undefined)
     throw jobError('SETTEE_JOB_REFUSED', `partitions need 0.3.0 on every node, but ${obstacle}`)
@@ -101,7 +102,9 @@ async function setDrained(
   const { nodes } = host.directory
   const target = nodes.find((one) => one.address === address)
   if (target === undefined)
-    throw badOption(`no reachable node has the address ${JSON.stringify(address)}`)
+    throw badOption(
+      `no reachable node has the address ${JSON.stringify(address)}; use one of ${nodes.map((one) => one.address).join(', ')}`,
+    )
   if (isDrained && !nodes.some((one) => one !== target && one.report.isEligible))
     throw jobError('SETTEE_JOB_REFUSED', 'no other node could take its partitions')
   await host.setDrained(target, isDrained)

@@ -48,7 +48,8 @@ export const partitionApi = defineContract('settee.Partition', {
   }),
   drain: method({
     http: 'POST /drain',
-    summary: 'Move all leaders off a node, until it is resumed or restarted.',
+    summary:
+      'Move all leaders off a node, until it is resumed or restarted, or no other node can lead.',
     request: node,
     response: Outcome,
   }),

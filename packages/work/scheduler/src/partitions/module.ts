@@ -79,7 +79,8 @@ function createInstance(
       resume: async (request) => (await admin()).resume(request),
     },
     incidents: () => node?.listIncidents() ?? [],
-    cannotLeadReason: () => (node?.isDrained ? 'an operator has drained it' : undefined),
+    cannotLeadReason: () =>
+      node?.isDrained ? 'an operator has drained it; settee partition resume ends that' : undefined,
     async open() {
       isOpen = true
       await loadIfUsed()
