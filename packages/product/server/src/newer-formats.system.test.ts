@@ -105,10 +105,10 @@ for (const [stream, record] of [
 }
 
 test('the version byte of the snapshot of the scheduler', async () => {
-  const refusal = await refusalOfStream('job', 'snapshot', Buffer.of(3))
+  const refusal = await refusalOfStream('job', 'snapshot', Buffer.of(4))
   assert.match(
     refusal,
-    /it has format version 4, and this release reads up to version 3; run the newer/,
+    /it has format version 5, and this release reads up to version 4; run the newer/,
   )
 })
 

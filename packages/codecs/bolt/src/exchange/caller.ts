@@ -331,7 +331,7 @@ export class Caller {
       onClose,
     })
     const helloCall = new CallState('call', hello, { token: token.reveal(), client })
-    helloCall.resolve = (greeting: string) => {
+    helloCall.resolve = ({ greeting = '' }: { readonly greeting?: string }) => {
       this.#options.onGreeting?.(greeting)
       if (this.#isUnreachable)
         log.info(`${this.#protocol.server} at ${this.#dialer.address} is back`)

@@ -73,14 +73,14 @@ export interface Refusal {
 
 const reader = new ByteReader()
 
-/** The response to a hello. It has no bytes if it is empty, and release 0.2.0 ignores it. */
-const greeting: Field<string> = {
-  write: (writer, value) => value && text.write(writer, value),
-  read: () => (reader.remaining === 0 ? '' : text.read(reader)),
+/** The response to a hello. It has no bytes without a greeting, which release 0.2.0 ignores. */
+const helloResponse: Field<{ readonly greeting?: string | undefined }> = {
+  write: (writer, value) => value?.greeting && text.write(writer, value.greeting),
+  read: () => (reader.remaining === 0 ? {} : { greeting: text.read(reader) }),
 }
 
 /** The first call on a connection. */
-export const hello = exchange('hello', struct({ token: text, client: text }), greeting)
+export const hello = exchange('hello', struct({ token: text, client: text }), helloResponse)
 
 /** The response for any status other than success. */
 export const refusal = createResponseTemplate({

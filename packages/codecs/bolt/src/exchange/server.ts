@@ -179,7 +179,7 @@ class ClientConnection {
     throw this.#createRefusal(`the request ${name} is unknown to this server`)
   }
 
-  #handleHello(request: { readonly token: string; readonly client: string }): string {
+  #handleHello(request: { readonly token: string; readonly client: string }): object {
     const { ctx, clients, welcome } = this.#server
     const authentication = authenticate(ctx, this.peer.connection.socket, request.token)
     if (authentication === undefined) {
@@ -213,7 +213,7 @@ class ClientConnection {
     this.peer.connection.isKnown = true
     clients.set(client, this)
     this.#helloTimer.cancel()
-    return this.#session.greeting ?? ''
+    return { greeting: this.#session.greeting }
   }
 
   #endSession(): void {
