@@ -5,8 +5,9 @@ import {
   startEnvironment,
 } from '../../../packages/sidecars/runtime/test/support/runtime.ts'
 
-type Environment = Awaited<ReturnType<typeof startEnvironment>> & {
-  readonly app: string
+type Started = Awaited<ReturnType<typeof startEnvironment>>
+type Environment = Started & {
+  readonly app: Awaited<ReturnType<Started['startHttpApp']>>['address']
   readonly events: unknown[]
 }
 

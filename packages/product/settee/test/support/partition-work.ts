@@ -9,8 +9,6 @@ import { poll, range, startApp, untilSpread, type PartitionNode } from './partit
 const families = { job: 'mail', saga: 'saga:refund@', workflow: 'workflow:order@' }
 const approved = workflowEvent<number>('approved')
 
-type Work = Awaited<ReturnType<typeof startWork>>
-
 /** The cluster must have begun with `partitionCount` partitions. */
 export async function startWork(
   t: TestContext,
