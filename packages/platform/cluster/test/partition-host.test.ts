@@ -18,7 +18,7 @@ function createHost(url: string, options: Pick<HostOptions, 'ctx' | 'modules' | 
   return new PartitionHost({
     urlOf: locateJournals(url, ''),
     acceptedLosses: '',
-    meterOf: () => silentMeter,
+    meter: silentMeter,
     readClientAddress: () => '',
     isDrained: () => false,
     setDrained() {},

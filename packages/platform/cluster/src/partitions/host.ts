@@ -27,7 +27,7 @@ export interface HostOptions {
   readonly urlOf: (partition: number) => string
   /** The value of `--partition.accept-loss`. */
   readonly acceptedLosses: string
-  readonly meterOf: (partition: number) => Meter
+  readonly meter: Meter
   /** The number of partitions, as the main journal stores it. */
   readonly readCount: () => number
   readonly readClientAddress: () => string
@@ -269,7 +269,7 @@ export class PartitionHost {
   }
 
   #start(partition: number): void {
-    const { ctx, modules, urlOf, meterOf } = this.#options
+    const { ctx, modules, urlOf, meter } = this.#options
     const replica: PartitionReplica = new PartitionReplica({
       ctx,
       node: this.#node,
@@ -277,7 +277,7 @@ export class PartitionHost {
       url: urlOf(partition),
       acceptedLoss: findAcceptedLoss(this.#options.acceptedLosses, partition),
       modules,
-      meter: meterOf(partition),
+      meter,
       shouldYield: () => this.#shouldYield(partition),
       onLead: () => {
         const mismatch = this.#options.findMismatch(partition, replica)

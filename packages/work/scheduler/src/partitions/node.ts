@@ -1,8 +1,13 @@
 /** The partitions of one node: those that it leads, its port for clients, and its calls to the others. */
 import { randomUUID } from 'node:crypto'
 import type { Visit } from '@settee/bolt/internal'
-import { defineModule, type AppContext, type Incident, type Module } from '@settee/boot/internal'
-import type { ModuleInstance } from '@settee/boot/internal'
+import {
+  defineModule,
+  type AppContext,
+  type Incident,
+  type Module,
+  type ModuleInstance,
+} from '@settee/boot/internal'
 import {
   countLosses,
   locateJournals,
@@ -104,7 +109,7 @@ export class PartitionNode {
       ctx,
       modules: [...modules, this.#createPartitionModule()],
       urlOf: this.urlOf,
-      meterOf: () => this.#meter,
+      meter: this.#meter,
       acceptedLosses: this.#options.config['accept-loss'],
       readCount: () => this.layout.journalIds.length,
       readClientAddress: () => this.#findClientAddress(),
@@ -202,7 +207,7 @@ export class PartitionNode {
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_WIRE_LISTEN_FAILED')) throw error
       this.ctx.log.error(
-        `${error.message}; until then, the main leader forwards to this node's partitions`,
+        `${error.message}; until this node restarts, the main leader forwards to its partitions`,
       )
     }
   }
