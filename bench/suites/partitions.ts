@@ -1,6 +1,7 @@
 /**
- * Compares one partition with six, on three nodes with PostgreSQL and 64 operations in flight, or
- * also 1,024 in the case `given-ids`. The two clusters take turns, so each has its own database server and application. See bench/README.md.
+ * Compares one partition with six, on three nodes with PostgreSQL and 64 operations in flight. The
+ * case `given-ids` also has 1,024. The two clusters take turns, so each has its own database server
+ * and application. See bench/README.md.
  */
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
