@@ -125,7 +125,7 @@ class Run {
   async #startActivities(): Promise<void> {
     const instance = this.#instance
     const operations = [...instance.unstarted]
-    for (const { key } of operations) instance.add({ is: 'attempt', key }, this.#channel.now)
+    for (const { key } of operations) instance.add({ is: 'attempt', key }, this.#channel.entryTime)
     await this.#save()
     if (this.#options.isLeaving()) return this.#notify()
     instance.unstarted.clear()
@@ -205,7 +205,7 @@ class Run {
     if (instance.unsavedLength > maxFinalLength) await this.#save()
     // A checkpoint with an effect needs an entry.
     if (history.finish === undefined || how === 'continued')
-      instance.add({ is: 'finish', status: result.status }, this.#channel.now)
+      instance.add({ is: 'finish', status: result.status }, this.#channel.entryTime)
     const checkpoint = this.#buildCheckpoint(unsaved.nextBatch(), undefined)
     if (how !== 'continued') return { ...checkpoint, result: encodeResult(result) }
     const unseen = signals.keys().filter((index) => !history.processed.has(index))

@@ -80,7 +80,7 @@ export class Turns {
       this.#options.warnOnce(
         'Settee does not propagate the history of a workflow to its activities and children',
       )
-    recordTurn(this.#instance, turn, response, this.#channel.now)
+    recordTurn(this.#instance, turn, response, this.#channel.entryTime)
     return true
   }
 

@@ -3,6 +3,8 @@ import { backoffMs, isSetteeError, sleep, type Clock, type Random } from '@sette
 import type { Attempt, Checkpoint } from '@settee/scheduler/internal/durable'
 
 const requestBackoff = { minMs: 100, maxMs: 2000 }
+/** If the time goes back by more than this, the control plane's clock was set. */
+const maxCorrectionMs = 60_000
 
 export class AttemptChannel {
   /** The control plane's time in its last response. */
@@ -11,6 +13,7 @@ export class AttemptChannel {
   readonly #attempt: Attempt
   /** The local monotonic time at which the request for that response was sent. */
   #requestSentMs: number
+  #lastEntryTime = 0
 
   /** @param startAt the control plane's time in the message that started the attempt. */
   constructor(sources: { clock: Clock; random: Random }, attempt: Attempt, startAt: number) {
@@ -27,6 +30,17 @@ export class AttemptChannel {
    */
   get now(): number {
     return this.confirmedAt + Math.floor(this.#sources.clock.monotonic() - this.#requestSentMs)
+  }
+
+  /**
+   * The time for a new entry of the history. After a slow request {@link now} is too late, and the
+   * next response moves it back. This time waits instead, so that no step ends before it began.
+   */
+  get entryTime(): number {
+    const { now } = this
+    const correctionMs = this.#lastEntryTime - now
+    if (correctionMs < 0 || correctionMs > maxCorrectionMs) this.#lastEntryTime = now
+    return this.#lastEntryTime
   }
 
   /** Whether the attempt runs ahead of its enqueue, so that it must {@link propose} before it saves. */

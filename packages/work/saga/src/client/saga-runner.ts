@@ -142,7 +142,7 @@ export class SagaRunner {
     const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
     for (;;) {
       if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
-      const { now, confirmedAt } = this.#channel
+      const { entryTime: now, confirmedAt } = this.#channel
       const { calls, wakeAt, problem, isFinished } = isDraining()
         ? {
             calls: [],
@@ -313,7 +313,7 @@ export class SagaRunner {
     if (!this.#runningSteps.has(step)) return Promise.reject(attemptEndedError(key))
     // The delay lets the last note of a step share a save with the step's end.
     process.nextTick(() => this.#onOutcome?.())
-    return this.#notes.add(key, note, this.#channel.now)
+    return this.#notes.add(key, note, this.#channel.entryTime)
   }
 
   readonly #decideUnrecorded = (call: Call, hasCommitted: boolean) => {
@@ -340,7 +340,7 @@ export class SagaRunner {
         attempt: step.attempt,
       })
     }
-    this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#channel.now })
+    this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#channel.entryTime })
     this.#runningKeys.delete(key)
     this.#notes.onEnded(key, () => attemptEndedError(key))
     this.#onOutcome?.()

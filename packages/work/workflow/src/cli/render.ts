@@ -74,7 +74,8 @@ function renderSteps({ steps, from, operationCount }: WorkflowDetail): string {
           .filter(Boolean)
           .join(': '),
       started: (one) => formatInstant(one.startedAt),
-      took: ({ startedAt, endedAt }) => (endedAt === null ? '' : formatAge(endedAt - startedAt)),
+      took: ({ startedAt, endedAt }) =>
+        endedAt === null ? '' : formatAge(Math.max(endedAt - startedAt, 0)),
     },
     uncut: ['step', 'state'],
     optional: ['started', 'took'],

@@ -80,7 +80,7 @@ export async function checkHistory(
     code: 0,
   }
   const instance = new Instance(options, { name: workflow.name, id, generation }, payload)
-  instance.driver = { now: 0, confirmedAt: 0, trace: '', log: () => {} }
+  instance.driver = { entryTime: 0, confirmedAt: 0, trace: '', log: () => {} }
   instance.addSignals(signals)
   try {
     await instance.load(entries)

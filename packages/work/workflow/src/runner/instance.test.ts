@@ -24,7 +24,7 @@ async function wake(body: Body, earlier?: Instance, entryCount?: number): Promis
     code: 0,
   }
   const instance = new Instance(options, { name: 'order', id: 'one', generation: 0 }, '[]')
-  instance.driver = { now: 1, confirmedAt: 1, trace: '', log: nothing }
+  instance.driver = { entryTime: 1, confirmedAt: 1, trace: '', log: nothing }
   instance.signals.push(...(earlier?.signals ?? []))
   await instance.load(earlier?.unsaved.nextBatch().entries.slice(0, entryCount) ?? [])
   return instance

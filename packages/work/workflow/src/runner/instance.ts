@@ -37,7 +37,7 @@ export interface InstanceOptions {
 
 /** The attempt that is advancing an instance. */
 export interface Driver {
-  readonly now: number
+  readonly entryTime: number
   readonly confirmedAt: number
   readonly trace: string
   log(level: 'info' | 'warn', message: unknown, fields?: LogFields): void
@@ -172,7 +172,7 @@ export class Instance implements Host {
   }
 
   add(data: EntryData): void {
-    const entry = { ...data, at: this.driver.now } as Entry
+    const entry = { ...data, at: this.driver.entryTime } as Entry
     this.#apply(entry)
     this.unsaved.push(writeRecord(entry), this.#effectOf(entry))
   }
@@ -284,7 +284,7 @@ export class Instance implements Host {
     }
     for (const name of execution.newPatches.splice(0)) this.add({ is: 'patch', name })
     for (const request of requests) {
-      const begin = beginOf(request, history, identity, this.driver.now)
+      const begin = beginOf(request, history, identity, this.driver.entryTime)
       this.add(request === requests.at(-1) ? begin : { ...begin, hasNext: true })
     }
     if (verdict !== undefined) this.add(verdict)

@@ -103,7 +103,7 @@ export class Run {
     else if (isError || length <= largeLength) return this.#record(arrival)
     else {
       await this.#save()
-      const entry = { ...arrival.entry, at: this.#channel.now } as Entry
+      const entry = { ...arrival.entry, at: this.#channel.entryTime } as Entry
       const text = writeRecord(entry)
       refusal = await this.#append({ entries: [text], effects: [], isLarge: true, needsRoom: true })
       if (refusal === undefined) instance.addSaved(entry, text)
