@@ -8,6 +8,9 @@ import { Shipment } from '../shipping/shipment.entity'
 // undo_log and settee_barrier, so that TypeORM generates their migration.
 const setteeTables = typeormTables('postgres').map((table) => new EntitySchema(table))
 
+// TypeORM loads compiled migrations, also when a test runner such as Vitest runs this file from src.
+const compiledFolder = __filename.endsWith('.ts') ? 'dist/database' : __dirname
+
 /** The options that the application and the migrations have in common. */
 export function databaseOptions() {
   const url = process.env.DATABASE_URL
@@ -16,6 +19,6 @@ export function databaseOptions() {
     type: 'postgres',
     url,
     entities: [Order, Product, Shipment, ...setteeTables],
-    migrations: [join(__dirname, 'migrations', '*.js')],
+    migrations: [join(compiledFolder, 'migrations', '*.js')],
   } satisfies DataSourceOptions
 }
