@@ -1,4 +1,31 @@
 export { connectKv, type KvClientOptions } from './client/client.ts'
 export { kvErrors } from './errors.ts'
 export { startKvServer, type KvServer, type KvServerOptions } from './server/server.ts'
-export type * from './types.ts'
+export type {
+  Expiry,
+  KeySelector,
+  KvChange,
+  KvClient,
+  KvCondition,
+  KvEntry,
+  KvEvent,
+  KvLease,
+  KvLimits,
+  KvLock,
+  KvLockStatus,
+  KvNodeStatus,
+  KvOperation,
+  KvPage,
+  KvPosition,
+  KvRangeStatus,
+  KvSequence,
+  KvStatus,
+  KvTransaction,
+  KvTransactionResult,
+  KvView,
+  KvWatch,
+  LockOptions,
+  ReadOptions,
+  ScanOptions,
+  WatchOptions,
+} from './types.ts'

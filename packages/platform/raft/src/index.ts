@@ -1,4 +1,14 @@
-export type * from './node/types.ts'
+export type {
+  CallOptions,
+  Codec,
+  GroupOptions,
+  GroupStatus,
+  MemberChange,
+  MemberStatus,
+  RaftGroup,
+  RaftNode,
+  StateMachine,
+} from './node/types.ts'
 export { raftErrors } from './errors.ts'
 export { bytesCodec, jsonCodec } from './node/codecs.ts'
 export type { RaftNodeOptions } from './node/options.ts'

@@ -1,2 +1,23 @@
 export { createRaftCore } from './raft-core.ts'
-export type * from './types.ts'
+export type {
+  CandidateRole,
+  Configuration,
+  CoreOptions,
+  Entry,
+  FollowerRole,
+  FollowerStatus,
+  LeaderRole,
+  Member,
+  MemberId,
+  Message,
+  MessageBody,
+  Output,
+  RaftCore,
+  ReadMode,
+  Refusal,
+  Role,
+  SnapshotMeta,
+  StoredState,
+  Vote,
+  Write,
+} from './types.ts'
