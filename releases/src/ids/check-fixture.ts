@@ -1,6 +1,6 @@
 /** Finds the ids that a release has remembered, with today's code. */
 import assert from 'node:assert/strict'
-import { RecentIds } from '@settee/kit/internal'
+import { InternalRecentIds } from '@settee/kit/internal'
 import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
 
 export interface IdRecord {
@@ -14,7 +14,7 @@ export interface IdRecord {
 export async function checkIds(release: string): Promise<void> {
   using folder = unpackFixture(release, snapshotFiles.ids)
   const { capacity, count, nowMs, buffers } = readRecord<IdRecord>(folder.path)
-  const ids = new RecentIds(capacity)
+  const ids = new InternalRecentIds(capacity)
   ids.restore(buffers.map((text) => Buffer.from(text, 'base64')))
   ids.advance(nowMs)
   for (let i = 0; i < count; i++) assert.equal(ids.find(`订单-${i}`), i)

@@ -4,13 +4,13 @@
  *
  *     node write-process.ts FOLDER
  */
-import { RecentIds } from '@settee/kit/internal'
+import { InternalRecentIds } from '@settee/kit/internal'
 import { runWriter } from '../run-writer.ts'
 import type { IdRecord } from './check-fixture.ts'
 
 await runWriter(process.argv[2]!, async (): Promise<IdRecord> => {
   const [capacity, count, intervalMs] = [10, 200, 1000]
-  const ids = new RecentIds(capacity)
+  const ids = new InternalRecentIds(capacity)
   for (let i = 0; i < count; i++) {
     ids.advance(i * intervalMs)
     ids.set(`订单-${i}`, i)

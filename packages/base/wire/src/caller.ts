@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import type { PeerCertificate as TlsCertificate } from 'node:tls'
 import {
   isServiceToken,
+  onTokensChange,
   openAccess,
   TokenList,
   type Access,
@@ -120,7 +121,7 @@ function closeWhenRemoved(sharedToken: Secret, socket: Socket, token: string): v
   const isWatched = sharedTokens.has(socket)
   sharedTokens.set(socket, token)
   if (isWatched) return
-  const stop = sharedToken.onChange(() => {
+  const stop = onTokensChange(sharedToken, () => {
     if (!sharedToken.accepted.some((one) => one.matches(sharedTokens.get(socket)!)))
       socket.destroy()
   })

@@ -92,7 +92,10 @@ export function findCaller(
 ): Caller | SetteeError | undefined {
   if (access === openAccess) return connection.certificate
   const proof = request.header(callerProofHeader)
-  const owner = proof === undefined ? undefined : access.callerOfProof(proof, contract, isRunning)
+  const owner =
+    proof === undefined
+      ? undefined
+      : (access as InternalAccess).callerOfProof(proof, contract, isRunning)
   if (owner === undefined && proof !== undefined) {
     const limitError = access.checkProofLimit?.(proof)
     if (limitError !== undefined) return limitError

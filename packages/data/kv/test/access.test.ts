@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
-import { Secret, TokenList } from '@settee/kit/internal'
+import { replaceTokens, Secret, TokenList } from '@settee/kit/internal'
 import { until } from '@settee/test-support/until'
 import { openRouter } from '../src/client/client.ts'
 import { KvCluster, textOf } from './support/kv-cluster.ts'
@@ -141,7 +141,7 @@ test('watches, leases and locks outlast the replacement of a token', async (t) =
   const events = (await kv.watch({ prefix: 'é/' }))[Symbol.asyncIterator]()
   const lease = await kv.grantLease({ ttlMs: 600_000 })
   const lock = await kv.lock('é/lock', { ttlMs: 600_000 })
-  token.replace(new Secret(site.createToken('order').token))
+  replaceTokens(token, new Secret(site.createToken('order').token))
   site.revoke(first.id)
   await order.put('é/1', 'a')
   assert.equal((await events.next()).value.events[0].key, 'é/1')

@@ -57,13 +57,13 @@ export class PolicyAccess implements InternalAccess {
     return typeof token === 'string' ? token : token.reveal()
   }
 
-  readonly proofFor: Access['proofFor'] = (contract, mayExpire = false) => {
+  readonly proofFor: InternalAccess['proofFor'] = (contract, mayExpire = false) => {
     const { token } = this
     if (token !== this.#prover.token) this.#prover = { token, prove: createEpochProver(token) }
     return this.#prover.prove(contract, this.#epochToSign(mayExpire))
   }
 
-  readonly proverOf = (token: string): Access['proofFor'] => {
+  readonly proverOf = (token: string): InternalAccess['proofFor'] => {
     const prove = createEpochProver(token)
     return (contract, mayExpire = false) => prove(contract, this.#epochToSign(mayExpire))
   }
@@ -139,7 +139,11 @@ export class PolicyAccess implements InternalAccess {
     return isServiceToken(token) ? this.#options.idOfTokenHash?.(hashToken(token)) : undefined
   }
 
-  readonly callerOfProof: Access['callerOfProof'] = (proof, contract, ignoresExpiry = false) => {
+  readonly callerOfProof: InternalAccess['callerOfProof'] = (
+    proof,
+    contract,
+    ignoresExpiry = false,
+  ) => {
     const verified = this.verifier.verify(proof, contract)
     return verified && (ignoresExpiry || !this.#hasExpired(verified.epoch))
       ? verified.caller

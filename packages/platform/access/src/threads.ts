@@ -1,6 +1,6 @@
 /** Lets worker threads check rights with a copy of the main thread's policy. */
 import { isDeepStrictEqual } from 'node:util'
-import { Secret, systemClock, TokenList, type Access } from '@settee/kit/internal'
+import { replaceTokens, Secret, systemClock, TokenList, type Access } from '@settee/kit/internal'
 import type { Policy } from './core/policy.ts'
 import type { TrafficBatch } from './core/traffic.ts'
 import { PolicyAccess } from './policy-access.ts'
@@ -71,7 +71,7 @@ export class ThreadAccess extends PolicyAccess {
 
   apply({ policy, unknownReason, token, epochs = this.epochs }: AccessUpdate): void {
     this.epochs = epochs
-    if (token !== undefined) this.#token.replace(new Secret(token))
+    if (token !== undefined) replaceTokens(this.#token, new Secret(token))
     this.permissions.unknownReason = unknownReason
     this.setPolicy(policy)
   }

@@ -243,10 +243,6 @@ export interface ModuleInstance<Offered extends Methods = Methods>
   readonly access?: Access
   /** Authenticates users at the HTTP port. While it is set, each API method requires its role. */
   readonly login?: Login | undefined
-  /** The name that the change log records if a request names no operator. For development only. */
-  readonly defaultOperator?: string
-  /** Whether nothing uses the module at present. The console then folds its section away. */
-  isUnused?(): boolean
   /** Provides `ctx.log` to the modules that are added after this one. */
   readonly log?: LogWriter
   /**

@@ -15,7 +15,13 @@ import type { AppOptions } from './app-types.ts'
 import { readDurably } from './durable-reads.ts'
 import { bootError } from './errors.ts'
 import { measureProcess } from './metrics.ts'
-import { defineModule, type AppContext, type Module, type RunningModule } from './module.ts'
+import {
+  defineModule,
+  type AppContext,
+  type Module,
+  type ModuleInstance,
+  type RunningModule,
+} from './module.ts'
 import { toSentence } from './renamed.ts'
 
 /** The maximum number of entries in a timeline. */
@@ -84,14 +90,25 @@ function addDeprecatedFields(
   }
 }
 
+/** The members of a module's instance that only Settee's own modules have. */
+export interface InternalModuleInstance extends ModuleInstance {
+  /** The name that the change log records if a request names no operator. For development only. */
+  readonly defaultOperator?: string
+  /** Whether nothing uses the module at present. The console then folds its section away. */
+  isUnused?(): boolean
+}
+
 function unusedModulesOf({ modules }: AppContext): string[] {
   return modules.flatMap((one) =>
-    !one.leaderProxy && one.instance.isUnused?.() ? one.module.name : [],
+    !one.leaderProxy && (one.instance as InternalModuleInstance).isUnused?.()
+      ? one.module.name
+      : [],
   )
 }
 
 export function defaultOperatorOf({ modules }: AppContext): string | undefined {
-  return modules.find(({ instance }) => instance.defaultOperator)?.instance.defaultOperator
+  const instances = modules.map(({ instance }): InternalModuleInstance => instance)
+  return instances.find((instance) => instance.defaultOperator)?.defaultOperator
 }
 
 function nodeOf({ cluster, notReadyReasons, modules }: AppContext): Overview['node'] {

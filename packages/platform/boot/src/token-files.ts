@@ -3,6 +3,7 @@ import {
   isServiceToken,
   messageOf,
   readTextFile,
+  replaceTokens,
   Secret,
   serviceTokenPrefix,
   systemClock,
@@ -124,7 +125,7 @@ export function followTokenFiles(
     if (!tokens[key].isEmpty) throw bothSetError(key)
     return new TokenFile(key, path, (text) => {
       check({ ...tokens, [key]: new TokenList(text) })
-      tokens[key].replace(text)
+      replaceTokens(tokens[key], text)
     })
   })
   return defineModule({

@@ -40,6 +40,7 @@ export { loadMachine, runBeside } from './snapshot-thread.ts'
 export {
   createReplica,
   type Done,
+  type InternalStateMachine,
   type ProposeOptions,
   type Replica,
   type ReplicaObserver,

@@ -59,13 +59,17 @@ export interface StateMachine<Command, Result> {
   restore(bytes: Uint8Array): void
   /** How a worker thread creates such a machine, so that snapshots do not block the event loop. */
   readonly source?: MachineSource
-  /** A large state can ask for more records between two snapshots than `snapshotEveryBytes`. */
-  minSnapshotIntervalBytes?(): number
   /**
    * Converts a journal of release 0157875, for a machine whose rules have changed since that
    * release. By default the migration keeps the snapshot and the records unchanged.
    */
   readonly convertLegacyLog?: ConvertLegacyLog
+}
+
+/** What Settee's own machines offer besides. Every {@link StateMachine} fits this type. */
+export interface InternalStateMachine<Command, Result> extends StateMachine<Command, Result> {
+  /** A large state can ask for more records between two snapshots than `snapshotEveryBytes`. */
+  minSnapshotIntervalBytes?(): number
 }
 
 /** Stores data that is derived from the applied commands, such as an archive. No method rejects. */
@@ -246,7 +250,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   readonly name = 'journal'
   readonly #options: ReplicaOptions<Command, Result>
   readonly #journal: Journal
-  readonly #machine: StateMachine<Command, Result>
+  readonly #machine: InternalStateMachine<Command, Result>
   readonly #clock: Clock
   readonly #maxPending: number
   readonly #snapshotEveryBytes: number

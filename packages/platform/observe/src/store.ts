@@ -13,7 +13,7 @@ import {
 } from '@settee/boot/internal'
 import { assertMayServe } from '@settee/boot/internal/access'
 import type { Meter } from '@settee/kit/internal'
-import { TokenList, hostSetting } from '@settee/kit/internal'
+import { TokenList, hostSetting, onTokensChange } from '@settee/kit/internal'
 import { findTraceEvents } from './admin/timeline.ts'
 import { createTraceHandlers } from './admin/trace-handlers.ts'
 import { observeApi } from './api.ts'
@@ -188,7 +188,7 @@ function optionsOf(ctx: AppContext, settings: StoreSettings) {
 
 function followToken({ token }: AppContext, thread: StoreThread): () => void {
   if (!(token instanceof TokenList)) return () => {}
-  return token.onChange(() => thread.setToken(token.accepted.at(-1)!.reveal()))
+  return onTokensChange(token, () => thread.setToken(token.accepted.at(-1)!.reveal()))
 }
 
 function measureStore(meter: Meter, thread: StoreThread): void {

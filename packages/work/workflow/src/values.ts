@@ -67,7 +67,10 @@ export function encodeInput(input: unknown): string {
 }
 
 /** The payload with which a client or a parent starts `workflow`. */
-export function encodeStart({ daprName }: { readonly daprName?: string }, input: unknown): string {
+export function encodeStart(
+  { daprName }: { readonly name: string; readonly daprName?: string },
+  input: unknown,
+): string {
   if (input instanceof EncodedText) return input.text
   return encodeInput(daprName === undefined ? input : { name: daprName, input: toPlainJson(input) })
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { RecentIds } from './recent-ids.ts'
+import { InternalRecentIds, RecentIds } from './recent-ids.ts'
 
 const numbers = Array.from({ length: 30 }, (_, i) => i)
 const knownTo = (recent: RecentIds) => numbers.flatMap((i) => recent.get(`id ${i}`) ?? [])
@@ -38,7 +38,7 @@ it('a partial hash match does not count as a known name', () => {
 it('keeps a displaced name for ten to eleven minutes, with its exact value', () => {
   const values = [0, -1, 2 ** 31, 2 ** 47 - 1, -(2 ** 40) - 5]
   const valueOf = (i: number) => values[i % values.length]!
-  let recent = new RecentIds(7)
+  let recent = new InternalRecentIds(7)
   // 1,000 names in each minute, and a restart after every 2,500.
   for (let i = 0; i < 15_000; i++) {
     recent.advance(60 * i)
@@ -49,7 +49,7 @@ it('keeps a displaced name for ten to eleven minutes, with its exact value', () 
     assert.equal(recent.find(`id ${i - 11_007}`), undefined)
     if (i % 2500 !== 17) continue
     const saved = recent.save()
-    recent = new RecentIds(7)
+    recent = new InternalRecentIds(7)
     recent.restore(saved)
   }
   assert.equal(recent.get('id 14992'), undefined)
@@ -58,7 +58,7 @@ it('keeps a displaced name for ten to eleven minutes, with its exact value', () 
 })
 
 it('finds the newest value of a displaced name, and saves the recent rows last', () => {
-  const [recent, withoutAge] = [new RecentIds(2), new RecentIds(2)]
+  const [recent, withoutAge] = [new InternalRecentIds(2), new InternalRecentIds(2)]
   recent.advance(0)
   for (const [value, name] of ['a', 'a', 'b', 'c', 'd'].entries())
     for (const table of [recent, withoutAge]) table.set(name, value)

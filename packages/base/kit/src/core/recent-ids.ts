@@ -12,7 +12,17 @@ import { DisplacedIds, hashName, visitDisplacedHashes, type HashVisitor } from '
 const rowBytes = 20
 
 /** Remembers a number for each of the most recent names, to recognise repeated requests. */
-export class RecentIds {
+export interface RecentIds {
+  get(name: string): number | undefined
+  set(name: string, value: number): void
+  /** Returns the rows, oldest first. */
+  save(): readonly Uint8Array[]
+  /** Loads saved rows into an empty table, whose capacity may differ. */
+  restore(buffers: readonly Uint8Array[]): void
+}
+
+/** {@link RecentIds} with the methods for displaced names, which only Settee's own servers use. */
+export class InternalRecentIds implements RecentIds {
   readonly #capacity: number
   /** Undefined until the first call of `advance`. */
   #displaced: DisplacedIds | undefined
@@ -126,8 +136,12 @@ export class RecentIds {
   }
 }
 
+/** Remembers a number for each of the most recent names, to recognise repeated requests. */
+export const RecentIds: { new (capacity: number): RecentIds; readonly prototype: RecentIds } =
+  InternalRecentIds
+
 /** Calls `visit` with the first two words of the hash of each name that `find` finds. */
-export function visitRecentHashes(ids: RecentIds, visit: HashVisitor): void {
+export function visitRecentHashes(ids: InternalRecentIds, visit: HashVisitor): void {
   const buffers = ids.save()
   for (const bytes of buffers.slice(0, -2)) visitDisplacedHashes(bytes, visit)
   for (const { buffer, byteOffset, length } of buffers.slice(-2)) {

@@ -58,18 +58,13 @@ export interface Access {
    * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
    * token. It does not reveal the token, and is valid for that contract only. Ask for each call,
    * because it expires.
-   *
-   * @param mayExpire whether the provider is known to read proofs that expire. Other providers get
-   *   the proof of release 0.2.0, until an operator turns that off.
    */
-  proofFor(contract: string, mayExpire?: boolean): string | undefined
+  proofFor(contract: string): string | undefined
   /**
    * The service that has made `proof`, unless it is wrong, or its token is unknown or revoked. The
    * result is cached, so it can be called for each request.
-   *
-   * @param ignoresExpiry for checking a request again that is already running.
    */
-  callerOfProof(proof: string, contract: string, ignoresExpiry?: boolean): Caller | undefined
+  callerOfProof(proof: string, contract: string): Caller | undefined
   /**
    * Call this directly after {@link callerOfProof} has found nobody. Returns a retryable error if
    * the proof may be correct, because too many wrong proofs have suspended the signature checks.
@@ -98,6 +93,13 @@ export interface Access {
 /** What Settee's own servers ask besides. Every {@link Access} fits this type. */
 export interface InternalAccess extends Access {
   /**
+   * @param mayExpire whether the provider is known to read proofs that expire. Other providers get
+   *   the proof of release 0.2.0, until an operator turns that off.
+   */
+  proofFor(contract: string, mayExpire?: boolean): string | undefined
+  /** @param ignoresExpiry for checking a request again that is already running. */
+  callerOfProof(proof: string, contract: string, ignoresExpiry?: boolean): Caller | undefined
+  /**
    * The right to all keys of the key-value store from `start` to before `end`. It is refused if any
    * key that could lie there is. The bounds are UTF-8, with one character for each byte.
    */
@@ -105,7 +107,7 @@ export interface InternalAccess extends Access {
   /** Whether the control plane has announced `token` as its read-only token for `/metrics`. */
   isMetricsToken?(token: string): boolean
   /** Returns {@link Access.proofFor} for another token than that of the process. */
-  proverOf?(token: string): Access['proofFor']
+  proverOf?(token: string): InternalAccess['proofFor']
   /** Whether the service has a token that is not revoked. */
   hasToken?(service: string): boolean
   /** Why {@link Access.callerOfProof} has found nobody, if the reason is the age or form of the proof. */

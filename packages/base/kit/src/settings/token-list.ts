@@ -7,6 +7,12 @@ import { Secret } from './secret.ts'
  */
 const minTokenLength = 8
 
+/** Gives the functions below the private members of a list, so that its public type lacks them. */
+let privateMembers: {
+  replace(list: TokenList, written: Secret): void
+  listenersOf(list: TokenList): Set<() => void>
+}
+
 /**
  * A process sends the first token of its list, and accepts each of them.
  *
@@ -22,13 +28,19 @@ export class TokenList extends Secret {
   readonly #usedTokens = new Set<Secret>()
   readonly #listeners = new Set<() => void>()
 
-  constructor(written: Secret) {
-    super('')
-    this.replace(written)
+  static {
+    privateMembers = {
+      replace: (list, written) => list.#replace(written),
+      listenersOf: (list) => list.#listeners,
+    }
   }
 
-  /** Takes a new list, such as the new content of `--token-file`, and notifies the listeners. */
-  replace(written: Secret): void {
+  constructor(written: Secret) {
+    super('')
+    this.#replace(written)
+  }
+
+  #replace(written: Secret): void {
     // A header cannot carry the line end that a file or `echo` leaves after a token.
     const fullText = new Secret(written.reveal().replace(/(?<=\S)[\r\n]{1,9}$/, ''))
     const parts = fullText
@@ -40,12 +52,6 @@ export class TokenList extends Secret {
     this.#tokens = isList ? parts.map((part) => new Secret(part)) : [fullText]
     // A copy, because a listener may add another.
     for (const listener of Array.from(this.#listeners)) listener()
-  }
-
-  /** Calls `listener` after each {@link TokenList.replace}. Returns a function that ends this. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
   }
 
   override reveal(): string {
@@ -82,6 +88,18 @@ export class TokenList extends Secret {
   }
 }
 
+/** Gives `list` new tokens, such as the new content of `--token-file`, and notifies its listeners. */
+export function replaceTokens(list: TokenList, written: Secret): void {
+  privateMembers.replace(list, written)
+}
+
+/** Calls `listener` after each {@link replaceTokens}. Returns a function that ends this. */
+export function onTokensChange(list: TokenList, listener: () => void): () => void {
+  const listeners = privateMembers.listenersOf(list)
+  listeners.add(listener)
+  return () => void listeners.delete(listener)
+}
+
 /**
  * Calls `listener` when the process has another token to send. A client then identifies its open
  * connection again, so that the old token can be revoked. Returns a function that ends this.
@@ -89,7 +107,7 @@ export class TokenList extends Secret {
 export function onNewToken(token: Secret, listener: () => void): () => void {
   if (!(token instanceof TokenList)) return () => {}
   let sentToken = token.reveal()
-  return token.onChange(() => {
+  return onTokensChange(token, () => {
     if (token.reveal() === sentToken) return
     sentToken = token.reveal()
     listener()

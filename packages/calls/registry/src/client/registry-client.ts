@@ -78,6 +78,10 @@ export interface RegistryClientOptions extends DeprecatedClientOptions {
 export interface ClientRights extends Pick<Access, 'proofFor'> {
   /** The client keeps in it the reason for each publication that access rules currently refuse. */
   readonly denials: Map<object, string>
+}
+
+/** The rights of the client that the modules of an application share. */
+interface OwnRights extends ClientRights {
   /** Calls `listener` when the proofs are those of a new token. Returns a function that ends this. */
   readonly onNewToken?: (listener: () => void) => () => void
 }
@@ -231,7 +235,7 @@ class BoltRegistryClient implements RegistryClient {
         for (const service of this.#subscribedServices.values()) this.#useCachedList(service)
       },
     })
-    this.#stopFollowingToken = options.rights?.onNewToken?.(() => {
+    this.#stopFollowingToken = (options.rights as OwnRights | undefined)?.onNewToken?.(() => {
       for (const registration of this.#registrations) registration.repeatProof()
     })
     // The connection must not inherit the context of the request that happens to create the client.

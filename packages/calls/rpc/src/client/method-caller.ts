@@ -24,6 +24,7 @@ import {
   type Contract,
   type Counter,
   type Guard,
+  type InternalAccess,
   type Meter,
   type Random,
   type SetteeError,
@@ -147,7 +148,7 @@ export class MethodCaller implements CalledMethod {
   }
 
   get expiringProof(): string | undefined {
-    return this.#options.access.proofFor(this.#accessName, true)
+    return (this.#options.access as InternalAccess).proofFor(this.#accessName, true)
   }
 
   get proof(): string | undefined {

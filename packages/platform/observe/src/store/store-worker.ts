@@ -3,7 +3,7 @@ import { readlinkSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
-import { messageOf, Secret, systemClock, TokenList } from '@settee/kit/internal'
+import { messageOf, replaceTokens, Secret, systemClock, TokenList } from '@settee/kit/internal'
 import { mergeReadings } from '../core/readings.ts'
 import { formatMetrics } from '../metrics/prometheus-text.ts'
 import { LatestMetrics } from './latest-metrics.ts'
@@ -55,7 +55,7 @@ await server.start()
 flushCompileCache()
 const tickTimer = setInterval(tick, tickMs)
 port.on('message', (message: StoreQuery | SenderVerdict | { readonly token: string }) => {
-  if ('token' in message) return secret.replace(new Secret(message.token))
+  if ('token' in message) return replaceTokens(secret, new Secret(message.token))
   if ('name' in message) return void handleQuery(message)
   pendingVerdicts.get(message.verdictId)?.(message.isApplication)
   pendingVerdicts.delete(message.verdictId)

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { defineModule } from '@settee/boot'
+import type { InternalModuleInstance } from '@settee/boot/internal'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import type { Locator, Page } from 'playwright-core'
 import { createControlPlane } from '../../src/index.ts'
@@ -18,7 +19,7 @@ const laptop = { width: 1366, height: 800 }
 const development = defineModule({
   name: 'development',
   summary: 'Does what the module of settee dev does.',
-  create: () => ({ defaultOperator: 'developer' }),
+  create: (): InternalModuleInstance => ({ defaultOperator: 'developer' }),
 })
 const stack = new AsyncDisposableStack()
 let url: string

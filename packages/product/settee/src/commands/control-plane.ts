@@ -7,7 +7,13 @@
  */
 // tidy: decodes its own files
 import { readFileSync } from 'node:fs'
-import { defineModule, runUntilStopped, type Cluster, type RunningApp } from '@settee/boot/internal'
+import {
+  defineModule,
+  runUntilStopped,
+  type Cluster,
+  type InternalModuleInstance,
+  type RunningApp,
+} from '@settee/boot/internal'
 import { formatTable, print, usageError } from '@settee/boot/internal/cli'
 import { environmentName, readVariable, parseConfig, type ConfigSchema } from '@settee/kit/internal'
 import { createControlPlane, version } from '@settee/server/internal'
@@ -40,7 +46,7 @@ const durable = defineModule({
 const development = defineModule({
   name: 'development',
   summary: 'Accepts changes that name no operator.',
-  create: () => ({ defaultOperator: 'developer' }),
+  create: (): InternalModuleInstance => ({ defaultOperator: 'developer' }),
 })
 
 export async function runServer(argv: readonly string[]): Promise<void> {

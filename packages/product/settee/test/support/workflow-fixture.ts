@@ -49,7 +49,7 @@ export class WorkflowFixture {
     argv: readonly string[] = [],
   ): Promise<() => Promise<void>> {
     const app = createApp({ name: 'worker' }).use(
-      parts.map((part) => ('usesOf' in part ? orchestrate(part) : part)),
+      parts.map((part) => ('toModule' in part ? orchestrate(part) : part)),
     )
     const running = await this.test.add(app, ['--log.level=error', ...argv])
     let stopped: Promise<void> | undefined
@@ -141,9 +141,10 @@ export class WorkflowFixture {
 
 /** Like `orchestrate`, with options of the runner that applications cannot set. */
 export function orchestrateWith(
-  workflow: Workflow,
+  definition: Workflow,
   override: (options: RunnerOptions) => Partial<RunnerOptions>,
 ): Module {
+  const workflow = definition as RunnerOptions['workflow']
   const create = (ctx: AppContext) => {
     const { clock, random, tracer } = ctx
     const isDraining = () => workerOf(ctx).isDraining

@@ -13,7 +13,7 @@ import { MessageType, type GlobalBeginResponse } from '@settee/tx/internal/proto
 import type { Chance } from '@settee/sim/chance'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { HeldBranchesPorts } from '../../src/client/held-branches.ts'
-import type { ResourceHost } from '../../src/client/resource.ts'
+import type { InternalResourceHost } from '../../src/client/resource.ts'
 import { asksToCarry } from '../../src/protocol/carried.ts'
 import { createAtResource, type AtResource } from './at-resource.ts'
 import type { CoordinatorNode } from './coordinator-node.ts'
@@ -122,7 +122,7 @@ export class ApplicationNode {
     if (holds.count > 0) throw new Error('a branch holds the commit')
   }
 
-  #hostOf(resources: ResourceManager, port: BranchPort): ResourceHost {
+  #hostOf(resources: ResourceManager, port: BranchPort): InternalResourceHost {
     return {
       port,
       clock: this.process.clock,

@@ -7,7 +7,7 @@ import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { checkContext } from './context-check.ts'
-import type { BranchRegistration, TransactionHost } from './resource.ts'
+import type { InternalRegistration, InternalResourceHost, TransactionHost } from './resource.ts'
 
 /** Identifies the branch; the same in every retry. */
 export interface BranchKey {
@@ -136,7 +136,7 @@ export function createCarriedJoin(
 ): (actionContext: object, options: JoinOptions) => Promise<void> {
   return async (actionContext, options) => {
     const branch = buildRegistration(resourceId, false, actionContext, options)
-    const isHeld = resources.holdBranch?.(branch)
+    const isHeld = (resources as InternalResourceHost).holdBranch?.(branch)
     if (isHeld === undefined || !(await isHeld)) await resources.port.registerBranch(branch)
   }
 }
@@ -146,7 +146,7 @@ function buildRegistration(
   hasCancel: boolean,
   actionContext: object,
   options: JoinOptions,
-): BranchRegistration {
+): InternalRegistration {
   checkOptionNames(resourceId, options, joinNames, badOption)
   checkContext(resourceId, actionContext, true)
   const { summary: statement = '', ...branchOptions } = options

@@ -49,7 +49,7 @@ import { BranchQueue, buildRetryResponse } from './branch-queue.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { checkOutsideCallersTry } from './callers-try.ts'
 import { watchOrphans } from './orphan-watch.ts'
-import type { BranchPort, BranchRegistration, Resource } from './resource.ts'
+import type { BranchPort, BranchRegistration, InternalRegistration, Resource } from './resource.ts'
 import { lockConflictError } from './lock-conflict.ts'
 
 export interface ResourceManagerOptions {
@@ -387,7 +387,7 @@ export class ResourceManager implements BranchPort {
 
 /** @param lockWaitMs what is left of the registration's wait for locks. */
 export function encodeApplicationData(
-  registration: BranchRegistration,
+  registration: InternalRegistration,
   lockWaitMs: number,
 ): string {
   return JSON.stringify({

@@ -36,11 +36,6 @@ export interface BranchRegistration {
    * The part of the resource that the branch uses, if parts can fail independently. Default none.
    */
   readonly lane?: string | undefined
-  /**
-   * The right that the confirm will need. Settee's coordinator refuses the branch with
-   * SETTEE_ACCESS_DENIED if this service lacks it. Default none.
-   */
-  readonly requiredRight?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
   /** False if the rollback has nothing to do and needs no call. Default true. */
   readonly hasCancel?: boolean
   /**
@@ -159,17 +154,30 @@ export interface ResourceHost {
    */
   holdCommit?(xid: string | undefined, work: string): (() => void) | undefined
   /**
-   * Keeps a TCC branch without a cancel in memory, so that the commit of `tx.run` registers it.
-   *
-   * @returns false or undefined if the caller must register the branch.
-   */
-  holdBranch?(registration: BranchRegistration): Promise<boolean> | undefined
-  /**
    * Waits in the coordinator's queue for global locks, for work outside global transactions.
    *
    * @throws SETTEE_TX_LOCK_CONFLICT after `lockWaitMs`; SETTEE_TX_BEGIN_FAILED.
    */
   readonly holdLocks?: ((request: LockRequest) => Promise<HeldLocks>) | undefined
+}
+
+/** A registration with the field that only Settee's own messages and jobs set. */
+export interface InternalRegistration extends BranchRegistration {
+  /**
+   * The right that the confirm will need. Settee's coordinator refuses the branch with
+   * SETTEE_ACCESS_DENIED if this service lacks it. Default none.
+   */
+  readonly requiredRight?: readonly [action: 'send' | 'enqueue', resource: string] | undefined
+}
+
+/** What Settee's own messages and jobs use besides. Every {@link ResourceHost} fits this type. */
+export interface InternalResourceHost extends ResourceHost {
+  /**
+   * Keeps a TCC branch without a cancel in memory, so that the commit of `tx.run` registers it.
+   *
+   * @returns false or undefined if the caller must register the branch.
+   */
+  holdBranch?(registration: BranchRegistration): Promise<boolean> | undefined
 }
 
 /** The members of `Tx` that resources use. */

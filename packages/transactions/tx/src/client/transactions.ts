@@ -2,7 +2,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { isServiceToken, onNewToken } from '@settee/kit/internal'
 import { proofAudience } from '../protocol/proof.ts'
-import { createTx, type Tx, type TxOptions } from './tx.ts'
+import { createTx, type OwnAccess, type Tx, type TxOptions } from './tx.ts'
 
 const sharedKey = Symbol.for('settee.transactions')
 
@@ -29,14 +29,15 @@ export function transactions(
 ): Tx {
   return ctx.share(sharedKey, () => {
     const { identity, clock, random, tracer, meter, log, controlPlane } = ctx
+    const access: OwnAccess = {
+      proofFor: (audience) => ctx.access.proofFor(audience) ?? findOwnToken(ctx),
+      onNewToken: (listener) => onNewIdentity(ctx, listener),
+    }
     const value = createTx({
       ...options,
       applicationId: identity.name,
       address: controlPlane.addressOf('tx'),
-      access: {
-        proofFor: (audience) => ctx.access.proofFor(audience) ?? findOwnToken(ctx),
-        onNewToken: (listener) => onNewIdentity(ctx, listener),
-      },
+      access,
       clock,
       random,
       tracer,

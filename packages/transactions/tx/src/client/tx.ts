@@ -47,7 +47,7 @@ import { rollbackStatusOf } from './global-outcome.ts'
 import { currentTurn, HeldBranches } from './held-branches.ts'
 import { holdLocks } from './hold-locks.ts'
 import { stepPropagation, type Propagation } from './propagation.ts'
-import type { ResourceHost, TransactionHost } from './resource.ts'
+import type { InternalResourceHost, TransactionHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
 import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
 import { describeRollbackReason } from './rollback-reason.ts'
@@ -69,10 +69,7 @@ export interface TxOptions
   /** `host:port` of the coordinator, or a source that looks it up. Default 127.0.0.1:8091. */
   readonly address?: AddressSource
   /** Identifies the process by its own token, whose revocation then closes the connections. */
-  readonly access?: Pick<Access, 'proofFor'> & {
-    /** Calls `listener` when the process has a new token. Returns a function that ends this. */
-    readonly onNewToken?: (listener: () => void) => () => void
-  }
+  readonly access?: Pick<Access, 'proofFor'>
   /** Receives background errors, such as a refused registration. Default: `log`. */
   readonly onWarning?: (error: unknown) => void
   /** Default: the process's logger. */
@@ -157,6 +154,12 @@ export interface Tx extends TransactionHost, DeprecatedTx {
   close(): Promise<void>
 }
 
+/** The option `access` of the client that the modules of an application share. */
+export interface OwnAccess extends Pick<Access, 'proofFor'> {
+  /** Calls `listener` when the process has a new token. Returns a function that ends this. */
+  readonly onNewToken?: (listener: () => void) => () => void
+}
+
 const optionNames: OptionNames<TxOptions> = {
   applicationId: true,
   transactionServiceGroup: true,
@@ -228,7 +231,7 @@ class SeataTx extends DeprecatedTx implements Tx {
   readonly #resourceLink: CoordinatorLink
   readonly #manager: TransactionManager
   readonly #resources: ResourceManager
-  readonly resources: ResourceHost
+  readonly resources: InternalResourceHost
   readonly #runningWork = new Set<Promise<unknown>>()
   /** For each transaction begun here, the work that must succeed before it may commit. */
   readonly #commitHolds = new Map<string | undefined, Set<{ readonly work: string }>>()
@@ -305,7 +308,7 @@ class SeataTx extends DeprecatedTx implements Tx {
     }
     this.#managerLink.register()
     openClients.add(this.#forSteps)
-    this.#stopFollowingToken = options.access?.onNewToken?.(() => {
+    this.#stopFollowingToken = (options.access as OwnAccess | undefined)?.onNewToken?.(() => {
       for (const link of [this.#managerLink, this.#resourceLink]) link.repeatRegistration()
     })
   }

@@ -1,5 +1,5 @@
 /** The in-memory state of the queue. Only records change it; see apply.ts. */
-import { RecentIds } from '@settee/kit/internal'
+import { InternalRecentIds } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
 import { DelayTable } from './delay-table.ts'
 import type { Entry } from './entry.ts'
@@ -30,7 +30,7 @@ export class QueueState {
    * `-1 - row` if the message was delayed. An outcome key (see {@link endOf}) maps to 1 if the
    * message was committed, and to 0 if it was rolled back or recalled.
    */
-  readonly recent: RecentIds
+  readonly recent: InternalRecentIds
   /** The positions of transfers between sites, by their keys. */
   readonly positions = new Map<string, StoredPosition>()
   readonly history = new History()
@@ -50,7 +50,7 @@ export class QueueState {
   revivalCount = 0
 
   constructor(recentIdCount: number, pageLength: number) {
-    this.recent = new RecentIds(recentIdCount)
+    this.recent = new InternalRecentIds(recentIdCount)
     this.pageLength = pageLength
   }
 

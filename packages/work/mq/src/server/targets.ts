@@ -10,7 +10,6 @@ import { createProver } from '@settee/access/internal'
 import { contextHeaders, type AppContext } from '@settee/boot/internal'
 import {
   callerProofHeader,
-  type Access,
   type InternalAccess,
   defineContract,
   isSetteeError,
@@ -171,7 +170,7 @@ export class Targets {
     return response
   }
 
-  #createProver(token: string): Access['proofFor'] {
+  #createProver(token: string): InternalAccess['proofFor'] {
     const access: InternalAccess = this.#ctx.access
     return access.proverOf?.(token) ?? createProver(token)
   }

@@ -7,7 +7,7 @@
  *                   ▲         └► dead: a run has used all its attempts
  *                   └── operator ─┘           skipped, missed: records of times that did not fire
  */
-import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit/internal'
+import { Leases, InternalRecentIds, type MinHeap, type Task } from '@settee/kit/internal'
 import type { StoredSignal } from '../protocol/durable.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
@@ -236,7 +236,7 @@ export class State {
   readonly firings = new Map<number, Firing>()
   readonly stubs = new Stubs<Job>()
   readonly leases = new Leases<Run>()
-  readonly recentCalls: RecentIds
+  readonly recentCalls: InternalRecentIds
   /** The ended firings, by job name; see history.ts. */
   readonly history = new Map<string, Firing[]>()
   /** The open and ended durable firings that are in memory, by `callName`. */
@@ -269,7 +269,7 @@ export class State {
   onLayoutApplied?: () => void
 
   constructor(rememberedCalls = recentCallCount) {
-    this.recentCalls = new RecentIds(rememberedCalls)
+    this.recentCalls = new InternalRecentIds(rememberedCalls)
   }
 
   /** @deprecated Use {@link blocked}. */

@@ -1,5 +1,5 @@
 /** The state machine that the scheduler's journal replicates. */
-import type { StateMachine } from '@settee/journal/internal'
+import type { InternalStateMachine } from '@settee/journal/internal'
 import { sizeRange } from '@settee/kit/internal'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { applyRecord } from '../core/apply.ts'
@@ -8,7 +8,7 @@ import { stubBytes } from '../core/eviction/stub-page.ts'
 import { readSnapshot, writeSnapshot } from '../core/snapshot.ts'
 import { State } from '../core/state.ts'
 
-export interface Machine extends StateMachine<JournalRecord, readonly number[]> {
+export interface Machine extends InternalStateMachine<JournalRecord, readonly number[]> {
   readonly state: State
 }
 

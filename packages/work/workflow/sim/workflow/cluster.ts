@@ -14,7 +14,7 @@ import {
   type World,
 } from '../../../scheduler/test/support/simulation.ts'
 import { defineWorkflow } from '../../src/client/define.ts'
-import type { Workflow } from '../../src/client/workflow-types.ts'
+import type { InternalWorkflow } from '../../src/client/workflow-types.ts'
 import { readEntry } from '../../src/core/entries.ts'
 import { jobNameOf } from '../../src/job.ts'
 import { checkHistory, createRunner } from '../../src/runner/index.ts'
@@ -228,7 +228,7 @@ export class TestCluster {
     release: Release,
     clock: Clock | undefined,
     onExecute?: (one: Interpreter) => void,
-  ): Workflow<Input>[] {
+  ): InternalWorkflow<Input>[] {
     const environment: Environment = {
       release,
       serverClock: this.machine.process.clock,
@@ -251,6 +251,6 @@ export class TestCluster {
         { version: program.version },
       ),
     )
-    return workflows
+    return workflows as InternalWorkflow<Input>[]
   }
 }

@@ -4,7 +4,7 @@ import type { ApiClient } from '@settee/boot/internal/cli'
 import { messageOf, several } from '@settee/kit/internal'
 import { importSource } from '@settee/saga/internal/family-cli'
 import { workflowApi, type HistoryPart } from '../api.ts'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
 import { checkHistory } from '../runner/index.ts'
 
@@ -55,8 +55,8 @@ export async function checkFiles(files: readonly string[], client: ApiClient): P
 async function importWorkflows(
   files: readonly string[],
   unchecked: string[],
-): Promise<Map<string, Workflow>> {
-  const workflows = new Map<string, Workflow>()
+): Promise<Map<string, InternalWorkflow>> {
+  const workflows = new Map<string, InternalWorkflow>()
   for (const file of files) {
     try {
       const found = Object.values((await importSource(resolve(file), badOption)) as object)
@@ -75,8 +75,8 @@ async function importWorkflows(
   return workflows
 }
 
-function isWorkflow(value: unknown): value is Workflow {
-  const { name, version, run, usesOf } = (value ?? {}) as Partial<Workflow>
+function isWorkflow(value: unknown): value is InternalWorkflow {
+  const { name, version, run, usesOf } = (value ?? {}) as Partial<InternalWorkflow>
   return [name, version].every((one) => typeof one === 'string') && !!run && !!usesOf
 }
 
@@ -104,7 +104,7 @@ async function* fetchHistories(client: ApiClient, workflow: string): AsyncGenera
 
 /** Returns false if the history could not be checked. */
 async function checkOne(
-  workflow: Workflow,
+  workflow: InternalWorkflow,
   history: HistoryPart,
   result: Checked,
 ): Promise<boolean> {

@@ -6,7 +6,7 @@ import { badOption } from '../errors.ts'
 import { daprPrefix } from '../job.ts'
 import type { Flow } from './flow-types.ts'
 import { orchestrateWorkflow } from './orchestrate.ts'
-import type { Workflow, WorkflowOptions } from './workflow-types.ts'
+import type { InternalWorkflow, Workflow, WorkflowOptions } from './workflow-types.ts'
 
 /**
  * Defines a workflow: an async function that continues where it was, even if processes crash.
@@ -41,7 +41,7 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
     throw badOption('using must be the result of fromContext()')
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
     throw badOption('schema must be a Standard Schema, such as one of Valibot or Zod')
-  const workflow: Workflow<Input, Result> = {
+  const workflow: InternalWorkflow<Input, Result> = {
     name,
     version,
     run,
@@ -80,7 +80,14 @@ export function daprWorkflow<Input = void, Result = unknown>(
     throw badOption(`only the application "${appId}" can run the Dapr workflow "${name}"`)
   }
   const code = { run: refuse, usesOf: refuse, toModule: refuse }
-  return { name: daprPrefix + appId, version: '1', daprName: name, schema: undefined, ...code }
+  const workflow: InternalWorkflow<Input, Result> = {
+    name: daprPrefix + appId,
+    version: '1',
+    daprName: name,
+    schema: undefined,
+    ...code,
+  }
+  return workflow
 }
 
 /**

@@ -6,11 +6,11 @@ import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { jobNameOf } from '../job.ts'
 import { createRunner } from '../runner/index.ts'
-import type { Workflow } from './workflow-types.ts'
+import type { InternalWorkflow } from './workflow-types.ts'
 
 export function createHandler(
   ctx: AppContext,
-  workflow: Workflow,
+  workflow: InternalWorkflow,
   uses: unknown,
 ): Handler<unknown> {
   const { clock, random, tracer } = ctx

@@ -6,11 +6,16 @@ import { schedule, type Handler, type Run } from '@settee/scheduler/internal'
 import { configOf } from '@settee/scheduler/internal/durable'
 import { badOption } from '../errors.ts'
 import { jobNameOf, scheduleJobPrefix } from '../job.ts'
-import type { Workflow, WorkflowModuleOptions, WorkflowSchedule } from './workflow-types.ts'
+import type {
+  InternalWorkflow,
+  Workflow,
+  WorkflowModuleOptions,
+  WorkflowSchedule,
+} from './workflow-types.ts'
 import { workflows } from './workflows.ts'
 
 export function orchestrateWorkflow<Input>(
-  workflow: Workflow<Input>,
+  workflow: InternalWorkflow<Input>,
   options: WorkflowModuleOptions<Input> = {},
 ): Module {
   checkOptionNames('orchestrate()', options, { ...orchestrateOptionNames, schedule: 1 }, badOption)

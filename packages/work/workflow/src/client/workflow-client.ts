@@ -28,7 +28,7 @@ import type {
   WorkflowStatus,
 } from './client-types.ts'
 import { StagedValues, type StagedValue } from './staged-values.ts'
-import type { Workflow } from './workflow-types.ts'
+import type { InternalWorkflow, Workflow } from './workflow-types.ts'
 
 type Call = Parameters<EnqueueTransport['send']>[0]
 type FirstSignal = Parameters<LongHistoryApi['launch']>[1]
@@ -224,12 +224,14 @@ export class WorkflowClient {
 }
 
 function definitionOf(workflow: Workflow): Definition {
-  if (typeof workflow?.run !== 'function') throw badOption('pass the result of defineWorkflow()')
+  if (typeof (workflow as InternalWorkflow)?.run !== 'function')
+    throw badOption('pass the result of defineWorkflow()')
   return { name: workflow.name, job: jobNameOf(workflow) }
 }
 
 /** Returns the input unchanged, because the worker applies the schema's transformations. */
-async function checkInput({ name, schema }: Workflow, input: unknown): Promise<unknown> {
+async function checkInput(workflow: Workflow, input: unknown): Promise<unknown> {
+  const { name, schema } = workflow as InternalWorkflow
   const { problem } = schema ? await checkQuietly(schema, input, 'input') : {}
   if (problem === undefined) return input
   throw badInput(workflowKind, `the input of workflow "${name}" is invalid: ${problem}`)

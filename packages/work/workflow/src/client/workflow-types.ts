@@ -8,14 +8,20 @@ import type { JobOptions } from '@settee/scheduler/internal'
 export interface Workflow<Input = never, Result = unknown> {
   readonly name: string
   readonly version: string
-  /** The workflow's function. Only Settee calls it. */
+  /** Exists only for type inference, and is never set. */
+  readonly types?: (input: Input) => Result
+  /** `orchestrate` calls this. */
+  readonly toModule: (options?: WorkflowModuleOptions<Input>) => Module
+}
+
+/** The members that every {@link Workflow} has, but that only Settee uses. */
+export interface InternalWorkflow<Input = never, Result = unknown> extends Workflow<Input, Result> {
+  /** The workflow's function. */
   readonly run: (flow: never, input: Input) => Promise<Result>
   readonly usesOf: (ctx: AppContext) => unknown
   readonly schema: StandardSchema<unknown> | undefined
   /** Set by `daprWorkflow`: the name under which the application has registered it. */
   readonly daprName?: string
-  /** `orchestrate` calls this. */
-  readonly toModule: (options?: WorkflowModuleOptions<Input>) => Module
 }
 
 /** Options of `defineWorkflow`. */

@@ -3,7 +3,7 @@ import { checkOptionNames, numberOption, type Random } from '@settee/kit/interna
 import type { SagaEvent } from '@settee/saga/internal'
 import { readStepOptions } from '@settee/saga/internal/step'
 import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { encodeEvent, encodeStart } from '../values.ts'
@@ -110,7 +110,7 @@ export function draftSignal(
 }
 
 function jobOf(workflow: Workflow): string {
-  if (typeof workflow?.run === 'function') return jobNameOf(workflow)
+  if (typeof (workflow as InternalWorkflow)?.run === 'function') return jobNameOf(workflow)
   throw badOption('the first argument must be a workflow created by defineWorkflow()')
 }
 

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { currentContext, currentWork, isSetteeError, type Random } from '@settee/kit/internal'
 import type { SagaEvent } from '@settee/saga/internal'
 import type { Flow } from '../client/flow-types.ts'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { encodeInput, encodeValue } from '../values.ts'
@@ -13,7 +13,7 @@ import type { Draft, Identity, WaitCode } from './request.ts'
 import { cancelledError } from './settlement.ts'
 
 export interface FlowOptions {
-  readonly workflow: Workflow
+  readonly workflow: InternalWorkflow
   readonly identity: Identity
   /** For the jitter of retries. */
   readonly random: Random
@@ -106,7 +106,7 @@ function attempt<Result>(
 
 function continueAsNew(
   execution: Execution,
-  next: Pick<Workflow, 'name' | 'version'>,
+  next: Pick<InternalWorkflow, 'name' | 'version'>,
   input: unknown,
 ): Promise<never> {
   return attempt(execution, 'continueAsNew', () => {

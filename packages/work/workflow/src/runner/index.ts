@@ -2,7 +2,7 @@
 import { hash53, isSetteeError, systemRandom } from '@settee/kit/internal'
 import type { Attempt, StoredSignal } from '@settee/scheduler/internal/durable'
 import type { LongCheckpoint } from '@settee/scheduler/internal/long-history'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { defaultLimits, type Limits } from '../core/limits.ts'
 import type { Problem } from '../core/summary.ts'
 import { HistoryChannel, type ChannelOptions } from './history-channel.ts'
@@ -12,7 +12,7 @@ import { faultPauseMs, Run } from './run.ts'
 import { StepCalls, type StepCallsOptions } from './step-calls.ts'
 
 export interface RunnerOptions extends ChannelOptions, StepCallsOptions {
-  readonly workflow: Workflow
+  readonly workflow: InternalWorkflow
   readonly isDraining: () => boolean
   /** The version of the application. */
   readonly release?: string
@@ -69,7 +69,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
 
 /** Returns what would stop `workflow` from continuing the history. Calls no step and stores nothing. */
 export async function checkHistory(
-  workflow: Workflow,
+  workflow: InternalWorkflow,
   { id, generation, payload, entries, signals }: StoredHistory,
 ): Promise<Problem | undefined> {
   const options = {

@@ -4,6 +4,7 @@ import { it } from 'node:test'
 import { systemRandom } from '@settee/kit/internal'
 import { defineWorkflow } from '../client/define.ts'
 import type { Flow } from '../client/flow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { defaultLimits } from '../core/limits.ts'
 import { encodeError, encodeValue } from '../values.ts'
 import { Instance } from './instance.ts'
@@ -15,7 +16,7 @@ const compensable = { compensate: nothing }
 
 /** Starts a workflow, or wakes it in a process that has only what `earlier` has stored. */
 async function wake(body: Body, earlier?: Instance, entryCount?: number): Promise<Instance> {
-  const workflow = defineWorkflow('order', body)
+  const workflow = defineWorkflow('order', body) as InternalWorkflow<void>
   const options = {
     workflow,
     random: systemRandom,

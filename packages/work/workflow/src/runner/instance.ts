@@ -6,7 +6,7 @@ import type { LogFields, Random } from '@settee/kit/internal'
 import { retryPolicy } from '@settee/saga/internal/step'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { Host } from '../core/agenda.ts'
 import { Decider } from '../core/decider.ts'
 import { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
@@ -27,7 +27,7 @@ import { Unsaved } from './unsaved.ts'
 import { validate, validateInput } from './validation.ts'
 
 export interface InstanceOptions {
-  readonly workflow: Workflow
+  readonly workflow: InternalWorkflow
   readonly random: Random
   readonly limits: Limits
   readonly replaysEveryStep: boolean

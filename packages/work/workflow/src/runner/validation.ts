@@ -1,7 +1,7 @@
 /** Applies the schemas of a workflow's input and of its events. */
 import type { StandardSchema } from '@settee/kit/internal'
 import { checkEventData } from '@settee/saga/internal/step'
-import type { Workflow } from '../client/workflow-types.ts'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { decodeValue, encodeInput } from '../values.ts'
 
 export interface Validated {
@@ -25,7 +25,10 @@ export async function validate(
 }
 
 /** Omits the value if the schema has not changed the input. */
-export async function validateInput({ schema }: Workflow, payload: string): Promise<Validated> {
+export async function validateInput(
+  { schema }: InternalWorkflow,
+  payload: string,
+): Promise<Validated> {
   if (!/^(?:~?\[|z)/.test(payload)) return { problem: 'a workflow cannot be started as a job' }
   if (schema === undefined) return {}
   const validated = await validate(schema, (decodeValue(payload) as unknown[])[0], true)
