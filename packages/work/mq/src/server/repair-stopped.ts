@@ -109,13 +109,14 @@ export async function repairQueue(dir: string, options: QueueRepairOptions): Pro
     uncertainSince: replay.lostAt ?? 0,
     unsubscribed: [...replay.unsubscribed],
   }
-  const report = progress.report ?? {
+  const result = progress.report ?? {
     files: progress.files,
     lost,
     lostCount: lost.length,
-    keptIn: quarantineDir,
     ...(isUncertain && uncertaintyFields),
   }
+  // An interrupted repair may have been given another path to the same folder.
+  const report = { ...result, keptIn: quarantineDir }
   await save({ report })
   await writeReport(files, report)
   store.append('tick', {})
