@@ -17,6 +17,7 @@ import { Queue } from '@settee/kit'
 import { createFileJournal } from '@settee/journal/internal'
 import { createReport, measure, type BenchOptions, type Row, type Workload } from '@settee/bench'
 import { addRounds, durationsOf, inTurns } from '@settee/bench/rounds'
+import manifest from '../package.json' with { type: 'json' }
 
 const recordBytes = 200
 /** Keeps the journal's directory small, as a replica's snapshots do. */
@@ -34,7 +35,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     )
     const systems = [
       {
-        names: { system: 'settee', version: '0.3.0', ours: true },
+        names: { system: 'settee', version: manifest.version, ours: true },
         workload: await openJournal(stack, path.join(dir, 'journal'), writers),
       },
       {

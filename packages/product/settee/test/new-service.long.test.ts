@@ -18,6 +18,7 @@ import { before, test, type TestContext } from 'node:test'
 import { ask, follow } from '@settee/boot/internal/testing'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
+import manifest from '../package.json' with { type: 'json' }
 import { anyPorts, start, type Ended, type Running } from './process.ts'
 
 const origin = join(import.meta.dirname, '../../../..')
@@ -81,7 +82,7 @@ test('npm run new creates one folder, and elsewhere changes only the list of mod
   }
   const { 'package-lock.json': locked = [], ...others } = added
   assert.deepEqual(others, {
-    'packages/product/server/package.json': ['    "@settee/mailer": "0.3.0",'],
+    'packages/product/server/package.json': [`    "@settee/mailer": "${manifest.version}",`],
     'packages/product/server/src/control-plane.ts': [
       "import { mailer } from '@settee/mailer/internal/module'",
       '  mailer,',
