@@ -5,7 +5,9 @@ import { checkKvBackup } from './kv-backup/check-fixture.ts'
 import { checkKv } from './kv/check-fixture.ts'
 import { checkPartitions } from './partitions/check-fixture.ts'
 import { checkProtocols } from './protocols/check-fixture.ts'
+import { checkRaftDirectory } from './raft-directory/check-fixture.ts'
 import { snapshotFiles as files, type SnapshotFile } from './releases.ts'
+import { checkRepair } from './repair/check-fixture.ts'
 import { checkRuntime } from './runtime/check-fixture.ts'
 import { checkState } from './state/check-fixture.ts'
 import {
@@ -24,8 +26,10 @@ export const serviceChecks: readonly FixtureCheck[] = [
   [files.workflows, 'workflows, evicted work and archives open from a folder', checkWorkflows],
   [files.workflows, 'workflows, evicted work and archives restore', checkWorkflowBackup],
   [files.workflowCluster, 'workflows, rows and archives open in PostgreSQL', checkWorkflowCluster],
-  [files.protocols, "remoting offsets, filters and Nacos's updates still hold", checkProtocols],
+  [files.protocols, "what remoting and Nacos's clients have stored still holds", checkProtocols],
   [files.runtime, 'a Dapr workflow, the outbox and a cron binding continue', checkRuntime],
   [files.ids, 'displaced ids are remembered', checkIds],
   [files.partitions, 'partitions and their backup open', checkPartitions],
+  [files.repair, 'an unfinished repair ends, and reports its losses', checkRepair],
+  [files.raftDirectory, 'a Raft group starts after the founder has left', checkRaftDirectory],
 ]

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { refuseLocalPaths } from './local-paths.ts'
 import { isInDevelopment, parseChangelog, readChangelog, readReleaseCommits } from './published.ts'
-import { currentVersion, folderOf, listFilesOf, listReleases } from './releases.ts'
+import { createTemporaryFolder, currentVersion, folderOf } from './releases.ts'
+import { listFilesOf, listReleases, rootDirectory } from './releases.ts'
 
 const changelog = readChangelog()
 
@@ -40,4 +43,16 @@ test('a version is in development only while its heading says so', () => {
     versions.filter((version) => isInDevelopment(version, parsed)),
     ['4.0.0'],
   )
+})
+
+test('a fixture may name neither the checkout nor the folder in which it was written', () => {
+  using folder = createTemporaryFolder()
+  mkdirSync(join(folder.path, 'data'))
+  const scan = (text: string): void => {
+    writeFileSync(join(folder.path, 'data', 'log'), `\0${text}\0`)
+    refuseLocalPaths(folder.path, rootDirectory)
+  }
+  scan('data/quarantine')
+  for (const path of [folder.path, import.meta.filename])
+    assert.throws(() => scan(path), /log contains the path/)
 })

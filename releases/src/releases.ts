@@ -24,6 +24,8 @@ export const snapshotFiles = {
   kvBackup: 'kv-backup.tar.gz',
   ids: 'ids.tar.gz',
   partitions: 'partitions.tar.gz',
+  repair: 'repair.tar.gz',
+  raftDirectory: 'raft-directory.tar.gz',
 } as const
 
 export type SnapshotFile = (typeof snapshotFiles)[keyof typeof snapshotFiles]
@@ -34,7 +36,7 @@ const { names, declarations, project, standalone, cluster, raft, kv, state, gate
 /** The files that describe the public API. All others hold stored data. */
 export const apiFiles: readonly SnapshotFile[] = [names, declarations, project]
 
-/** The snapshots of the early releases have fewer files. */
+/** The releases whose snapshots have fewer files than today's. */
 const earlyFiles: Readonly<Record<string, readonly SnapshotFile[]>> = {
   '0157875': [names, project],
   '6ed8e4b': [names, project, standalone, cluster],

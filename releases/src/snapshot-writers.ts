@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startPostgres } from '@settee/databases/postgres'
 import { selectSupported } from './entry-points.ts'
+import { refuseLocalPaths } from './local-paths.ts'
 import { encodeNames } from './names/names.ts'
 import { readNames } from './names/read-names.ts'
 import { findMainPackage } from './packages.ts'
@@ -20,6 +21,7 @@ export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.declarations]: async (root, target) => {
     using folder = createTemporaryFolder()
     await emitDeclarations(root, folder.path, selectSupported(root))
+    refuseLocalPaths(folder.path, root)
     packFixture(target, folder.path)
   },
   [snapshotFiles.project]: (root, target) =>
@@ -37,6 +39,8 @@ export const snapshotWriters: Readonly<Record<SnapshotFile, Writer>> = {
   [snapshotFiles.kvBackup]: (root, target) => writeData(root, target, 'kv-backup'),
   [snapshotFiles.ids]: (root, target) => writeData(root, target, 'ids'),
   [snapshotFiles.partitions]: (root, target) => writeWithPostgres(root, target, 'partitions'),
+  [snapshotFiles.repair]: (root, target) => writeData(root, target, 'repair'),
+  [snapshotFiles.raftDirectory]: (root, target) => writeData(root, target, 'raft-directory'),
 }
 
 async function writeWithPostgres(root: string, archive: string, kind: string): Promise<void> {
@@ -60,5 +64,6 @@ async function writeData(
   const writer = fork(script, [folder.path, ...args], { env: environmentWith() })
   const [code] = await once(writer, 'exit')
   if (code !== 0) throw new Error(`the writer of the fixture ended with code ${code}`)
+  refuseLocalPaths(folder.path, root)
   packFixture(archive, folder.path)
 }

@@ -4,9 +4,12 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { eventually } from './processes.ts'
 
-/** Consecutive ports below the range of `freePort`, so that other tests do not take them. */
+/**
+ * Consecutive ports below the range of `freePort`, so that other tests do not take them, and above
+ * the default ports of servers that a developer may run, such as 11211, 12200 and 14268.
+ */
 export function choosePorts(count: number): number[] {
-  const first = randomInt(10_000, 15_000 - count)
+  const first = randomInt(14_300, 15_000 - count)
   return Array.from({ length: count }, (_, i) => first + i)
 }
 

@@ -92,7 +92,7 @@ export async function logIn(url: string, name: string, password: string): Promis
 }
 
 /** The URL at which executors of XXL-Job reach the scheduler. */
-export async function findExecutorAdmin({ api }: Server): Promise<string> {
+export async function findExecutorAdmin({ api }: Pick<Server, 'api'>): Promise<string> {
   const { doors } = await api<{ doors: { name: string; address: string }[] }>(
     'GET /system/overview',
   )

@@ -1,6 +1,7 @@
 /**
  * Writes the fixture of two gateways with the code of the checkout that holds this file. Two
  * messages have crossed and two wait; one TCC action waits for its confirm, and one for its cancel.
+ * The try of each was sent twice with one id.
  *
  *     node write-process.ts FOLDER
  */
@@ -60,9 +61,12 @@ await runWriter(folder, async (): Promise<GatewayRecord> => {
     '/mq/topics/orders': /"group":"%SITE%bank","lag":2/,
     '/mq/topics/orders/messages': /order-4/,
   }
+  const documentPath = (name: string): string => `/config/documents/${name}?group=SETTEE_GATEWAY`
+  const shopSites = { [documentPath('sites')]: /bank/ }
+  const bankSites = { [documentPath('sites')]: /shop/, [documentPath('tries')]: /shop/ }
   const responses = {
-    shop: await waitForResponses(sites.shop.api, { ...pending, ...waiting }),
-    bank: await waitForResponses(sites.bank.api, crossed),
+    shop: await waitForResponses(sites.shop.api, { ...pending, ...waiting, ...shopSites }),
+    bank: await waitForResponses(sites.bank.api, { ...crossed, ...bankSites }),
   }
   return { xids, responses, audit: await readAudit(folder) }
 })
@@ -76,7 +80,9 @@ async function purchase(
   let xid!: string
   const work = async (): Promise<void> => {
     xid = settee.currentContext().xid!
-    await settee.client(context, accountContract).charge({ order, cents: 2n ** 60n })
+    const charge = () => settee.client(context, accountContract).charge({ order, cents: 2n ** 60n })
+    await settee.withIdempotencyKey(order, charge)
+    await settee.withIdempotencyKey(order, charge)
     if (mustFail) throw refusal
   }
   // The outcome cannot be completed yet; the caller waits for the intended state.

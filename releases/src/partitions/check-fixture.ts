@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sharePostgres } from '@settee/databases/shared'
+import { startExecutor } from '../data/executor.ts'
+import { findExecutorAdmin } from '../data/fixture.ts'
 import { withPool } from '../data/postgres.ts'
-import { runSettee } from '../processes.ts'
+import { createApi, eventually, runSettee } from '../processes.ts'
 import { readRecord, snapshotFiles, unpackFixture } from '../releases.ts'
 import { backupName, connect, order, paid, payment, startNode } from './orders.ts'
 import type { PartitionsRecord } from './orders.ts'
@@ -29,6 +31,7 @@ async function finishOrders(
   record: PartitionsRecord,
 ): Promise<void> {
   await using stack = new AsyncDisposableStack()
+  const executor = stack.use(await eventually(() => startExecutor(record.executorPort)))
   const node = stack.use(await startNode(data, journal))
   const { start, signal, result } = await connect(stack, node.url)
   for (const [amount, id] of record.orderIds.entries()) {
@@ -36,4 +39,15 @@ async function finishOrders(
     await signal(payment, id, paid, amount)
     assert.equal(await result(order, id), amount)
   }
+
+  const api = createApi(node.url)
+  const admin = await findExecutorAdmin({ api })
+  for (const logId of record.executorRuns) await executor.reportSuccess(admin, logId)
+  await eventually(async () => {
+    const { items } = await api<{ items: { status: string }[] }>('GET /job/jobs/report/firings')
+    // A run in an older fixture counts as long.
+    const succeeded = items.filter(({ status }) => /^(succeeded|wasLong|wasLate)$/.test(status))
+    assert.equal(succeeded.length, record.executorRuns.length)
+  })
+  assert.deepEqual(executor.runs, [], 'a run was sent a second time')
 }

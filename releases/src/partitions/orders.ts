@@ -1,13 +1,21 @@
-/** A node with three partitions, and workflows whose children are in other partitions. */
+/**
+ * A node with three partitions, workflows whose children are in other partitions, and a job that
+ * runs on an executor of XXL-Job.
+ */
 import * as settee from 'settee'
+import { credentials } from '../data/shop.ts'
 import { anyPorts, startControlPlane, type ControlPlane } from '../processes.ts'
 
 export interface PartitionsRecord {
   readonly orderIds: readonly string[]
+  readonly executorPort: number
+  /** The `logId` of each run that the executor has accepted. */
+  readonly executorRuns: readonly number[]
 }
 
 export const backupName = 'backup.settee'
 
+export const report = settee.job<string>('report')
 export const paid = settee.workflowEvent<number>('paid')
 export const payment = settee.defineWorkflow('payment', (flow) => flow.waitFor(paid))
 export const order = settee.defineWorkflow('order', (flow, id: string) =>
@@ -19,7 +27,7 @@ export function startNode(
   journal: string,
   ...flags: string[]
 ): Promise<ControlPlane> {
-  return startControlPlane([
+  const args = [
     'server',
     `--data=${data}`,
     `--journal=${journal}`,
@@ -27,9 +35,12 @@ export function startNode(
     '--cluster.lease=10s',
     '--cluster.accept-risks=unflushed,asynchronous',
     '--mq.min-free=64MiB',
+    '--xxl.enabled',
+    '--xxl.port=0',
     ...anyPorts,
     ...flags,
-  ])
+  ]
+  return startControlPlane(args, { env: { SETTEE_XXL_TOKEN: credentials.executorToken } })
 }
 
 export async function connect(stack: AsyncDisposableStack, url: string) {

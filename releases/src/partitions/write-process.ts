@@ -7,10 +7,14 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import * as settee from 'settee'
+import { startExecutor, type Executor } from '../data/executor.ts'
+import { findExecutorAdmin } from '../data/fixture.ts'
 import { dumpDatabase, withPool } from '../data/postgres.ts'
 import { createApi, eventually, runSettee } from '../processes.ts'
 import { runWriter } from '../run-writer.ts'
-import { backupName, connect, order, startNode, type PartitionsRecord } from './orders.ts'
+import { choosePorts } from '../stored-ports.ts'
+import { backupName, connect, order, report, startNode, type PartitionsRecord } from './orders.ts'
 
 const [folder, databaseUrl] = process.argv.slice(2) as [string, string]
 const orderIds = Array.from({ length: 12 }, (_, i) => `o-${i}`)
@@ -29,11 +33,33 @@ await runWriter(folder, async (): Promise<PartitionsRecord> => {
   for (const id of orderIds) await start(order, id, { id })
   await untilCount('SELECT DISTINCT cluster, owner FROM settee_row', 2 * orderIds.length)
   await untilCount("SELECT DISTINCT cluster FROM settee_snapshot WHERE stream = 'job'", 3)
+  const executorPort = choosePorts(1)[0]!
+  await using executor = await startExecutor(executorPort)
+  await sendRuns(node.url, executor)
   await runSettee(['backup', join(folder, backupName), `--url=${node.url}`, '--by=ada'])
   await node.stop('SIGKILL')
   writeFileSync(join(folder, 'database.sql'), await withPool(databaseUrl, dumpDatabase))
-  return { orderIds }
+  return { orderIds, executorPort, executorRuns: executor.runs }
 })
+
+async function sendRuns(url: string, executor: Executor): Promise<void> {
+  const api = createApi(url)
+  const argv = [`--url=${url}`, '--log.level=off', '--job.timeout=90s']
+  // Only a job that is declared in code is spread.
+  const declaration = settee.schedule(report, {}, () => {})
+  const worker = await settee.createApp({ name: 'reports' }).use(declaration).start({ argv })
+  await eventually(async () => {
+    const { spread } = await api<{ spread: string[] }>('GET /partition/partitions')
+    assert.ok(spread.includes(report.name))
+  })
+  await worker.stop()
+  await executor.register(await findExecutorAdmin({ api }))
+  const { context } = await settee.createApp({ name: 'clerk' }).start({ argv })
+  for (const id of orderIds) await settee.jobs(context).enqueue(report, id, { id })
+  await eventually(() => assert.equal(executor.runs.length, orderIds.length))
+  // The lowest six bits of a `logId` are its partition.
+  assert.ok(executor.runs.some((logId) => logId % 64 !== 0))
+}
 
 function untilCount(sql: string, count: number): Promise<void> {
   return withPool(databaseUrl, (pool) =>

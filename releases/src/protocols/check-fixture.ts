@@ -1,6 +1,8 @@
 /** Opens the fixture of the remoting protocol, message filters and Nacos with today's code. */
 import assert from 'node:assert/strict'
+import type { RunningApp } from '@settee/boot'
 import { startConsumer } from '../../../packages/work/mq/test/support/remoting-consumer.ts'
+import { decodeMessages } from '../../../packages/work/mq/test/support/remoting-fixture.ts'
 import { createApi, eventually } from '../processes.ts'
 import { snapshotFiles, unpackFixture } from '../releases.ts'
 import {
@@ -12,10 +14,14 @@ import {
   topics,
 } from './server.ts'
 
+const requestCodes = { heartbeat: 34, endTransaction: 37, checkTransaction: 39 }
+
 export async function checkProtocols(release: string): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const folder = stack.use(unpackFixture(release, snapshotFiles.protocols)).path
   const server = stack.adopt(await startServer(folder), (one) => one.stop())
+  // A stored lock lasts for 60 s from the start.
+  for (const topic of topics) await checkLock(stack, server, topic)
   const naming = await registerInstance(stack, server)
   const response = await fetch(`${naming}/catalog/instances?serviceName=pay&clusterName=DEFAULT`)
   assert.partialDeepStrictEqual(await response.json(), {
@@ -37,5 +43,37 @@ export async function checkProtocols(release: string): Promise<void> {
     assert.equal(ids, 'f')
     assert.partialDeepStrictEqual(messages, [{ body: 'f', flag: 7, properties: { region: 'us' } }])
     await eventually(async () => assert.equal((await billing.take(0, billing.retryTopic)).ids, 'b'))
+
+    const repeated = await billing.client.send('g', { region: 'asia' }, { b: topic, e: 2, h: 7 })
+    assert.equal(repeated.code, 0)
+    const regions = (await billing.take(2)).messages.map(({ properties }) => properties['region'])
+    assert.deepEqual(regions, ['us', 'asia'])
+
+    assert.equal((await billing.take(3)).ids, '')
+    await commitHalfMessage(stack, server, topic)
+    assert.equal((await billing.take(3)).ids, 'h')
   }
+}
+
+/** `ada` holds queue 4, and nobody holds queue 5. */
+async function checkLock(stack: AsyncDisposableStack, server: RunningApp, topic: string) {
+  const subscribe = async (id: string) =>
+    startConsumer(await connectClient(stack, server), id, { topic, group: `ledger-${topic}` })
+  const grace = await subscribe('grace')
+  assert.deepEqual(await grace.lock(4, 5), [5])
+  await (await subscribe('ada')).unlock(4)
+  assert.deepEqual(await grace.lock(4), [4])
+}
+
+/** Joins the producer group of the half message, and answers the server's check with a commit. */
+async function commitHalfMessage(stack: AsyncDisposableStack, server: RunningApp, topic: string) {
+  const client = await connectClient(stack, server)
+  const producerGroup = `shop-${topic}`
+  const heartbeat = { clientID: 'grace', producerDataSet: [{ groupName: producerGroup }] }
+  assert.equal((await client.call(requestCodes.heartbeat, {}, heartbeat)).code, 0)
+  await eventually(() => assert.equal(client.requests[0]?.code, requestCodes.checkTransaction))
+  const { fields, body } = client.requests[0]!
+  assert.partialDeepStrictEqual(decodeMessages(body), [{ topic, queueId: 3, body: 'h' }])
+  const end = { ...fields, producerGroup, commitOrRollback: 8 }
+  assert.equal((await client.call(requestCodes.endTransaction, end)).code, 0)
 }

@@ -46,6 +46,14 @@ async function fillTopic(server: RunningApp, topic: string): Promise<void> {
   // `b` waits for a retry, `d` is done, and queue 0 is untouched.
   assert.equal(await billing.sendBack(messages[0]!, 1), 0)
   assert.equal(await billing.commit(1, 4), 0)
-  // Its response follows a flush of the records before it.
+  const ledger = await subscribe(`ledger-${topic}`, { from })
+  assert.deepEqual(await ledger.lock(4), [4])
+  // The first pull stores the group, and with it the lock.
+  await ledger.take(4)
+  const producerGroup = `shop-${topic}`
+  const half = { TRAN_MSG: true, PGROUP: producerGroup, CHECK_IMMUNITY_TIME_IN_SECONDS: 1 }
+  assert.equal((await client.send('h', half, { a: producerGroup, b: topic, e: 3, f: 4 })).code, 0)
+  // Two different messages have the same id. A response follows a flush of the records before it.
   await send('g', 2, 'us')
+  await send('g', 2, 'asia')
 }

@@ -19,6 +19,16 @@ export async function checkRuntime(release: string): Promise<void> {
   const runtime = await startRuntime('orders', { app, components })
   await eventually(() => assert.partialDeepStrictEqual(events, [{ data: { item: '茶' } }]))
 
+  const marker = await eventually(async () => {
+    const shown = JSON.stringify(await createApi(url)('GET /mq/topics/booked/messages'))
+    assert.match(shown, /cents\W+500/)
+    return /(settee-outbox-[\da-f-]{36})-0/.exec(shown)![1]!
+  })
+  await eventually(async () => {
+    assert.equal((await runtime.request('GET', `/v1.0/state/ledger/${marker}`)).status, 204)
+  })
+  assert.partialDeepStrictEqual(await createApi(url)('GET /mq/topics/booked'), { messageTotal: 1 })
+
   const { post, read, reach } = workflowClient(runtime)
   assert.equal((await read('order-1')).get('custom_status'), '"waiting"')
   const worker = await connectWorker(runtime.grpc)

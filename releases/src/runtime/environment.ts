@@ -16,6 +16,11 @@ const outbox = { outboxPublishPubsub: 'bus', outboxPublishTopic: 'saved' }
 export const components: ReturnType<typeof component>[] = [
   component('bus', 'pubsub.settee'),
   component('db', 'state.settee', outbox),
+  component('ledger', 'state.settee', {
+    ...outbox,
+    outboxPublishTopic: 'booked',
+    keyPrefix: 'name',
+  }),
   component('nightly', 'bindings.cron', { schedule: 'CRON_TZ=Asia/Tokyo 30 2 29 2 *' }),
 ]
 
@@ -23,9 +28,10 @@ export const components: ReturnType<typeof component>[] = [
 export async function startControlPlane(
   stack: AsyncDisposableStack,
   folder: string,
+  ...flags: string[]
 ): Promise<Environment> {
   const owner = { after: (stop?: unknown) => stack.defer(stop as () => Promise<void>) }
-  const argv = [`--data=${join(folder, 'data')}`, '--mq.min-free=64MiB']
+  const argv = [`--data=${join(folder, 'data')}`, '--mq.min-free=64MiB', ...flags]
   const environment = await startEnvironment(owner, argv)
   const events: unknown[] = []
   const { address: app } = await environment.startHttpApp(

@@ -1,6 +1,7 @@
 /**
  * Writes the fixture of the runtime with the code of the checkout that holds this file. A Dapr
- * workflow waits for an event after an activity, and an event of the outbox is not yet delivered.
+ * workflow waits for an event after an activity. One event of the outbox is not yet delivered, and
+ * another is only in its intent.
  *
  *     node write-process.ts FOLDER
  */
@@ -18,7 +19,9 @@ import { components, startControlPlane } from './environment.ts'
 const folder = process.argv[2]!
 
 await runWriter(folder, async () => {
-  const { startRuntime, app, url } = await startControlPlane(new AsyncDisposableStack(), folder)
+  const stack = new AsyncDisposableStack()
+  // `saved` and the topic of the intents leave no room for `booked`, so publishing to it fails.
+  const { startRuntime, app, url } = await startControlPlane(stack, folder, '--mq.max-topics=2')
   const first = await startRuntime('orders', { app, components })
   const worker = await connectWorker(first.grpc)
   await workflowClient(first).start('order-1', '{"item":"茶"}')
@@ -38,5 +41,10 @@ await runWriter(folder, async () => {
   const operations = [{ operation: 'upsert', request: { key: 'cart', value: { item: '茶' } } }]
   assert.equal((await request('POST', '/v1.0/state/db/transaction', { operations })).status, 204)
   await waitForResponses(createApi(url), { '/mq/topics/saved': /"group":"orders","lag":1/ })
+
+  const entry = [{ operation: 'upsert', request: { key: 'entry', value: { cents: 500 } } }]
+  const booking = await request('POST', '/v1.0/state/ledger/transaction', { operations: entry })
+  assert.equal(booking.status, 204)
+  await assert.rejects(createApi(url)('GET /mq/topics/booked'), /answered 404/)
   return {}
 })

@@ -23,12 +23,13 @@ export interface StateRecord {
   readonly responses: Readonly<Record<string, unknown>>
 }
 
-export function startServer(folder: string): Promise<ControlPlane> {
+export function startServer(folder: string, ...flags: string[]): Promise<ControlPlane> {
   return startControlPlane([
     'server',
     `--data=${join(folder, 'data')}`,
     '--mq.min-free=64MiB',
     ...anyPorts,
+    ...flags,
   ])
 }
 

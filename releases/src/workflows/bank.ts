@@ -72,11 +72,11 @@ export async function startBank(url: string, folder: string, isFaulty: boolean) 
     if (isFaulty && note === 'hangs') await new Promise(() => calls.push('hang'))
     return result
   }
-  const { review, loan, payout } = defineWork(book, calls)
+  const { review, loan, appeal, payout } = defineWork(book, calls)
   const app = settee
     .createApp({ name: 'bank' })
     .use([resources, settee.orchestrate(review), settee.orchestrate(loan)])
-    .use(settee.orchestrate(payout))
+    .use([settee.orchestrate(appeal), settee.orchestrate(payout)])
   if (!isFaulty) {
     app.use(settee.consume(paid, (order) => void calls.push(`mail ${order}`), { group: 'mail' }))
     for (const job of [invoice, reminder])
@@ -86,7 +86,8 @@ export async function startBank(url: string, folder: string, isFaulty: boolean) 
     argv: [`--url=${url}`, `--token=${credentials.serviceToken}`, '--log.level=off'],
   })
   const { context } = running
-  return { context, file, calls, loan, payout, [Symbol.asyncDispose]: () => running.stop() }
+  const stop = () => running.stop()
+  return { context, file, calls, loan, appeal, payout, [Symbol.asyncDispose]: stop }
 }
 
 function defineWork(
@@ -108,9 +109,19 @@ function defineWork(
     const by = await flow.waitFor(approved)
     return { note, score, booked, isPatched, by, remark: await flow.waitFor(noted) }
   })
+  const appeal = settee.defineWorkflow('appeal', async (flow, round: string) => {
+    const judge = (): string => {
+      const isFirst = !calls.includes(`judge ${round}`)
+      calls.push(`judge ${round}`)
+      if (isFirst) throw new Error('no judge')
+      return 'granted'
+    }
+    const verdict = await flow.step('judge', judge, { maxAttempts: 1 })
+    return `${verdict} by ${await flow.waitFor(approved)}`
+  })
   const payout = settee
     .defineSaga<string>('payout')
     .step('debit', { run: ({ input }) => (calls.push('debit'), input), compensate: () => {} })
     .waitFor('release', released)
-  return { review, loan, payout }
+  return { review, loan, appeal, payout }
 }

@@ -59,7 +59,8 @@ async function checkEnded({ api }: Server, { xids }: WorkflowRecord): Promise<vo
   assert.doesNotMatch(erased, /secret/)
 }
 
-async function finishWork({ api }: Server, { context, loan, payout, calls }: Bank): Promise<void> {
+async function finishWork({ api }: Server, bank: Bank): Promise<void> {
+  const { context, loan, appeal, payout, calls } = bank
   const [flows, saga] = [workflows(context), sagas(context)]
   const approval = { score: 700, booked: receipt, isPatched: true, by: 'grace' }
   for (const id of rounds) {
@@ -69,6 +70,8 @@ async function finishWork({ api }: Server, { context, loan, payout, calls }: Ban
     const { note, ...rest } = await flows.result(loan, id)
     assert.ok(note === largeNote, 'the input has changed')
     assert.deepEqual(rest, { ...approval, remark: `sent ${id}` })
+    await flows.signal(appeal, id, approved, 'grace')
+    assert.equal(await flows.result(appeal, id), 'granted by grace')
     await saga.signal(payout, id, released, 'grace')
     assert.partialDeepStrictEqual(await saga.result(payout, id), { debit: id, release: 'grace' })
   }
