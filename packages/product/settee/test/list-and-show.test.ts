@@ -96,6 +96,18 @@ test('commands accept a bare transaction id, a label of a state and a short serv
   }
 })
 
+test('tx show, find and changes use the words of the console', async () => {
+  const [transaction, timeline, , changes] = await runAll([
+    `tx show ${xid}`,
+    'find order-42',
+    'saga compensate deliver order-42 --by=ada',
+    'changes',
+  ])
+  assert.doesNotMatch(transaction!, /Seata|CommitRetrying|Phase(One|Two)_/)
+  assert.match(timeline!, /saga waiting/)
+  assert.match(changes!, /before: waiting/)
+})
+
 test('the list of traces has a time range', async () => {
   const [recent, old, invalid] = await runAll(
     ['--since=1h', '--until=1h', '--since=soon'].map((flag) => `observe list ${flag}`),

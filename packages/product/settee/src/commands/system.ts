@@ -11,12 +11,14 @@ import {
   formatAge,
   formatBytes,
   formatInstant,
+  formatLabel,
   lineWidth,
   paragraphs,
 } from '@settee/boot/internal/cli'
 import { print, printRed, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import type { ModuleCli } from '@settee/boot/internal/cli'
 import { wrapText } from '@settee/kit/internal'
+import { statusLabels } from '@settee/saga/internal/labels'
 import type { RunnableCommand } from '../cli/runnable-command.ts'
 import { verifyCommand } from './verify.ts'
 
@@ -111,12 +113,25 @@ function printTimeline(key: string, entries: readonly TimelineEntry[]): void {
       'A message is found by its keys or its id, not by its body.'
     print(wrapText(message, lineWidth).join('\n'))
   }
-  for (const { at, subject, message, why, count, lastAt, needsOperator } of entries) {
+  for (const entry of entries) {
+    const { at, subject, why, count, lastAt, needsOperator } = entry
+    const message = describeEntry(entry)
     const repeats = count === 1 ? '' : `, ${count} times, last at ${formatInstant(lastAt)}`
     const line = renderEntry(at, [`${subject}: ${message}${inParentheses(why)}${repeats}`])
     if (needsOperator) printRed(line)
     else print(line)
   }
+}
+
+/** Sagas and workflows report a status by its name in the API, such as `resting` for waiting. */
+function labelStatus(module: string, value: string): string {
+  if (module !== 'saga' && module !== 'workflow') return value
+  return value === 'timedOut' ? 'timed out' : formatLabel(statusLabels, 'status', value)
+}
+
+function describeEntry({ module, message, values: { status } }: TimelineEntry): string {
+  if (typeof status !== 'string' || !message.endsWith(` ${status}`)) return message
+  return message.slice(0, -status.length) + labelStatus(module, status)
 }
 
 function renderIncidents(consoleUrl: string, items: readonly Incident[]): string {
@@ -129,12 +144,12 @@ function renderIncidents(consoleUrl: string, items: readonly Incident[]): string
 function renderChanges(items: readonly Change[], commands: readonly RunnableCommand[]): string {
   if (items.length === 0) return 'The change log is empty.'
   const entries = items.map((change) => {
-    const { at, by, why, before, after, outcome, refusal } = change
+    const { module, at, by, why, before, after, outcome, refusal } = change
     const status = outcome === 'underWay' ? 'in progress' : outcome
     return renderEntry(at, [
       `${by}: ${describeChange(change, commands)}${inParentheses(why)}`,
-      ...(before === '' ? [] : [`before: ${before}`]),
-      ...(after === '' ? [] : [`after: ${after}`]),
+      ...(before === '' ? [] : [`before: ${labelStatus(module, before)}`]),
+      ...(after === '' ? [] : [`after: ${labelStatus(module, after)}`]),
       ...(outcome === 'done' ? [] : [refusal === '' ? status : `${status}: ${refusal}`]),
     ])
   })

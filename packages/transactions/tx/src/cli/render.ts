@@ -63,7 +63,7 @@ export function renderTransactions({ items, next, archive }: Response<'transacti
 }
 
 export function renderTransaction(transaction: Transaction): string {
-  const { status, endedAt, waitingFor, failingBranch } = transaction
+  const { endedAt, waitingFor, failingBranch } = transaction
   return paragraphs(
     renderFields({
       xid: transaction.xid,
@@ -71,8 +71,7 @@ export function renderTransaction(transaction: Transaction): string {
       key: transaction.key,
       application: transaction.application,
       state: describeState(transaction),
-      'Seata status': status,
-      reason: transaction.reason,
+      reason: withStatusLabels(transaction.reason),
       progress: waitingFor,
       started: formatInstant(transaction.beganAt),
       ended: endedAt !== null && formatInstant(endedAt),
@@ -85,7 +84,7 @@ export function renderTransaction(transaction: Transaction): string {
         renderFields({
           since: formatInstant(failingBranch.since),
           attempts: failingBranch.attemptCount,
-          error: failingBranch.lastError,
+          error: withStatusLabels(failingBranch.lastError),
           'manual step': failingBranch.manualStep,
           data: failingBranch.data,
         }),
@@ -103,6 +102,20 @@ function describeState({ state, status }: Transaction): string {
   return statusLabel.includes(stateLabel) ? statusLabel : `${stateLabel} (${statusLabel})`
 }
 
+/** A reason may contain Seata's name of a status, such as `PhaseOne_Failed`. */
+function withStatusLabels(text: string): string {
+  return text.replaceAll(/\bPhase(One|Two)_\w+/g, (name) =>
+    formatLabel(statusLabels, 'branchStatus', name),
+  )
+}
+
+/** Messages, jobs, sagas and workflows join a transaction as TCC branches, which users never write. */
+function describeBranchType({ type, resourceId }: Transaction['branches'][number]): string {
+  if (type !== 'TCC') return type
+  if (resourceId.startsWith('mq:')) return 'message'
+  return resourceId.startsWith('job:') ? 'job' : type
+}
+
 function describeBranchStatus({ outcome, status }: Transaction['branches'][number]): string {
   return outcome === undefined
     ? formatLabel(statusLabels, 'branchStatus', status)
@@ -113,14 +126,18 @@ function renderBranches(branches: Transaction['branches']): string {
   return renderTable(branches, {
     columns: {
       branch: (one) => one.branchId,
-      type: (one) => one.type,
+      type: describeBranchType,
       resource: (one) => one.resourceId,
       status: describeBranchStatus,
       attempts: (one) => one.attemptCount,
     },
     uncut: ['branch', 'status'],
     note: ({ statement, lastError, nextAttemptAt }) =>
-      [statement, lastError, nextAttemptAt && `next attempt at ${formatInstant(nextAttemptAt)}`]
+      [
+        statement,
+        lastError && withStatusLabels(lastError),
+        nextAttemptAt && `next attempt at ${formatInstant(nextAttemptAt)}`,
+      ]
         .filter(Boolean)
         .join('; '),
   })
@@ -163,7 +180,10 @@ function renderTimeline(timeline: Transaction['timeline']): string {
     },
     uncut: ['time', 'event', 'branch'],
     note: ({ status, reason }) =>
-      [status && `status: ${formatLabel(statusLabels, 'status', status)}`, reason]
+      [
+        status && `status: ${formatLabel(statusLabels, 'status', status)}`,
+        reason && withStatusLabels(reason),
+      ]
         .filter(Boolean)
         .join('; '),
   })
