@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
 import { currentContext, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
-import { linkOf } from '@settee/scheduler/internal/durable'
+import { findNewIdProblem, linkOf } from '@settee/scheduler/internal/durable'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { daprWorkflow, workflows } from '@settee/workflow/internal'
 import { EncodedText, type PurgeResponse } from '@settee/workflow/internal/dapr'
@@ -46,6 +46,8 @@ export class WorkflowClient {
     const { name, input, startAt } = request
     if (name === '') throw badRequest('name the workflow to start', 'ERR_WORKFLOW_NAME_MISSING')
     checkSizes(name, input)
+    const problem = findNewIdProblem(givenId)
+    if (problem !== undefined) throw badRequest(problem, 'ERR_INSTANCE_ID_INVALID')
     const id = givenId || randomUUID()
     const payload = writeStart({ name, nonce: randomUUID(), startAt: startAt || undefined }, input)
     const isTaken =

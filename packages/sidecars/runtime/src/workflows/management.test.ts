@@ -77,6 +77,24 @@ test('managing Dapr workflows', async (t) => {
     await assert.rejects(startAt('never', 'tomorrow'), /must be a time/)
   })
 
+  await t.test('no new workflow or child gets an id that a URL cannot carry', async () => {
+    for (const id of ['.', '..']) {
+      const response = await post(`order/start?instanceID=${id}`)
+      assert.match(await response.text(), /ERR_INSTANCE_ID_INVALID.*cannot be part of a URL/)
+      assert.equal(response.status, 400)
+      const request = startRequest.encode({ id, name: 'order' })
+      await assert.rejects(
+        call('StartWorkflowBeta1', request),
+        (error) => statusOf(error) === 'INVALID_ARGUMENT',
+      )
+    }
+    await start('parent')
+    await (await worker.turn('parent')).answer([{ id: 1, child: { id: '..', name: 'order' } }])
+    const turn = await worker.turn('parent')
+    assert.match(JSON.stringify(turn.news), /cannot be part of a URL/)
+    await turn.answer([done()])
+  })
+
   await t.test('a refused retry says what a Dapr workflow allows', async () => {
     await start('stuck')
     await (await worker.turn('stuck')).answer([task(1, 'pay')])
