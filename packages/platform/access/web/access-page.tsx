@@ -20,6 +20,7 @@ import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { CertificateRow, FileRow, InstanceRow, TokenRow, TrafficRow } from '../src/api.ts'
 import type { UnusedRow } from '../src/api.ts'
+import { shortNameOf } from '../src/core/resource-names.ts'
 import { access } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 
@@ -131,11 +132,7 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
   const cells: Cells<TrafficRow> = {
     caller: ({ caller }) => <strong className="breakable">{caller}</strong>,
     action: ({ action }) => <code>{action}</code>,
-    resource: ({ resource, member }) => (
-      <span className="breakable">
-        <UserText text={resource} /> <span className="quiet">{member}</span>
-      </span>
-    ),
+    resource: (row) => <Resource {...row} />,
     refused: ({ refused }) => mark(refused, 'bad'),
     wouldRefuse: ({ wouldRefuse }) => mark(wouldRefuse, 'waiting'),
     allowed: ({ allowed }) => format.count(allowed),
@@ -162,6 +159,18 @@ function Traffic({ search }: { readonly search: string }): ReactNode {
         )}
       </Loaded>
     </Panel>
+  )
+}
+
+/** A database has the name that rules use for it, followed by its location. */
+function Resource({ action, resource, member }: TrafficRow): ReactNode {
+  const isDatabase = action === 'register' && resource.startsWith('jdbc:')
+  const name = isDatabase ? shortNameOf(resource) : resource
+  const detail = name === resource ? member : resource.slice('jdbc:'.length)
+  return (
+    <span className="breakable">
+      <UserText text={name} /> <span className="quiet">{detail}</span>
+    </span>
   )
 }
 

@@ -2,6 +2,7 @@
 import type { Incident } from '@settee/boot/internal'
 import type { UnusedRow } from '../api.ts'
 import { describeDecision } from '../core/describe.ts'
+import { shortNameOf } from '../core/resource-names.ts'
 import { findNewFeature } from '../core/spellings.ts'
 import { refusalWindowMs } from '../core/traffic.ts'
 import type { RuleName } from '../core/unused-names.ts'
@@ -29,8 +30,9 @@ export function findIncidents(
     const { caller, action, resource, refusedSince: since } = row
     const id = `accessRefused ${caller} ${action} ${resource}`
     if (decision.outcome !== 'refused' || refusals.has(id)) continue
-    const values = { caller, action, resource, files: [...decision.rule!.files].join(', ') }
-    const message = describeDecision(row, decision)
+    const name = action === 'register' ? shortNameOf(resource) : resource
+    const values = { caller, action, resource: name, files: [...decision.rule!.files].join(', ') }
+    const message = describeDecision({ ...row, resource: name }, decision)
     refusals.set(id, { id, kind: 'accessRefused', message, values, since, page })
   }
   return [

@@ -358,7 +358,10 @@ describe('the console in Chromium', () => {
     const caller = { name: '<b>mail</b>', verifiedBy: 'certificate', credential: '' } as const
     for (const topic of ['news', 'audit'])
       controlPlane.context.access.permission('send', topic).check(caller)
+    const database = 'jdbc:postgresql://db:5432/ledger'
+    controlPlane.context.access.permission('register', database).check(caller)
     await open('/access')
+    await expectText(/ledger postgresql:\/\/db:5432\/ledger/)
     const first = page.getByRole('table', { name: 'Observed traffic' }).locator('tbody tr').first()
     assert.match(await first.innerText(), /<b>mail<\/b>\s+send\s+audit/)
     await expectText(/may not send to the topic "audit"/)
@@ -369,6 +372,10 @@ describe('the console in Chromium', () => {
     await rowOf('billing')
       .getByText(/^Revoked/)
       .waitFor()
+    await post('rules/shop', { values: { resources: { ledger: { register: [] } } } })
+    controlPlane.context.access.permission('register', database).check(caller)
+    await expectText(/may not .* "ledger"/)
+    assert.doesNotMatch(await page.locator('main').innerText(), /jdbc:/)
     await post('rules/shop', { values: { locks: { 'daily, weekly': { acquire: [] } } } })
     await open('/access')
     await expectText(/"daily, weekly" in locks of access\/shop has matched nothing/)
