@@ -5,6 +5,8 @@ import { kvMessages } from './messages.ts'
 export const pageMessages = extendMessages(
   kvMessages,
   {
+    hint: 'The keys are divided into ranges. Each range has a leader among the members.',
+    everyKey: 'From the beginning',
     emptyTitle: 'No key-value store is set',
     emptyHint: 'Start a store, and restart the control plane with its URL:',
     failure: 'The store cannot be reached; check its nodes and --kv.url',
@@ -33,6 +35,8 @@ export const pageMessages = extendMessages(
     token: 'Fencing token',
   },
   {
+    hint: '键被划分为若干分区，每个分区由一个成员担任主节点。',
+    everyKey: '从头开始',
     emptyTitle: '尚未配置键值存储',
     emptyHint: '请先启动存储，再带上其 URL 重启控制平面：',
     failure: '无法连接键值存储，请检查其节点和 --kv.url',

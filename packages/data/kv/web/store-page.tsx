@@ -1,6 +1,7 @@
 /** The page of the key-value store: problems, ranges, members, keys and locks. */
 import {
   CodeSnippet,
+  CopyButton,
   EmptyState,
   follow,
   Found,
@@ -13,13 +14,15 @@ import {
   Panel,
   RecordTable,
   SearchField,
+  type Column,
   type PageProps,
 } from '@settee/console/internal/web'
-import { useAnswer, useMessages, useUser } from '@settee/console/internal/web'
-import type { ReactNode } from 'react'
+import { useAnswer, useMessages, UserText, useUser } from '@settee/console/internal/web'
+import { useEffect, useRef, type ReactNode } from 'react'
 import type { KeyRow, LockRow, StoreStatus } from '../src/api.ts'
 import { kv } from './api.ts'
 import { pageMessages } from './page-messages.ts'
+import './section.css'
 
 type Heading = keyof typeof pageMessages.en
 type Cells<Row> = Partial<Record<Heading, (row: Row) => ReactNode>>
@@ -32,7 +35,7 @@ export function StorePage({ fields: { prefix = '', key } }: PageProps): ReactNod
   const { t } = useMessages(pageMessages)
   return (
     <>
-      <PageHead title={t('nav')} />
+      <PageHead title={t('nav')} hint={t('hint')} />
       <Loaded query={useAnswer(kv, 'status')}>
         {({ store, failure }) =>
           store !== null ? (
@@ -56,8 +59,13 @@ export function StorePage({ fields: { prefix = '', key } }: PageProps): ReactNod
 function Status({ ranges, members }: StoreStatus): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const rangeCells: Cells<(typeof ranges)[number]> = {
-    start: (one) => formatKey(one.start || '–'),
-    leader: (one) => one.leader ?? <Label tone="bad">{t('noLeader')}</Label>,
+    start: (one) => (one.start === '' ? t('everyKey') : formatKey(one.start)),
+    leader: (one) =>
+      one.leader === null ? (
+        <Label tone="bad">{t('noLeader')}</Label>
+      ) : (
+        <UserText text={one.leader} />
+      ),
     keys: (one) => format.count(one.keyCount),
     size: (one) => format.bytes(one.sizeBytes),
   }
@@ -95,13 +103,13 @@ function Browser({ prefix, openKey }: { prefix: string; openKey?: string | undef
   }
   const lockCells: Cells<LockRow> = {
     name: (one) => formatKey(one.name),
-    owner: (one) => formatKey(one.owner),
+    owner: (one) => <UserText text={one.owner} />,
     token: (one) => one.fencingToken,
   }
   return (
     <>
       <SearchField label={t('search')} value={prefix} onChange={search} />
-      {isAdmin && openKey !== undefined && <Value name={openKey} />}
+      {isAdmin && openKey !== undefined && <Value key={openKey} name={openKey} />}
       <Loaded query={useAnswer(kv, 'list', { prefix }, true)}>
         {({ keys, locks, hasMore }) => (
           <>
@@ -121,20 +129,35 @@ function Value({ name }: { name: string }): ReactNode {
     <Found query={useAnswer(kv, 'value', { key: name })}>
       {({ value, encoding }) => (
         <Panel title={t('value', { encoding })} aside={formatKey(name)}>
-          <CodeSnippet code={value} />
+          <ValueText text={value} what={t('value', { encoding })} />
         </Panel>
       )}
     </Found>
   )
 }
 
+/** Takes the focus, because the key that was chosen may be far below it. */
+function ValueText({ text, what }: { text: string; what: string }): ReactNode {
+  const block = useRef<HTMLPreElement>(null)
+  useEffect(() => block.current?.focus(), [])
+  return (
+    <div className="snippet kv-value" translate="no">
+      <pre ref={block} tabIndex={0}>
+        {text}
+      </pre>
+      <CopyButton what={what} text={text} />
+    </div>
+  )
+}
+
 function Table<Row>(props: { title: Heading; rows: readonly Row[]; cells: Cells<Row> }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { title, rows, cells } = props
-  const columns = Object.entries(cells).map(([key, render]) => ({
+  const columns = Object.entries(cells).map(([key, render], index): Column<Row> => ({
     key,
     title: t(key as Heading),
     render,
+    ...(index === 0 && { place: 'lead' }),
   }))
   const rowKey = (row: Row) => String(rows.indexOf(row))
   return (

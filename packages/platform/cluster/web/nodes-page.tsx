@@ -61,7 +61,11 @@ function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
   const { t } = useMessages(pageMessages)
   const hasLeader = nodes.some(({ role }) => role === 'leader')
   const hasFitFollower = nodes.some(({ role, problem }) => role === 'follower' && problem === '')
-  const columns = useColumns(hasFitFollower)
+  const unusedKeys = [
+    nodes.every(({ tokens }) => !tokens || tokens === 'none') && 'tokens',
+    nodes.every(({ certificateExpiresAt }) => !certificateExpiresAt) && 'certificate',
+  ]
+  const columns = useColumns(hasFitFollower).filter(({ key }) => !unusedKeys.includes(key))
   return (
     <>
       <IncidentNotices fits={({ module }) => module === cluster.module} />
@@ -70,7 +74,14 @@ function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
           {t(hasLeader ? 'noSpare' : 'noLeader')}
         </p>
       )}
-      <RecordTable label={t('nav')} columns={columns} rows={nodes} rowKey={(one) => one.address} />
+      <div className="panel">
+        <RecordTable
+          label={t('nav')}
+          columns={columns}
+          rows={nodes}
+          rowKey={(one) => one.address}
+        />
+      </div>
       {raft === undefined ? null : <RaftMembers {...raft} />}
       <NodesPanels />
       <Panel title={t('journal')}>

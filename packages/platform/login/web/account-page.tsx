@@ -27,7 +27,7 @@ export function AccountPage(): ReactNode {
   return (
     <>
       <PageHead title={t('account')} hint={t(`may.${role}`)} />
-      <Panel title={name} aside={t(`role.${role}`)} className="login-stack">
+      <Panel title={name} aside={t('hasRole', { role: t(`role.${role}`) })} className="login-stack">
         <div className="login-row">
           <LoginForm route="logout" action={t('logOut')} />
           <LoginForm route="token" action={t('makeToken')} onDone={setGrant} />
@@ -150,12 +150,18 @@ function UserDialog({
         />
       )}
       {(method === 'addUser' || method === 'setRole') && (
-        <Choice
-          label={t('role')}
-          value={role}
-          options={userRoles.map((one) => [one, t(`role.${one}`)])}
-          onChange={(next) => setFields({ name, role: next })}
-        />
+        <>
+          <label>
+            {t('role')}
+            <Choice
+              label={t('role')}
+              value={role}
+              options={userRoles.map((one) => [one, t(`role.${one}`)])}
+              onChange={(next) => setFields({ name, role: next })}
+            />
+          </label>
+          <p className="quiet">{t.orElse('', `may.${role}`)}</p>
+        </>
       )}
     </ReasonDialog>
   )

@@ -6,6 +6,9 @@ import type { Me } from '../src/api.ts'
 import { Field, LoginForm } from './login-form.tsx'
 import { pageMessages } from './page-messages.ts'
 
+/** No account has a longer name. */
+const maxNameLength = 64
+
 export function LoginPage(): ReactNode {
   const { t } = useMessages(pageMessages)
   const [me, setMe] = useState<Me>()
@@ -21,12 +24,21 @@ export function LoginPage(): ReactNode {
         </p>
       )}
       {me?.oidcUrl && (
-        <Button type="primary" onClick={() => location.assign(me.oidcUrl!)}>
-          {t('oidc')}
-        </Button>
+        <>
+          <Button type="primary" onClick={() => location.assign(me.oidcUrl!)}>
+            {t('oidc')}
+          </Button>
+          <p className="quiet">{t('orLocal')}</p>
+        </>
       )}
       <LoginForm route="cookie" action={t('logIn')} isPrimary={!me?.oidcUrl}>
-        <Field label={t('name')} name="name" autoComplete="username" autoFocus />
+        <Field
+          label={t('name')}
+          name="name"
+          autoComplete="username"
+          maxLength={maxNameLength}
+          autoFocus
+        />
         <Field
           label={t('password')}
           name="password"

@@ -23,7 +23,7 @@ const lightTokens = {
   colorInfo: '#17717c',
   colorLink: '#126069',
   colorSuccess: '#2c7a4b',
-  colorWarning: '#a3620b',
+  colorWarning: '#9a5c09',
   colorError: '#b5382c',
   colorTextBase: '#1d2423',
   colorTextSecondary: '#56615f',

@@ -26,10 +26,13 @@ import './section.css'
 
 export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
+  const query = useAnswer(gateway, 'list')
+  const findShownId = (gateways: readonly GatewayRow[]): string =>
+    (gateways.find((one) => one.id === id) ?? gateways[0]!).id
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
-      <Loaded query={useAnswer(gateway, 'list')}>
+      <Loaded query={query}>
         {({ gateways, omittedCount }) =>
           gateways.length === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
@@ -38,9 +41,11 @@ export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
           ) : (
             <div className="stack gateway-page">
               <IncidentNotices fits={({ module }) => module === 'gateway'} />
-              {gateways.length > 1 && <GatewayList gateways={gateways} />}
+              {gateways.length > 1 && (
+                <GatewayList gateways={gateways} shownId={findShownId(gateways)} />
+              )}
               <Omitted count={omittedCount} />
-              <Selected id={(gateways.find((one) => one.id === id) ?? gateways[0]!).id} />
+              <Selected id={findShownId(gateways)} />
             </div>
           )
         }
@@ -49,13 +54,24 @@ export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
   )
 }
 
-function GatewayList({ gateways }: { readonly gateways: readonly GatewayRow[] }): ReactNode {
-  const { format } = useMessages(pageMessages)
+function GatewayList(props: {
+  readonly gateways: readonly GatewayRow[]
+  readonly shownId: string
+}): ReactNode {
+  const { gateways, shownId } = props
+  const { t, format } = useMessages(pageMessages)
   return renderTable('nav', gateways, {
     gateway: (row) => (
-      <a className="row-link" href={linkTo('/gateways', { id: row.id })}>
-        {nameOf(row)} <span className="quiet">{row.id}</span>
-      </a>
+      <>
+        <a
+          className="row-link"
+          href={linkTo('/gateways', { id: row.id })}
+          aria-current={row.id === shownId}
+        >
+          {nameOf(row)} <span className="quiet">{row.id}</span>
+        </a>
+        {row.id === shownId && <span className="quiet"> · {t('shown')}</span>}
+      </>
     ),
     state: renderState,
     address: (row) => row.ip,

@@ -1,5 +1,12 @@
 /** The tables of the gateways page. */
-import { Label, Panel, RecordTable, useMessages, useServerNow } from '@settee/console/internal/web'
+import {
+  Label,
+  Panel,
+  RecordTable,
+  useMessages,
+  UserText,
+  useServerNow,
+} from '@settee/console/internal/web'
 import type { Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GatewayReport } from '../src/api.ts'
@@ -39,7 +46,7 @@ export function ReportTables({ report }: { readonly report: GatewayReport }): Re
       lastError: (row) => wrap(t.text(row.lastError)),
     }),
     renderTable('traffic', report.traffic, {
-      resource: (row) => wrap(row.resource),
+      resource: (row) => <UserText text={row.resource} />,
       site,
       direction,
       kind,
@@ -58,9 +65,14 @@ export function ReportTables({ report }: { readonly report: GatewayReport }): Re
       time: (row) => format.time(row.at, now),
       site,
       direction,
-      caller: (row) => wrap(row.caller),
-      resource: (row) => wrap(subjectOf(row) || kind(row)),
-      reason: (row) => wrap(`${t.text(row.detail)} ${row.code}`),
+      caller: (row) => (row.caller === '' ? null : <UserText text={row.caller} />),
+      resource: (row) => <UserText text={subjectOf(row) || kind(row)} />,
+      reason: (row) => (
+        <span className="stacked">
+          <UserText text={t.text(row.detail)} lines={4} />
+          <span className="quiet">{row.code}</span>
+        </span>
+      ),
     }),
     renderTable('quotas', report.sites, {
       site: (row) => row.name,

@@ -1,5 +1,12 @@
 /** The runtimes, functions, subscriptions and components of one application. */
-import { Label, Panel, RecordTable, useMessages, useServerNow } from '@settee/console/internal/web'
+import {
+  Label,
+  Panel,
+  RecordTable,
+  useMessages,
+  UserText,
+  useServerNow,
+} from '@settee/console/internal/web'
 import type { Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { ApplicationView, RuntimeView } from '../src/api.ts'
@@ -28,15 +35,17 @@ export function ApplicationPanel({ application }: Props): ReactNode {
         <Runtimes application={application} />
         <Functions application={application} />
         <Table
+          heading={t('subscriptions')}
           rows={subscriptions}
           columns={[
             { title: t('topic'), place: 'lead', render: (row) => wrap(row.topic) },
-            { title: t('component'), render: (row) => wrap(row.pubsubName) },
-            { title: t('routes'), render: (row) => wrap(row.routes) },
+            { title: t('component'), render: (row) => <UserText text={row.pubsubName} /> },
+            { title: t('routes'), render: (row) => <UserText text={row.routes} lines={4} /> },
             { title: t('deadLetters'), render: (row) => wrap(row.deadLetterTopic) },
           ]}
         />
         <Table
+          heading={t('components')}
           rows={components}
           columns={[
             { title: t('component'), place: 'lead', render: (row) => wrap(row.name) },
@@ -82,6 +91,7 @@ function Functions({ application: { functions, runtimes } }: Props): ReactNode {
     failure && <div>{wrap(`${format.time(failure.at, now)}: ${failure.message}`)}</div>
   return (
     <Table
+      heading={t('functions')}
       rows={functions}
       columns={[
         {
@@ -112,6 +122,7 @@ function Functions({ application: { functions, runtimes } }: Props): ReactNode {
 
 /** It is named after its first column, and is omitted if it has no row. */
 function Table<Row>(props: {
+  readonly heading?: string
   readonly rows: readonly Row[]
   readonly columns: readonly Omit<Column<Row>, 'key'>[]
 }): ReactNode {
@@ -120,7 +131,12 @@ function Table<Row>(props: {
   const columns = props.columns.map((column) => ({ ...column, key: column.title }))
   // Shortened names may be equal, so the position is the key.
   const rowKey = (row: Row): string => String(rows.indexOf(row))
-  return <RecordTable label={columns[0]!.title} columns={columns} rows={rows} rowKey={rowKey} />
+  return (
+    <div>
+      {props.heading && <h3 className="runtime-heading">{props.heading}</h3>}
+      <RecordTable label={columns[0]!.title} columns={columns} rows={rows} rowKey={rowKey} />
+    </div>
+  )
 }
 
 function wrap(text: string): ReactNode {

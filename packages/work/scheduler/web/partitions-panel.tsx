@@ -22,6 +22,8 @@ const messages = defineMessages(
     node: 'Node',
     state: 'State',
     leads: 'Leads',
+    led: 'Partition {list} | Partitions {list}',
+    hint: 'Jobs, sagas and workflows are spread over these. Each has its own leader.',
     active: 'Active',
     drained: 'Drained',
     action: 'Action',
@@ -44,6 +46,8 @@ const messages = defineMessages(
     node: '节点',
     state: '状态',
     leads: '负责的分区',
+    led: '分区 {list}',
+    hint: '任务、Saga 和工作流分布在这些分区中，每个分区有自己的主节点。',
     active: '正常',
     drained: '已排空',
     action: '操作',
@@ -64,7 +68,7 @@ export function PartitionsPanel(): ReactNode {
         <Loaded query={query}>
           {(view) => (
             <>
-              <Panel title={t('partitions')}>
+              <Panel title={t('partitions')} aside={t('hint')}>
                 <PartitionTable items={view.items} />
               </Panel>
               <Panel title={t('placement')}>
@@ -140,7 +144,12 @@ function NodeTable({ items, drained }: Partitions): ReactNode {
         <Label tone={isDrained ? 'waiting' : 'good'}>{t(isDrained ? 'drained' : 'active')}</Label>
       ),
     },
-    { key: 'leads', title: t('leads'), render: ({ led }) => led.join(', ') || null },
+    {
+      key: 'leads',
+      title: t('leads'),
+      render: ({ led }) =>
+        led.length === 0 ? null : t('led', { count: led.length, list: led.join(', ') }),
+    },
     {
       key: 'action',
       title: t('action'),

@@ -52,7 +52,7 @@ export function Shell(props: {
             </>
           )}
           <div className="shell-tools">
-            <LiveIndicator />
+            {needsToken ? null : <LiveIndicator />}
             <LanguageSwitch />
           </div>
         </header>

@@ -4,6 +4,7 @@ import { useId, useState, type ReactNode } from 'react'
 import { ApiError, signIn } from '../live/api.ts'
 import { useLive } from '../live/live.tsx'
 import { useMessages } from '../messages/language.tsx'
+import '../styles/token-form.css'
 
 export function TokenForm(): ReactNode {
   const { t } = useMessages()

@@ -106,13 +106,8 @@ function useColumns(): readonly Column<Change>[] {
       key: 'difference',
       title: t('changes.difference'),
       place: 'wide',
-      render: ({ before, after }) =>
-        before === '' && after === '' ? null : (
-          <span className="difference">
-            {before === '' ? null : <del>{before}</del>}
-            {after === '' ? null : <ins>{after}</ins>}
-          </span>
-        ),
+      render: (change) =>
+        change.before === '' && change.after === '' ? null : <Difference change={change} />,
     },
     {
       key: 'outcome',
@@ -132,6 +127,23 @@ function useColumns(): readonly Column<Change>[] {
       ),
     },
   ]
+}
+
+/** The modules whose changes record a status by its name in the API, such as `resting`. */
+const modulesWithStatuses = ['saga', 'workflow']
+
+function Difference({ change: { module, before, after } }: { readonly change: Change }): ReactNode {
+  const translateMessage = useModuleMessage()
+  const label = (value: string): string =>
+    modulesWithStatuses.includes(module)
+      ? translateMessage({ module, message: value }, `status.${value}`)
+      : value
+  return (
+    <span className="difference">
+      {before === '' ? null : <del>{label(before)}</del>}
+      {after === '' ? null : <ins>{label(after)}</ins>}
+    </span>
+  )
 }
 
 function Undo({ change }: { readonly change: Change }): ReactNode {

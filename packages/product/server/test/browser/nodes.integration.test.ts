@@ -64,7 +64,10 @@ test('the console shows the partitions, and drains and resumes a node', async (t
   const page = await browser.openPage()
   const chinese = await browser.openPage({ locale: 'zh-CN', colorScheme: 'dark' })
   for (const one of [page, chinese]) await one.goto(`${listenerAddressOf(nodes[0]!)}/#/nodes`)
-  await page.getByText('Partition 1', { exact: true }).waitFor()
+  await page
+    .getByRole('table', { name: 'Partitions', exact: true })
+    .getByText('Partition 1')
+    .waitFor()
   const placement = page.getByRole('table', { name: 'Partitions by node' })
   const row = placement.getByRole('row').filter({ hasText: addressOf(nodes[1]!) })
   for (const [action, state] of [
@@ -77,7 +80,7 @@ test('the console shows the partitions, and drains and resumes a node', async (t
     await page.click('dialog[open] [type=submit]')
     await row.getByText(state, { exact: true }).waitFor()
   }
-  await chinese.getByText('分区 1', { exact: true }).waitFor()
+  await chinese.getByRole('table', { name: '分区', exact: true }).getByText('分区 1').waitFor()
   for (const [name, one] of Object.entries({ en: page, zh: chinese })) {
     for (const viewport of [narrow, wide]) {
       await one.setViewportSize(viewport)

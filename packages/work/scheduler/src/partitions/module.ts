@@ -80,7 +80,9 @@ function createInstance(
     },
     incidents: () => node?.listIncidents() ?? [],
     cannotLeadReason: () =>
-      node?.isDrained ? 'an operator has drained it; settee partition resume ends that' : undefined,
+      node?.isDrained
+        ? 'an operator has drained it; undo that with "settee partition resume"'
+        : undefined,
     async open() {
       isOpen = true
       await loadIfUsed()
