@@ -2,7 +2,8 @@
 /// <reference lib="dom" />
 /**
  * Opens every page of the console in a real Chromium, with long and odd names, on a laptop and on a
- * phone, and in both colour schemes. `--keep-screenshots` saves a picture of each.
+ * phone, and in both colour schemes. `--keep-screenshots` saves a picture of each. The sections that
+ * are empty here get their data in `console-services.long.test.ts` and `console-nodes.long.test.ts`.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -14,11 +15,10 @@ import { createRegistryClient } from '@settee/registry'
 import { startControlPlane, type TestControlPlane } from '@settee/test-support/control-plane'
 import type { Page } from 'playwright-core'
 import { createControlPlane } from '../src/index.ts'
-import { findLayoutProblems, findViolations, openConsole } from './support/accessibility.ts'
-import { keepScreenshot, narrow, openTestBrowser, type TestBrowser } from './support/browser.ts'
+import { findProblems, openConsole } from './support/accessibility.ts'
+import { openTestBrowser, type TestBrowser } from './support/browser.ts'
 import { addOddWork, longName, oddText } from './support/odd-names.ts'
 
-const laptop = { width: 1366, height: 800 }
 const traceId = '0ad1348f1403169275002100356696ab'
 const odd = encodeURIComponent(oddText)
 
@@ -126,32 +126,11 @@ before(async () => {
 })
 after(() => stack.disposeAsync())
 
-const layouts = [
-  { colorScheme: 'dark', viewport: narrow, background: 'rgb(17, 21, 21)' },
-  { colorScheme: 'light', viewport: laptop, background: 'rgb(246, 245, 241)' },
-] as const
-
-async function findProblems(name: string): Promise<string[]> {
-  const problems: string[] = []
-  for (const { colorScheme, viewport, background } of layouts) {
-    await page.setViewportSize(viewport)
-    await page.emulateMedia({ colorScheme })
-    await page.waitForFunction(
-      (color) => getComputedStyle(document.body).backgroundColor === color,
-      background,
-    )
-    const found = [...(await findViolations(page)), ...(await findLayoutProblems(page))]
-    problems.push(...found.map((problem) => `${name}, ${colorScheme}: ${problem}`))
-    await keepScreenshot(page, `${colorScheme}-${name}`)
-  }
-  return problems
-}
-
 for (const [name, [address, text]] of Object.entries(pages)) {
   test(`the page "${name}" is accessible, fits, and draws no direction mark`, async () => {
     await openConsole(page, url, address.replace('XID', xid))
     await page.locator('main').getByText(text).filter({ visible: true }).first().waitFor()
-    assert.deepEqual(await findProblems(name), [])
+    assert.deepEqual(await findProblems(page, name), [])
   })
 }
 
@@ -160,9 +139,17 @@ test('so do the page "firing" and its dialog', async () => {
   await page.getByRole('link', { name: /^#/ }).click()
   const retry = page.getByRole('button', { name: 'Retry', exact: true })
   await retry.waitFor()
-  const problems = await findProblems('firing')
+  const problems = await findProblems(page, 'firing')
   await retry.click()
-  assert.deepEqual([...problems, ...(await findProblems('dialog'))], [])
+  assert.deepEqual([...problems, ...(await findProblems(page, 'dialog'))], [])
+})
+
+test('the change log names the status of a saga and of a workflow by its label', async () => {
+  const action = { by: 'ada', why: 'labels' }
+  await post(`${url}/api/v1/saga/sagas/${longName}/${odd}/compensate`, action)
+  await post(`${url}/api/v1/workflow/workflows/${longName}/${odd}/cancel`, action)
+  await openConsole(page, url, '/changes')
+  await page.locator('del').getByText('Waiting', { exact: true }).nth(1).waitFor()
 })
 
 test('no error was logged', () => {
