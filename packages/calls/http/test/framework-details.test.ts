@@ -2,7 +2,8 @@
 /** What only one of the frameworks can do. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { createServer, type ServerResponse } from 'node:http'
+import { createServer, request as sendRequest, type ServerResponse } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { defineModule, type AppContext, type StartOptions } from '@settee/boot'
 import { currentBusinessKey, currentContext, defineErrors, withBusinessKey } from '@settee/kit'
@@ -107,6 +108,37 @@ test("Express keeps what a middleware adds, and restores it after another reques
     return (await fetch(`${url}/${id}`, init)).text()
   }
   assert.deepEqual(await Promise.all([send('1'), send('2')]), ['1 /1 x:1:1', '2 /2 x:1:2'])
+})
+
+test("the events of a body that arrives late have the request's context", async (t) => {
+  const shop = await startApp(t)
+  const started = Promise.withResolvers<void>()
+  const app = express().use(setteeExpress({ context: shop.running.context }))
+  app.use((_request, _response, next) => withBusinessKey('order-1', next))
+  app.post('/', (request, response) => {
+    const { span } = currentContext()
+    const describe = () => `${currentBusinessKey()} ${currentContext().span === span}`
+    request.on('end', () => response.end(describe())).resume()
+    started.resolve()
+  })
+  const outgoing = sendRequest(await listenUntilEnd(t, createServer(app)), { method: 'POST' })
+  outgoing.write('first')
+  await started.promise
+  const [incoming] = await once(outgoing.end('last'), 'response')
+  assert.equal(await text(incoming), 'order-1 true')
+})
+
+test('the events of a body that has arrived keep the context in which a handler reads it', async (t) => {
+  const shop = await startApp(t)
+  const app = express().use(setteeExpress({ context: shop.running.context }))
+  app.post('/', async (request, response) => {
+    await until(() => request.complete)
+    withBusinessKey('order-1', () =>
+      request.on('end', () => response.end(currentBusinessKey())).resume(),
+    )
+  })
+  const url = await listenUntilEnd(t, createServer(app))
+  assert.equal(await (await fetch(url, { method: 'POST', body: 'x' })).text(), 'order-1')
 })
 
 test('after an abort, a callback handler holds its permit until it responds or times out', async (t) => {

@@ -3,7 +3,7 @@
  * from a callback. The request ends when the response has closed and the handlers have ended.
  */
 import type { ServerResponse } from 'node:http'
-import { callWithContext, type Timer } from '@settee/kit/internal'
+import { callWithContext, currentContext, servedRequest, type Timer } from '@settee/kit/internal'
 import { abortedStatus, type RouteRequest } from '../route/route-request.ts'
 import type { Adapter } from './options.ts'
 import { onResponseClosed } from './response-close.ts'
@@ -14,6 +14,8 @@ export class NodeExchange {
   readonly #adapter: Adapter
   readonly #response: ServerResponse
   #isTrusted = false
+  #hasCallerContext = false
+  #isBodyBound = false
   #isClosed = false
   #callCount = 0
   #runningCount = 0
@@ -27,6 +29,8 @@ export class NodeExchange {
     this.#adapter = adapter
     this.#response = response
     onResponseClosed(response, () => this.#onClosed())
+    const { headers } = response.req
+    if ('content-length' in headers || 'transfer-encoding' in headers) this.#bindBodyEvents()
   }
 
   /** Accepts the caller's context. Returns false if that has been done before. */
@@ -36,12 +40,27 @@ export class NodeExchange {
     const { request } = this
     request.trustCaller()
     if (request.context.xid === undefined && request.context.baggage === undefined) return true
-    // The events of the body would otherwise fire in the context of the connection, and a handler
-    // that waits for them would write outside the transaction.
+    this.#hasCallerContext = true
+    this.#bindBodyEvents()
+    return true
+  }
+
+  /**
+   * The events of the body would otherwise fire in the context of the connection. A handler that
+   * waits for them would log without the trace id, and write outside the caller's transaction.
+   */
+  #bindBodyEvents(): void {
+    if (this.#isBodyBound) return
+    this.#isBodyBound = true
+    const { request } = this
     const body: NodeJS.EventEmitter = this.#response.req
     const emit = body.emit.bind(body)
-    body.emit = (...event) => callWithContext(request.context, () => emit(...event))
-    return true
+    // A context of the request stays, because it may have a transaction that the handler has begun.
+    // But it may be older than the caller's context.
+    body.emit = (...event) =>
+      currentContext()[servedRequest] === request && !this.#hasCallerContext
+        ? emit(...event)
+        : callWithContext(request.context, () => emit(...event))
   }
 
   /**
