@@ -3,6 +3,9 @@ import { countUpTo, requestFields } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
+/** The length of the longest name. */
+const maxTextLength = 1024
+
 const ApplicationRow = v.object({
   /** The key prefix; empty for keys without one. */
   application: v.string(),
@@ -47,6 +50,9 @@ export const stateApi = defineContract('settee.State', {
     summary: 'List the locks that are held, oldest first.',
     request: v.object({
       application: v.optional(requestFields.text('Only the locks of this application.')),
+      text: v.optional(
+        requestFields.text('Only the locks whose name contains this text.', maxTextLength),
+      ),
       limit: countUpTo(10_000, 100),
     }),
     response: v.object({ locks: v.array(LockRow), total: v.number() }),
@@ -57,6 +63,9 @@ export const stateApi = defineContract('settee.State', {
     summary: 'List the sequences with the last number that each has given out, oldest first.',
     request: v.object({
       application: v.optional(requestFields.text('Only the sequences of this application.')),
+      text: v.optional(
+        requestFields.text('Only the sequences whose name contains this text.', maxTextLength),
+      ),
       limit: countUpTo(10_000, 100),
     }),
     response: v.object({ sequences: v.array(SequenceRow), total: v.number() }),

@@ -63,7 +63,7 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
             },
             empty: 'No locks.',
           }),
-          describeOmitted(total - locks.length, '--application'),
+          describeOmitted(total - locks.length, '--application or --text'),
         ),
     },
     sequences: {
@@ -77,7 +77,7 @@ export const cli: ModuleCli<typeof stateApi.methods> = {
             },
             empty: 'No sequences.',
           }),
-          describeOmitted(total - sequences.length, '--application'),
+          describeOmitted(total - sequences.length, '--application or --text'),
         ),
     },
     release: {

@@ -175,3 +175,19 @@ test('an operator lists the sequences, and the overview says whether the store i
   const { body } = await call('state/sequences?application=other')
   assert.deepEqual([body.total, body.sequences[0].name], [1, 'ticket'])
 })
+
+test('a filter by name finds locks and sequences that the limit of a list omits', async (t) => {
+  const { ctx, call } = await startManualStore(t)
+  for (const name of ['first', 'a/%2F-1', 'a/%2F-2']) {
+    await locks(ctx).tryAcquire(name)
+    await sequences(ctx).next(name)
+  }
+  for (const list of ['locks', 'sequences']) {
+    const find = async (text: string) =>
+      (await call(`state/${list}?limit=1&text=${encodeURIComponent(text)}`)).body
+    const found = await find('/%2F')
+    assert.deepEqual([found.total, found[list].length, found[list][0].name], [2, 1, 'a/%2F-1'])
+    // The application's prefix is not part of the name.
+    assert.equal((await find('shop')).total, 0)
+  }
+})

@@ -9,6 +9,7 @@ import {
   Panel,
   ReasonDialog,
   RecordTable,
+  SearchField,
   useAnswer,
   useMessages,
   UserText,
@@ -31,12 +32,13 @@ type Sequence = Response<'sequences'>['sequences'][number]
 
 interface Filter {
   readonly application: string | undefined
+  readonly text: string | undefined
 }
 
-export function StatePage({ fields: { application } }: PageProps): ReactNode {
+export function StatePage({ fields: { application, text } }: PageProps): ReactNode {
   const { t, format } = useMessages(stateMessages)
-  const choose = (next: string) =>
-    follow(linkTo('/state', { application: next }), { replace: true })
+  const choose = (next: Partial<Filter>) =>
+    follow(linkTo('/state', { application, text, ...next }), { replace: true })
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />
@@ -57,11 +59,16 @@ export function StatePage({ fields: { application } }: PageProps): ReactNode {
           return (
             <>
               <div className="toolbar">
+                <SearchField
+                  label={t('search')}
+                  value={text ?? ''}
+                  onChange={(next) => choose({ text: next })}
+                />
                 <Choice
                   label={t('common.application')}
                   value={application ?? ''}
                   options={Array.from(names, (name) => [name, name || t('allApplications')])}
-                  onChange={choose}
+                  onChange={(next) => choose({ application: next })}
                 />
               </div>
               <Panel title={t('usage')} aside={used}>
@@ -71,8 +78,8 @@ export function StatePage({ fields: { application } }: PageProps): ReactNode {
                   )}
                 />
               </Panel>
-              <Locks application={application} />
-              <Sequences application={application} />
+              <Locks application={application} text={text} />
+              <Sequences application={application} text={text} />
             </>
           )
         }}
@@ -112,7 +119,7 @@ function Usages({ rows }: { readonly rows: readonly Usage[] }): ReactNode {
   )
 }
 
-function Locks({ application }: Filter): ReactNode {
+function Locks({ application, text }: Filter): ReactNode {
   const { t, format } = useMessages(stateMessages)
   const now = useServerNow()
   const columns: readonly Column<Lock>[] = [
@@ -142,7 +149,7 @@ function Locks({ application }: Filter): ReactNode {
   ]
   return (
     <Panel title={t('lockCount')}>
-      <Loaded query={useAnswer(state, 'locks', { application })}>
+      <Loaded query={useAnswer(state, 'locks', { application, text })}>
         {({ locks, total }) => (
           <Rows
             label={t('lockCount')}
@@ -157,7 +164,7 @@ function Locks({ application }: Filter): ReactNode {
   )
 }
 
-function Sequences({ application }: Filter): ReactNode {
+function Sequences({ application, text }: Filter): ReactNode {
   const { t } = useMessages(stateMessages)
   const columns: readonly Column<Sequence>[] = [
     { key: 'name', title: t('name'), place: 'lead', render: (row) => <UserText text={row.name} /> },
@@ -166,7 +173,7 @@ function Sequences({ application }: Filter): ReactNode {
   ]
   return (
     <Panel title={t('sequenceCount')}>
-      <Loaded query={useAnswer(state, 'sequences', { application })}>
+      <Loaded query={useAnswer(state, 'sequences', { application, text })}>
         {({ sequences, total }) => (
           <Rows
             label={t('sequenceCount')}

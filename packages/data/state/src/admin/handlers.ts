@@ -9,6 +9,12 @@ import type { StateServer } from '../server/server.ts'
 
 type Methods = typeof stateApi.methods
 
+interface Filter {
+  readonly application?: string | undefined
+  /** Part of a name. */
+  readonly text?: string | undefined
+}
+
 export function createHandlers(
   server: StateServer,
   readLimits: () => Limits,
@@ -37,21 +43,21 @@ export function createHandlers(
         .toSorted((one, other) => other.sizeBytes - one.sizeBytes)
       return { applications, sizeBytes, maxBytes, maxApplicationBytes }
     },
-    locks({ application, limit }) {
-      const held = listHeldLocks().filter(
-        ([key]) => application === undefined || applicationOf(key) === application,
-      )
+    locks({ limit, ...filter }) {
+      const held = listHeldLocks().filter(([key]) => matches(key, filter))
       return { locks: held.slice(0, limit).map(rowOf), total: held.length }
     },
-    sequences({ application, limit }) {
+    sequences({ limit, ...filter }) {
       const { sequences: all, usages } = server.state
-      const sequences = all
-        .entries()
-        .filter(([key]) => application === undefined || applicationOf(key) === application)
+      const { application, text } = filter
+      const findAll = () => all.entries().filter(([key]) => matches(key, filter))
+      const sequences = findAll()
         .take(limit)
         .map(([key, last]) => ({ ...splitKey(key), last: String(last) }))
+        .toArray()
+      if (text) return { sequences, total: findAll().reduce((count) => count + 1, 0) }
       const total = application === undefined ? all.size : usages.get(application)?.sequenceCount
-      return { sequences: sequences.toArray(), total: total ?? 0 }
+      return { sequences, total: total ?? 0 }
     },
     async release({ fencingToken }, { describe }) {
       // The token names one acquisition, so the operator cannot release a later owner's lock.
@@ -71,6 +77,11 @@ export function createHandlers(
       return row
     },
   }
+}
+
+function matches(key: string, { application, text }: Filter): boolean {
+  if (application !== undefined && applicationOf(key) !== application) return false
+  return !text || splitKey(key).name.includes(text)
 }
 
 function splitKey(key: string): Record<'application' | 'name', string> {
