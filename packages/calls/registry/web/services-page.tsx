@@ -68,7 +68,7 @@ export function ServicesPage({ fields }: PageProps): ReactNode {
       <DrainedInstances />
       <Weights />
       <Blocks />
-      <StaticInstances />
+      <StaticInstances namespace={namespace} />
     </>
   )
 }
@@ -85,7 +85,7 @@ function Toolbar({ fields }: PageProps): ReactNode {
         <NamespaceSwitch page="/services" fields={fields} namespaces={namespaces} />
       </div>
       <div className="registry-actions">
-        <AddInstanceButton />
+        <AddInstanceButton namespace={namespaceOf(fields).namespace} />
         <BlockButton />
         <PauseButton />
       </div>

@@ -20,8 +20,12 @@ import { keyOf, ServiceLink, type Service } from './service-name.tsx'
 
 const tones = { unknown: 'calm', healthy: 'good', unhealthy: 'bad' } as const
 
-/** @param props.service undefined shows the instances of all services, the unhealthy ones first. */
-export function StaticInstances({ service }: { readonly service?: Service }): ReactNode {
+/** Shows the instances of one service, of one namespace or of all, the unhealthy ones first. */
+export function StaticInstances(props: {
+  readonly service?: Service
+  readonly namespace?: string
+}): ReactNode {
+  const { service, namespace } = props
   const { t, format } = useMessages(pageMessages)
   const columns: readonly Column<CheckedInstance>[] = [
     {
@@ -48,7 +52,7 @@ export function StaticInstances({ service }: { readonly service?: Service }): Re
   return (
     <ListPanel
       title={t('staticInstances')}
-      query={useAnswer(registry, 'instances', service)}
+      query={useAnswer(registry, 'instances', service ?? { namespace })}
       rowsOf={(instances) =>
         instances.toSorted((a, b) => Number(a.state === 'healthy') - Number(b.state === 'healthy'))
       }
@@ -95,7 +99,6 @@ function RemoveButton({ instance }: { readonly instance: CheckedInstance }): Rea
 
 /** The optional fields of the dialog, each with its placeholder. A number is the default. */
 const optionalFields = {
-  namespace: 'default',
   group: 'DEFAULT_GROUP',
   application: '',
   zone: '',
@@ -108,9 +111,11 @@ const optionalFields = {
   unhealthyAfter: 3,
 } as const
 type OptionalField = keyof typeof optionalFields
-type Texts = Partial<Record<OptionalField | 'dataId' | 'address' | 'check' | 'checkPath', string>>
+type MainField = 'dataId' | 'address' | 'namespace' | 'check' | 'checkPath'
+type Texts = Partial<Record<MainField | OptionalField, string>>
 
-export function AddInstanceButton(): ReactNode {
+/** @param props.namespace the namespace that the page shows; empty for all. */
+export function AddInstanceButton({ namespace }: { readonly namespace: string }): ReactNode {
   const { t } = useMessages(pageMessages)
   const [texts, setTexts] = useState<Texts>({})
   const { check = 'tcp' } = texts
@@ -132,11 +137,12 @@ export function AddInstanceButton(): ReactNode {
       action={t('addInstance')}
       title={t('addInstance')}
       isReady={Boolean(texts.dataId?.trim() && texts.address?.trim())}
-      onOpen={() => setTexts({})}
+      onOpen={() => setTexts({ namespace })}
     >
       <p>{t('addInstanceHint')}</p>
       {field('dataId', 'shop.Prices')}
       {field('address', '10.0.0.7:8080')}
+      {field('namespace', 'default')}
       <label>
         {t('field.check')}
         <Choice

@@ -14,7 +14,7 @@ import { RecordTable, useAnswer, useServerNow, useMessages } from '@settee/conso
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import { settingsGroup, type ApplicationView, type InstanceRow } from '../src/api.ts'
-import { config, linkToApplication } from './api.ts'
+import { config, labelOf, linkToApplication } from './api.ts'
 import { ForgetDialog } from './forget-dialog.tsx'
 import { History } from './history.tsx'
 import { pageMessages } from './page-messages.ts'
@@ -30,7 +30,7 @@ export function ApplicationPage({ fields }: PageProps): ReactNode {
   return (
     <>
       <BackLink to={linkTo('/config')}>{t('settings')}</BackLink>
-      <PageHead title={application} />
+      <PageHead title={labelOf(application, namespace)} />
       {/* Changing the key discards the draft when the user navigates to another application. */}
       <Loaded
         key={linkToApplication(applicationKey)}

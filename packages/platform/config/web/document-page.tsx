@@ -3,7 +3,7 @@ import { BackLink, linkTo, Loaded, PageHead, Panel } from '@settee/console/inter
 import { useAnswer, useMessages, type PageProps } from '@settee/console/internal/web'
 import { Input } from 'antd'
 import type { ReactNode } from 'react'
-import { config } from './api.ts'
+import { config, labelOf } from './api.ts'
 import { DraftBar, useDraft } from './draft.tsx'
 import { History, type DocumentKey } from './history.tsx'
 import { pageMessages } from './page-messages.ts'
@@ -16,7 +16,7 @@ export function DocumentPage({ fields }: PageProps): ReactNode {
   return (
     <>
       <BackLink to={linkTo('/config')}>{t('settings')}</BackLink>
-      <PageHead title={dataId} hint={`${group} · ${namespace}`} />
+      <PageHead title={labelOf(dataId, namespace)} hint={group} />
       <Loaded key={JSON.stringify(documentKey)} query={useAnswer(config, 'document', documentKey)}>
         {(document) => <Content {...document} documentKey={documentKey} />}
       </Loaded>

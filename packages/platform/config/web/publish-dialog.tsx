@@ -2,7 +2,13 @@
  * The dialog that publishes every change from the console. A dry run validates the change and shows
  * the difference. Publishing fails if another version was published after the dry run.
  */
-import { change, ReasonDialog, useModuleMessage, useMessages } from '@settee/console/internal/web'
+import {
+  change,
+  Facts,
+  ReasonDialog,
+  useModuleMessage,
+  useMessages,
+} from '@settee/console/internal/web'
 import { useEffect, useState, type ComponentProps, type ReactNode } from 'react'
 import type { Changed, Release } from '../src/api.ts'
 import { config } from './api.ts'
@@ -15,7 +21,7 @@ type DryRunResult = Release | Error | undefined
 
 export function PublishDialog(
   props: Omit<ComponentProps<typeof ReasonDialog>, 'api' | 'request' | 'children'> & {
-    readonly request: Fields
+    readonly request: Fields & { readonly namespace: string }
     /**
      * The options that the user fills in within the dialog, such as those of a rollout. They do not
      * affect the previewed changes, so they are not part of the dry run.
@@ -24,6 +30,7 @@ export function PublishDialog(
     readonly children?: ReactNode
   },
 ): ReactNode {
+  const { t } = useMessages(pageMessages)
   const { method, request, plan } = props
   const [result, setResult] = useState<DryRunResult>()
   const preview = result instanceof Error ? undefined : result
@@ -34,6 +41,7 @@ export function PublishDialog(
       request={{ ...request, ...plan, ifVersion: preview?.version }}
       isReady={preview !== undefined}
     >
+      <Facts facts={[[t('namespace'), request.namespace]]} />
       <DryRun method={method} request={request} result={result} onResult={setResult} />
       {props.children}
     </ReasonDialog>

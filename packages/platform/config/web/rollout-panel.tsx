@@ -11,7 +11,7 @@ import {
 import { capitalize } from '@settee/console/internal/messages'
 import type { ReactNode } from 'react'
 import type { RolloutView } from '../src/api.ts'
-import { config } from './api.ts'
+import { config, labelOf } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { Difference } from './publish-dialog.tsx'
 
@@ -24,7 +24,7 @@ const actions = {
 } as const
 
 export function RolloutPanel(props: {
-  readonly applicationKey: object
+  readonly applicationKey: Readonly<Record<'application' | 'namespace', string>>
   readonly rollout: RolloutView
 }): ReactNode {
   const { t, format } = useMessages(pageMessages)
@@ -85,7 +85,7 @@ export function RolloutPanel(props: {
                 ...(action === 'finish' && { all: true }),
               }}
               action={t(action)}
-              title={t('rollout', { version })}
+              title={labelOf(t('rollout', { version }), props.applicationKey.namespace)}
             >
               <p>{t(`${action}Hint`)}</p>
             </ReasonDialog>

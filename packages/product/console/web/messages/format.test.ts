@@ -46,6 +46,14 @@ test('the date is shown only if it is not today', () => {
   assert.equal(en.instant(noon + 42, noon), '12:01:07.042')
 })
 
+test('the year is shown only if it is not this year', () => {
+  const noon = new Date(2028, 10, 21, 12, 1, 7).getTime()
+  const earlier = new Date(2026, 10, 21).getTime()
+  assert.match(en.time(noon, earlier), /21 Nov 2028.*12:01:07/)
+  assert.match(zh.time(noon, earlier), /2028年11月21日.*12:01:07/)
+  assert.doesNotMatch(en.time(noon, noon + 86_400_000), /2028/)
+})
+
 test('sizes are binary', () => {
   assert.equal(en.bytes(0), '0 B')
   assert.equal(en.bytes(1_536), '1.5 KiB')

@@ -6,7 +6,7 @@ export interface Format {
   readonly duration: (durationMs: number) => string
   /** Like {@link Format.duration}, but in whole seconds, for values that count up or down live. */
   readonly countdown: (durationMs: number) => string
-  /** Such as `12:01:07`. The date is prepended if it differs from the date of `now`. */
+  /** Such as `12:01:07`. The date and the year are prepended if they differ from those of `now`. */
   readonly time: (at: number, now: number) => string
   /** Like {@link Format.time}, but with milliseconds, which show the order of events. */
   readonly instant: (at: number, now: number) => string
@@ -35,13 +35,13 @@ export function createFormat(language: Language, t: Translate): Format {
   } as const
   const dayFormat = new Intl.DateTimeFormat('en-CA')
   const timeFormat = new Intl.DateTimeFormat(locale, timeOptions)
-  const dateTimeFormat = new Intl.DateTimeFormat(locale, {
-    month: 'short',
-    day: 'numeric',
-    ...timeOptions,
-  })
-  const time = (at: number, now: number): string =>
-    (dayFormat.format(at) === dayFormat.format(now) ? timeFormat : dateTimeFormat).format(at)
+  const dateOptions = { month: 'short', day: 'numeric', ...timeOptions } as const
+  const dateTimeFormat = new Intl.DateTimeFormat(locale, dateOptions)
+  const fullFormat = new Intl.DateTimeFormat(locale, { year: 'numeric', ...dateOptions })
+  function time(at: number, now: number): string {
+    if (new Date(at).getFullYear() !== new Date(now).getFullYear()) return fullFormat.format(at)
+    return (dayFormat.format(at) === dayFormat.format(now) ? timeFormat : dateTimeFormat).format(at)
+  }
 
   const duration = (durationMs: number): string => formatDuration(Math.max(durationMs, 0), t)
   return {

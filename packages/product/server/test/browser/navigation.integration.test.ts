@@ -37,6 +37,7 @@ after(() => stack.disposeAsync())
 
 const open = (address: string) => openConsole(page, url, address)
 const link = (name: string) => page.getByRole('link', { name, exact: true })
+const namespaceSwitch = () => page.getByRole('combobox', { name: 'Namespace', exact: true })
 const readFocus = () =>
   page.evaluate(() => document.activeElement!.ariaLabel ?? document.activeElement!.textContent)
 
@@ -109,6 +110,15 @@ test('long names fit, and direction marks are escaped', async () => {
   }
 })
 
+test('locks and sequences are filtered by name', async () => {
+  const filter = page.getByLabel('Filter locks and sequences by name')
+  await filter.fill('absent')
+  for (const name of ['Locks', 'Sequences'])
+    await page.getByRole('region', { name }).getByText('None.').waitFor()
+  await filter.fill('gnp')
+  await page.getByRole('button', { name: 'Release' }).waitFor()
+})
+
 test('under settee dev, a lock is released without a name or a reason', async () => {
   await page.emulateMedia({ colorScheme: 'dark' })
   await page.getByRole('button', { name: 'Release' }).click()
@@ -123,12 +133,54 @@ test('under settee dev, a lock is released without a name or a reason', async ()
 test('the chosen namespace also applies to the next list', async () => {
   await open('/config')
   await link('settee').waitFor()
-  await page.getByLabel('Namespace', { exact: true }).selectOption('staging')
+  await namespaceSwitch().selectOption('staging')
   await link('settee').waitFor({ state: 'detached' })
   await open('/applications')
   await link(longName).waitFor()
-  assert.equal(await page.getByLabel('Namespace', { exact: true }).inputValue(), 'staging')
+  assert.equal(await namespaceSwitch().inputValue(), 'staging')
   assert.equal(await page.locator('tbody tr').count(), 1)
+})
+
+test('a choice in another browser tab does not change the namespace of this one', async () => {
+  // The other tab's choice reaches this tab only through the storage.
+  await page.evaluate(() => localStorage.setItem('settee.namespace', 'default'))
+  await open('/config')
+  assert.equal(await namespaceSwitch().inputValue(), 'staging')
+})
+
+test('a static instance is added to the chosen namespace, and listed only there', async () => {
+  const dialog = page.getByRole('dialog')
+  const instances = page.getByRole('region', { name: 'Static instances' })
+  for (const namespace of ['east', 'west']) {
+    await open(`/services?namespace=${namespace}`)
+    await page.getByRole('button', { name: 'Add a static instance' }).click()
+    await dialog.getByPlaceholder('shop.Prices').fill('shop.Rates')
+    await dialog.getByPlaceholder('10.0.0.7:8080').fill('127.0.0.1:12200')
+    await dialog.getByRole('combobox').selectOption('none')
+    await dialog.locator('[type=submit]').click()
+    await dialog.waitFor({ state: 'detached' })
+    await instances.getByRole('link', { name: `${namespace}/DEFAULT_GROUP` }).waitFor()
+    assert.equal(await instances.getByRole('link').count(), 1)
+  }
+})
+
+test("a link's long namespace fits a phone, and applies to the next list", async () => {
+  await page.setViewportSize(narrow)
+  await open(`/services?namespace=${longName}`)
+  assert.deepEqual(await findLayoutProblems(page), [])
+  await page.setViewportSize(laptop)
+  await open('/config')
+  assert.equal(await namespaceSwitch().inputValue(), longName)
+})
+
+test('the title of a page of settings and its dialog name the namespace', async () => {
+  await open(`/config/${longName}?namespace=staging`)
+  await page.waitForFunction(() => document.title.includes('(staging)'))
+  await page.getByLabel('shop.fee', { exact: true }).fill('2')
+  await page.getByRole('button', { name: 'Publish', exact: true }).click()
+  await page.locator('dialog ins').waitFor()
+  assert.match(await page.getByRole('dialog').innerText(), /Namespace\s+staging/)
+  await page.keyboard.press('Escape')
 })
 
 test("the application's own settings come first", async () => {
