@@ -463,6 +463,9 @@ describe('the console in Chromium', () => {
     const visitor = await browser.openPage()
     const lost = await branches.openPurchase({ row: 2 })
     const other = await branches.openPurchase({ row: 3 })
+    // The clock keeps running, because the control plane closes a connection without heartbeats.
+    let tickMs = 20
+    const ticking = setInterval(() => clock.advance(tickMs), 20)
     try {
       const ports = portsOf(forgetful)
       await forgetful.stop()
@@ -520,7 +523,7 @@ describe('the console in Chromium', () => {
     } finally {
       await visitor.context().close()
       // The remaining work waits for timers of this manual clock.
-      const ticking = setInterval(() => clock.advance(1000), 20)
+      tickMs = 1000
       await Promise.allSettled([lost.finish(), other.finish()])
       await branches.close()
       clearInterval(ticking)
