@@ -151,7 +151,9 @@ export class Machine {
     // This also holds after a crash: a flush that ends in the same turn is durable, and is applied.
     onApply = (record, index) => this.#audit(record, index)
     this.#compare(scheduler, 'recovery gives the live state')
-    const places = new PlaceModel(world, scheduler.state, this.#limits.silenceMs)
+    const places = new PlaceModel(world, scheduler.state, this.#limits.silenceMs, ({ firing }) =>
+      scheduler.eviction.isLoaded(firing),
+    )
     const incarnation = (this.incarnation = {
       scheduler,
       places,

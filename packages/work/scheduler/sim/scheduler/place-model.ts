@@ -29,6 +29,7 @@ const graceMs = 5000
 export class PlaceModel {
   readonly #world: World
   readonly #state: State
+  readonly #isLoaded: (run: Run) => boolean
   readonly #silenceMs: number
   readonly #startedMs: number
   readonly #suspects: SuspectModel
@@ -37,9 +38,10 @@ export class PlaceModel {
   readonly #places = new Map<number, Place>()
   readonly #lastTokens = new Map<Run, number>()
 
-  constructor(world: World, state: State, silenceMs: number) {
+  constructor(world: World, state: State, silenceMs: number, isLoaded: (run: Run) => boolean) {
     this.#world = world
     this.#state = state
+    this.#isLoaded = isLoaded
     this.#silenceMs = silenceMs
     this.#startedMs = world.nowMs
     this.#suspects = new SuspectModel(world)
@@ -168,6 +170,8 @@ export class PlaceModel {
   #waits(run: Run): boolean {
     const isDecided = (this.#lastTokens.get(run) ?? 0) > this.#state.leases.lastToken
     if (run.phase !== 'ready' || isDecided) return false
+    // An evicted history is still being read from the table.
+    if (!this.#isLoaded(run)) return false
     // The firing is about to be resharded.
     if ((pastShardCount(run.firing) ?? run.shardCount) !== run.shardCount) return false
     for (const { runs } of run.firing.job.backlog!.firings) {

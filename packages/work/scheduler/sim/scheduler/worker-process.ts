@@ -82,12 +82,16 @@ export class WorkerProcess {
 
   #onBegun({ start, signal, eager }: Attempt): void {
     const { token: fencingToken, job, scheduledAt, startedAt, history, memory } = start
-    const hasCheckpoint = startedAt === scheduledAt && (history ?? memory)!.entries.length > 0
+    const { attempts } = this.#machine.auditor
+    const { cause } = attempts.attempts.get(fencingToken)!.run.firing
+    // A workflow that an operator has reopened starts with its earlier entries.
+    const isNew = startedAt === scheduledAt && cause !== 'person'
+    const hasCheckpoint = isNew && (history ?? memory)!.entries.length > 0
     // After the clock has jumped back, a later run of the firing can start at that time too.
-    const isFirst = this.#machine.auditor.attempts.isFirstOfFiring(fencingToken)
+    const isFirst = attempts.isFirstOfFiring(fencingToken)
     const isRestarted = eager === undefined && isFirst && hasCheckpoint
     this.#world.check(!isRestarted, 'a lost grant does not interrupt the first step', job)
-    const attempt = this.#machine.auditor.attempts.onBegun({ ...start, fencingToken })
+    const attempt = attempts.onBegun({ ...start, fencingToken })
     attempt.truth = 'succeeded'
     signal.addEventListener('abort', () => {
       attempt.truth = (signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'

@@ -13,7 +13,7 @@ export class Recorder {
   readonly instances = new Map<string, Instance>()
   /** The fencing token that stored each result of a step or compensation. */
   readonly storedResults = new Map<string, number>()
-  /** Called when a run has stored entries. */
+  /** Called when a run has stored entries, except refusals of signals that came after its end. */
   onEntries: ((run: Run, token: number) => void) | undefined
   onRun: ((run: Run) => void) | undefined
   readonly #world: World
@@ -89,8 +89,11 @@ export class Recorder {
     run.summary = summary!
     if (entries.length > run.entries.length) {
       const { token } = firing.runs[0]!.attempts.at(-1)!
-      for (const text of entries.slice(run.entries.length)) this.#addEntry(run, text, token)
-      this.onEntries?.(run, token)
+      const added = entries.slice(run.entries.length)
+      // The runner refuses late signals without the workflow's code.
+      const isLate = added.every(isRefusal) && run.entries.some(isFinish)
+      for (const text of added) this.#addEntry(run, text, token)
+      if (!isLate) this.onEntries?.(run, token)
     }
     while (run.signals.length < signals.length) this.#addSignal(run, signals[run.signals.length]!)
     if (firing.phase === 'succeeded' || firing.phase === 'cancelled' || isOver(firing))
@@ -138,4 +141,13 @@ export class Recorder {
     this.#world.trace.add(run.instance.label, `it ends as ${run.status}`)
     this.#world.count(`runs ${run.status}`)
   }
+}
+
+function isFinish(text: string): boolean {
+  return readEntry(text).is === 'finish'
+}
+
+function isRefusal(text: string): boolean {
+  const entry = readEntry(text)
+  return entry.is === 'processed' && entry.refusal !== undefined
 }
