@@ -472,8 +472,7 @@ describe('the console in Chromium', () => {
       // The control plane kept its state only in memory, so it has lost the transactions.
       forgetful = await serveConsole(ports)
       await visitor.goto(addressOf(forgetful, 'http'))
-      const headlineOfTwo = visitor.getByText('2 incidents need an operator')
-      while (!(await headlineOfTwo.isVisible())) {
+      while (!(await visitor.getByText('2 incidents need an operator').isVisible())) {
         clock.advance(1000)
         await visitor.evaluate(() => new Promise(requestAnimationFrame))
       }
