@@ -18,11 +18,11 @@ import { forever, type World } from './world.ts'
 export type Answer<Response> = Response | 'SETTEE_JOB_NOT_FOUND' | 'SETTEE_JOB_CONFLICT'
 
 export class Client {
+  readonly id: string
   readonly clock: Clock
   isAlive = true
   readonly #world: World
   readonly #cluster: Cluster
-  readonly #id: string
   readonly #isDirect: boolean
   readonly #router: RequestRouter
   readonly #connections = new Map<Node, Connection>()
@@ -34,11 +34,11 @@ export class Client {
   constructor(world: World, cluster: Cluster, id: string, isDirect: boolean) {
     this.#world = world
     this.#cluster = cluster
-    this.#id = id
+    this.id = id
     this.#isDirect = isDirect
     const clock = (this.clock = world.createClock(() => this.isAlive))
     const shares = {
-      join: (partition, profile) => this.#sendTo(partition, 'joinShare', { partition, profile }),
+      join: (request) => this.#sendTo(request.partition, 'joinShare', request),
       poll: (request) => this.#sendTo(request.partition, 'pollShare', request),
     } as ShareApi
     const { random } = world.chance
@@ -101,7 +101,7 @@ export class Client {
 
   #connectTo(node: Node): Connection {
     if (this.#connections.get(node)?.isOpen !== true)
-      this.#connections.set(node, new Connection(this.#world, this.#cluster, node, this.#id))
+      this.#connections.set(node, new Connection(this.#world, this.#cluster, node, this.id))
     return this.#connections.get(node)!
   }
 
@@ -111,6 +111,6 @@ export class Client {
     const isPartitioned = main?.scheduler.state.partition !== undefined
     if (main === undefined || (isPartitioned && main.node.map === undefined)) throw notSent
     const only = isPartitioned ? undefined : main
-    return (this.#first = new Connection(this.#world, this.#cluster, main.node, this.#id, only))
+    return (this.#first = new Connection(this.#world, this.#cluster, main.node, this.id, only))
   }
 }

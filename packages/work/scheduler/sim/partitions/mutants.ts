@@ -22,6 +22,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'turn-trusts-old-reports': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.runningCount === 0'],
   'token-names-no-partition': ['scheduler/src/core/dispatcher', ' + (partition?.index ?? 0)', ''],
   'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
+  'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false'],
   'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
 }
 

@@ -74,8 +74,20 @@ class Scenario {
     await this.#reach('all work ends', () => checker.succeededIds.size === checker.firings.size)
     await this.#reach('outboxes and receipts become empty', inAll(hasNoMessages))
     await this.#reach('the leaders stop moving', () => cluster.isSettled)
+    await this.#reach('every partition knows all handlers', () => this.#areHandlersKnown())
     this.#checkEnd()
     this.goal = ''
+  }
+
+  /** Otherwise work is stuck only if no worker is left for it, which few seeds reach. */
+  #areHandlersKnown(): boolean {
+    const cluster = this.#cluster
+    return cluster.storages.every((_, partition) => {
+      const members = cluster.leaderOf(partition)?.scheduler.roster.members
+      return this.#applications.every(({ client }) =>
+        Object.values(jobs).every((job) => members?.get(client.id)?.offers.has(job)),
+      )
+    })
   }
 
   #checkEnd(): void {

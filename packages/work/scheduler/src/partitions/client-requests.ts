@@ -7,7 +7,7 @@ import { isolationOfRun } from '../core/suspects.ts'
 import { jobError } from '../errors.ts'
 import type { EagerRequest } from '../protocol/eager.ts'
 import { hasLongHistory, stagedPrefix } from '../protocol/long-history.ts'
-import type { ShareAssignments, SharePoll } from '../protocol/partitions.ts'
+import type { ShareAssignments, ShareJoin, SharePoll } from '../protocol/partitions.ts'
 import type { Profile } from '../protocol/worker-api.ts'
 import { requireEnqueue, rightsOf } from '../server/job-access.ts'
 import { createAnswerer } from '../server/listener.ts'
@@ -26,6 +26,11 @@ interface StagedRefs {
 
 /** A copy that is not consumed in this time was left by a request that has failed. */
 const copyLifetimeMs = 600_000
+const mustJoin: ShareAssignments = {
+  assignments: { isUnknown: true, starts: [], stops: [] },
+  suspects: [],
+  names: [],
+}
 
 export class ClientRequests {
   readonly #scheduler: Scheduler
@@ -35,6 +40,8 @@ export class ClientRequests {
   readonly #answerers = new WeakMap<Session, Answerer>()
   /** The session of each worker's last poll. The end of an earlier session means nothing. */
   readonly #sessions = new WeakMap<object, string>()
+  /** The join that has brought each profile. */
+  readonly #joinIds = new WeakMap<Profile, number>()
 
   constructor(scheduler: Scheduler, access: Access, locator: Locator, call: CallPartition) {
     this.#scheduler = scheduler
@@ -50,8 +57,7 @@ export class ClientRequests {
     client: ({ session, name, request, hops }) => {
       const { index } = this.#locator.requireLayout()
       if (name === 'pollShare') return this.#poll(session, request as SharePoll)
-      if (name === 'joinShare')
-        return this.#join(session, (request as { profile: Profile }).profile)
+      if (name === 'joinShare') return this.#join(session, request as ShareJoin)
       const firing = firingOfRequest(name, request)
       if (firing === undefined) return this.#answer(session, name, request)
       return this.#locator.locate(firing.job, firing.id, (partition) => {
@@ -89,14 +95,21 @@ export class ClientRequests {
     return answerer[name]!(request)
   }
 
-  #join({ worker, silenceMs, caller }: Session, profile: Profile): Promise<readonly string[]> {
+  #join(
+    { worker, silenceMs, caller }: Session,
+    { joinId, profile }: ShareJoin,
+  ): Promise<readonly string[]> {
     const rights = rightsOf(this.#access, caller)
+    this.#joinIds.set(profile, joinId)
     return this.#scheduler.workerApiOf(worker, silenceMs, rights).join(profile)
   }
 
-  async #poll(session: Session, { held, foreign, unnamed }: SharePoll): Promise<ShareAssignments> {
+  async #poll(session: Session, request: SharePoll): Promise<ShareAssignments> {
+    const { joinId, held, foreign, unnamed } = request
     const { roster, state } = this.#scheduler
     const member = roster.members.get(session.worker)
+    if (member?.profile !== undefined && this.#joinIds.get(member.profile) !== joinId)
+      return mustJoin
     if (member !== undefined) {
       const counts = new Map(foreign.handlers.map(({ name, count }) => [name, count]))
       member.foreign = {

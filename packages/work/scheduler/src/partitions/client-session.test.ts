@@ -10,8 +10,8 @@ import { jobError } from '../errors.ts'
 import { ClientSession } from './client-session.ts'
 import type { CallPartition } from './services.ts'
 
-/** Starts a worker for the job `pay`. Its requests to partition 1 go through `link.carry`. */
-async function startWorker() {
+/** Starts a worker for the job `pay`. Its requests to one partition go through `link.carry`. */
+async function startWorker(linked = 1) {
   const cluster = new PartitionedCluster()
   await cluster.grow(2)
   const { clock, log, state } = cluster.clusters[0]!.scheduler
@@ -19,7 +19,7 @@ async function startWorker() {
   const link = { carry: (send: () => Promise<unknown>) => send() }
   const call = ((partition, name, request) => {
     const send = () => cluster.call(partition, name, request)
-    return partition === 1 ? link.carry(send) : send()
+    return partition === linked ? link.carry(send) : send()
   }) as CallPartition
   const session = new ClientSession({
     session: { id: 'one', worker: 'ann', caller: undefined },
@@ -81,3 +81,27 @@ it('a partition that is away is asked with pauses, delays no other, and is polle
   await cluster.pass(1500)
   assert.deepEqual(timelines(), [['succeeded: succeeded'], ['succeeded: succeeded']])
 })
+
+for (const partition of [0, 1]) {
+  it(`partition ${partition} runs a new handler, although an earlier join has arrived late`, async () => {
+    const { cluster, link, worker } = await startWorker(partition)
+    const addHandler = async (name: string): Promise<void> => {
+      worker.add({ name, concurrency: 1, options: '{}', payload: '' }, { name }, () => {})
+      await cluster.pass(1000)
+    }
+    const lateRequests: (() => Promise<unknown>)[] = []
+    link.carry = async (send) => {
+      lateRequests.push(send)
+      throw jobError('SETTEE_JOB_UNCONFIRMED', 'the connection was lost')
+    }
+    await addHandler('book')
+    link.carry = (send) => send()
+    await addHandler('refund')
+    const arrivals = lateRequests.map((send) => send())
+    await cluster.pass(3000)
+    await Promise.all(arrivals)
+    await cluster.ask('enqueue', callOf(findId('refund', [partition]), '', 'refund'))
+    await cluster.pass(1000)
+    assert.deepEqual(cluster.clusters[partition]!.timelineOf('refund'), ['succeeded: succeeded'])
+  })
+}

@@ -31,7 +31,7 @@ export class ClientSession implements WorkerSession {
   constructor(options: SessionOptions) {
     this.#options = options
     const shares = {
-      join: (partition, profile) => this.#sendShare('joinShare', { partition, profile }),
+      join: (request) => this.#sendShare('joinShare', request),
       poll: (request) => this.#sendShare('pollShare', request),
     } as ShareApi
     this.#router = new RequestRouter({ ...options, shares })

@@ -30,8 +30,20 @@ export interface ForeignLoad {
   readonly handlers: readonly { readonly name: string; readonly count: number }[]
 }
 
+export interface ShareJoin {
+  readonly partition: number
+  /** A random number that identifies this request. */
+  readonly joinId: number
+  readonly profile: Profile
+}
+
 export interface SharePoll {
   readonly partition: number
+  /**
+   * The join that the partition has confirmed. Requests take different routes, so an earlier join
+   * may arrive after it. The partition then responds that the worker must join again.
+   */
+  readonly joinId: number
   readonly held: HeldRuns
   readonly foreign: ForeignLoad
   /** The tokens whose handlers the client does not know. */
@@ -47,7 +59,7 @@ export interface ShareAssignments {
 
 /** A worker's join and poll at one partition. */
 export interface ShareApi {
-  join(partition: number, profile: Profile): Promise<readonly string[]>
+  join(request: ShareJoin): Promise<readonly string[]>
   poll(request: SharePoll): Promise<ShareAssignments>
 }
 
@@ -64,10 +76,20 @@ const isolation = oneOf<Isolation>(['none', 'apart', 'alone'])
 export const partitionExchanges = {
   /** The request is the stamp that the client has. The response waits until it differs. */
   routes: exchange('routes', text, routes),
-  joinShare: exchange('joinShare', struct({ partition: uint, profile }), list(text, maxHandlers)),
+  joinShare: exchange(
+    'joinShare',
+    struct<ShareJoin>({ partition: uint, joinId: uint, profile }),
+    list(text, maxHandlers),
+  ),
   pollShare: exchange(
     'pollShare',
-    struct<SharePoll>({ partition: uint, held: heldRuns, foreign, unnamed: list(uint, maxHeld) }),
+    struct<SharePoll>({
+      partition: uint,
+      joinId: uint,
+      held: heldRuns,
+      foreign,
+      unnamed: list(uint, maxHeld),
+    }),
     struct<ShareAssignments>({
       assignments,
       suspects: list(struct({ token: uint, isolation })),

@@ -56,8 +56,7 @@ export class PartitionClient {
     this.#sendOnFirst = sendOnFirst
     this.#ids = new StickyIds(random.u32())
     const shares = {
-      join: (partition, profile) =>
-        this.#send(partition, 'call', 'joinShare', { partition, profile }, 0),
+      join: (request) => this.#send(request.partition, 'call', 'joinShare', request, 0),
       poll: (request) => this.#send(request.partition, 'poll', 'pollShare', request, pollWaitMs),
     } as ShareApi
     this.#router = new RequestRouter({ clock, random, shares, readMap: () => this.#map! })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createManualClock, createSeededRandom } from '@settee/kit/internal'
-import type { ShareAssignments } from '../../protocol/partitions.ts'
+import type { ShareAssignments, ShareJoin } from '../../protocol/partitions.ts'
 import type { Assignments, Start } from '../../protocol/worker-api.ts'
 import { WorkerMultiplexer } from './worker-multiplexer.ts'
 
@@ -41,3 +41,26 @@ for (const [name, late] of Object.entries(lateResponses)) {
     assert.equal(clock.pendingCount, 0)
   })
 }
+
+it('a late response to an earlier join does not bring back its profile', async () => {
+  const joins: ShareJoin[] = []
+  const lateResponse = Promise.withResolvers<string[]>()
+  const multiplexer = new WorkerMultiplexer({
+    clock: createManualClock(),
+    random: createSeededRandom(1),
+    shares: {
+      join: async (request) => (joins.push(request) === 1 ? lateResponse.promise : []),
+      poll: () => new Promise(() => {}),
+    },
+    readMap: () => ({ count: 2, lastEarlyToken: 0, slots: [], spread: new Set() }),
+  })
+  const profile = { app: 'a', zone: '', labels: [], ageMs: 0, concurrency: 2, handlers: [] }
+  const handlers = [{ name: 'pay', concurrency: 2, options: '{}', payload: '' }]
+  const earlier = multiplexer.join(profile)
+  await multiplexer.join({ ...profile, handlers })
+  lateResponse.resolve([])
+  await earlier
+  await multiplexer.poll(idle)
+  multiplexer.reset()
+  assert.deepEqual(joins.find(({ partition }) => partition === 1)?.profile.handlers, handlers)
+})

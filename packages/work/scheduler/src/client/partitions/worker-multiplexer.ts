@@ -22,7 +22,8 @@ export interface MultiplexerOptions {
 
 /** The worker's connection to one partition. It is replaced to discard a request in flight. */
 class Share {
-  isJoined = false
+  /** Undefined until the partition has confirmed a join. */
+  joinId: number | undefined
   isBusy = false
   failures = 0
   retryAtMs = -Infinity
@@ -48,6 +49,9 @@ export class WorkerMultiplexer {
   #shares: Share[] = []
   #profile: Profile | undefined
   #joinedMs = 0
+  #joinCount = 0
+  /** The number of the join that has set the profile. */
+  #profileNumber = 0
   #poll: OpenPoll | undefined
   #timer: Timer | undefined
   #isDraining = false
@@ -59,13 +63,18 @@ export class WorkerMultiplexer {
 
   /** Only partition 0 takes declarations. The others are joined at the next poll. */
   async join(profile: Profile): Promise<readonly string[]> {
-    const { clock, shares } = this.#options
+    const { clock, random, shares } = this.#options
     const sentMs = clock.monotonic()
-    const refusals = await shares.join(0, profile)
+    const number = ++this.#joinCount
+    const joinId = random.u32()
+    const refusals = await shares.join({ partition: 0, joinId, profile })
+    // The response to a later join has overtaken this one.
+    if (number < this.#profileNumber) return refusals
+    this.#profileNumber = number
     this.#profile = profile
     this.#joinedMs = sentMs
     this.#slots.setProfile(profile)
-    this.#shares = [Object.assign(new Share(), { isJoined: true })]
+    this.#shares = [Object.assign(new Share(), { joinId })]
     return refusals
   }
 
@@ -140,7 +149,7 @@ export class WorkerMultiplexer {
     }
     if (isDraining === this.#isDraining) return
     this.#isDraining = isDraining
-    this.#shares = this.#shares.map(({ isJoined }) => Object.assign(new Share(), { isJoined }))
+    this.#shares = this.#shares.map(({ joinId }) => Object.assign(new Share(), { joinId }))
   }
 
   #pollShares(held: HeldRuns, nowMs: number): void {
@@ -152,7 +161,7 @@ export class WorkerMultiplexer {
     }
   }
 
-  #buildPoll(map: PartitionMap, partition: number, held: HeldRuns): SharePoll {
+  #buildPoll(map: PartitionMap, partition: number, held: HeldRuns): Omit<SharePoll, 'joinId'> {
     const { running, waiting } = this.#slots
     const isOwn = (token: number): boolean =>
       token > 0 && partitionOfToken(map, token) === partition
@@ -179,20 +188,21 @@ export class WorkerMultiplexer {
     }
   }
 
-  async #pollShare(share: Share, request: SharePoll): Promise<void> {
+  async #pollShare(share: Share, request: Omit<SharePoll, 'joinId'>): Promise<void> {
     const { shares, clock, random } = this.#options
     const { partition } = request
     share.isBusy = true
     share.endedTokens.clear()
     let failure: unknown
     try {
-      if (share.isJoined) {
-        const response = await shares.poll(request)
+      if (share.joinId !== undefined) {
+        const response = await shares.poll({ ...request, joinId: share.joinId })
         if (this.#shares[partition] === share) this.#accept(share, response)
       } else {
         const ageMs = this.#profile!.ageMs + Math.floor(clock.monotonic() - this.#joinedMs)
-        await shares.join(partition, { ...this.#profile!, ageMs })
-        share.isJoined = true
+        const joinId = random.u32()
+        await shares.join({ partition, joinId, profile: { ...this.#profile!, ageMs } })
+        share.joinId = joinId
       }
       share.failures = 0
     } catch (error) {
@@ -210,7 +220,7 @@ export class WorkerMultiplexer {
   #accept(share: Share, { assignments, suspects, names }: ShareAssignments): void {
     const { running, waiting } = this.#slots
     const sinceMs = this.#options.clock.monotonic()
-    if (assignments.isUnknown) share.isJoined = false
+    if (assignments.isUnknown) share.joinId = undefined
     for (const { token, handler } of names)
       if (running.has(token)) running.get(token)!.handler = handler
     for (const stop of assignments.stops) {
