@@ -4,9 +4,10 @@
  */
 import { isSetteeError } from '@settee/kit/internal'
 import { isErased } from '../core/erase.ts'
+import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
 import { findFiring, toHistoryPayload } from '../core/history.ts'
 import { idOfCall } from '../core/memory.ts'
-import type { State } from '../core/state.ts'
+import type { Firing, State } from '../core/state.ts'
 import { hasLongHistory } from '../protocol/long-history.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
@@ -78,12 +79,16 @@ function compareWithOriginal(
   if (original === undefined) return 'duplicate'
   if (original.stop === 'cancelled' && original.phase !== 'succeeded') return 'cancelled'
   if (isErased(original)) return 'duplicate'
-  const isOpen = state.firings.has(id)
-  const hasSamePayload =
-    original.payload === payload || (!isOpen && original.payload === toHistoryPayload(payload))
+  const hasSamePayload = hasPayload(original, payload, state.firings.has(id))
   // A delay is relative to the time of each attempt. A retried enqueue therefore cannot be
   // distinguished from an enqueue for a different time, and the times count as equal.
   const isWaiting = original.phase === 'deferred' && original.scheduledAt > state.at
   const hasSameTime = delayMs > 0 || (at > 0 ? original.scheduledAt === at : !isWaiting)
   return hasSamePayload && hasSameTime ? 'duplicate' : 'different'
+}
+
+function hasPayload(original: Firing, payload: string, isOpen: boolean): boolean {
+  // If the rows of an evicted firing could not be read, only the payload's length is known.
+  if (original.payload === '') return payloadLengthOf(original) === payload.length
+  return original.payload === payload || (!isOpen && original.payload === toHistoryPayload(payload))
 }

@@ -3,8 +3,10 @@ import { describe, it } from 'node:test'
 import { jobError } from '../../errors.ts'
 import { JobMonitor } from '../../admin/monitor.ts'
 import { createHandlers } from '../../admin/handlers.ts'
+import { HandledRun, type Run } from '../../client/run.ts'
 import { never } from '../../protocol/durable.ts'
 import type { SchedulerLimits } from '../scheduler.ts'
+import { emptyCheckpoint } from '../../../test/support/core/core.ts'
 import { hourMs } from '../../../test/support/server/cluster.ts'
 import { callOf, job, LongCluster, signalOf, startOf } from '../../../test/support/server/long.ts'
 
@@ -155,6 +157,29 @@ describe('an idle workflow', () => {
     assert.deepEqual(await cancel(1), { count: 1 })
     assert.deepEqual([long.scheduler.state.stubs.size, incidents()], [0, []])
     await long.checkRecovery()
+  })
+
+  it('recognises a repeated start of an ended saga whose row is lost', async () => {
+    const { long, cluster, idle, rows, evictedCount } = await start()
+    const saga = 'saga:pay@1'
+    const handler = (run: Run<unknown>): void => {
+      const attempt = HandledRun.attemptOf(run)
+      const { entries, signals } = attempt.start.memory!
+      const wakeAt = signals.length === 0 ? never : 0
+      const added = { from: entries.length, entries: ['e'], seen: signals.length, wakeAt }
+      attempt.checkpoint = { ...emptyCheckpoint, ...added }
+    }
+    await cluster.addWorker('bob', { [saga]: [{}, handler] })
+    const enqueue = (input: string) => long.scheduler.receipts.enqueue(callOf('a', input, saga))
+    await enqueue('["a"]')
+    await idle()
+    assert.equal(evictedCount(), 1)
+    await long.scheduler.durables.signal({ job: saga, id: 'a', signalId: 'go', text: 'go' })
+    await cluster.pass(0)
+    rows.clear()
+    await cluster.restart()
+    assert.equal(long.firingOf('a', saga).phase, 'succeeded')
+    assert.deepEqual([await enqueue('["a"]'), await enqueue('["ab"]')], ['duplicate', 'different'])
   })
 
   it('is loaded back into the journal when eviction is turned off', async () => {
