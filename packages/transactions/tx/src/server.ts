@@ -26,6 +26,7 @@ import {
 } from '@settee/wire/internal'
 import type { TransactionArchive } from './admin/archive.ts'
 import type { OrphanedBranch } from './api.ts'
+import type { IdGap } from './core/id-sequence.ts'
 import type { CoordinatorOptions } from './core/limits.ts'
 import type { LockQueueOptions } from './core/lock-queue.ts'
 import { describeLockWaits, type LockWaitView } from './core/lock-wait-view.ts'
@@ -154,6 +155,8 @@ export interface TxServer extends Service {
   stats(): ReplicaStats
   /** Whether an id of this time, in ms since the Unix epoch, belongs to a state that a restore has lost. */
   hasSkipped?(instant: number): boolean
+  /** From the last recovered id until this process became the leader. The next leader does not know it. */
+  readonly idGap?: IdGap | undefined
   /** The registrations that wait for locks, with the holders, in order of arrival. */
   lockWaits(limit?: number): readonly LockWaitView[]
   /**
@@ -320,6 +323,9 @@ class SeataTxServer implements TxServer {
   }
   hasSkipped(instant: number): boolean {
     return this.#shell.hasSkipped(instant)
+  }
+  get idGap(): IdGap | undefined {
+    return this.#shell.idGap
   }
   get schedule(): PhaseTwo {
     return this.#shell.schedule

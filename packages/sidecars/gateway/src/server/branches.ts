@@ -30,8 +30,3 @@ export function listAttempts(ctx: AppContext, xid: string, callId: string): Atte
     })),
   }
 }
-
-/** Whether the coordinator has never had a branch of that time, so that a restore has removed it. */
-export function hasLostTry(ctx: AppContext, at: number): boolean {
-  return findCoordinator(ctx)?.hasSkipped?.(at) === true
-}

@@ -20,6 +20,7 @@ export const gatewayServer: Module = defineModule({
     const sites = new SiteStore(ctx)
     return {
       leaderPorts: [],
+      open: () => sites.open(),
       isUnused: () => directory.isEmpty,
       onReport: (report, from) => directory.record(report, from),
       // Gateways ask all the time. A change of an id gets its entry from the document.

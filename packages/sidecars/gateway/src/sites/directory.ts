@@ -18,8 +18,9 @@ import { askControlPlane, deniedCode } from './control-plane.ts'
 import { credentialsOf } from './credentials.ts'
 import { decodeGreeting, encodeGreeting, greetingRequest } from './greeting.ts'
 import { listSiteIncidents } from './incidents.ts'
-import { maxCheckedTries, SitesResponse } from './protocol.ts'
+import { maxReportedTries, SitesResponse } from './protocol.ts'
 import type { KnownSite, SiteEntry, SiteRecord } from './protocol.ts'
+import { listEnds, mergePeriods, type TryPeriod } from './try-periods.ts'
 
 /** What is known of the holder of some credentials, under any name. */
 interface Peer {
@@ -28,10 +29,13 @@ interface Peer {
   answer:
     | { readonly known: KnownSite; readonly name: string; readonly id?: string | undefined }
     | undefined
-  theirTryAt: number
+  theirTries: TryPeriod[]
+  /** This gateway's tries, from the last one that the control plane has checked. */
+  ownTries: TryPeriod[]
+  /** The latest try of this site that either site knows. */
   ownTryAt: number
-  /** The tries that the control plane has yet to check. */
-  readonly uncheckedTries: Set<number>
+  /** The tries of this site that the other one has reported, and the control plane has yet to check. */
+  readonly reportedTries: Set<number>
   /** Set while a greeting is in progress. */
   greeting: Promise<void> | undefined
   hasGreeted: boolean
@@ -41,7 +45,7 @@ const pollMs = 5000
 const retryMs = 500
 const backoff = { minMs: 200, maxMs: 3000 }
 const greetingTimeoutMs = 2000
-const lastRoundTimeoutMs = 1000
+const lastRoundTimeoutMs = 5000
 
 export class SiteDirectory implements GatewayComponent {
   /** False if the control plane is of release 0.2.0. Each id is then the site's current name. */
@@ -127,16 +131,22 @@ export class SiteDirectory implements GatewayComponent {
     if (peer?.hasGreeted === false) await peer.greeting
   }
 
-  /** Notes the time of a try at a site, which a restore of this site may lose. */
-  noteOwnTry(name: string, at: number): void {
+  /**
+   * Notes the time of a try at a site, which a restore of this site may lose. Returns whether the
+   * control plane can check it, so that the other site should remember it too.
+   */
+  noteOwnTry(name: string, at: number): boolean {
     const peer = this.#findPeer(name)
-    if (peer !== undefined) addOwnTry(peer, at)
+    if (peer === undefined || this.#last?.canCheckTries !== true) return false
+    peer.ownTries = mergePeriods(peer.ownTries, [[at, at]])
+    peer.ownTryAt = Math.max(peer.ownTryAt, at)
+    return true
   }
 
   /** Remembers the time of a site's try, so that this site can show that it has been restored. */
   noteTheirTry(name: string, at: number): void {
     const peer = this.#findPeer(name)
-    if (peer !== undefined) peer.theirTryAt = Math.max(peer.theirTryAt, at)
+    if (peer !== undefined) peer.theirTries = mergePeriods(peer.theirTries, [[at, at]])
   }
 
   /** Calls `listener` when an id or a name has changed. */
@@ -157,7 +167,8 @@ export class SiteDirectory implements GatewayComponent {
     this.#closing.abort()
     this.#timer?.timer.cancel()
     await this.#running
-    if (!this.isStored || this.#peers.values().every(({ theirTryAt }) => theirTryAt === 0)) return
+    const hasTries = (peer: Peer): boolean => peer.theirTries.length > 0 || peer.ownTryAt > 0
+    if (!this.isStored || !this.#peers.values().some(hasTries)) return
     // A failure only loses the times of the last tries.
     await this.#askForIds(AbortSignal.timeout(lastRoundTimeoutMs)).catch(() => {})
   }
@@ -183,7 +194,7 @@ export class SiteDirectory implements GatewayComponent {
     const key = credentialsOf(site).join()
     let peer = this.#peers.get(key)
     if (peer !== undefined) return peer
-    const tries = { theirTryAt: 0, ownTryAt: 0, uncheckedTries: new Set<number>() }
+    const tries = { theirTries: [], ownTries: [], ownTryAt: 0, reportedTries: new Set<number>() }
     peer = { uid: undefined, answer: undefined, greeting: undefined, hasGreeted: false, ...tries }
     this.#peers.set(key, peer)
     return peer
@@ -243,9 +254,9 @@ export class SiteDirectory implements GatewayComponent {
     const before = JSON.stringify(peers.map(({ answer }) => answer))
     for (const [i, { name, id, ownTriesAt }] of entries.entries()) {
       const [peer, known] = [peers[i]!, this.#last.sites[i]]
-      peer.answer = known ? { known: { ...known, theirTryAt: 0 }, name, id } : undefined
-      peer.theirTryAt = Math.max(peer.theirTryAt, known?.theirTryAt ?? 0)
-      if (known) for (const at of ownTriesAt) peer.uncheckedTries.delete(at)
+      peer.answer = known ? { known: { ...known, theirTries: [] }, name, id } : undefined
+      peer.theirTries = mergePeriods(peer.theirTries, known?.theirTries ?? [])
+      if (known) forgetCheckedTries(peer, ownTriesAt)
     }
     if (before === JSON.stringify(peers.map(({ answer }) => answer))) return
     for (const listener of this.#listeners) listener()
@@ -265,14 +276,17 @@ export class SiteDirectory implements GatewayComponent {
 
   async #greet(link: SiteLink, peer: Peer): Promise<void> {
     try {
-      const body = encodeGreeting({ uid: this.#last!.uid, tryAt: peer.theirTryAt })
-      const { uid, tryAt } = decodeGreeting(
+      const body = this.#greetingFor(peer)
+      const { uid, triesAt } = decodeGreeting(
         await link.request(greetingRequest, body, greetingTimeoutMs),
       )
       this.#noteUid(peer, uid)
+      const tryAt = Math.max(0, ...triesAt)
       // This gateway has not made that try, so the coordinator may have lost it.
       if (tryAt > peer.ownTryAt) this.#schedule(peer.hasGreeted ? retryMs : 0)
-      addOwnTry(peer, tryAt)
+      peer.ownTryAt = Math.max(peer.ownTryAt, tryAt)
+      for (const at of triesAt)
+        if (peer.reportedTries.size < maxReportedTries) peer.reportedTries.add(at)
       peer.hasGreeted = true
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_GATEWAY_BAD_MESSAGE')) return this.#schedule(retryMs)
@@ -285,9 +299,13 @@ export class SiteDirectory implements GatewayComponent {
     const peer = this.#findPeer(link.site)
     if (peer === undefined) throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', 'the site is unknown')
     this.#noteUid(peer, decodeGreeting(body).uid)
-    // The stored time of that site's last try comes with its id.
+    // The stored times of that site's tries come with its id.
     if (peer.answer === undefined) await this.require(link.site)
-    return encodeGreeting({ uid: this.#last!.uid, tryAt: peer.theirTryAt })
+    return this.#greetingFor(peer)
+  }
+
+  #greetingFor({ theirTries }: Peer): Buffer {
+    return encodeGreeting({ uid: this.#last!.uid, triesAt: listEnds(theirTries) })
   }
 
   #noteUid(peer: Peer, uid: string): void {
@@ -299,13 +317,16 @@ export class SiteDirectory implements GatewayComponent {
   }
 }
 
-function addOwnTry(peer: Peer, at: number): void {
-  if (at > 0 && peer.uncheckedTries.size < maxCheckedTries - 1) peer.uncheckedTries.add(at)
-  peer.ownTryAt = Math.max(peer.ownTryAt, at)
+/** The latest checked try of this gateway stays, because a restore may still lose it. */
+function forgetCheckedTries(peer: Peer, checked: readonly number[]): void {
+  for (const at of checked) peer.reportedTries.delete(at)
+  const isChecked = (period?: TryPeriod): boolean =>
+    period !== undefined && checked.includes(period[1])
+  peer.ownTries = peer.ownTries.filter((one, i, all) => !isChecked(one) || !isChecked(all[i + 1]))
 }
 
 function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
-  const { uid, theirTryAt, ownTryAt, uncheckedTries, answer } = peer
+  const { uid, theirTries, ownTries, reportedTries, answer } = peer
   const record = isStored ? answer?.known.record : undefined
   return {
     name: site.name,
@@ -314,8 +335,8 @@ function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
     formerNames: site.formerNames?.slice(),
     uid,
     remembered: record && { id: record.id, names: record.names, firstOwnName: record.firstOwnName },
-    theirTryAt,
-    ownTriesAt: [...uncheckedTries, ...(ownTryAt > 0 ? [ownTryAt] : [])],
+    theirTries,
+    ownTriesAt: [...reportedTries, ...listEnds(ownTries)],
   }
 }
 
@@ -329,7 +350,7 @@ function useNames(firstOwnName: string, entries: readonly SiteEntry[]): SitesRes
       uids: [],
       firstOwnName,
     },
-    theirTryAt: 0,
+    theirTries: [],
   }))
-  return { uid: '', sites, otherIds: [], unknownNames: [] }
+  return { uid: '', canCheckTries: false, sites, otherIds: [], unknownNames: [] }
 }

@@ -1,6 +1,7 @@
 /** What two linked gateways tell each other about their sites, as the request and as its response. */
 import { decodeObject, badMessage } from '../link/protocol.ts'
 import { uidPattern } from './protocol.ts'
+import { maxPeriods } from './try-periods.ts'
 
 /** A gateway of release 0.2.0 answers that it does not know it. @format */
 export const greetingRequest = 'site.greet'
@@ -10,10 +11,10 @@ export interface Greeting {
   /** Empty if the site's control plane keeps none. */
   readonly uid: string
   /**
-   * The time of the latest try that has come from the receiver's site, or 0. A site whose coordinator
-   * has never had that try has been restored.
+   * The times of some tries that have come from the receiver's site: the latest one, and those before
+   * a pause. A site whose coordinator has never had one of them has been restored.
    */
-  readonly tryAt: number
+  readonly triesAt: readonly number[]
 }
 
 export function encodeGreeting(greeting: Greeting): Buffer {
@@ -26,7 +27,9 @@ export function isTryTime(value: unknown): value is number {
 
 /** @throws SETTEE_GATEWAY_BAD_MESSAGE. */
 export function decodeGreeting(bytes: Buffer): Greeting {
-  const { uid, tryAt } = decodeObject(bytes, 'the greeting')
-  if (isTryTime(tryAt) && typeof uid === 'string' && uidPattern.test(uid)) return { uid, tryAt }
+  const { uid, triesAt } = decodeObject(bytes, 'the greeting')
+  const hasTimes =
+    Array.isArray(triesAt) && triesAt.length <= maxPeriods && triesAt.every(isTryTime)
+  if (hasTimes && typeof uid === 'string' && uidPattern.test(uid)) return { uid, triesAt }
   throw badMessage('the greeting is malformed')
 }

@@ -2,12 +2,14 @@
 import type { ShownBy } from '@settee/boot/internal/api'
 import * as v from 'valibot'
 import { nameForms } from '../config/names.ts'
+import { maxPeriods } from './try-periods.ts'
 
 export const maxSites = 200
 /** A site with more authorities is recognised by the first ones. */
 export const maxCredentials = 16
 export const maxFormerNames = 16
-export const maxCheckedTries = 8
+/** Of the tries that the other site has reported. */
+export const maxReportedTries: number = 2 * maxPeriods
 export const uidPattern: RegExp = /^[\w-]{0,64}$/
 
 const name = v.pipe(v.string(), v.regex(nameForms.site.pattern))
@@ -18,6 +20,9 @@ const uid = v.pipe(v.string(), v.regex(uidPattern))
 const credential = v.pipe(v.string(), v.regex(/^[\w-]{16}\.[\w-]{16}$/))
 /** In ms since the Unix epoch, by the coordinator of the site that has made a try. */
 const time = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(1e15))
+
+/** @format */
+export const TryPeriods = v.pipe(v.array(v.tuple([time, time])), v.maxLength(maxPeriods))
 
 /** @format */
 export const SiteRecord = v.object({
@@ -44,10 +49,10 @@ export const SiteEntry = v.object({
   uid: v.optional(uid),
   /** The gateway's last answer, which a restored control plane may have lost. */
   remembered: v.optional(v.object({ id: name, names, firstOwnName: name })),
-  /** The latest try that the other site has made here, which this site remembers for it. */
-  theirTryAt: v.optional(time, 0),
+  /** The tries that the other site has made here, which this site remembers for it. */
+  theirTries: v.optional(TryPeriods, []),
   /** Tries of this site there, which the coordinator must once have known. */
-  ownTriesAt: v.optional(v.pipe(v.array(time), v.maxLength(maxCheckedTries)), []),
+  ownTriesAt: v.optional(v.pipe(v.array(time), v.maxLength(maxPeriods + maxReportedTries)), []),
 })
 export type SiteEntry = ShownBy<typeof SiteEntry>
 
@@ -65,7 +70,7 @@ export type SitesRequest = ShownBy<typeof SitesRequest>
 
 export const KnownSite = v.object({
   record: SiteRecord,
-  theirTryAt: time,
+  theirTries: TryPeriods,
   /** The id of a site that has left the file, and that may be this one. */
   lookalike: v.optional(name),
 })
@@ -73,6 +78,8 @@ export type KnownSite = ShownBy<typeof KnownSite>
 
 export const SitesResponse = v.object({
   uid,
+  /** False until ids are stored. A try before that would later be taken for a lost one. */
+  canCheckTries: v.boolean(),
   /** For each entry; null until its site has stated its uid. */
   sites: v.array(v.nullable(KnownSite)),
   /** The ids of the sites that are not in this gateway's file. */

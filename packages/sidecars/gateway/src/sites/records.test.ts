@@ -11,7 +11,7 @@ function parseEntry(text: string): SiteEntry {
     credentials: credentials!.split(','),
     uid,
     id,
-    theirTryAt: 0,
+    theirTries: [],
     ownTriesAt: [],
   }
 }

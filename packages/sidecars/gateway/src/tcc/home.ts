@@ -80,14 +80,14 @@ export class HomeActions {
     const options = { reportsPhaseOne: true, lane: site, summary: `${service}.${method}` }
     const { branchId } = await runWithContext(context, () => resource.join(action, options))
     const at = instantOf(Number(branchId))
-    this.#directory.noteOwnTry(site, at)
+    const isNoted = this.#directory.noteOwnTry(site, at)
     const own = { branchId, action }
     const attempts = action.callId ? await listAttemptsUntil(this.#gateway.ctx, xid, own) : [own]
     const first = attempts[0]!
     if (attempts.length > 1) await this.#checkPlaces(first.action, action)
     return {
       key: deriveKey(xid, first.branchId, first.action.salt),
-      at,
+      ...(isNoted && { at }),
       isRepeat: attempts.length > 1,
       reportSuccess: () => runWithContext(context, () => report(resource.tx, xid, attempts)),
     }

@@ -18,6 +18,12 @@ const idsPerMs = 4096
  */
 const maxIdByClock = 2 ** 53 - 2 ** 46
 
+/** The time between two instants, in ms since the Unix epoch, in which a state has issued no id. */
+export interface IdGap {
+  readonly after: number
+  readonly before: number
+}
+
 export class IdSequence {
   readonly #recoveredId: number
   #firstId = Infinity

@@ -42,7 +42,7 @@ import type {
 import { findMemoryRefusal } from '../core/begin.ts'
 import { BeginRate } from '../core/begin-rate.ts'
 import { findLockConflict, pendingWork, findRefusal, statusOf } from '../core/coordinator.ts'
-import { IdSequence, instantOf } from '../core/id-sequence.ts'
+import { IdSequence, instantOf, type IdGap } from '../core/id-sequence.ts'
 import type { CoordinatorOptions } from '../core/limits.ts'
 import type { LockQueue, LockQueueOptions } from '../core/lock-queue.ts'
 import { createCoordinatorMachine, type CoordinatorMachine } from '../core/machine.ts'
@@ -139,6 +139,7 @@ export class CoordinatorShell implements Service {
   readonly #outcomes: BranchOutcome[] = []
   readonly #leaderTime: LeaderTimeEstimate
   #ids = new IdSequence(0)
+  #idGap: IdGap | undefined
   /** When the time was last taken from the wall clock without journaling the jump, in ms. */
   #startedAt = -Infinity
   #timer: Timer | undefined
@@ -398,8 +399,14 @@ export class CoordinatorShell implements Service {
     return this.#isLeading && this.#ids.hasSkipped(instant)
   }
 
+  /** From the last recovered id until this process became the leader; undefined before that. */
+  get idGap(): IdGap | undefined {
+    return this.#idGap
+  }
+
   /** Called when the state is recovered and this process becomes the leader. */
   #resume(): void {
+    const after = instantOf(this.state.lastId)
     this.#ids = new IdSequence(this.state.lastId)
     this.#now = createCoordinatorTime(this.#clock, instantOf(this.state.lastId))
     this.#isRunning = true
@@ -409,6 +416,7 @@ export class CoordinatorShell implements Service {
     } else {
       this.#startedAt = this.#now()
     }
+    this.#idGap = { after, before: this.#now() }
     this.#phaseTwo.recover()
     for (const xid of pendingWork(this.state).ending) {
       const reason = txMessageCatalog.format('tx.restart')
