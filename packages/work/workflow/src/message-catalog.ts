@@ -55,7 +55,7 @@ export const messageCatalog = defineMessageCatalog({
   },
   'workflow.needsStep': { text: 'it is not stuck at a step; choose the step to retry from' },
   'workflow.needsJudgement': {
-    text: 'find out first whether the step has taken effect; then skip or retry "{key}" by its name',
+    text: 'find out first whether the step has taken effect; then skip "{key}", or retry it by its name (--step)',
   },
   'workflow.noSuchStep': { text: 'it has no step "{key}"' },
   'workflow.ambiguousStep': {

@@ -249,7 +249,7 @@ const catalog = translateCatalog(messageCatalog, {
     '该步骤可能已生效，但屏障中没有记录；若已生效，请对步骤“{key}”运行 settee workflow retry 撤销，否则请运行 settee workflow skip',
   'workflow.erased': '运维人员已擦除它的历史',
   'workflow.lostRow': '触发 {firing} 在等待工作表中的行缺失或已损坏；请查看待处理事件',
-  'workflow.needsJudgement': '请先核实该步骤是否已生效，再指名跳过或重试“{key}”',
+  'workflow.needsJudgement': '请先核实该步骤是否已生效，再跳过“{key}”，或指名重试（--step）',
   'workflow.noSuchStep': '它没有步骤“{key}”',
   'workflow.ambiguousStep': '步骤“{key}”执行过多次；请用 # 加上序号',
   'workflow.notRetryable': '“{key}”不是已尝试过的步骤',

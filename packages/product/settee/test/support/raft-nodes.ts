@@ -58,7 +58,13 @@ export function ask(node: RunningApp, path: string, change?: object): Promise<st
   const body = JSON.stringify({ ...change, by: 'ada' })
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
   return until(async () => {
-    const response = await fetch(`${urlOf(node)}/api/v1${path}`, change && post)
+    const response = await fetch(`${urlOf(node)}/api/v1${path}`, change && post).catch(
+      (error: Error) => {
+        // A leader that is stepping down closes its port for a moment.
+        if ((error.cause as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error
+      },
+    )
+    if (response === undefined) return undefined
     const text = await response.text()
     return response.status === 503 ? undefined : text
   })

@@ -78,7 +78,7 @@ const workflowKind: StepKind = {
       status: (ctx, id) => workflows(ctx).status(workflow, id, { waitMs: 0 }),
     }
   },
-  retry: (id) => `workflow retry order ${id}`,
+  retry: (id, key) => `workflow retry order ${id} --step ${key}`,
   sql: (once, step, work) => once(step as WorkflowStep, work),
 }
 

@@ -14,7 +14,7 @@ import {
 } from '../../test/support/http2.ts'
 import { startGrpcServer, untilSettled } from '../../test/support/http2.ts'
 import { startSidecar } from '../../test/support/sidecar.ts'
-import { cancelStream } from './streams.ts'
+import { cancelStream } from './endings.ts'
 
 test('a client that resets streams rapidly loses its connection, and harms no other', async (t) => {
   const { server, ask, port, sidecar } = await startHttp2Sidecar(t)

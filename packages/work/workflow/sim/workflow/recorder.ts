@@ -1,7 +1,7 @@
 /** Copies the facts about each workflow from the scheduler's durable state, after each command. */
 import { callName, isOver, isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import type { Machine, World } from '../../../scheduler/test/support/simulation.ts'
-import { readEntry } from '../../src/core/entries.ts'
+import { readEntry, type Entry } from '../../src/core/entries.ts'
 import { decodeResult, type Problem } from '../../src/core/summary.ts'
 import { decodeValue, readSignal } from '../../src/values.ts'
 import { Instance, labelOf, Run, type Input } from './facts.ts'
@@ -13,7 +13,7 @@ export class Recorder {
   readonly instances = new Map<string, Instance>()
   /** The fencing token that stored each result of a step or compensation. */
   readonly storedResults = new Map<string, number>()
-  /** Called when a run has stored entries, except refusals of signals that came after its end. */
+  /** Called when a run has stored entries, except those about signals that came after its end. */
   onEntries: ((run: Run, token: number) => void) | undefined
   onRun: ((run: Run) => void) | undefined
   readonly #world: World
@@ -90,8 +90,8 @@ export class Recorder {
     if (entries.length > run.entries.length) {
       const { token } = firing.runs[0]!.attempts.at(-1)!
       const added = entries.slice(run.entries.length)
-      // The runner refuses late signals without the workflow's code.
-      const isLate = added.every(isRefusal) && run.entries.some(isFinish)
+      // The runner processes late signals without the workflow's code.
+      const isLate = added.every(isOf('processed')) && run.entries.some(isOf('finish'))
       for (const text of added) this.#addEntry(run, text, token)
       if (!isLate) this.onEntries?.(run, token)
     }
@@ -143,11 +143,6 @@ export class Recorder {
   }
 }
 
-function isFinish(text: string): boolean {
-  return readEntry(text).is === 'finish'
-}
-
-function isRefusal(text: string): boolean {
-  const entry = readEntry(text)
-  return entry.is === 'processed' && entry.refusal !== undefined
+function isOf(kind: Entry['is']): (text: string) => boolean {
+  return (text) => readEntry(text).is === kind
 }
