@@ -6,6 +6,13 @@ export const tcpDifferences: readonly KnownDifference<StreamScript, unknown>[] =
   {
     subject: 'Bytes directly before a reset',
     avoid: (script) =>
-      script.map((step) => (step.action === 'reset' ? { ...step, text: '' } : step)),
+      withFirstByte(script).map((step) => (step.action === 'reset' ? { ...step, text: '' } : step)),
   },
 ]
+
+/** If a reset arrives before Envoy has noticed that it is connected, Envoy closes the other side normally. */
+function withFirstByte(script: StreamScript): StreamScript {
+  const hasAction = (action: string): boolean => script.some((step) => step.action === action)
+  if (!hasAction('reset') || hasAction('send')) return script
+  return [{ action: 'send', side: 'client', text: 'a', waits: true }, ...script]
+}
