@@ -34,7 +34,7 @@ const sourcePatterns = [
   'packages/platform/guard/src/{dashboard-rules,rules}.ts',
   'packages/platform/guard/src/core/{caller-limit,limit,resource-name}.ts',
   'packages/platform/observe/src/{alerts/former-names,core/readings,span-tree}.ts',
-  'packages/sidecars/gateway/src/{config/names,sites/protocol,status/rows}.ts',
+  'packages/sidecars/gateway/src/{config/names,sites/protocol,sites/try-periods,status/rows}.ts',
   'packages/transactions/tx/src/admin/manual-steps.ts',
   'packages/work/scheduler/src/{deprecated,statuses}.ts',
 ]

@@ -221,7 +221,9 @@ export class Peer {
   resetConnection(): void {
     this.#write()
     this.#isClosing = true
-    ;(this.#options.tcpSocket ?? this.#socket).resetAndDestroy()
+    // Node never closes a socket that is reset while it shuts down, and then cannot exit.
+    if (this.#socket.writableEnded) this.destroy()
+    else (this.#options.tcpSocket ?? this.#socket).resetAndDestroy()
   }
 
   destroy(): void {
