@@ -31,6 +31,8 @@ export interface Ports {
   readonly timetableOf: (job: Job) => Timetable | undefined
   /** Whether the owner of the job's schedule still has the right to it. Default: true. */
   readonly mayFire?: (job: Job) => boolean
+  /** Whether a replay is about to move the job's cursor. Default: false. */
+  readonly isRewinding?: (job: Job) => boolean
   /** Whether this node has the whole history of the firing. Default: true. */
   readonly isLoaded?: (firing: Firing) => boolean
 }
@@ -57,6 +59,8 @@ export class Planner {
   #jobsAtLimit: Job[] = []
   /** Due jobs whose workers or owner lack a right. They wait as if there were no worker. */
   readonly #deniedJobs = new Set<Job>()
+  /** Due jobs that wait for a replay. If the replay fails, the next sweep plans them again. */
+  readonly #rewindingJobs = new Set<Job>()
   #rosterVersion = 0
 
   constructor(ports: Ports) {
@@ -86,17 +90,19 @@ export class Planner {
       this.#deferredFirings.push(dueAtOf(firing), firing.id)
   }
 
-  /** Plans again those jobs that had reached a limit. */
+  /** Plans again those jobs that had reached a limit or waited for a replay. */
   sweep(): void {
     this.#dropStaleEntries()
     const jobsAtLimit = this.#jobsAtLimit
     this.#jobsAtLimit = []
     for (const job of jobsAtLimit) if (job.plan === 'crowded') this.plan(job)
+    for (const job of this.#rewindingJobs) if (job.plan === 'due') this.plan(job)
+    this.#rewindingJobs.clear()
   }
 
   /** Processes up to about `budget` deferred firings, and up to about `budget` scheduled times. */
   step(now: number, budget: number): void {
-    const { roster, decide, mayFire } = this.#ports
+    const { roster, decide, mayFire, isRewinding } = this.#ports
     for (
       let remaining = budget;
       remaining > 0 && this.#deferredFirings.minKey <= now;
@@ -115,6 +121,7 @@ export class Planner {
       if (job.plan === 'due' && roster.poolOf(job.policy).key === key) {
         if (roster.workersOf(job).length === 0 || mayFire?.(job) === false)
           this.#deniedJobs.add(job)
+        else if (isRewinding?.(job) === true) this.#rewindingJobs.add(job)
         else remaining -= this.#fire(job, now)
       }
       if (queue.jobs.length > 0) this.#roundRobin.push(queue)

@@ -177,11 +177,20 @@ export class Catalog {
   async replay(name: string, from: number, isDryRun = false): Promise<void> {
     const cursor = Math.max(Math.floor(from) - 1, 0)
     if (!Number.isSafeInteger(cursor)) throw badOption(`${from} is not a valid time`)
-    const drafts = this.#shardCounts.draftReplay(this.#requireDefinedJob(name), from)
+    const job = this.#requireDefinedJob(name)
+    const drafts = this.#shardCounts.draftReplay(job, from)
     if (isDryRun) return
-    if (drafts.length > 0) await Promise.all(drafts.map((draft) => this.#define(draft)))
+    const endRewind = this.#shardCounts.beginRewind(job)
+    try {
+      if (drafts.length > 0) await Promise.all(drafts.map((draft) => this.#define(draft)))
+    } finally {
+      endRewind()
+    }
+    // The move changes the job's version, so a `fire` that is decided from here on has no effect.
     await this.#moveCursor(name, cursor, true)
   }
+
+  readonly isRewinding = (job: Job): boolean => this.#shardCounts.isRewinding(job)
 
   async remove(name: string): Promise<void> {
     const { writer, roster } = this.#scheduler

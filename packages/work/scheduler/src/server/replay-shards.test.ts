@@ -182,3 +182,39 @@ it('a time that becomes due while a replay writes the counts of a follow-up job 
     [1, 1, 2],
   )
 })
+
+it('a time that is due when a replay has written the counts fires once', async () => {
+  const { cluster, deploy, runsOf, nextHour } = await startCluster()
+  const { catalog } = cluster.scheduler
+  await deploy('old', 'all')
+  await nextHour()
+  await catalog.pause('pay')
+  await nextHour()
+  // The pause ends in the record that has the counts, before the replay moves the cursor.
+  await runsOf(() => Promise.all([catalog.replay('pay', startAt + 1), catalog.resume('pay', true)]))
+  const hours = cluster.firingsOf('pay').map(({ scheduledAt }) => (scheduledAt - startAt) / hourMs)
+  assert.deepEqual(
+    hours.sort((one, other) => one - other),
+    [1, 1, 2],
+  )
+})
+
+it('a time that has waited for a replay fires if the replay fails', async () => {
+  const { cluster, deploy, runsOf, nextHour } = await startCluster()
+  const { catalog } = cluster.scheduler
+  await deploy('old', 'all')
+  await nextHour()
+  await catalog.pause('pay')
+  await nextHour()
+  await runsOf(() =>
+    Promise.all([
+      catalog.resume('pay', true),
+      assert.rejects(catalog.replay('pay', startAt + 1), { code: 'SETTEE_JOB_CONFLICT' }),
+    ]),
+  )
+  const hours = cluster.firingsOf('pay').map(({ scheduledAt }) => (scheduledAt - startAt) / hourMs)
+  assert.deepEqual(
+    hours.sort((one, other) => one - other),
+    [1, 2],
+  )
+})

@@ -207,7 +207,8 @@ export class Scheduler {
   start(): void {
     const { state, roster, limits, writer, catalog } = this
     const ports = { state, roster, limits, decide: writer.decide, timetableOf: catalog.timetableOf }
-    this.#planner = new Planner({ ...ports, mayFire: this.#mayFire })
+    const { isRewinding } = catalog
+    this.#planner = new Planner({ ...ports, mayFire: this.#mayFire, isRewinding })
     this.dispatcher = new Dispatcher({ ...ports, isLoaded: (one) => this.eviction.isLoaded(one) })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
     this.#warmUpEndMs = state.jobs.size === 0 || this.isSecondary ? 0 : state.steadyMs + warmUpMs

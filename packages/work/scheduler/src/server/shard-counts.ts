@@ -11,6 +11,8 @@ type Dependencies = Pick<SchedulerCore, 'state' | 'roster' | 'dispatcher' | 'now
 
 export class ShardCounts {
   readonly #scheduler: Dependencies
+  /** One entry for each replay that is writing shard counts. */
+  readonly #rewindingJobs: Job[] = []
 
   constructor(scheduler: Dependencies) {
     this.#scheduler = scheduler
@@ -38,9 +40,22 @@ export class ShardCounts {
     const pendingUntil = Math.max(lastPendingAt(jobs, Math.max(now, job.firedAt)), firingAt)
     const drafts = jobs.flatMap((one) => this.#draft(one, from, pendingUntil) ?? [])
     if (drafts.length === 0 || drafts[0]!.job === job.name) return drafts
-    // A new version keeps the job from firing during the write. Such a time would be replayed
-    // without a recorded count.
+    // A new version keeps a concurrent change of the schedule from firing the job during the write.
+    // Such a time would be replayed without a recorded count.
     return [withPastShards(job, job.policy.pastShards), ...drafts]
+  }
+
+  /**
+   * Keeps the job from firing until the returned function is called. A time that fired between the
+   * counts of a replay and the move of the cursor would be replayed without a recorded count.
+   */
+  beginRewind(job: Job): () => void {
+    this.#rewindingJobs.push(job)
+    return () => void this.#rewindingJobs.splice(this.#rewindingJobs.indexOf(job), 1)
+  }
+
+  isRewinding(job: Job): boolean {
+    return this.#rewindingJobs.includes(job)
   }
 
   /** Returns undefined if the job has already recorded all its shard counts. */
