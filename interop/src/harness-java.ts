@@ -174,7 +174,7 @@ class ControlledJava implements JavaProgram {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#waiting.delete(id)
-        reject(new Error(`${op} was not answered within ${timeoutMs} ms`))
+        reject(new Error(`${op} was not answered within ${timeoutMs} ms; see ${this.logFile}`))
       }, timeoutMs)
       this.#waiting.set(id, { resolve, reject, timer })
       this.#child.stdin.write(`${JSON.stringify({ id, op, ...parameters })}\n`)
