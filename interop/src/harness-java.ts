@@ -142,6 +142,7 @@ class ControlledJava implements JavaProgram {
   readonly #ready = Promise.withResolvers<void>()
   readonly #ended: Promise<unknown>
   #lastId = 0
+  #endError: Error | undefined
 
   constructor(child: ControlledChild, logFile: string) {
     this.logFile = logFile
@@ -170,6 +171,7 @@ class ControlledJava implements JavaProgram {
     parameters: JsonObject = {},
     timeoutMs = requestTimeoutMs,
   ): Promise<JsonObject> {
+    if (this.#endError !== undefined) return Promise.reject(this.#endError)
     const id = ++this.#lastId
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
@@ -207,6 +209,7 @@ class ControlledJava implements JavaProgram {
   }
 
   #onEnd(error: Error): void {
+    this.#endError = error
     this.#ready.reject(error)
     for (const { reject, timer } of this.#waiting.values()) {
       clearTimeout(timer)

@@ -56,7 +56,8 @@ async def main():
         try:
             value = await run(**request)
             answer = {"ok": {"value": "" if value is None else value}}
-        except Exception as error:
+        # When the SDK reconnects, it cancels the calls on its old channel.
+        except (Exception, asyncio.CancelledError) as error:
             answer = {"error": {"type": type(error).__name__, "message": str(error)}}
         print(json.dumps({"id": request["id"], **answer}), flush=True)
 
