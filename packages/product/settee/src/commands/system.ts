@@ -11,14 +11,12 @@ import {
   formatAge,
   formatBytes,
   formatInstant,
-  formatLabel,
   lineWidth,
   paragraphs,
 } from '@settee/boot/internal/cli'
 import { print, printRed, renderFields, renderTable, section } from '@settee/boot/internal/cli'
 import type { ModuleCli } from '@settee/boot/internal/cli'
 import { wrapText } from '@settee/kit/internal'
-import { statusLabels } from '@settee/saga/internal/labels'
 import type { RunnableCommand } from '../cli/runnable-command.ts'
 import { verifyCommand } from './verify.ts'
 
@@ -123,10 +121,19 @@ function printTimeline(key: string, entries: readonly TimelineEntry[]): void {
   }
 }
 
-/** Sagas and workflows report a status by its name in the API, such as `resting` for waiting. */
+/** Sagas and workflows report a status by its name in the API. These names differ from the console's words. */
+const statusWords = new Map([
+  ['dead', 'cannot be run'],
+  ['troubled', 'stuck'],
+  ['queued', 'waiting for a worker'],
+  ['resting', 'waiting'],
+  ['unknown', 'outcome unknown'],
+  ['timedOut', 'timed out'],
+])
+
 function labelStatus(module: string, value: string): string {
   if (module !== 'saga' && module !== 'workflow') return value
-  return value === 'timedOut' ? 'timed out' : formatLabel(statusLabels, 'status', value)
+  return statusWords.get(value) ?? value
 }
 
 function describeEntry({ module, message, values: { status } }: TimelineEntry): string {
