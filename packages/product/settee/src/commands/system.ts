@@ -121,7 +121,7 @@ function printTimeline(key: string, entries: readonly TimelineEntry[]): void {
   }
 }
 
-/** Sagas and workflows report a status by its name in the API. These names differ from the console's words. */
+/** The console's words for the API's statuses of sagas and workflows. The command line imports no service. */
 const statusWords = new Map([
   ['dead', 'cannot be run'],
   ['troubled', 'stuck'],

@@ -33,8 +33,8 @@ export class AttemptChannel {
   }
 
   /**
-   * The time for a new entry of the history. After a slow request {@link now} is too late, and the
-   * next response moves it back. This time waits instead, so that no step ends before it began.
+   * The time for a new entry of the history. After a slow request, {@link now} is ahead until the next
+   * response corrects it. This time does not go back with it, so that entries stay in order.
    */
   get entryTime(): number {
     const { now } = this

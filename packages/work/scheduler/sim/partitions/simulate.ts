@@ -79,7 +79,7 @@ class Scenario {
     this.goal = ''
   }
 
-  /** Otherwise work is stuck only if no worker is left for it, which few seeds reach. */
+  /** A missing handler blocks work only if every worker lacks it, which few seeds reach. So it is checked directly. */
   #areHandlersKnown(): boolean {
     const cluster = this.#cluster
     return cluster.storages.every((_, partition) => {
