@@ -1,7 +1,7 @@
 /**
- * The original RocketMQ in one JVM, with synchronous flush, and all that it writes in a temporary
- * folder. Name server and brokers listen on loopback; the two ports of the proxy and the one for
- * replicas have no such setting.
+ * The original RocketMQ in one JVM, with all that it writes in a temporary folder. Name server and
+ * brokers listen on loopback; the two ports of the proxy and the one for replicas have no such
+ * setting.
  */
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -13,8 +13,8 @@ export const rocketMqVersion = '5.5.0'
 
 export interface RocketMqOptions {
   /**
-   * `local`: one broker inside the proxy, which is the fastest setup. `cluster`: two brokers behind
-   * the proxy.
+   * `local`: one broker inside the proxy, which is the fastest setup. It flushes before it answers.
+   * `cluster`: two brokers behind the proxy, which flush in the background.
    */
   readonly mode: 'local' | 'cluster'
   /** The credentials that the proxy requires. Default: none. */
@@ -50,6 +50,17 @@ const smallJvm = ['-Xmx1g', ...unverifiedStart]
 const startTimeoutMs = 240_000
 const cluster = 'DefaultCluster'
 const host = '127.0.0.1'
+/**
+ * A broker waits only 3 s for the flush of a renewed lease. It then reports an error although the
+ * renewal takes effect, and delivers the message twice. So these brokers never wait for the disk,
+ * and do not refuse requests because the machine is busy.
+ */
+const clusterBrokerSettings = {
+  flushDiskType: 'ASYNC_FLUSH',
+  brokerFastFailureEnable: false,
+  osPageCacheBusyTimeOutMills: 60_000,
+  mappedFileSizeCommitLog: 64 * 2 ** 20,
+}
 
 export function buildRocketMq(): JavaBuild {
   return buildJava(join(import.meta.dirname, '../../java/rocketmq-server'), rocketMqVersion)
@@ -196,7 +207,7 @@ async function brokerSettings(
     recallMessageEnable: true,
     // As in production. Otherwise, asking for a group would create it.
     autoCreateSubscriptionGroup: false,
-    ...(mode === 'cluster' && { mappedFileSizeCommitLog: 64 * 2 ** 20 }),
+    ...(mode === 'cluster' && clusterBrokerSettings),
     ...(user && {
       authenticationMetadataProvider:
         'org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider',
