@@ -15,7 +15,7 @@ export async function checkJavaCallers(report: Report, { shop, java }: Fixture):
     const expectRefusal = (request: JsonObject, pattern: RegExp) =>
       assert.rejects(call(request), ({ chain }: JavaError) => (assert.match(chain, pattern), true))
     await group.check('finds the imported service in its registry', async () => {
-      assert.equal((await call({ method: 'describe' }))['seen'], seenByShop)
+      assert.equal(await describeWhenConnected(call), seenByShop)
     })
     await group.check("the xid of Seata's transaction does not cross", async () => {
       const answer = await call({ method: 'describe', commits: true })
@@ -41,8 +41,29 @@ export async function checkJavaCallers(report: Report, { shop, java }: Fixture):
       expectRefusal({ method: 'erase' }, denial),
     )
     await group.check('a Settee provider refuses a call without the right', async () => {
-      assert.equal((await call({ method: 'describe', group: 'local' }))['seen'], 'local')
+      assert.equal(await describeWhenConnected(call, { group: 'local' }), 'local')
       await expectRefusal({ method: 'erase', group: 'local' }, denial)
     })
   }
+}
+
+/**
+ * The first call of a reference. SOFARPC's `refer()` does not wait for a connection that its Nacos
+ * listener has begun to open, and until that is open, it refuses calls without sending them.
+ */
+async function describeWhenConnected(
+  call: (request: JsonObject) => Promise<JsonObject>,
+  reference: JsonObject = {},
+): Promise<unknown> {
+  let seen: unknown
+  await eventually('the caller is connected', async () => {
+    try {
+      seen = (await call({ method: 'describe', ...reference }))['seen']
+      return true
+    } catch (error) {
+      if ((error as JavaError).chain.includes('RPC-020020009')) return false
+      throw error
+    }
+  })
+  return seen
 }

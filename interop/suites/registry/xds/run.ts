@@ -28,7 +28,7 @@ export async function runTestSet(report: Report, { all, short }: TestSetOptions)
   callers.push(callThroughEnvoy(fixture, await envoy.portOf('settee')))
   for (const { kind } of callers) report.peer(kind, versions[kind as keyof typeof versions])
   const group = report.group(`xDS with ${callers.map(({ kind }) => kind).join(', ')}`)
-  await checkChanges(group, fixture, callers, short ? envoy : undefined)
+  await checkChanges(group, fixture, callers, envoy)
   await checkEnvoy(report.group('xDS with Envoy'), fixture, envoy)
   await group.check('odd names and endpoints are not rejected', () => checkOdd(fixture, callers))
   await group.check('no client has rejected anything', async () => {
@@ -107,12 +107,11 @@ async function stopWhenUnlisted(
   await stopped
 }
 
-/** @param awaitedEnvoy is given if a provider that moves must wait for it. */
 async function checkChanges(
   group: CheckGroup,
   fixture: Fixture,
   callers: Caller[],
-  awaitedEnvoy?: Envoy,
+  envoy: Envoy,
 ): Promise<void> {
   const early = await Promise.all(callers.map((caller) => caller.call()))
   let provider = await fixture.provide('first')
@@ -133,7 +132,7 @@ async function checkChanges(
         const previous = provider
         provider = await fixture.provide(`moved from ${previous.address}`, { zone })
         await reach(callers, `moved from ${previous.address}`)
-        await (awaitedEnvoy ? stopWhenUnlisted(fixture, awaitedEnvoy, previous) : previous.stop())
+        await stopWhenUnlisted(fixture, envoy, previous)
       }
     }),
   )
