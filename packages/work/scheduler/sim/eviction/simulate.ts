@@ -38,7 +38,9 @@ class Scenario {
     for (; !world.isCalm; await world.pause(350)) requests.push(this.#request())
     await Promise.all(requests)
     // With little work left, no later eviction hides a timer or delivery that a restart has lost.
-    for (let i = 0; i < 3; i++) {
+    // But a restart reads the rows again, which would hide a leader that never retries a lost row.
+    const restartCount = world.faults.has('lost rows') && world.chance.happens(0.5) ? 0 : 3
+    for (let i = 0; i < restartCount; i++) {
       await world.pause(9000)
       cluster.restartFromSnapshot()
     }

@@ -9,7 +9,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'placeholder-is-sent': ['server/worker-registry', 'if (run.token !== token) continue', 'if (run.token === 0 && run.attempt === 0 && !held.has(token)) starts.push({ token, job: run.firing.job.name } as Start); if (run.token !== token) continue'],
   'forecast-always-certain': ['core/forecast', 'return this.#uncertainCount === 0', 'return true'],
   'forecast-replaces': ['core/forecast', "overlap === 'beside' && ", ''],
-  'reserved-despite-pause': ['core/dispatcher', "(job.isPaused && cause !== 'person') || isLimited", 'isLimited'],
+  'reserved-despite-pause': ['core/dispatcher', "(job.isPaused && cause !== 'person') || waitsForTurn", 'waitsForTurn'],
   'reserved-beyond-limit': ['core/dispatcher', '|| isLimited ||', '||'],
   'foreign-answers-count': ['server/worker-registry', 'const run = runs?.get(token)', 'const run = [...this.#scheduler.state.leases.leased].find((one) => one.token === token)'],
   'dead-too-soon': ['server/worker-registry', 'member.leftMs -= elapsedMs', 'member.leftMs -= 1.2 * elapsedMs'],
