@@ -58,6 +58,7 @@ const volatileFields: ReadonlySet<string> = new Set([
 /** The run on the executor is shown as long once the fixture is older than half of its timeout. */
 const volatilePaths = /^\/job\/jobs\/report\/firings\.items\[0\]\.(standing|why)$/
 const executorRunStatus = '/job/jobs/report/firings.items[0].status'
+const executorRunCounts = '/job/jobs/report/firings.counts'
 
 /** Lists that may gain items, by a later release or by the test's own login. */
 const growingLists = /^\/alerts\/rules$|^\/system\/changes$|\.options$/
@@ -114,9 +115,10 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
     return before.flatMap((item, i) => findDifferences(item, now[i], `${path}[${i}]`))
   }
   if (isObject(recorded) && isObject(current)) {
+    const fields = path === executorRunCounts ? { running: current['long'], ...current } : current
     return Object.entries(recorded)
-      .filter(([field]) => !(volatileFields.has(field) && field in current))
-      .flatMap(([field, value]) => findDifferences(value, current[field], `${path}.${field}`))
+      .filter(([field]) => !(volatileFields.has(field) && field in fields))
+      .flatMap(([field, value]) => findDifferences(value, fields[field], `${path}.${field}`))
   }
   if (recorded === current || volatilePaths.test(path)) return []
   if (path === executorRunStatus && recorded === 'running' && current === 'long') return []
