@@ -51,9 +51,9 @@ const startTimeoutMs = 240_000
 const cluster = 'DefaultCluster'
 const host = '127.0.0.1'
 /**
- * A broker waits only 3 s for the flush of a renewed lease. It then reports an error although the
- * renewal takes effect, and delivers the message twice. So these brokers never wait for the disk,
- * and do not refuse requests because the machine is busy.
+ * If the flush of a renewed lease takes more than 3 s, a broker reports an error although the
+ * renewal takes effect. After the client's retry, it delivers the message twice. So these brokers
+ * never wait for the disk, and do not refuse requests because the machine is busy.
  */
 const clusterBrokerSettings = {
   flushDiskType: 'ASYNC_FLUSH',
