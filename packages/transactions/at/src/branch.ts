@@ -47,6 +47,12 @@ export interface BranchEnvironment extends LockEnvironment {
   readonly outsideWrites: OutsideWriteMonitor
 }
 
+/** An undo record in phase one. */
+export interface RecordedStatement extends StatementUndoLog {
+  /** The global locks that it needs besides those of its rows. They are not part of the undo log. */
+  readonly locks?: readonly LockableRecords[]
+}
+
 /** The changes of a local transaction. */
 export interface LocalChanges {
   readonly xid: string
@@ -132,8 +138,10 @@ function register(environment: LockEnvironment, branch: BranchRegistration): Pro
 }
 
 /** The changes of `statements`, with the global locks of their rows. */
-export function changesOf(xid: string, statements: readonly StatementUndoLog[]): LocalChanges {
-  return { xid, statements, lockKeys: lockKeysOf(statements.map(changedRows)) }
+export function changesOf(xid: string, statements: readonly RecordedStatement[]): LocalChanges {
+  const locked = statements.map(changedRows)
+  for (const { locks } of statements) if (locks !== undefined) locked.push(...locks)
+  return { xid, statements, lockKeys: lockKeysOf(locked) }
 }
 
 export function changedRows({

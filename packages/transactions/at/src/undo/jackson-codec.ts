@@ -57,8 +57,14 @@ function encodeStatement(statement: StatementUndoLog, javaPackage: string): stri
     `{"@class":"${javaPackage}.undo.SQLUndoLog","sqlType":"${statement.sqlType}",` +
     `"tableName":${JSON.stringify(statement.tableName)},` +
     `"beforeImage":${encodeRecords(statement.beforeImage, javaPackage)},` +
-    `"afterImage":${encodeRecords(statement.afterImage, javaPackage)}}`
+    `"afterImage":${encodeRecords(statement.afterImage, javaPackage)}` +
+    `${encodeExtension(statement.extension)}}`
   )
+}
+
+function encodeExtension(extension: object | undefined): string {
+  if (extension === undefined) return ''
+  return `,"setteeExtension":${JSON.stringify(JSON.stringify(extension))}`
 }
 
 function encodeRecords(records: TableRecords, javaPackage: string): string {
@@ -172,6 +178,17 @@ function decodeStatement(json: unknown): StatementUndoLog {
     tableName: stringOf(statement, 'tableName'),
     beforeImage: decodeRecords(getOwnProperty(statement, 'beforeImage')),
     afterImage: decodeRecords(getOwnProperty(statement, 'afterImage')),
+    ...decodeExtension(statement),
+  }
+}
+
+function decodeExtension(statement: JsonObject): Pick<StatementUndoLog, 'extension'> {
+  if (getOwnProperty(statement, 'setteeExtension') === undefined) return {}
+  const text = stringOf(statement, 'setteeExtension')
+  try {
+    return { extension: { ...(JSON.parse(text) as object) } }
+  } catch (error) {
+    throw badUndoLogError(`setteeExtension is not valid JSON: ${messageOf(error)}`)
   }
 }
 

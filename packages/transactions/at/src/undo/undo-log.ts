@@ -21,6 +21,11 @@ export interface StatementUndoLog {
   readonly beforeImage: TableRecords
   /** Empty for DELETE. */
   readonly afterImage: TableRecords
+  /**
+   * Set if Seata's clients and releases before 0.4.0 would not undo the record correctly. It is
+   * stored as JSON, and only the dialect that wrote it interprets it.
+   */
+  readonly extension?: object
 }
 
 export interface TableRecords {
