@@ -27,7 +27,7 @@ export class MemoryCoordinator implements BranchPort {
   onLockQuery: () => void = () => {}
   readonly #resources = new Map<string, Resource>()
   readonly #branches = new Map<string, Branch[]>()
-  readonly #holders = new Map<string, string>()
+  readonly #holders = new Map<string, Set<string>>()
   readonly #waiters = new Set<() => void>()
   readonly #rollingBack = new Set<string>()
   #lastId = 0
@@ -80,19 +80,22 @@ export class MemoryCoordinator implements BranchPort {
       if (branches === undefined) {
         throw txError('SETTEE_TX_BRANCH_REFUSED', `${xid} is unknown or ending`)
       }
-      const holder = this.#holderOf(xid, resourceId, lockKeys)
-      if (holder === undefined) {
-        for (const key of rowKeys(resourceId, lockKeys)) this.#holders.set(key, xid)
+      const holders = this.#holdersOf(xid, resourceId, lockKeys)
+      if (holders.length === 0) {
+        for (const { key, use } of locksOf(resourceId, lockKeys)) {
+          if (use !== 'await') this.#holders.set(key, new Set(this.#holders.get(key)).add(xid))
+        }
         this.registrations.push(registration)
         // Beyond 2^53, as real ones are.
         const branchId = 2n ** 60n + BigInt(++this.#lastId)
         branches.push({ branchId, resourceId })
         return branchId
       }
-      const failsFast = registration.holdsRowLocks && this.#rollingBack.has(holder)
+      const failsFast =
+        registration.holdsRowLocks && holders.some((one) => this.#rollingBack.has(one))
       const leftMs = deadlineMs - performance.now()
       if (failsFast || leftMs <= 0) {
-        throw txError('SETTEE_TX_LOCK_CONFLICT', `${lockKeys} is held by ${holder}`)
+        throw txError('SETTEE_TX_LOCK_CONFLICT', `${lockKeys} is held by ${holders[0]}`)
       }
       await this.#unlocked(leftMs)
     }
@@ -116,7 +119,7 @@ export class MemoryCoordinator implements BranchPort {
 
   async isLockable(xid: string, resourceId: string, lockKeys: string): Promise<boolean> {
     this.onLockQuery()
-    return this.#holderOf(xid, resourceId, lockKeys) === undefined
+    return this.#holdersOf(xid, resourceId, lockKeys).length === 0
   }
 
   async commit(xid: string): Promise<BranchStatus[]> {
@@ -132,6 +135,7 @@ export class MemoryCoordinator implements BranchPort {
   async rollback(xid: string): Promise<BranchStatus[]> {
     const branches = this.#end(xid)
     this.#rollingBack.add(xid)
+    for (const wake of this.#waiters) wake()
     const statuses: BranchStatus[] = []
     for (const { resourceId, branchId } of branches.toReversed()) {
       statuses.push(await this.#resources.get(resourceId)!.rollbackBranch(xid, branchId))
@@ -146,16 +150,16 @@ export class MemoryCoordinator implements BranchPort {
     return branches
   }
 
-  #holderOf(xid: string, resourceId: string, lockKeys: string): string | undefined {
-    for (const key of rowKeys(resourceId, lockKeys)) {
-      const holder = this.#holders.get(key)
-      if (holder !== undefined && holder !== xid) return holder
-    }
-    return undefined
+  #holdersOf(xid: string, resourceId: string, lockKeys: string): string[] {
+    return locksOf(resourceId, lockKeys)
+      .flatMap(({ key, use }) => (use === 'hold' ? [] : [...(this.#holders.get(key) ?? [])]))
+      .filter((holder) => holder !== xid)
   }
 
   #unlock(xid: string): void {
-    for (const [key, holder] of this.#holders) if (holder === xid) this.#holders.delete(key)
+    for (const [key, holders] of this.#holders) {
+      if (holders.delete(xid) && holders.size === 0) this.#holders.delete(key)
+    }
     this.#rollingBack.delete(xid)
     for (const wake of this.#waiters) wake()
   }
@@ -173,8 +177,9 @@ export class MemoryCoordinator implements BranchPort {
   }
 }
 
-function rowKeys(resourceId: string, lockKeys: string): string[] {
-  return parseLockKeys(lockKeys).flatMap(({ table, keys }) =>
-    keys.map((key) => `${resourceId}^^^${table}^^^${key}`),
-  )
+function locksOf(resourceId: string, lockKeys: string): { key: string; use: string }[] {
+  return parseLockKeys(lockKeys).flatMap(({ table, keys }) => {
+    const [, use = 'row', name = table] = /^#(hold|await)( .*)/s.exec(table) ?? []
+    return keys.map((key) => ({ key: `${resourceId}^^^${name}^^^${key}`, use }))
+  })
 }
