@@ -1,5 +1,7 @@
 // Needs its own process: it changes variables and the umask.
 // CI repeats this file without a locale and in a time zone far from UTC.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
 import { Client } from 'pg'
 import { startPostgres } from '../src/postgres.ts'
 import { checkServer } from './support/server.ts'
@@ -17,4 +19,14 @@ checkServer({
   timeZone: 'SHOW timezone',
   badArguments: ['-c', 'nonsense=1'],
   complaint: /^PostgreSQL cannot run here: .*"nonsense"/,
+})
+
+test('a wrong DATABASE_POSTGRES_BIN is reported, and no other version starts', async (context) => {
+  const former = process.env['DATABASE_POSTGRES_BIN'] ?? ''
+  context.after(() => void (process.env['DATABASE_POSTGRES_BIN'] = former))
+  process.env['DATABASE_POSTGRES_BIN'] = import.meta.dirname
+  await assert.rejects(startPostgres(), {
+    code: 'SETTEE_DATABASE_NOT_STARTED',
+    message: /DATABASE_POSTGRES_BIN/,
+  })
 })
