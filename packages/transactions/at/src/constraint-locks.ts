@@ -14,6 +14,7 @@
  * children of one parent never wait for each other.
  */
 import { hash } from 'node:crypto'
+import type { LockUse } from '@settee/tx/internal/resource'
 import type { LockableRecords, LockableRow } from './lock-keys.ts'
 
 /**
@@ -28,45 +29,50 @@ export type KeyValue = readonly string[] | undefined
  * names a table and its columns, as in `booking(seat)`; for a reference, those of the parent.
  */
 export class ConstraintLocks {
-  readonly #rows = new Map<string, LockableRow[]>()
+  readonly #records = new Map<string, LockableRecords & { rows: LockableRow[] }>()
 
   changeUniqueValue(key: string, before: KeyValue, after: KeyValue): void {
-    this.#add('hold', `freed ${key}`, before)
-    this.#add('await', `freed ${key}`, after)
+    const name = `${key} [freed value]`
+    const [freed, stored] = [digestOf(before), digestOf(after)]
+    this.#add('hold', name, freed)
+    this.#add('await', name, stored)
+    // Changes between values that share their texts exclude each other. The exclusive lock makes
+    // them wait in order of arrival, and keeps two from becoming holders at the same moment.
+    if (freed === stored) this.#add('exclusive', name, freed)
   }
 
   /** For the columns that a foreign key references. */
   changeParentKey(key: string, before: KeyValue, after: KeyValue): void {
-    this.#add('await', `referenced ${key}`, before)
-    this.#add('hold', `created ${key}`, after)
+    this.#add('await', `${key} [referenced value]`, digestOf(before))
+    this.#add('hold', `${key} [created value]`, digestOf(after))
   }
 
   /** For the columns of a foreign key. */
   changeReference(key: string, before: KeyValue, after: KeyValue): void {
-    this.#add('hold', `referenced ${key}`, before)
-    this.#add('await', `created ${key}`, after)
+    this.#add('hold', `${key} [referenced value]`, digestOf(before))
+    this.#add('await', `${key} [created value]`, digestOf(after))
   }
 
   /** For all columns of a table without a key. */
   changeKeylessRow(key: string, before: KeyValue, after: KeyValue): void {
-    this.#add('await', `stored ${key}`, before)
-    this.#add('hold', `stored ${key}`, after)
+    this.#add('await', `${key} [stored value]`, digestOf(before))
+    this.#add('hold', `${key} [stored value]`, digestOf(after))
   }
 
   get records(): readonly LockableRecords[] {
-    return Array.from(this.#rows, ([tableName, rows]) => ({ tableName, rows }))
+    return [...this.#records.values()]
   }
 
-  #add(use: 'hold' | 'await', name: string, value: KeyValue): void {
-    if (value === undefined) return
-    const tableName = `#${use} ${name}`
-    let rows = this.#rows.get(tableName)
-    if (rows === undefined) this.#rows.set(tableName, (rows = []))
-    rows.push({ fields: [], lockTexts: [[digestOf(value)]] })
+  #add(use: LockUse, tableName: string, digest: string | undefined): void {
+    if (digest === undefined) return
+    const id = use + tableName
+    let records = this.#records.get(id)
+    if (records === undefined) this.#records.set(id, (records = { tableName, use, rows: [] }))
+    records.rows.push({ fields: [], lockTexts: [[digest]] })
   }
 }
 
 /** Unique values are often addresses or tokens, which the coordinator must not store or show. */
-function digestOf(value: readonly string[]): string {
-  return hash('sha256', JSON.stringify(value), 'base64url').slice(0, 12)
+function digestOf(value: KeyValue): string | undefined {
+  return value && hash('sha256', JSON.stringify(value), 'base64url').slice(0, 12)
 }

@@ -20,7 +20,12 @@ import {
   type Random,
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
-import { BranchStatus, BranchType, lockOnlyXid } from '@settee/tx/internal/resource'
+import {
+  BranchStatus,
+  BranchType,
+  lockOnlyXid,
+  removeConstraintLocks,
+} from '@settee/tx/internal/resource'
 import type { BranchPort, ResourceHost } from '@settee/tx/internal/resource'
 import { watchLockWait, type Watched } from './watch.ts'
 
@@ -92,8 +97,9 @@ async function retryOutside<Result>(
     const { conflict } = outcome
     const lockWaitMs = Math.ceil(deadlineMs - clock.monotonic())
     if (lockWaitMs <= 0) throw conflict.error
+    const lockKeys = removeConstraintLocks(conflict.lockKeys, 'hold')
     const heldLocks = await watchLockWait(environment, conflict, () =>
-      holdLocks!({ resourceId, lockKeys: conflict.lockKeys, lockWaitMs }),
+      holdLocks!({ resourceId, lockKeys, lockWaitMs }),
     )
     try {
       const context = { ...currentContext(), [holderKey]: heldLocks.xid }
@@ -120,7 +126,8 @@ async function waitForLock(
       xid,
       branchType: BranchType.AT,
       resourceId,
-      lockKeys,
+      // A placeholder has nothing to undo, so other transactions need not wait for its values.
+      lockKeys: removeConstraintLocks(lockKeys, 'hold'),
       lockWaitMs: Math.ceil(remainingMs()),
       holdsRowLocks: false,
     })

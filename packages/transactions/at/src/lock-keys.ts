@@ -13,7 +13,12 @@
  * safe. The same row never has two keys. Seata's equivalent:
  * org.apache.seata.rm.datasource.exec.BaseTransactionalExecutor#buildLockKey.
  */
-import { formatLockKeys } from '@settee/tx/internal/resource'
+import {
+  describeLockTable,
+  formatConstraintTable,
+  formatLockKeys,
+  type LockUse,
+} from '@settee/tx/internal/resource'
 import type { Row } from './undo/undo-log.ts'
 
 export interface LockedRow {
@@ -30,15 +35,21 @@ export interface LockableRow extends Row {
 export interface LockableRecords {
   readonly tableName: string
   readonly rows: readonly LockableRow[]
+  /** Set for constraint locks, whose name is then in `tableName`. */
+  readonly use?: LockUse
 }
 
 /** The lock keys of the rows of `images`. */
 export function lockKeysOf(images: readonly LockableRecords[]): string {
   const keys: LockKeys = new Map()
-  for (const { tableName, rows } of images) {
+  for (const { tableName, rows, use } of images) {
+    const table =
+      use === undefined
+        ? escapeTable(tableName)
+        : formatConstraintTable(use, escape(tableName, /[;:]/g))
     for (const row of rows) {
-      if (row.lockTexts === undefined) addKey(keys, tableName, keyTexts(row))
-      else for (const key of row.lockTexts) addKey(keys, tableName, key)
+      if (row.lockTexts === undefined) addKey(keys, table, keyTexts(row))
+      else for (const key of row.lockTexts) addKey(keys, table, key)
     }
   }
   return formatKeys(keys)
@@ -51,11 +62,16 @@ function keyTexts({ fields }: Row): readonly string[] {
 /** Writes the lock keys of `rows`, each row once, tables in order of first appearance. */
 export function buildLockKeys(rows: Iterable<LockedRow>): string {
   const keys: LockKeys = new Map()
-  for (const { tableName, key } of rows) addKey(keys, tableName, key)
+  for (const { tableName, key } of rows) addKey(keys, escapeTable(tableName), key)
   return formatKeys(keys)
 }
 
-/** Keys by table. */
+/** The start of `lockKeys`, for a message. */
+export function describeLockKeys(lockKeys: string): string {
+  return lockKeys.slice(0, 200).replace(/(?<=^|;)[^:;]+/g, describeLockTable)
+}
+
+/** Keys by escaped table name. */
 type LockKeys = Map<string, Set<string>>
 
 function addKey(keysByTable: LockKeys, tableName: string, key: readonly string[]): void {
@@ -66,10 +82,12 @@ function addKey(keysByTable: LockKeys, tableName: string, key: readonly string[]
 
 function formatKeys(keysByTable: LockKeys): string {
   const tables = []
-  for (const [name, keys] of keysByTable) {
-    tables.push({ table: escape(name, /[,;:]/g), keys: [...keys] })
-  }
+  for (const [table, keys] of keysByTable) tables.push({ table, keys: [...keys] })
   return formatLockKeys(tables)
+}
+
+function escapeTable(name: string): string {
+  return escape(name, /[,;:]/g)
 }
 
 function escapeKey(key: string): string {

@@ -17,7 +17,7 @@ import {
 } from '@settee/kit/internal'
 import { badOption, txError } from '@settee/tx/internal/resource'
 import { outsideHolderXid, type LockEnvironment } from './global-lock.ts'
-import { lockKeysOf, type LockableRecords } from './lock-keys.ts'
+import { describeLockKeys, lockKeysOf, type LockableRecords } from './lock-keys.ts'
 import { noteCommit } from './retry-on-lock-conflict.ts'
 
 export interface OutsideOptions {
@@ -157,7 +157,7 @@ const maxCheckedRows = 10_000
  * The rows that an open local transaction has locked and found free of global locks. They are not
  * checked again, because no branch can have changed them since. A branch may meanwhile have
  * acquired their global locks and be waiting for the row locks, so waiting for that branch would
- * deadlock.
+ * deadlock. Constraint locks are always checked, because no row lock keeps a branch from taking them.
  */
 export class CheckedRows {
   readonly #keys = new Set<string>()
@@ -167,7 +167,8 @@ export class CheckedRows {
   }
 
   add(tables: readonly LockableRecords[]): void {
-    for (const { tableName, rows } of tables) {
+    for (const { tableName, rows, use } of tables) {
+      if (use !== undefined) continue
       for (const row of rows.slice(0, maxCheckedRows - this.#keys.size)) {
         this.#keys.add(lockKeysOf([{ tableName, rows: [row] }]))
       }
@@ -177,10 +178,14 @@ export class CheckedRows {
   /** The rows that still need a check. */
   without(tables: readonly LockableRecords[]): readonly LockableRecords[] {
     if (this.isEmpty) return tables
-    return tables.map(({ tableName, rows }) => ({
-      tableName,
-      rows: rows.filter((row) => !this.#keys.has(lockKeysOf([{ tableName, rows: [row] }]))),
-    }))
+    return tables.map((table) => {
+      if (table.use !== undefined) return table
+      const { tableName, rows } = table
+      return {
+        tableName,
+        rows: rows.filter((row) => !this.#keys.has(lockKeysOf([{ tableName, rows: [row] }]))),
+      }
+    })
   }
 
   clear(): void {
@@ -200,18 +205,36 @@ export async function findHeldRows(
   { port, resourceId }: LockEnvironment,
   tables: readonly LockableRecords[],
 ): Promise<Conflict | undefined> {
-  for (const { tableName, rows } of tables) {
-    for (let from = 0; from < rows.length; from += rowsPerLockQuery) {
-      const lockKeys = lockKeysOf([{ tableName, rows: rows.slice(from, from + rowsPerLockQuery) }])
-      if (await port.isLockable(outsideHolderXid(), resourceId, lockKeys)) continue
-      const error = txError(
-        'SETTEE_TX_LOCK_CONFLICT',
-        `a global transaction holds a row of ${lockKeys.slice(0, 200)} in ${resourceId}, so the ` +
-          'statement has changed nothing; try again after that transaction has ended',
-        { details: { resourceId } },
-      )
-      return { error, lockKeys, isRead: true }
-    }
+  // A write outside of global transactions is never undone, so it holds no constraint locks.
+  const checkedTables = tables.filter(({ use }) => use === undefined || use === 'await')
+  for (const batch of splitIntoQueries(checkedTables)) {
+    const lockKeys = lockKeysOf(batch)
+    if (await port.isLockable(outsideHolderXid(), resourceId, lockKeys)) continue
+    const error = txError(
+      'SETTEE_TX_LOCK_CONFLICT',
+      `a global transaction holds a row of ${describeLockKeys(lockKeys)} in ${resourceId}, so the ` +
+        'statement has changed nothing; try again after that transaction has ended',
+      { details: { resourceId } },
+    )
+    return { error, lockKeys, isRead: true }
   }
   return undefined
+}
+
+function* splitIntoQueries(tables: readonly LockableRecords[]): Generator<LockableRecords[]> {
+  let batch: LockableRecords[] = []
+  let rowCount = 0
+  for (const table of tables) {
+    for (let from = 0; from < table.rows.length; from += rowsPerLockQuery) {
+      const rows = table.rows.slice(from, from + rowsPerLockQuery)
+      if (rowCount + rows.length > rowsPerLockQuery) {
+        yield batch
+        batch = []
+        rowCount = 0
+      }
+      batch.push({ ...table, rows })
+      rowCount += rows.length
+    }
+  }
+  if (rowCount > 0) yield batch
 }

@@ -48,6 +48,13 @@ export { instantOf } from './core/id-sequence.ts'
 export { badOption, txError } from './errors.ts'
 export { txMessageCatalog } from './message-catalog.ts'
 export { longOf } from './protocol/fields.ts'
+export {
+  describeLockTable,
+  formatConstraintTable,
+  parseConstraintTable,
+  removeConstraintLocks,
+  type LockUse,
+} from './protocol/constraint-lock.ts'
 export { formatLockKeys, parseLockKeys } from './protocol/lock-key.ts'
 export { repairChoices } from './protocol/repair.ts'
 export { BranchStatus, BranchType } from './protocol/status.ts'

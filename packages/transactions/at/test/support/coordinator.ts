@@ -5,7 +5,7 @@
 import { callWithContext } from '@settee/kit'
 import type { Long } from '@settee/wire/internal'
 import { txError } from '@settee/tx/internal/resource'
-import { parseLockKeys } from '@settee/tx/internal/resource'
+import { parseConstraintTable, parseLockKeys } from '@settee/tx/internal/resource'
 import { BranchStatus } from '@settee/tx/internal/resource'
 import type { BranchPort, BranchRegistration, Resource } from '@settee/tx/internal/resource'
 
@@ -179,7 +179,9 @@ export class MemoryCoordinator implements BranchPort {
 
 function locksOf(resourceId: string, lockKeys: string): { key: string; use: string }[] {
   return parseLockKeys(lockKeys).flatMap(({ table, keys }) => {
-    const [, use = 'row', name = table] = /^#(hold|await)( .*)/s.exec(table) ?? []
+    const lock = parseConstraintTable(table)
+    const use = lock?.use ?? 'exclusive'
+    const name = use === 'exclusive' ? table : `,${lock!.name}`
     return keys.map((key) => ({ key: `${resourceId}^^^${name}^^^${key}`, use }))
   })
 }

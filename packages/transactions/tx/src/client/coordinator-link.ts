@@ -29,6 +29,7 @@ import {
 } from '@settee/wire/internal'
 import { txError } from '../errors.ts'
 import { unmarkXid } from '../protocol/carried.ts'
+import { adaptConstraintLocks } from '../protocol/constraint-lock.ts'
 import { readDenial } from '../protocol/denial.ts'
 import { SeataCall, SeataPeer, type SeataPeerOptions } from '../protocol/peer.ts'
 import {
@@ -186,7 +187,7 @@ export class CoordinatorLink {
     if (this.#isClosed) call.reject(closedError())
     else if (this.#refusal !== undefined) call.reject(this.#refusal)
     else if (timeoutMs <= 0) call.reject(deadlinePassedError())
-    else if (this.isReady) this.#peer!.call(call)
+    else if (this.isReady) call.sendTo(this.#peer!)
     else this.#enqueue(call)
     const { span: parentSpan } = currentContext()
     const { type }: RequestMessage = message
@@ -287,7 +288,7 @@ export class CoordinatorLink {
     for (const call of calls) {
       this.#options.wheel.disarm(call)
       call.timeoutMs = Math.max(call.deadlineMs - nowMs, 1)
-      peer.call(call)
+      call.sendTo(peer)
     }
   }
 
@@ -366,12 +367,14 @@ export class CoordinatorLink {
 
 /** A call that may be created before there is a connection. */
 class LinkCall extends SeataCall {
-  readonly message: RequestOf<CallType>
+  /** The request in the form in which it was last sent. */
+  message: RequestOf<CallType>
   /** The remaining timeout: the time spent waiting for the connection is subtracted. */
   timeoutMs: number
   /** The caller's original timeout. */
   readonly originalTimeoutMs: number
   readonly deadlineMs: number
+  readonly #request: RequestOf<CallType>
   readonly #link: CoordinatorLink
   readonly #settled = Promise.withResolvers<ResponseMessage>()
 
@@ -383,6 +386,7 @@ class LinkCall extends SeataCall {
   ) {
     super()
     this.#link = link
+    this.#request = message
     this.message = message
     this.timeoutMs = timeoutMs
     this.originalTimeoutMs = timeoutMs
@@ -396,6 +400,10 @@ class LinkCall extends SeataCall {
 
   get answer(): Promise<ResponseMessage> {
     return this.#settled.promise
+  }
+  sendTo(peer: SeataPeer): void {
+    this.message = adaptConstraintLocks(this.#request, this.#link.serverVersion)
+    peer.call(this)
   }
   onAnswer(message: ResponseMessage): void {
     const denial = readDenial(message)

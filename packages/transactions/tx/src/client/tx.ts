@@ -31,6 +31,7 @@ import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { asksToCarry } from '../protocol/carried.ts'
+import { asksForConstraintLocks } from '../protocol/constraint-lock.ts'
 import { searchArchive } from '../protocol/global-end.ts'
 import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
@@ -280,7 +281,7 @@ class SeataTx extends DeprecatedTx implements Tx {
       ...linkOptions,
       registration: () => ({
         type: MessageType.RegisterRM,
-        ...identify(),
+        ...identify(asksForConstraintLocks),
         resourceIds: this.#resources.resourceIds,
       }),
       onRequest: (message, requestId, frameType, peer) =>

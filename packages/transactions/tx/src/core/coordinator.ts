@@ -8,13 +8,13 @@
  *     pending ──► pendingWork(state): the work that the shell resumes after recovery
  */
 import { unreachable } from '@settee/kit/internal'
-import { parseLockKeys } from '../protocol/lock-key.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { begin, findBeginRefusal } from './begin.ts'
 import { carriedCommit } from './carried-commit.ts'
 import type { Command } from './commands.ts'
 import { commit, forget, findOperatorRefusal, resume, rollback, timeOut } from './ending.ts'
 import { erase } from './erase.ts'
+import { parseLockRequest } from './lock-request.ts'
 import { branchesEnded } from './outcomes.ts'
 import type { LockConflict, Refusal } from './refusal.ts'
 import { findRepairRefusal, repairBranch } from './repair.ts'
@@ -100,8 +100,8 @@ export function findLockConflict(
   state: CoordinatorState,
   query: { readonly xid: string; readonly resourceId: string; readonly lockKeys: string },
 ): LockConflict | null {
-  const rows = parseLockKeys(query.lockKeys, state.limits.maxLockKeysPerBranch)
-  const heldLock = state.locks.findHeld(query.xid, query.resourceId, rows)
+  const request = parseLockRequest(query, state.limits.maxLockKeysPerBranch)
+  const heldLock = state.locks.findBlocking(request)
   return heldLock === undefined ? null : describeLockConflict(state, heldLock)
 }
 

@@ -8,7 +8,8 @@
  * A transaction waits for the holders of the rows that its registrations need, and for the waiters
  * ahead of it in the queues. A cycle through a queue position is not yet a deadlock: the waiter
  * behind is allowed to overtake. A cycle through held rows alone ends only when one transaction
- * rolls back. The youngest is chosen, because it has done the least work.
+ * rolls back. The youngest is chosen, because it has done the least work. A constraint lock counts
+ * as a held row for each of its holders.
  */
 import { eachRow, type LockQueue, type LockWaiter, type Obstacle } from './lock-queue.ts'
 import type { CoordinatorState } from './state.ts'
@@ -125,6 +126,8 @@ class EdgeSearch<Request> {
       if (waiter.isTrying) continue
       // A new waiter may have been refused to break an earlier cycle.
       if (!this.#queue.has(waiter)) continue
+      for (const lock of this.#state.locks.eachAwaited(waiter))
+        holderEdges.push({ waiter, obstacle: { kind: 'held', lock }, to: lock.xid })
       for (const row of eachRow(waiter)) {
         const lock = this.#state.locks.get(row.resourceId, row.table, row.key)
         // Skip a row that the transaction already holds through another branch.

@@ -16,6 +16,9 @@
  *
  * A waiter for a single row can use that row whenever a later request can. It therefore keeps its
  * turn, and overtakes whatever a request behind it is allowed to overtake.
+ *
+ * The waiters for a constraint lock have no order, because they do not acquire it. All of them may
+ * try when no other transaction holds it. New holders do not wait for them.
  */
 import {
   checkOptionNames,
@@ -28,15 +31,11 @@ import {
 import { badOption } from '../errors.ts'
 import type { TableLocks } from '../protocol/lock-key.ts'
 import { DueIndex } from './due-index.ts'
+import type { LockRequest } from './lock-request.ts'
+import { awaitedKeysOf, constraintKeyOf, rowKeyOf } from './lock-table.ts'
+import { addToSet, deleteFromSet } from './set-map.ts'
 import type { CoordinatorState } from './state.ts'
 import { isFailed, type LockRow, type RowLock } from './transaction.ts'
-
-/** The rows that a registration needs. */
-export interface LockRequest {
-  readonly xid: string
-  readonly resourceId: string
-  readonly rows: readonly TableLocks[]
-}
 
 /** @typeParam Request the data that the queue's owner needs to retry and to respond. */
 export interface LockWaiter<Request> extends LockRequest {
@@ -107,6 +106,7 @@ export class LockQueue<Request> {
   readonly #limits: Required<LockQueueOptions>
   /** The queue of each row, in order of arrival. */
   readonly #queues = new Map<string, RowQueue<Request>>()
+  readonly #byConstraintKey = new Map<string, Set<LockWaiter<Request>>>()
   readonly #byXid = new Map<string, Set<LockWaiter<Request>>>()
   readonly #waiters = new Set<LockWaiter<Request>>()
   readonly #deadlines = new DueIndex<LockWaiter<Request>>()
@@ -143,8 +143,10 @@ export class LockQueue<Request> {
     return this.#byXid.get(xid) ?? noWaiters
   }
 
-  /** The waiters for a row, in order of arrival. */
+  /** The waiters for a row or for a held constraint lock, in order of arrival. */
   queueOf(row: LockRow): ReadonlySet<LockWaiter<Request>> {
+    const constraintKey = constraintKeyOf(row)
+    if (constraintKey !== undefined) return this.#byConstraintKey.get(constraintKey) ?? noWaiters
     return this.#queues.get(rowKeyOf(row))?.waiters ?? noWaiters
   }
 
@@ -167,10 +169,10 @@ export class LockQueue<Request> {
     lockRequest: LockRequest,
     wait: { holdsRowLocks: boolean; lockWaitMs: number; now: number },
   ): LockWaiter<Request> | null {
-    const { xid, resourceId, rows } = lockRequest
+    const { xid, resourceId, rows, awaited } = lockRequest
     const { holdsRowLocks, lockWaitMs, now } = wait
     const { maxWaiters, maxWaitersPerTransaction, maxWaitingRows, maxWaitMs } = this.#limits
-    const rowCount = countRows(rows)
+    const rowCount = countRows(rows) + countRows(awaited)
     if (lockWaitMs <= 0 || this.size >= maxWaiters) return null
     if (this.waitersOf(xid).size >= maxWaitersPerTransaction) return null
     if (this.#rowCount + rowCount > maxWaitingRows) return null
@@ -181,6 +183,7 @@ export class LockQueue<Request> {
       xid,
       resourceId,
       rows,
+      awaited,
       ticket: ++this.#lastTicket,
       since: now,
       deadline: now + Math.min(lockWaitMs, maxWaitMs),
@@ -195,17 +198,15 @@ export class LockQueue<Request> {
     this.#rowCount += rowCount
     this.#waiters.add(waiter)
     this.#deadlines.set(waiter, waiter.deadline)
-    const transactionWaiters = this.#byXid.get(xid)
-    if (transactionWaiters === undefined) this.#byXid.set(xid, new Set([waiter]))
-    else transactionWaiters.add(waiter)
+    addToSet(this.#byXid, xid, waiter)
+    for (const key of awaitedKeysOf(waiter)) addToSet(this.#byConstraintKey, key, waiter)
     for (const row of eachRow(waiter)) this.#enqueue(waiter, rowKeyOf(row))
     return waiter
   }
 
   /** Returns the lock or waiter that blocks a waiting or new request, or null. */
   findObstacle(request: LockRequest | LockWaiter<Request>): Obstacle<Request> | null {
-    const { xid, resourceId, rows } = request
-    const lock = this.#state.locks.findHeld(xid, resourceId, rows)
+    const lock = this.#state.locks.findBlocking(request)
     if (lock !== undefined) return { kind: 'held', lock }
     if (this.size === 0) return null
     for (const row of eachRow(request)) {
@@ -227,10 +228,20 @@ export class LockQueue<Request> {
   wake(rows: Iterable<LockRow>): LockWaiter<Request>[] {
     if (this.size === 0) return []
     const wokenWaiters: LockWaiter<Request>[] = []
-    for (const row of rows) {
-      const queue = this.#queues.get(rowKeyOf(row))
-      if (queue !== undefined) this.#wakeQueue(queue.waiters, wokenWaiters)
+    // A waiter may be in thousands of these queues, and each check reads all its locks.
+    const checkedWaiters = new Set<LockWaiter<Request>>()
+    const wakeOnce = (waiter: LockWaiter<Request>): LockWaiter<Request>[] => {
+      if (checkedWaiters.has(waiter)) return []
+      checkedWaiters.add(waiter)
+      return this.wakeOne(waiter)
     }
+    const constraintWaiters = new Set<LockWaiter<Request>>()
+    for (const row of rows) {
+      const queue = this.queueOf(row)
+      if (constraintKeyOf(row) === undefined) this.#wakeQueue(queue, wakeOnce, wokenWaiters)
+      else for (const waiter of queue) constraintWaiters.add(waiter)
+    }
+    for (const waiter of constraintWaiters) wokenWaiters.push(...this.wakeOne(waiter))
     return wokenWaiters
   }
 
@@ -294,11 +305,10 @@ export class LockQueue<Request> {
    */
   leave(waiter: LockWaiter<Request>): LockWaiter<Request>[] {
     if (!this.#waiters.delete(waiter)) return []
-    this.#rowCount -= countRows(waiter.rows)
+    this.#rowCount -= countRows(waiter.rows) + countRows(waiter.awaited)
     this.#deadlines.delete(waiter)
-    const transactionWaiters = this.#byXid.get(waiter.xid)!
-    transactionWaiters.delete(waiter)
-    if (transactionWaiters.size === 0) this.#byXid.delete(waiter.xid)
+    deleteFromSet(this.#byXid, waiter.xid, waiter)
+    for (const key of awaitedKeysOf(waiter)) deleteFromSet(this.#byConstraintKey, key, waiter)
     for (const row of eachRow(waiter)) this.#dequeue(waiter, rowKeyOf(row))
     for (const ahead of waiter.mayOvertake) ahead.overtakers.delete(waiter)
     for (const behind of waiter.overtakers) behind.mayOvertake.delete(waiter)
@@ -310,6 +320,7 @@ export class LockQueue<Request> {
     const waiters = [...this.#waiters].filter((waiter) => !waiter.isTrying)
     this.#waiters.clear()
     this.#queues.clear()
+    this.#byConstraintKey.clear()
     this.#byXid.clear()
     for (const waiter of waiters) this.#deadlines.delete(waiter)
     this.#rowCount = 0
@@ -343,15 +354,19 @@ export class LockQueue<Request> {
     if (waiters?.size === 0) this.#queues.delete(rowKey)
   }
 
-  #wakeQueue(queue: ReadonlySet<LockWaiter<Request>>, wokenWaiters: LockWaiter<Request>[]): void {
+  #wakeQueue(
+    queue: ReadonlySet<LockWaiter<Request>>,
+    wake: (waiter: LockWaiter<Request>) => LockWaiter<Request>[],
+    wokenWaiters: LockWaiter<Request>[],
+  ): void {
     for (const waiter of queue) {
-      const newlyWoken = this.wakeOne(waiter)
+      const newlyWoken = wake(waiter)
       wokenWaiters.push(...newlyWoken)
       if (newlyWoken.length > 0) return
       if (this.#mayBeOvertaken(waiter)) continue
       // This waiter keeps its turn. Wake only its permitted overtakers; the other waiters behind it
       // are woken when it leaves or its attempt fails.
-      for (const overtaker of waiter.overtakers) wokenWaiters.push(...this.wakeOne(overtaker))
+      for (const overtaker of waiter.overtakers) wokenWaiters.push(...wake(overtaker))
       return
     }
   }
@@ -383,9 +398,8 @@ export class LockQueue<Request> {
     if (waiter.isTrying || needsOneRow(waiter)) return false
     if (waiter.overtakenCount < this.#limits.maxOvertakes) return true
     const { locks, transactions } = this.#state
-    const { xid, resourceId, rows } = waiter
     const isStuck = (lock: RowLock): boolean => isFailed(transactions.get(lock.xid)!.status)
-    return locks.findHeld(xid, resourceId, rows, isStuck) !== undefined
+    return locks.findBlocking(waiter, isStuck) !== undefined
   }
 }
 
@@ -398,16 +412,11 @@ export function* eachRow({ resourceId, rows }: LockRequest): Generator<LockRow, 
   }
 }
 
-/** Whether a request is for a single row. */
-export function needsOneRow({ rows }: LockRequest): boolean {
-  return countRows(rows) === 1
+/** Whether a request waits for nothing but a single row. */
+export function needsOneRow({ rows, awaited }: LockRequest): boolean {
+  return countRows(rows) === 1 && awaited === undefined
 }
 
-function countRows(rows: readonly TableLocks[]): number {
+function countRows(rows: readonly TableLocks[] = []): number {
   return rows.reduce((sum, { keys }) => sum + keys.length, 0)
-}
-
-/** Seata's row key. It is built only for rows that have waiters. */
-function rowKeyOf(row: LockRow): string {
-  return `${row.resourceId}^^^${row.table}^^^${row.key}`
 }

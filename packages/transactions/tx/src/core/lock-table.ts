@@ -6,13 +6,18 @@
  *
  * Based on FileLocker and AbstractLockManager in org.apache.seata.server.
  */
+import { parseConstraintTable } from '../protocol/constraint-lock.ts'
 import type { TableLocks } from '../protocol/lock-key.ts'
-import type { Branch, RowLock } from './transaction.ts'
+import type { LockRequest } from './lock-request.ts'
+import { addToSet, deleteFromSet } from './set-map.ts'
+import type { Branch, LockRow, RowLock } from './transaction.ts'
 
 type KeyLocks = Map<string, RowLock>
 
 export class LockTable {
   readonly #resources = new Map<string, Map<string, KeyLocks>>()
+  /** An index of the held constraint locks, by {@link constraintKeyOf}. */
+  readonly #constraintLocks = new Map<string, Set<RowLock>>()
   #size = 0
 
   /** The number of locked rows. */
@@ -42,6 +47,27 @@ export class LockTable {
       }
     }
     return undefined
+  }
+
+  /** Like {@link findHeld}, for both the rows and the awaited constraint locks of a request. */
+  findBlocking(
+    request: LockRequest,
+    matches: (lock: RowLock) => boolean = always,
+  ): RowLock | undefined {
+    const rowLock = this.findHeld(request.xid, request.resourceId, request.rows, matches)
+    if (rowLock !== undefined || request.awaited === undefined) return rowLock
+    for (const lock of this.eachAwaited(request)) if (matches(lock)) return lock
+    return undefined
+  }
+
+  /** The constraint locks of other transactions that a request waits for. */
+  *eachAwaited(request: LockRequest): Generator<RowLock, undefined> {
+    if (this.#constraintLocks.size === 0) return
+    for (const key of awaitedKeysOf(request)) {
+      for (const lock of this.#constraintLocks.get(key) ?? noLocks) {
+        if (lock.xid !== request.xid) yield lock
+      }
+    }
   }
 
   /**
@@ -76,14 +102,19 @@ export class LockTable {
     if (keys === undefined) tables.set(lock.table, (keys = new Map()))
     keys.set(lock.key, lock)
     this.#size++
+    const constraintKey = constraintKeyOf(lock)
+    if (constraintKey !== undefined) addToSet(this.#constraintLocks, constraintKey, lock)
   }
 
   release(locks: readonly RowLock[]): void {
-    for (const { resourceId, table, key } of locks) {
+    for (const lock of locks) {
+      const { resourceId, table, key } = lock
       const tables = this.#resources.get(resourceId)
       const keys = tables?.get(table)
       if (tables === undefined || keys === undefined || !keys.delete(key)) continue
       this.#size--
+      const constraintKey = constraintKeyOf(lock)
+      if (constraintKey !== undefined) deleteFromSet(this.#constraintLocks, constraintKey, lock)
       // Remove empty maps, or unused names would leak memory.
       if (keys.size === 0) tables.delete(table)
       if (tables.size === 0) this.#resources.delete(resourceId)
@@ -92,6 +123,7 @@ export class LockTable {
 
   clear(): void {
     this.#resources.clear()
+    this.#constraintLocks.clear()
     this.#size = 0
   }
 
@@ -103,6 +135,27 @@ export class LockTable {
 }
 
 export const noLocks: readonly RowLock[] = []
+
+/** Seata's row key. */
+export function rowKeyOf(row: LockRow): string {
+  return `${row.resourceId}^^^${row.table}^^^${row.key}`
+}
+
+/** The key that all holders of a constraint lock share; undefined for any other lock. */
+export function constraintKeyOf({ resourceId, table, key }: LockRow): string | undefined {
+  const lock = parseConstraintTable(table)
+  return lock?.use === 'hold' ? rowKeyOf({ resourceId, table: lock.name, key }) : undefined
+}
+
+/** The results of {@link constraintKeyOf} for the locks that a request awaits. */
+export function* awaitedKeysOf({
+  resourceId,
+  awaited = [],
+}: LockRequest): Generator<string, undefined> {
+  for (const { table, keys } of awaited) {
+    for (const key of keys) yield rowKeyOf({ resourceId, table, key })
+  }
+}
 
 function always(): boolean {
   return true

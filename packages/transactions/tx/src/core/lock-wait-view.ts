@@ -2,6 +2,7 @@
  * The admin view of lock waits: which transaction waits for which row and holder. Pure; times are
  * in ms.
  */
+import { describeLockTable } from '../protocol/constraint-lock.ts'
 import type { LockQueue } from './lock-queue.ts'
 import { describeLockConflict } from './registration.ts'
 import type { CoordinatorState } from './state.ts'
@@ -49,7 +50,8 @@ export function describeLockWaits<Request>(
     const { xid, since, deadline } = waiter
     const { name = '', applicationId: application = '' } = state.transactions.get(xid) ?? {}
     const holder = obstacle.kind === 'held' ? holderOf(state, obstacle.lock) : null
-    views.push({ resourceId, table, key, xid, name, application, since, deadline, holder })
+    const row = { resourceId, table: describeLockTable(table), key }
+    views.push({ ...row, xid, name, application, since, deadline, holder })
   }
   return views
 }

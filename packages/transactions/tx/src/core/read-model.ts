@@ -3,6 +3,7 @@
  * state and of the {@link RetrySchedule}. The shapes are those of the HTTP API: times in ms, ids as
  * decimal strings, statuses by name.
  */
+import { describeLockTable } from '../protocol/constraint-lock.ts'
 import { MinHeap } from '@settee/kit/internal'
 import type {
   Branch as BranchView,
@@ -122,7 +123,7 @@ export function viewTransaction(
     locks: transaction.branches.flatMap((branch) =>
       branch.locks.map(({ resourceId, table, key, branchId, since }) => ({
         resourceId,
-        table,
+        table: describeLockTable(table),
         key,
         branchId: String(branchId),
         since,

@@ -4,6 +4,7 @@
  * come from org.apache.seata.server.{coordinator.AbstractCore, transaction.at.ATCore}.
  */
 import { unreachable } from '@settee/kit/internal'
+import { describeLockTable } from '../protocol/constraint-lock.ts'
 import { BranchType, ExceptionCode, GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { RegisterBranchCommand } from './commands.ts'
 import type { EndRecord, Ending, LockRow, RowLock, Transaction } from './transaction.ts'
@@ -118,7 +119,7 @@ export function lockConflict(
     failFast ? ExceptionCode.LockKeyConflictFailFast : ExceptionCode.LockKeyConflict,
     `Global lock acquire failed xid = ${command.xid} branchId = ${command.branchId}`,
     txMessageCatalog.format(heldRowCode(conflict), {
-      row: `${lock.table}:${lock.key}`,
+      row: describeRow(lock),
       resourceId: lock.resourceId,
       xid: lock.xid,
       branchId: lock.branchId,
@@ -129,6 +130,10 @@ export function lockConflict(
     }),
     conflict,
   )
+}
+
+function describeRow({ table, key }: LockRow): string {
+  return `${describeLockTable(table)}:${key}`
 }
 
 function heldRowCode({ hasHolderFailed, isHolderRollingBack }: LockConflict) {
@@ -150,7 +155,7 @@ export function queuedRowRefusal(
   return refuse(
     ExceptionCode.LockKeyConflict,
     `Global lock acquire failed xid = ${command.xid} branchId = ${command.branchId}`,
-    `row ${row.table}:${row.key} of ${row.resourceId} is next for xid = ${ahead.xid} ` +
+    `row ${describeRow(row)} of ${row.resourceId} is next for xid = ${ahead.xid} ` +
       `(transaction "${ahead.name}" of "${ahead.applicationId}"), which has waited ` +
       `${command.now - ahead.since} ms`,
   )
@@ -179,7 +184,7 @@ export function deadlockRefusal(
     .map(
       ({ xid, name, applicationId, row, holder }) =>
         `xid = ${xid} (transaction "${name}" of "${applicationId}") waits for row ` +
-        `${row.table}:${row.key} of ${row.resourceId}, held by xid = ${holder}`,
+        `${describeRow(row)} of ${row.resourceId}, held by xid = ${holder}`,
     )
   return refuse(
     ExceptionCode.LockKeyConflictFailFast,

@@ -12,9 +12,8 @@
  * A request that does not wait is not queued. It is refused while a waiter is ahead of it.
  */
 import { Queue, type SetteeError } from '@settee/kit/internal'
-import { parseLockKeys } from '../protocol/lock-key.ts'
+import { mayHaveConstraintLocks, removeConstraintLocks } from '../protocol/constraint-lock.ts'
 import type { RegisterBranchCommand } from './commands.ts'
-import { findRefusal } from './coordinator.ts'
 import { findWaitCycle, findYoungestEdge, type WaitCycle, type WaitEdge } from './deadlock.ts'
 import { readLockOptions, type LockOptions } from './application-data.ts'
 import {
@@ -22,9 +21,9 @@ import {
   LockQueue,
   needsOneRow,
   type LockQueueOptions,
-  type LockRequest,
   type LockWaiter,
 } from './lock-queue.ts'
+import { parseLockRequest, type LockRequest } from './lock-request.ts'
 import {
   deadlockRefusal,
   queuedRowRefusal,
@@ -32,6 +31,7 @@ import {
   type DeadlockLink,
   type Refusal,
 } from './refusal.ts'
+import { findRegistrationRefusal } from './registration.ts'
 import type { CommandResult, Effect } from './result.ts'
 import type { CoordinatorState } from './state.ts'
 import { isFailed, type LockRow, type RowLock } from './transaction.ts'
@@ -70,6 +70,8 @@ export interface RegistrarPorts {
 /** A registration with its lock options. */
 export interface Attempt extends Registration {
   readonly wait: LockOptions
+  /** Set if there may be constraint locks. The awaited ones are then missing from `request`. */
+  readonly locks?: LockRequest
 }
 
 const maxCyclesPerCheck = 100
@@ -101,7 +103,9 @@ export class Registrar {
   }
 
   register(registration: Registration): void {
-    this.#start({ ...registration, wait: lockOptionsOf(registration.request) })
+    const { request } = registration
+    const attempt = { ...registration, wait: lockOptionsOf(request) }
+    this.#start(mayHaveConstraintLocks(request.lockKeys) ? this.#separateAwaited(attempt) : attempt)
   }
 
   /** Processes the effects of a command. */
@@ -135,6 +139,19 @@ export class Registrar {
     for (const { request } of this.#queue.clear()) request.reply(null, error, request.branchId)
   }
 
+  /** Keeps awaited constraint locks out of the journal; see lock-request.ts. */
+  #separateAwaited(attempt: Attempt): Attempt {
+    const { request } = attempt
+    try {
+      const locks = this.#lockRequestOf(attempt)
+      const lockKeys = removeConstraintLocks(request.lockKeys, 'await')
+      return { ...attempt, locks, request: { ...request, lockKeys } }
+    } catch {
+      // The state machine refuses these lock keys with the same error, and records that.
+      return attempt
+    }
+  }
+
   #start(attempt: Attempt): void {
     const now = this.#ports.now()
     const refusal = this.#findWaitReason(attempt, now)
@@ -148,7 +165,7 @@ export class Registrar {
    */
   #findWaitReason(attempt: Attempt, now: number): Refusal | null {
     const command = buildCommand(attempt, 0, now)
-    const refusal = findRefusal(this.#state, command)
+    const refusal = findRegistrationRefusal(this.#state, command, attempt.locks?.awaited)
     // A lock conflict that the committed state already shows needs no journal record.
     if (refusal !== null) return refusal.conflict === null ? null : refusal
     if (this.#queue.size === 0 || !takesLocks(attempt.request.branchType)) return null
@@ -231,7 +248,8 @@ export class Registrar {
   }
 
   #try(waiter: LockWaiter<Attempt>, now: number): void {
-    const refusal = findRefusal(this.#state, buildCommand(waiter.request, 0, now))
+    const command = buildCommand(waiter.request, 0, now)
+    const refusal = findRegistrationRefusal(this.#state, command, waiter.awaited)
     if (refusal !== null && refusal.conflict !== null) this.#keepWaiting(waiter, refusal)
     else this.#propose(waiter.request, waiter, now)
   }
@@ -326,13 +344,8 @@ export class Registrar {
     return { xid, name, applicationId }
   }
 
-  #lockRequestOf({ request }: Attempt): LockRequest {
-    const { xid, resourceId, lockKeys } = request
-    return {
-      xid,
-      resourceId,
-      rows: parseLockKeys(lockKeys, this.#state.limits.maxLockKeysPerBranch),
-    }
+  #lockRequestOf({ request, locks }: Attempt): LockRequest {
+    return locks ?? parseLockRequest(request, this.#state.limits.maxLockKeysPerBranch)
   }
 }
 

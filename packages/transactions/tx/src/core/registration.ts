@@ -12,6 +12,7 @@ import { parseLockKeys, type TableLocks } from '../protocol/lock-key.ts'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 import type { RegisterBranchCommand } from './commands.ts'
 import { readBranch, readLockOptions } from './application-data.ts'
+import type { LockRequest } from './lock-request.ts'
 import {
   branchNotStored,
   lateBranchRefusal,
@@ -83,12 +84,21 @@ export function registerBranch(
   return answered(transaction.status)
 }
 
-/** Returns the refusal that the registration would get now, or null. */
+/**
+ * Returns the refusal that the registration would get now, or null.
+ * @param awaited the awaited constraint locks, which are not part of the command.
+ */
 export function findRegistrationRefusal(
   state: CoordinatorState,
   command: RegisterBranchCommand,
+  awaited?: LockRequest['awaited'],
 ): Refusal | null {
-  const rowsOrRefusal = checkRegistration(state, command, state.transactions.get(command.xid))
+  const rowsOrRefusal = checkRegistration(
+    state,
+    command,
+    state.transactions.get(command.xid),
+    awaited,
+  )
   return 'code' in rowsOrRefusal ? rowsOrRefusal : null
 }
 
@@ -97,8 +107,9 @@ function checkRegistration(
   state: CoordinatorState,
   command: RegisterBranchCommand,
   transaction: Transaction | undefined,
+  awaited?: LockRequest['awaited'],
 ): readonly TableLocks[] | Refusal {
-  const { xid, now } = command
+  const { xid, resourceId, now } = command
   if (transaction === undefined) return unknownTransaction(xid, state.endOf(xid), now)
   const { maxApplicationDataLength, maxBranchesPerTransaction, maxLockKeysPerBranch } = state.limits
   if (command.applicationData.length > maxApplicationDataLength) {
@@ -131,7 +142,7 @@ function checkRegistration(
   if (!takesLocks(command.branchType)) return noRows
   try {
     const rows = parseLockKeys(command.lockKeys, maxLockKeysPerBranch)
-    return checkLocks(state, command, rows) ?? rows
+    return checkLocks(state, command, { xid, resourceId, rows, awaited }) ?? rows
   } catch (error) {
     return branchNotStored(command, messageOf(error))
   }
@@ -143,15 +154,15 @@ const noRows: readonly TableLocks[] = []
 function checkLocks(
   state: CoordinatorState,
   command: RegisterBranchCommand,
-  rows: readonly TableLocks[],
+  request: LockRequest,
 ): Refusal | null {
-  const heldLock = state.locks.findHeld(command.xid, command.resourceId, rows)
+  const heldLock = state.locks.findBlocking(request)
   if (heldLock === undefined) return null
   const { holdsRowLocks } = readLockOptions(command.applicationData)
   if (!holdsRowLocks) return lockConflict(command, describeLockConflict(state, heldLock), false)
   // A holder that is rolling back needs the rows that the requester has locked in its database, so
   // waiting would deadlock.
-  const rollingBackLock = state.locks.findHeld(command.xid, command.resourceId, rows, (lock) =>
+  const rollingBackLock = state.locks.findBlocking(request, (lock) =>
     isHolderRollingBack(state, lock),
   )
   return lockConflict(

@@ -47,6 +47,7 @@ import {
   type GlobalStatusRequest,
 } from '../protocol/global-end.ts'
 import { unmarkXid } from '../protocol/carried.ts'
+import { asksForConstraintLocks, constraintLockOffer } from '../protocol/constraint-lock.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { decodeProof, decodeToken, proofAudience } from '../protocol/proof.ts'
 import { appendRefusal, explainUnknownCaller } from '../protocol/refusal.ts'
@@ -428,12 +429,13 @@ export class Session implements Channel {
       ? explainUnknownCaller(this.access, message.extraData)
       : this.#checkResources(resourceIds)
     if (!isUnknown && refusal === '') this.#identify(message, caller)
+    const offer = message.extraData.includes(asksForConstraintLocks) ? constraintLockOffer : ''
     respond({
       type: isManager ? MessageType.RegisterTMResult : MessageType.RegisterRMResult,
       resultCode: refusal === '' ? ResultCode.Success : ResultCode.Failed,
       msg: refusal,
       identified: refusal === '',
-      version: appendRefusal(serverVersion, refusal),
+      version: appendRefusal(serverVersion + offer, refusal),
     })
     if (refusal !== '') return
     for (const resourceId of resourceIds) {

@@ -22,7 +22,7 @@ export const lockMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${core}/registration.ts`,
-        from: `    return checkLocks(state, command, rows) ?? rows`,
+        from: `    return checkLocks(state, command, { xid, resourceId, rows, awaited }) ?? rows`,
         to: `    return rows`,
       },
     ],
