@@ -7,6 +7,7 @@ export { createStatementWatch } from './create-watch.ts'
 export { withoutRetry, type Conflict, type Outcome } from './lock-conflict.ts'
 export { memoize } from './memoize.ts'
 export { outsideXid, type OutsideWrites } from './outside-writes.ts'
+export { bindPrismaClient } from './prisma/data-loader.ts'
 export { otherTransaction, refuse } from './refuse.ts'
 export { ignore } from './routed/pending-work.ts'
 export type {

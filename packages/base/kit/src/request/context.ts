@@ -102,6 +102,14 @@ export function callWithContext<Result>(context: RequestContext, call: () => Res
   return context === currentContext() ? call() : storage.run(context, call)
 }
 
+/**
+ * Replaces the context for the rest of the running callback, and for the work that it starts. For
+ * hooks in a library that offers no call to wrap; otherwise use {@link callWithContext}.
+ */
+export function enterContext(context: RequestContext): void {
+  if (context !== currentContext()) storage.enterWith(context)
+}
+
 function runAndStart<Result>(run: () => Result): Result {
   return startInCurrentContext(run())
 }

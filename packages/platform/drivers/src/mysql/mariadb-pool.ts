@@ -4,6 +4,7 @@
  */
 import { branchXid } from '@settee/kit/internal'
 import { bindCallbacks, runOutside, trackStatement, withCaller } from '../caller-context.ts'
+import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import { interceptConnection, refuseImport } from './mariadb-connection.ts'
 import {
   emitterBehind,
@@ -26,6 +27,7 @@ export function interceptPool(
 ): MysqlSource {
   const existing = sources.get(pool)
   if (existing !== undefined) return existing
+  installPrismaHook()
   let open: (() => Promise<OwnSession>) | undefined
   const { batch, execute, getConnection, query } = pool
   const removeListeners = pool.removeAllListeners.bind(pool)

@@ -20,6 +20,7 @@ import {
 } from '../caller-context.ts'
 import { branchError } from '../errors.ts'
 import type { ConflictRetry, Outcome } from '../lock-conflict.ts'
+import { installPrismaHook } from '../prisma/tracing-hook.ts'
 import {
   connectionOf,
   interceptClient,
@@ -105,6 +106,7 @@ export function interceptPool(target: PgPool, environmentOf: EnvironmentOf): voi
     )
   }
   interceptedPools.add(pool)
+  installPrismaHook()
   tolerateLostConnection(pool)
   const {
     newClient,

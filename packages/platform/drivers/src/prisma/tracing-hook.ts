@@ -1,0 +1,92 @@
+/**
+ * Keeps each query in its caller's transaction for Prisma clients that were not passed to
+ * `atPrisma`. Settee never sees such a client, and a pool cannot tell whose statement it receives.
+ * But every client calls the global tracing hook of `@prisma/instrumentation-contract`:
+ *
+ * 1. In the caller's context, the span `serialize` returns the query object.
+ * 2. Later, possibly in another caller's context, the data loader calls `getTraceParent`, reads
+ *    `action` of the first query, and starts to send. A getter on `action` restores the context.
+ *
+ * The hook passes every call on to the application's instrumentation of Prisma, if there is one.
+ */
+import { currentContext, enterContext } from '@settee/kit/internal'
+
+interface TracingHook {
+  isEnabled(): boolean
+  getTraceParent(context?: unknown): string
+  getActiveContext(): unknown
+  dispatchEngineSpans(spans: unknown, events?: unknown[], emit?: (event: unknown) => void): void
+  runInChildSpan(span: string | { readonly name: string }, run: () => unknown): unknown
+}
+
+type Registration = Partial<Record<'helper', TracingHook>> | undefined
+
+/** Prisma prefers the versioned global. An instrumentation sets and deletes both. */
+const versionedKey = 'V7_PRISMA_INSTRUMENTATION'
+const generalKey = 'PRISMA_INSTRUMENTATION'
+const globals = globalThis as unknown as Record<string, Registration>
+
+/** What Prisma does without an instrumentation. */
+const noTracing: TracingHook = {
+  isEnabled: () => false,
+  getTraceParent: () => '00-10-10-00',
+  getActiveContext: () => undefined,
+  dispatchEngineSpans: (_spans, events, emit) => events?.forEach((event) => emit?.(event)),
+  runInChildSpan: (_span, run) => run(),
+}
+
+/** Installs the hook once for the process. It costs nothing unless Prisma runs. */
+export function installPrismaHook(): void {
+  // An inherited property survives the `delete` with which an instrumentation is turned off.
+  const inherited = Object.getPrototypeOf(globalThis) as object
+  if (versionedKey in inherited) return
+  let versioned = globals[versionedKey]
+  const hook = createHook(() => {
+    const general = globals[generalKey]
+    if (general === undefined) versioned = undefined
+    return versioned?.helper ?? general?.helper ?? noTracing
+  })
+  const registration: Registration = { helper: hook }
+  Reflect.deleteProperty(globals, versionedKey)
+  Object.defineProperty(inherited, versionedKey, {
+    configurable: true,
+    get: () => registration,
+    set(value: Registration) {
+      versioned = value?.helper === hook ? undefined : value
+    },
+  })
+}
+
+function createHook(tracing: () => TracingHook): TracingHook {
+  // Prisma reads `action` again while it runs the merged reads of several callers in one local
+  // transaction. The context must not change then.
+  let isAboutToSend = false
+
+  function bindQuery(query: { readonly action?: unknown }): void {
+    const [{ action }, context] = [query, currentContext()]
+    Object.defineProperty(query, 'action', {
+      get() {
+        if (isAboutToSend) enterContext(context)
+        isAboutToSend = false
+        return action
+      },
+    })
+  }
+
+  return {
+    isEnabled: () => tracing().isEnabled(),
+    getActiveContext: () => tracing().getActiveContext(),
+    dispatchEngineSpans: (...args) => tracing().dispatchEngineSpans(...args),
+    getTraceParent(context) {
+      isAboutToSend = true
+      return tracing().getTraceParent(context)
+    },
+    runInChildSpan(span, run) {
+      const result = tracing().runInChildSpan(span, run)
+      // The span of an interactive transaction calls `getTraceParent` too, but sends no query.
+      isAboutToSend = false
+      if (typeof span === 'object' && span.name === 'serialize') bindQuery(result as object)
+      return result
+    },
+  }
+}
