@@ -139,6 +139,15 @@ function pickTiming({ chance, pick }: Choices, dialect: Dialect): Timing {
   return pick(['DEFERRABLE', 'DEFERRABLE INITIALLY DEFERRED'])
 }
 
+/** The column lists of `parent` that `table` can reference. */
+function listTargets(dialect: Dialect, table: Table, parent: Table): (readonly string[])[] {
+  if (dialect !== 'postgres' && (table.isPartitioned || parent.isPartitioned)) return []
+  const targets = parent.uniques
+    .filter(({ kind, timing }) => kind === 'plain' && timing === '')
+    .map(({ columns }) => columns)
+  return parent.key.length > 0 ? [...targets, parent.key] : targets
+}
+
 function addForeignKey(
   choices: Choices,
   dialect: Dialect,
@@ -147,11 +156,7 @@ function addForeignKey(
   isInKey: boolean,
 ): void {
   const { chance, pick } = choices
-  if (dialect !== 'postgres' && (table.isPartitioned || parent.isPartitioned)) return
-  const targets = parent.uniques
-    .filter(({ kind, timing }) => kind === 'plain' && timing === '')
-    .map(({ columns }) => columns)
-  if (parent.key.length > 0) targets.push(parent.key)
+  const targets = listTargets(dialect, table, parent)
   if (targets.length === 0) return
   const parentColumns = pick(targets)
   const isNullable = !isInKey && chance(parent.name < table.name ? 0.65 : 0.9)
@@ -174,7 +179,10 @@ function addForeignKey(
   }
   const actions: Action[] = ['CASCADE', 'CASCADE', 'CASCADE', 'RESTRICT', 'NO ACTION']
   if (isNullable && !sharesZone) actions.push('SET NULL', 'SET NULL', 'SET NULL')
-  const [onDelete, onUpdate, timing] = [pick(actions), pick(actions), pickTiming(choices, dialect)]
+  const [onDelete, action, timing] = [pick(actions), pick(actions), pickTiming(choices, dialect)]
+  // MariaDB rejects a key that could copy NULL into a column that is NOT NULL.
+  const copiesNull = !isNullable && parentColumns.some((name) => columnOf(parent, name).isNullable)
+  const onUpdate = dialect === 'mariadb' && copiesNull ? 'RESTRICT' : action
   table.foreignKeys.push({ columns, parent, parentColumns, onDelete, onUpdate, timing })
 }
 
