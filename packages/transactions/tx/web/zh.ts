@@ -153,7 +153,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'xa.orphan': '已预备的 XA 分支：相关的行处于锁定状态。“保留”将提交它，“撤销”将回滚它。',
 
   'lock.table': '表',
-  'lock.key': '主键',
+  'lock.key': '键',
   'lock.resource': '资源',
   'lock.branch': '分支',
 

@@ -9,7 +9,11 @@ import type {
   ResourceManager,
   TransactionManager,
 } from '@settee/tx/internal'
-import { MessageType, type GlobalBeginResponse } from '@settee/tx/internal/protocol'
+import {
+  asksForConstraintLocks,
+  MessageType,
+  type GlobalBeginResponse,
+} from '@settee/tx/internal/protocol'
 import type { Chance } from '@settee/sim/chance'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { HeldBranchesPorts } from '../../src/client/held-branches.ts'
@@ -148,7 +152,7 @@ export class ApplicationNode {
       version: '2.6.0',
       applicationId,
       transactionServiceGroup: group,
-      extraData: asksToCarry,
+      extraData: asksToCarry + asksForConstraintLocks,
     }
     const place = { process, random: chance.random }
     const managerLink = new SimulatedLink({

@@ -10,10 +10,11 @@
  */
 import type { LockEnvironment } from '@settee/at/internal'
 import type { Outcome } from '@settee/drivers/internal'
-import type { BranchPort, Resource } from '@settee/tx/internal/resource'
+import { formatConstraintTable, type BranchPort, type Resource } from '@settee/tx/internal/resource'
 import { BranchStatus, BranchType } from '@settee/tx/internal/protocol'
 import { isSetteeError, type Random } from '@settee/kit'
 import type { SimulatedProcess } from '@settee/sim/simulated-process'
+import { constraintUseOf } from './constraint.ts'
 import type { TxCore } from './core.ts'
 import {
   DatabaseError,
@@ -119,9 +120,15 @@ async function attempt(
   const local = await database.begin(process)
   let branchId: number
   let changes: readonly Change[]
-  const lockKeys = `account:${postings.map(({ account }) => account).join(',')}`
+  const uses = postings.flatMap(({ delta }) => constraintUseOf(delta) ?? [])
+  const lockKeys = [
+    `account:${postings.map(({ account }) => account).join(',')}`,
+    ...uses.map((use) => `${formatConstraintTable(use, 'parent(id)')}:1`),
+  ].join(';')
   try {
     changes = await change(local, postings)
+    // The database makes the check of a constraint wait for uncommitted changes.
+    if (uses.length > 0) await local.lock('parent', lockTimeoutMs)
     branchId = Number(
       await port.registerBranch({
         xid,

@@ -5,6 +5,8 @@
 import type { CoordinatorState, Transaction } from '@settee/tx/internal'
 import { GlobalStatus, nameOf, parseLockKeys } from '@settee/tx/internal/protocol'
 import type { ReservationStatus, Row, SimulatedDatabase, UndoRow } from './database.ts'
+import { removeConstraintLocks } from '@settee/tx/internal/resource'
+import { constraintUseOf } from './constraint.ts'
 
 export interface Violation {
   /** Which rule was broken. */
@@ -96,7 +98,7 @@ export class Monitor {
     branch: { branchId: number; resourceId: string; lockKeys: string },
   ): void {
     const { branchId, resourceId, lockKeys } = branch
-    const rows = parseLockKeys(lockKeys).flatMap(({ table, keys }) =>
+    const rows = parseLockKeys(removeConstraintLocks(lockKeys)).flatMap(({ table, keys }) =>
       keys.map((key) => `${resourceId}/${table}:${key}`),
     )
     const known = this.knownOf(xid)
@@ -287,6 +289,8 @@ export class Monitor {
     for (const other of database.rows.values()) {
       if (other.kind !== 'undo' || other.isRollbackMarker || other.xid === row.xid) continue
       if (this.knownOf(other.xid).decision === 'commit') continue
+      const breaksUndo = usesConstraint(row, 'await') && usesConstraint(other, 'hold')
+      this.check(!breaksUndo, 'no constraint rejects an undo', `that of ${other.xid}`, row.xid)
       const shared = other.changes.find(({ account }) => accounts.has(account))
       if (shared === undefined) continue
       const text = `${shared.account} of ${database.name} belongs to ${other.xid} still`
@@ -312,6 +316,10 @@ export class Monitor {
     const text = `${key} is ${effect}, the decision is ${decision ?? 'open'}`
     this.check(decision === wanted, 'phase two follows the decision', text, xid)
   }
+}
+
+function usesConstraint({ changes }: UndoRow, use: 'hold' | 'await'): boolean {
+  return changes.some(({ before, after }) => constraintUseOf(after - before) === use)
 }
 
 function effectKey(database: SimulatedDatabase, row: UndoRow): string {

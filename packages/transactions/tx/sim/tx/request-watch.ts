@@ -125,6 +125,11 @@ function holdersOf(state: CoordinatorState, { message }: RowRequest): Set<string
       if (lock !== undefined && lock.xid !== xid) holders.add(lock.xid)
     }
   }
+  // Each database has only one constraint lock.
+  for (const lock of lockKey.includes('#await') ? state.locks : []) {
+    const isHold = lock.resourceId === resourceId && lock.table.startsWith('#hold')
+    if (isHold && lock.xid !== xid) holders.add(lock.xid)
+  }
   return holders
 }
 

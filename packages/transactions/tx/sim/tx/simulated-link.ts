@@ -6,6 +6,7 @@ import { backoffMs, type Clock, type Random, type SetteeError, type Timer } from
 import { wireError } from '@settee/wire/internal'
 import type { AnswerTo, CallType, CoordinatorLink, RequestOf, SeataPeer } from '@settee/tx/internal'
 import {
+  adaptConstraintLocks,
   FrameType,
   MessageType,
   type RegisterRMRequest,
@@ -148,7 +149,8 @@ export class SimulatedLink implements ClientEnd {
     this.#pending.set(requestId, call)
     // The one request that clients never send twice: a second branch would follow the first.
     const care = call.message.type === MessageType.BranchRegister ? 'single' : 'none'
-    connection.send(0, () => server.request(call.message, requestId), care)
+    const message = adaptConstraintLocks(call.message, this.serverVersion)
+    connection.send(0, () => server.request(message, requestId), care)
   }
 
   #dial(): void {

@@ -8,7 +8,7 @@ import {
   type SetteeError,
 } from '@settee/kit'
 import { TimerWheel } from '@settee/wire/internal'
-import { MessageType, ResultCode, type RegisterRMRequest } from '../protocol/index.ts'
+import { BranchType, MessageType, ResultCode, type RegisterRMRequest } from '../protocol/index.ts'
 import { appendRefusal, outdatedProofReason } from '../protocol/refusal.ts'
 import { CoordinatorLink, type CoordinatorLinkOptions } from './coordinator-link.ts'
 import {
@@ -96,6 +96,23 @@ describe('the link to the coordinator', () => {
     assert.deepEqual(coordinator.requests[0], registration(''))
     assert.equal(link.isReady, true)
     assert.equal(link.serverVersion, '2.6.0')
+  })
+
+  test('sends no constraint locks to a coordinator that does not offer them', async () => {
+    const coordinator = await startCoordinator()
+    const link = createLink(coordinator.port)
+    const lockKey = '#hold,,t(a):v;#hold t:#1;#await,,t(a):w;#exclusive,,t(b):x;u:2'
+    const query = {
+      xid: '',
+      branchType: BranchType.AT,
+      resourceId: 'db',
+      lockKey,
+      applicationData: '',
+    }
+    const answer = link.call({ type: MessageType.GlobalLockQuery, ...query }, 5000)
+    link.register()
+    await answer
+    assert.partialDeepStrictEqual(coordinator.requests.at(-1), { lockKey: '#hold t:#1;u:2' })
   })
 
   test('registers again on the same connection when what it serves has changed', async () => {

@@ -24,7 +24,11 @@ class Walk {
   /** Waiters that were allowed to overtake at some time. */
   readonly #passed = new Set<object>()
 
-  constructor() {
+  readonly #values: readonly string[]
+
+  /** @param values the choices for the constraint locks of a request. */
+  constructor(values: readonly string[]) {
+    this.#values = values
     const { queue } = this.fixture.registrar
     const allowOvertaking = queue.allowOvertaking.bind(queue)
     queue.allowOvertaking = (behind, ahead) => {
@@ -59,7 +63,8 @@ class Walk {
     )
     const waitMs = who % 5 === 0 ? 0 : 200
     const fields = { waitMs, isApplied: who % 3 !== 0, holdsRowLocks: who % 7 === 0 }
-    this.fixture.ask(`${this.#askCount++}`, xid, keys.join(','), fields)
+    const [holds = '', awaits = ''] = [this.#values[rows >> 5], this.#values[(who >> 3) % 8]]
+    this.fixture.ask(`${this.#askCount++}`, xid, keys.join(','), { ...fields, holds, awaits })
   }
 
   #end(xid: string, who: number): void {
@@ -94,7 +99,7 @@ class Walk {
     }
   }
 
-  /** A simple reference implementation that considers only held rows. */
+  /** A simple reference implementation that considers only held locks. */
   #waitsForItself(xid: string): boolean {
     const seen = new Set<string>()
     const open = [xid]
@@ -112,6 +117,8 @@ class Walk {
     const { locks } = this.fixture.scenario.state
     for (const waiter of this.fixture.registrar.queue.waitersOf(xid) as Set<LockWaiter<unknown>>) {
       if (waiter.isTrying) continue
+      const awaited = waiter.awaited?.[0]?.keys ?? []
+      for (const lock of locks) if (lock.xid !== xid && awaited.includes(lock.key)) yield lock.xid
       for (const { resourceId, table, key } of eachRow(waiter)) {
         const holder = locks.get(resourceId, table, key)?.xid
         if (holder !== undefined && holder !== xid) yield holder
@@ -120,11 +127,11 @@ class Walk {
   }
 }
 
-it('no waiter sleeps when it could proceed, is deadlocked, or is overtaken too often', () => {
+function checkWalks(values: readonly string[]): void {
   let waitCount = 0
   fc.assert(
     fc.property(fc.array(choice, { minLength: 40, maxLength: 150 }), (choices) => {
-      const walk = new Walk()
+      const walk = new Walk(values)
       for (const one of choices) {
         walk.step(one)
         waitCount += walk.fixture.registrar.waiterCount
@@ -137,4 +144,9 @@ it('no waiter sleeps when it could proceed, is deadlocked, or is overtaken too o
     { numRuns: 300, seed: 20_261_121 },
   )
   assert.ok(waitCount > 10_000, `${waitCount} waits`)
-})
+}
+
+it('no waiter sleeps when it could proceed, is deadlocked, or is overtaken too often', () =>
+  checkWalks([]))
+
+it('the same holds with constraint locks', () => checkWalks(['v', 'v', 'w', 'v,w']))

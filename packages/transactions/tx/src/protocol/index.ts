@@ -38,6 +38,7 @@ export type {
   GlobalStatusRequest,
   GlobalStatusResponse,
 } from './global-end.ts'
+export { adaptConstraintLocks, asksForConstraintLocks } from './constraint-lock.ts'
 export { defaultMaxLockRows, formatLockKeys, parseLockKeys, type TableLocks } from './lock-key.ts'
 export {
   maxMergedMessages,

@@ -29,6 +29,12 @@ export const lockMutants: readonly Mutant[] = [
     caughtBy: [...brokenLocks, 'no lock outlives its transaction', 'locks belong to branches'],
   },
   {
+    name: 'constraint-locks-are-not-checked',
+    description: 'a branch registers although another transaction holds a value that it awaits',
+    patches: [{ path: `${core}/registrar.ts`, from: `, attempt.locks?.awaited`, to: `` }],
+    caughtBy: ['no constraint rejects an undo'],
+  },
+  {
     name: 'second-branch-owns-the-lock',
     description:
       'a row locked twice by one transaction goes with its second branch, not with its first',

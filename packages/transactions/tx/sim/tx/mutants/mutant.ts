@@ -28,6 +28,7 @@ export const mixedOutcome: readonly string[] = [
 
 export const brokenLocks: readonly string[] = [
   'no dirty write',
+  'no constraint rejects an undo',
   'one holder for a row',
   'no dirty rows at rollback',
 ]

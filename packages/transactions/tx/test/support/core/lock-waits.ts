@@ -1,6 +1,8 @@
 /** A registrar on a coordinator without a disk. Proposals are applied when the test requests it. */
 import assert from 'node:assert/strict'
 import type { SetteeError } from '@settee/kit'
+import { adaptConstraintLocks, constraintLockOffer } from '../../../src/protocol/constraint-lock.ts'
+import { MessageType } from '../../../src/protocol/message-type.ts'
 import { BranchType } from '../../../src/protocol/status.ts'
 import type { RegisterBranchCommand } from '../../../src/core/commands.ts'
 import type { LockQueueOptions } from '../../../src/core/lock-queue.ts'
@@ -39,9 +41,20 @@ export class LockFixture {
     name: string,
     xid: string,
     keys: string,
-    fields: { waitMs?: number; holdsRowLocks?: boolean; isApplied?: boolean } = {},
+    fields: {
+      waitMs?: number
+      holdsRowLocks?: boolean
+      isApplied?: boolean
+      /** Values of the constraint `t(c)`. */
+      holds?: string
+      awaits?: string
+    } = {},
   ): void {
     const { waitMs = 1000, holdsRowLocks = false, isApplied = true } = fields
+    const groups = [`t:${keys}`]
+    if (fields.holds) groups.push(`#hold,,t(c):${fields.holds}`)
+    if (fields.awaits) groups.push(`#await,,t(c):${fields.awaits}`)
+    const message = { type: MessageType.BranchRegister, xid, lockKey: groups.join(';') }
     let isAnswered = false
     this.registrar.register({
       request: {
@@ -49,7 +62,7 @@ export class LockFixture {
         branchType: BranchType.AT,
         resourceId: 'db',
         clientId: 'stock:10.0.0.1:5000',
-        lockKeys: `t:${keys}`,
+        lockKeys: adaptConstraintLocks(message, constraintLockOffer).lockKey,
         applicationData: JSON.stringify({ autoCommit: !holdsRowLocks, lockWaitMs: waitMs }),
       },
       branchId: this.#nextBranchId++,
