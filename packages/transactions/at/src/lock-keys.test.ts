@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseLockKeys } from '@settee/tx/internal/resource'
-import { buildLockKeys, lockKeysOf } from './lock-keys.ts'
+import { lockKeysOf } from './lock-keys.ts'
 import type { TableRecords } from './undo/undo-log.ts'
+
+function buildLockKeys(rows: readonly { tableName: string; key: string[] }[]): string {
+  return lockKeysOf(
+    rows.map(({ tableName, key }) => ({ tableName, rows: [{ fields: [], lockTexts: [key] }] })),
+  )
+}
 
 test('rows become table:pk1,pk2;table2:pk, each row once', () => {
   const rows = [

@@ -21,12 +21,6 @@ import {
 } from '@settee/tx/internal/resource'
 import type { Row } from './undo/undo-log.ts'
 
-export interface LockedRow {
-  readonly tableName: string
-  /** Values of the primary key as text, in the order of the table's columns. */
-  readonly key: readonly string[]
-}
-
 export interface LockableRow extends Row {
   /** The key values for each lock of the row. Default: one lock, made of the primary key fields. */
   readonly lockTexts?: readonly (readonly string[])[]
@@ -39,7 +33,7 @@ export interface LockableRecords {
   readonly use?: LockUse
 }
 
-/** The lock keys of the rows of `images`. */
+/** The lock keys of the rows of `images`, each row once, tables in order of first appearance. */
 export function lockKeysOf(images: readonly LockableRecords[]): string {
   const keys: LockKeys = new Map()
   for (const { tableName, rows, use } of images) {
@@ -57,13 +51,6 @@ export function lockKeysOf(images: readonly LockableRecords[]): string {
 
 function keyTexts({ fields }: Row): readonly string[] {
   return fields.filter((one) => one.isPrimaryKey).map((one) => one.value?.text ?? '')
-}
-
-/** Writes the lock keys of `rows`, each row once, tables in order of first appearance. */
-export function buildLockKeys(rows: Iterable<LockedRow>): string {
-  const keys: LockKeys = new Map()
-  for (const { tableName, key } of rows) addKey(keys, escapeTable(tableName), key)
-  return formatKeys(keys)
 }
 
 /** The start of `lockKeys`, for a message. */

@@ -16,13 +16,14 @@ import {
   type LocalChanges,
   type LocalCompletion,
 } from '../branch.ts'
-import { buildLockKeys, type LockableRecords } from '../lock-keys.ts'
+import { lockKeysOf, type LockableRecords } from '../lock-keys.ts'
 import { findHeldRows, isSetteeTable } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
-import { decodeChangeset } from './changeset.ts'
+import { findConstraintLocks, hasUnrecordedReferences } from './changed-keys.ts'
+import { decodeChangeset, type TableChanges } from './changeset.ts'
 import type { Connection } from './connection.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
-import { quoteName, type TableSchema } from './table-schema.ts'
+import { quoteName, readTableSchema, type TableSchema } from './table-schema.ts'
 import { buildUndoStatements, lockedRows } from './undo-images.ts'
 
 export interface TransactionPorts extends BranchEnvironment {
@@ -66,7 +67,8 @@ export class LocalTransaction {
   run(statement: CompiledStatement, values: readonly unknown[]): QueryResult {
     this.#checkOpen()
     if (this.xid !== undefined) this.#checkUndoable(statement)
-    else recordOutsideWrites(this.#ports, statement)
+    else if (this.#session === undefined) recordOutsideWrites(this.#ports, statement)
+    else if (statement.effect === 'write') this.#warnOfUnrecordedTables(statement)
     if (statement.effect !== 'other') return statement.run(values)
     try {
       return statement.run(values)
@@ -123,12 +125,8 @@ export class LocalTransaction {
 
   #changedRows(session: Session): LockableRecords[] {
     try {
-      const rows = [...lockedRows(decodeChangeset(session.changeset()))]
-      const tables = Map.groupBy(rows, ({ tableName }) => tableName)
-      return Array.from(tables, ([tableName, tableRows]) => ({
-        tableName,
-        rows: tableRows.map(({ key }) => ({ fields: [], lockTexts: [key] })),
-      })).filter(({ tableName }) => !isSetteeTable(tableName))
+      const changes = decodeChangeset(session.changeset())
+      return this.#locksOf(changes.filter(({ tableName }) => !isSetteeTable(tableName)))
     } catch (error) {
       // SQLite cannot report changes to a table that was altered or dropped afterwards.
       if (!this.#hasChangedSchema) throw error
@@ -136,6 +134,31 @@ export class LocalTransaction {
       return []
     } finally {
       session.close()
+    }
+  }
+
+  #locksOf(changes: readonly TableChanges[]): LockableRecords[] {
+    const { database } = this.#ports.connection
+    const constraintLocks = findConstraintLocks(database, changes, (name) => this.#schemaOf(name)!)
+    return [...lockedRows(changes), ...constraintLocks]
+  }
+
+  /** The connection caches only the schema with which the transaction began. */
+  #schemaOf(name: string): TableSchema | undefined {
+    const { connection } = this.#ports
+    return this.#hasChangedSchema
+      ? readTableSchema(connection.database, name)
+      : connection.tableSchema(name)
+  }
+
+  #warnOfUnrecordedTables({ writtenTables }: CompiledStatement): void {
+    const { connection, outsideWrites } = this.#ports
+    for (const name of writtenTables) {
+      const table = this.#schemaOf(name)
+      if (table !== undefined && hasUnrecordedReferences(connection.database, table))
+        outsideWrites.warnUnchecked(
+          `table "${name}" is part of a foreign key, but has no primary key`,
+        )
     }
   }
 
@@ -169,7 +192,7 @@ export class LocalTransaction {
     const changes = decodeChangeset(changeset)
     return {
       xid,
-      lockKeys: buildLockKeys(lockedRows(changes)),
+      lockKeys: lockKeysOf(this.#locksOf(changes)),
       statements: buildUndoStatements(changes, (name) => connection.tableSchema(name)!.columns),
     }
   }

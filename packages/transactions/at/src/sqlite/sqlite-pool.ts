@@ -21,6 +21,7 @@ import { backoffMs, currentContext } from '@settee/kit/internal'
 import { branchXid } from '@settee/tx/internal/resource'
 import { txError } from '@settee/tx/internal/resource'
 import { retryOnConflict } from '../global-lock.ts'
+import { describeLockKeys } from '../lock-keys.ts'
 import { checkOpen, pause } from './connection.ts'
 import { recordOutsideWrites, type LocalTransaction } from './local-transaction.ts'
 import {
@@ -187,7 +188,7 @@ async function waitForLocks(
 function lockTimeoutError(lockKeys: string, lockWaitMs: number, cause: unknown): Error {
   return txError(
     'SETTEE_TX_LOCK_CONFLICT',
-    `another global transaction has held one of the rows ${lockKeys.slice(0, 200)} for more than ` +
+    `another global transaction has held one of the rows ${describeLockKeys(lockKeys)} for more than ` +
       `${lockWaitMs} ms or past the deadline; run the global transaction again`,
     { cause },
   )

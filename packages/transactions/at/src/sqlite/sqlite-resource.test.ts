@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BranchStatus } from '@settee/tx/internal/resource'
+import { BranchStatus, removeConstraintLocks } from '@settee/tx/internal/resource'
 import { decodeUndoLog } from '../undo/jackson-codec.ts'
 import {
   dump,
@@ -114,7 +114,9 @@ test('the statements of one transaction are undone together, savepoints included
     }),
   )
   assert.deepEqual(
-    coordinator.registrations.map(({ lockKeys }) => lockKeys.split(';').toSorted()),
+    coordinator.registrations.map(({ lockKeys }) =>
+      removeConstraintLocks(lockKeys).split(';').toSorted(),
+    ),
     [['account:50', 'line:a_1,a_2']],
   )
   assert.deepEqual(await coordinator.rollback(xid), [BranchStatus.PhaseTwo_Rollbacked])

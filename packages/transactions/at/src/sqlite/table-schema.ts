@@ -176,7 +176,7 @@ function nameOf(row: SchemaRow): string {
   return String(row['name'])
 }
 
-function queryRows(database: DatabaseSync, sql: string, name?: string): SchemaRow[] {
+export function queryRows(database: DatabaseSync, sql: string, name?: string): SchemaRow[] {
   const statement = database.prepare(sql)
   return (name === undefined ? statement.all() : statement.all({ $1: name })) as SchemaRow[]
 }

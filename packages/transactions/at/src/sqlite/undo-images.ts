@@ -4,7 +4,7 @@
  * Rows stay in the order of the changeset. Adjacent changes of the same table and kind become one
  * statement. An UPDATE's images hold the primary key and the columns that changed.
  */
-import type { LockedRow } from '../lock-keys.ts'
+import type { LockableRecords } from '../lock-keys.ts'
 import type { Field, Row, StatementUndoLog } from '../undo/undo-log.ts'
 import type { ChangeRecord, RowChange, TableChanges } from './changeset.ts'
 import { jdbcTypeOf, toLockText, toUndoValue } from './sqlite-value.ts'
@@ -56,12 +56,13 @@ function toRow(record: ChangeRecord, table: TableChanges, columns: readonly stri
 }
 
 /** The rows that a branch locks: those that it changed. */
-export function lockedRows(changes: readonly TableChanges[]): LockedRow[] {
-  return changes.flatMap(({ tableName, isKey, rows }) =>
-    rows.map((change) => {
+export function lockedRows(changes: readonly TableChanges[]): LockableRecords[] {
+  return changes.map(({ tableName, isKey, rows }) => ({
+    tableName,
+    rows: rows.map((change) => {
       const record = change.kind === 'INSERT' ? change.after : change.before
       const key = record.filter((_, i) => isKey[i]).map((value) => toLockText(value ?? null))
-      return { tableName, key }
+      return { fields: [], lockTexts: [key] }
     }),
-  )
+  }))
 }
