@@ -2,10 +2,10 @@
 import { createSeededRandom } from '@settee/kit/internal'
 
 export interface Choices {
-  chance(probability: number): boolean
+  readonly chance: (probability: number) => boolean
   /** Both limits are included. */
-  between(min: number, max: number): number
-  pick<const Item>(items: readonly Item[]): Item
+  readonly between: (min: number, max: number) => number
+  readonly pick: <const Item>(items: readonly Item[]) => Item
 }
 
 export function createChoices(seed: number): Choices {

@@ -139,6 +139,11 @@ function pickTiming({ chance, pick }: Choices, dialect: Dialect): Timing {
   return pick(['DEFERRABLE', 'DEFERRABLE INITIALLY DEFERRED'])
 }
 
+function pickAction({ pick }: Choices, maySetNull: boolean): Action {
+  const actions: Action[] = ['CASCADE', 'CASCADE', 'CASCADE', 'RESTRICT', 'NO ACTION']
+  return pick(maySetNull ? [...actions, 'SET NULL', 'SET NULL', 'SET NULL'] : actions)
+}
+
 /** The column lists of `parent` that `table` can reference. */
 function listTargets(dialect: Dialect, table: Table, parent: Table): (readonly string[])[] {
   if (dialect !== 'postgres' && (table.isPartitioned || parent.isPartitioned)) return []
@@ -174,12 +179,11 @@ function addForeignKey(
     const candidates = parent.rows.filter((one) => !sharesZone || one['zone'] === row['zone'])
     const target = isInKey || isOneToOne ? parent.rows[index]! : pick(candidates)
     const isNull = isNullable && !isOneToOne && chance(0.25)
-    for (const [place, name] of columns.entries())
-      row[name] ??= isNull ? null : target[parentColumns[place]!]!
+    columns.forEach((name, place) => (row[name] ??= isNull ? null : target[parentColumns[place]!]!))
   }
-  const actions: Action[] = ['CASCADE', 'CASCADE', 'CASCADE', 'RESTRICT', 'NO ACTION']
-  if (isNullable && !sharesZone) actions.push('SET NULL', 'SET NULL', 'SET NULL')
-  const [onDelete, action, timing] = [pick(actions), pick(actions), pickTiming(choices, dialect)]
+  const maySetNull = isNullable && !sharesZone
+  const [onDelete, action] = [pickAction(choices, maySetNull), pickAction(choices, maySetNull)]
+  const timing = pickTiming(choices, dialect)
   // MariaDB rejects a key that could copy NULL into a column that is NOT NULL.
   const copiesNull = !isNullable && parentColumns.some((name) => columnOf(parent, name).isNullable)
   const onUpdate = dialect === 'mariadb' && copiesNull ? 'RESTRICT' : action
