@@ -75,8 +75,10 @@ function rowKey({ statement, before, after }: DirtyImages): string {
   return `${statement.tableName} ${keyText((before ?? after)!)}`
 }
 
+/** In a table without a key, all values identify a row. */
 function keyText({ fields }: Row): string {
-  return JSON.stringify(fields.filter(isKey).map(({ value }) => value?.text))
+  const key = fields.some(isKey) ? fields.filter(isKey) : fields
+  return JSON.stringify(key.map(({ value }) => value?.text))
 }
 
 /**
@@ -126,8 +128,13 @@ export function describeChanges(statements: readonly StatementUndoLog[]): Change
 
 function imagesOf(statement: StatementUndoLog): readonly DirtyImages[] {
   const { sqlType, beforeImage, afterImage } = statement
-  const byKey = Map.groupBy([...beforeImage.rows, ...afterImage.rows], keyText)
-  return Array.from(byKey.values(), (rows) => ({
+  const allRows = [...beforeImage.rows, ...afterImage.rows]
+  const byKey = [...Map.groupBy(allRows, keyText).values()]
+  const rowCount = Math.max(beforeImage.rows.length, afterImage.rows.length)
+  // If keys have changed or are missing, the two images have the same order.
+  const pairs =
+    byKey.length === rowCount ? byKey : [...Map.groupBy(allRows, (_, i) => i % rowCount).values()]
+  return pairs.map((rows) => ({
     statement,
     tableSql: '',
     before: sqlType === 'INSERT' ? undefined : rows[0],
@@ -153,11 +160,9 @@ function buildChangeSql(
     const values = target.fields.map((field) => writer.literal(field)).join(', ')
     return `INSERT INTO ${tableSql} (${names}) VALUES (${values});`
   }
-  const changedFields = target.fields.filter(
-    (field) => !isKey(field) && differsFromRow(field, currentRow),
-  )
+  const changedFields = target.fields.filter((field) => differsFromRow(field, currentRow))
   if (changedFields.length === 0) return ''
-  return `UPDATE ${tableSql} SET ${changedFields.map(assign).join(', ')} WHERE ${where(target)};`
+  return `UPDATE ${tableSql} SET ${changedFields.map(assign).join(', ')} WHERE ${where(currentRow)};`
 }
 
 function isKey({ isPrimaryKey }: Field): boolean {
@@ -251,7 +256,7 @@ export class DirtyRowsError extends Error {
 
 /** The error for a statement that cannot be undone, with the rows that another writer changed. */
 export function dirtyStatement(
-  { sqlType, tableName }: StatementUndoLog,
+  { sqlType, tableName }: DirtyImages['statement'],
   reason: string,
   rows: readonly DirtyImages[] = [],
 ): { readonly error: SetteeError; readonly rows: readonly DirtyImages[] } {

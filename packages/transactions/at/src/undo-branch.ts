@@ -59,8 +59,11 @@ export interface UndoWork {
   select(branch: BranchKey): Promise<UndoRow | undefined>
   insertRollbackMarker(branch: BranchKey): Promise<void>
   delete(branch: BranchKey): Promise<void>
-  /** Undoes one statement, or returns the reason and the dirty rows that prevent it. */
-  undo(statement: StatementUndoLog, repair: Repair | undefined): Promise<DirtyStatement | undefined>
+  /** Undoes the statements of a branch, or returns the reasons and the dirty rows that prevent it. */
+  undo(
+    statements: readonly StatementUndoLog[],
+    choice: RepairChoice | undefined,
+  ): Promise<readonly DirtyStatement[]>
   /** Runs the checks that are due at the end of the transaction, such as deferred constraints. */
   finish(): Promise<void>
 }
@@ -150,7 +153,7 @@ async function undoInTransaction(
   if (row.isRollbackMarker) return
   const log = await readRow(row, branch, options)
   try {
-    const dirtyStatements = await undoStatements(work, log.statements, options.choice)
+    const dirtyStatements = await work.undo(log.statements, options.choice)
     if (dirtyStatements.length > 0) {
       const images = dirtyStatements.flatMap(({ rows }) => rows)
       throw new DirtyRowsError(dirtyStatements[0]!.error, describeDirtyRows(images, dialect.writer))
@@ -163,15 +166,18 @@ async function undoInTransaction(
 }
 
 /** Continues after a dirty statement, so that the operator sees all dirty rows. */
-async function undoStatements(
-  work: UndoWork,
+export async function undoInReverse(
   statements: readonly StatementUndoLog[],
   choice: RepairChoice | undefined,
+  undoOne: (
+    statement: StatementUndoLog,
+    repair: Repair | undefined,
+  ) => Promise<DirtyStatement | undefined>,
 ): Promise<readonly DirtyStatement[]> {
   const repair = choice === undefined ? undefined : { choice, settled: new Set<string>() }
   const dirtyStatements: DirtyStatement[] = []
   for (const statement of statements.toReversed()) {
-    const dirty = await work.undo(statement, repair)
+    const dirty = await undoOne(statement, repair)
     if (dirty === undefined) continue
     dirtyStatements.push(dirty)
     // Some servers reject all further statements once a constraint has failed.

@@ -6,7 +6,7 @@ import {
   type MysqlSession,
   type OwnConnections,
 } from '@settee/drivers/internal/mysql'
-import type { UndoDialect, UndoWork } from '../undo-branch.ts'
+import { undoInReverse, type UndoDialect, type UndoWork } from '../undo-branch.ts'
 import type { AtEnvironment } from './environment.ts'
 import { duplicateEntryErrno, invalidateTables, rollBack } from './local-branch.ts'
 import { isPermanentFailure, sqlWriter, undoStatement } from './undo-statement.ts'
@@ -32,7 +32,10 @@ function createUndoWork({ tables, undoTable }: AtEnvironment, session: MysqlSess
     select: (branch) => undoTable.select(session, branch),
     insertRollbackMarker: (branch) => undoTable.insertRollbackMarker(session, branch),
     delete: (branch) => undoTable.delete(session, [branch]),
-    undo: (statement, repair) => undoStatement(session, tables, statement, repair),
+    undo: (statements, choice) =>
+      undoInReverse(statements, choice, (one, repair) =>
+        undoStatement(session, tables, one, repair),
+      ),
     // MySQL has no deferred constraints.
     finish: () => Promise.resolve(),
   }

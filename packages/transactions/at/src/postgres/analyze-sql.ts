@@ -17,6 +17,7 @@
  * MERGE                                from 18 on             RETURNING old.*, new.*
  * WITH clauses that write              writable-with.ts       as above, for each of them
  * SELECT … FOR UPDATE                  row-locks.ts           the rows, to check their global locks
+ * CALL, DO, COPY FROM                  only with capture triggers
  * several in one string                each separately, in one local transaction
  * ```
  */
@@ -29,13 +30,15 @@ import {
   type RangeVar,
   type SelectStmt,
   type SqlText,
+  type StatementNode,
 } from '@settee/sql/internal/postgres'
+import { captureRefusalOf, refuseUnlessCaptured } from './capture/refusal.ts'
 import { planPinnedUpdate } from './pinned-update.ts'
 import type { PassPlan, Plan, SinglePlan, WritePlan } from './plan.ts'
 import { imageColumns, joinReturning, splitReturning } from './returning.ts'
 import { planLock } from './row-locks.ts'
 import { expectAllowed, refuseNested } from './statement-kinds.ts'
-import { callsOf } from './volatile-functions.ts'
+import { callsOf } from './function-calls.ts'
 import { planWith } from './writable-with.ts'
 import { returningOf, targetOf, type Analysis, type WriteNode } from './write-target.ts'
 
@@ -59,6 +62,18 @@ export function analyzeSql(analysis: Analysis, text: string): Plan {
 
 function analyzeOne(analysis: Analysis, sql: SqlText): SinglePlan {
   const statement = expectAllowed(analysis.grammar, sql.text)
+  try {
+    return planStatement(analysis, sql, statement)
+  } catch (error) {
+    const refusal = captureRefusalOf(error)
+    if (refusal === undefined) throw error
+    return { kind: 'OPAQUE', calls: callsOf(statement.node), refusal }
+  }
+}
+
+const oneByOne = 'send its statements one by one'
+
+function planStatement(analysis: Analysis, sql: SqlText, statement: StatementNode): SinglePlan {
   const { kind, node } = statement
   switch (kind) {
     case 'InsertStmt':
@@ -79,22 +94,34 @@ function analyzeOne(analysis: Analysis, sql: SqlText): SinglePlan {
         'AT mode cannot determine which rows the cursor reaches',
         'declare a read-only cursor, and change the rows with UPDATE or DELETE',
       ])
-    case 'CopyStmt': {
-      const refusal = [
-        'COPY',
-        'AT mode cannot determine which rows it writes',
-        'use a multi-row INSERT',
-      ] as const
-      if (node.is_from === true || node.filename !== undefined) throw refuse(...refusal)
-      return node.query === undefined
-        ? { kind: 'PASS', calls: [] }
-        : planReadOnlyQuery(node.query, refusal)
-    }
+    case 'CopyStmt':
+      return planCopy(node)
+    case 'CallStmt':
+      throw refuseUnlessCaptured('CALL', 'AT mode cannot see what the procedure does', oneByOne)
+    case 'DoStmt':
+      throw refuseUnlessCaptured('DO', 'AT mode cannot see what the block does', oneByOne)
+    case 'ConstraintsSetStmt':
+      return { kind: 'PASS', calls: [], sets: 'constraints' }
+    case 'VariableSetStmt':
+      return { kind: 'PASS', calls: [], ...(node.name === 'role' && { sets: 'role' }) }
     case 'TransactionStmt':
       return transactionPlan(node)
     default:
       return { kind: 'PASS', calls: [] }
   }
+}
+
+function planCopy(node: Extract<StatementNode, { kind: 'CopyStmt' }>['node']): PassPlan {
+  const refusal = [
+    'COPY',
+    'AT mode cannot determine which rows it writes',
+    'use a multi-row INSERT',
+  ] as const
+  if (node.is_from === true) throw refuseUnlessCaptured(...refusal)
+  if (node.filename !== undefined) throw refuse(...refusal)
+  return node.query === undefined
+    ? { kind: 'PASS', calls: [] }
+    : planReadOnlyQuery(node.query, refusal)
 }
 
 /** Plans the query of a cursor or of COPY TO, and refuses it if it writes or locks. */
@@ -109,7 +136,7 @@ function planReadOnlyQuery(
     !hasWritingWith(query.node)
   if (!isReadOnly) throw refuse(...refusal)
   refuseNested(query.node)
-  return { kind: 'PASS', calls: callsOf(query.node) }
+  return { kind: 'PASS', calls: callsOf(query.node), isStreamed: true }
 }
 
 function hasWritingWith({ withClause }: { withClause?: SelectStmt['withClause'] }): boolean {

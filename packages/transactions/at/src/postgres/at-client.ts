@@ -13,7 +13,6 @@ import {
   isParseError,
   refuseOnPool,
   transactionStatus,
-  type Connection,
   type Handled,
   type PgClient,
   type PgQuery,
@@ -23,28 +22,30 @@ import { isSetteeError } from '@settee/kit/internal'
 import { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
 import { retryOnConflict } from '../global-lock.ts'
-import { prepareChange } from './images.ts'
 import { waitForGlobalLocks } from '../branch.ts'
 import {
   commitLocal,
+  deferredTriggersPlan,
   invalidateTables,
   isNoWait,
+  PostgresTransaction,
   rollBack,
   runStatementAsBranch,
 } from './local-branch.ts'
-import { LocalTransaction } from '../local-transaction.ts'
 import { failByConflict } from '../retry-on-lock-conflict.ts'
-import { planOutside, runOutsideWrite } from './outside-write.ts'
+import { planOutside, runOutsideCopy, runOutsideWrite } from './outside-write.ts'
+import { refuseCursor, resolvePass } from './pass-plan.ts'
 import {
   isChangePlan,
   isTransactionPlan,
+  plansOf,
   type ChangePlan,
   type ManyPlan,
   type PassPlan,
   type Plan,
   type SinglePlan,
 } from './plan.ts'
-import { wasRolledBack } from './undoable.ts'
+import { prepareChange, wasRolledBack } from './record/change.ts'
 
 export interface HandleOptions {
   /**
@@ -59,7 +60,7 @@ export interface HandleOptions {
 export class AtClient {
   readonly #environment: AtEnvironment
   readonly #session: DeferredBeginSession
-  #local: LocalTransaction | undefined
+  #local: PostgresTransaction | undefined
 
   /** The global lock conflict of the last local transaction; undefined if it had none. */
   conflict: Conflict | undefined
@@ -113,13 +114,13 @@ export class AtClient {
     { isPooled = false, plan: knownPlan }: HandleOptions = {},
   ): Promise<Handled> {
     if (xid === undefined && this.#local === undefined) return undefined
-    const plan = knownPlan ?? (await this.planOf(query.text, xid))
+    let plan = knownPlan ?? (await this.planOf(query.text, xid))
     if (xid === outsideXid && this.#local === undefined) {
       return runOutsideWrite(this.#environment, this.#session, { plan, query, isPooled })
     }
-    const passPlans = getPassPlans(plan)
-    if (passPlans !== undefined) {
-      for (const one of passPlans) await this.#checkPass(one, xid)
+    if (plan.kind === 'PASS') plan = await this.#resolvePass(plan, xid)
+    if (plan.kind === 'PASS' || (plan.kind === 'MANY' && (await this.#passesWhole(plan, xid)))) {
+      await this.#session.sendBegin()
       return undefined
     }
     if (isPooled && isTransactionPlan(plan)) throw refuseOnPool(plan.kind)
@@ -138,7 +139,38 @@ export class AtClient {
     }
     const plan = typeof text === 'string' ? await this.planOf(text) : undefined
     if (plan === undefined || plan.kind !== 'PASS') throw refuseCursor()
-    await this.#checkPass(plan, xid)
+    if ((await this.#resolvePass({ ...plan, isStreamed: true }, xid)).kind !== 'PASS')
+      throw refuseCursor()
+    await this.#session.sendBegin()
+  }
+
+  /**
+   * Handles a COPY whose data the application streams. It cannot run again, so it does not wait long
+   * for global locks.
+   * @param send lets the stream talk to the server.
+   */
+  async runCopy(text: string, xid: string | undefined, send: () => Promise<void>): Promise<void> {
+    const [environment, session, local] = [this.#environment, this.#session, this.#local]
+    if (xid === undefined && local === undefined) return send()
+    const plan = await this.planOf(text, xid)
+    const query = { text }
+    if (xid === outsideXid && local === undefined) {
+      return runOutsideCopy(environment, session, { plan, query, send })
+    }
+    if (plan.kind !== 'OPAQUE') throw refuseCursor()
+    if (local !== undefined) {
+      await this.#checkLocal(local, xid)
+      await this.#runChange(local, plan, query, send)
+      return
+    }
+    await this.#checkNoOpenTransaction(xid!)
+    const outcome = await runStatementAsBranch(environment, session, {
+      xid: xid!,
+      plan,
+      query,
+      send,
+    })
+    if ('conflict' in outcome) throw failByConflict(environment, outcome.conflict)
   }
 
   /**
@@ -148,14 +180,36 @@ export class AtClient {
     if (this.#local !== undefined) this.#local.failure ??= error
   }
 
-  async #checkPass(plan: PassPlan, xid: string | undefined): Promise<void> {
-    if (this.#local !== undefined) await this.#checkLocal(this.#local, xid)
-    await this.#environment.functions.check(this.#session, plan.calls)
-    await this.#session.sendBegin()
+  /** Returns another plan if the statement may write. */
+  async #resolvePass(plan: PassPlan, xid: string | undefined): Promise<SinglePlan> {
+    const local = this.#local
+    if (local === undefined) return resolvePass(this.#environment, this.#session, plan)
+    await this.#checkLocal(local, xid)
+    if (plan.sets === 'constraints' && local.deferred === 'triggers') return deferredTriggersPlan
+    const resolved = await resolvePass(this.#environment, this.#session, plan)
+    // A later change reports its role by itself.
+    if (local.statements.length > 0) {
+      local.needsUndoRole ||=
+        plan.sets === 'role' ||
+        resolved !== plan ||
+        plan.calls.some(({ name }) => name === 'set_config')
+    }
+    return resolved
+  }
+
+  /** Whether none of the statements can write. Refuses early what only capture triggers record. */
+  async #passesWhole(plan: ManyPlan, xid: string | undefined): Promise<boolean> {
+    const plans = plansOf(plan)
+    const refusal = plans.find((one) => one.kind === 'OPAQUE')?.refusal
+    if (refusal && !(await this.#environment.tables.routines.hasCapture(this.#session)))
+      throw refusal()
+    if (!plans.every((one) => one.kind === 'PASS')) return false
+    for (const one of plans) if ((await this.#resolvePass(one, xid)) !== one) return false
+    return true
   }
 
   /** Throws unless a statement may run in the open local transaction. */
-  async #checkLocal(local: LocalTransaction, xid: string | undefined): Promise<void> {
+  async #checkLocal(local: PostgresTransaction, xid: string | undefined): Promise<void> {
     if (local.xid !== xid) throw otherTransaction(local.xid, xid)
     if (local.failure === undefined) return
     // If the server knows of the failure, let it report the failure with its own error code. An
@@ -174,7 +228,6 @@ export class AtClient {
     if (plan.kind === 'COMMIT' && local.xid === xid) return this.#commit(local)
     if (plan.kind !== 'ROLLBACK TO' || local.xid !== xid) await this.#checkLocal(local, xid)
     if (isChangePlan(plan)) return this.#runChange(local, plan, query)
-    if (plan.kind === 'PASS') await this.#environment.functions.check(this.#session, plan.calls)
     const result = await this.#failOnError(local, () => this.#session.query(query))
     if (plan.kind === 'SAVEPOINT') local.savepoint(plan.savepoint)
     if (plan.kind === 'ROLLBACK TO') {
@@ -191,11 +244,11 @@ export class AtClient {
     query: PgQuery,
     xid: string,
   ): Promise<PgResult> {
-    if (plan.kind === 'PASS') await this.#environment.functions.check(this.#session, plan.calls)
+    if (isChangePlan(plan)) throw refuseAfterEnd()
     if (plan.kind !== 'BEGIN') return this.#session.query(query)
     await this.#checkNoOpenTransaction(xid)
     const result = await this.#session.begin(query)
-    this.#local = new LocalTransaction(xid)
+    this.#local = new PostgresTransaction(xid)
     this.conflict = undefined
     this.failure = undefined
     return result
@@ -234,7 +287,7 @@ export class AtClient {
     xid: string | undefined,
     isPooled: boolean,
   ): Promise<Outcome<PgResult>> {
-    const plans = plan.statements.map((one) => one.plan)
+    const plans = plansOf(plan)
     if (this.#local !== undefined || plans[0]!.kind === 'BEGIN') {
       checkChangesInTransaction(plans)
       return { result: await this.#runEach(plan, query, xid) }
@@ -265,27 +318,33 @@ export class AtClient {
 
   async #runEach(plan: ManyPlan, query: PgQuery, xid: string | undefined): Promise<PgResult> {
     const results: PgResult[] = []
-    for (const statement of plan.statements) {
-      const text = { ...query, text: statement.text }
-      results.push(await this.#runPlanned(statement.plan, text, xid))
+    for (const { text, plan: one } of plan.statements) {
+      const resolved = one.kind === 'PASS' ? await this.#resolvePass(one, xid) : one
+      results.push(await this.#runPlanned(resolved, { ...query, text }, xid))
     }
     // For several statements the driver returns an array, although its type does not declare that.
     return results as unknown as PgResult
   }
 
-  async #runChange(local: LocalTransaction, plan: ChangePlan, query: PgQuery): Promise<PgResult> {
+  async #runChange(
+    local: PostgresTransaction,
+    plan: ChangePlan,
+    query: PgQuery,
+    send?: () => Promise<void>,
+  ): Promise<PgResult> {
     const environment = this.#environment
     let change
     try {
-      change = await prepareChange(environment, this.#session, plan, query)
+      change = await prepareChange({ environment, client: this.#session, query, send }, plan)
     } catch (error) {
       // A refusal is thrown before anything runs, so the transaction may continue.
       if (!isSetteeError(error)) local.failure = error as Error
       throw error
     }
     return this.#failOnError(local, async () => {
-      const { result, undo, locked } = await change()
-      local.add(undo)
+      const done = await change()
+      const { result, locked } = done
+      local.addChange(done)
       const waitMs = isNoWait(plan) ? 0 : environment.limits.lockWaitWithRowLocksMs
       local.conflict = await waitForGlobalLocks(environment, local.xid, locked, waitMs)
       if (local.conflict !== undefined) throw failByConflict(environment, local.conflict)
@@ -293,7 +352,7 @@ export class AtClient {
     })
   }
 
-  async #commit(local: LocalTransaction): Promise<PgResult> {
+  async #commit(local: PostgresTransaction): Promise<PgResult> {
     this.#local = undefined
     if (local.failure !== undefined) {
       this.conflict = local.conflict
@@ -313,7 +372,7 @@ export class AtClient {
   }
 
   /** After an error the transaction can only be rolled back, even if the server would continue. */
-  async #failOnError(local: LocalTransaction, work: () => Promise<PgResult>): Promise<PgResult> {
+  async #failOnError(local: PostgresTransaction, work: () => Promise<PgResult>): Promise<PgResult> {
     try {
       return await work()
     } catch (error) {
@@ -332,34 +391,6 @@ export class AtClient {
   }
 }
 
-/** Whether postgres.js may send a statement unchanged, on any connection of its pool. */
-export async function passesOnPool(
-  environment: AtEnvironment,
-  pool: Connection,
-  text: string,
-): Promise<boolean> {
-  const plan = await environment.planOf(pool, text)
-  const passPlans = getPassPlans(plan)
-  if (passPlans !== undefined) {
-    for (const { calls } of passPlans) await environment.functions.check(pool, calls)
-    return true
-  }
-  if (isTransactionPlan(plan)) {
-    throw refuse(
-      `${plan.kind} on a pool`,
-      'the next query may run on a different connection',
-      'use sql.begin() or sql.reserve()',
-    )
-  }
-  return false
-}
-
-/** Returns the plans of all statements if all of them are PASS plans, and otherwise undefined. */
-function getPassPlans(plan: Plan): readonly PassPlan[] | undefined {
-  const plans = plan.kind === 'MANY' ? plan.statements.map((one) => one.plan) : [plan]
-  return plans.every((one): one is PassPlan => one.kind === 'PASS') ? plans : undefined
-}
-
 /**
  * Refuses a change that follows the end of the transaction.
  * @param plans the plans of a string that starts in a local transaction, or with BEGIN.
@@ -369,14 +400,16 @@ function checkChangesInTransaction(plans: readonly SinglePlan[]): void {
   for (const plan of plans) {
     if (plan.kind === 'BEGIN') isOpen = true
     else if (plan.kind === 'COMMIT' || plan.kind === 'ROLLBACK') isOpen = false
-    else if (!isOpen && isChangePlan(plan)) {
-      throw refuse(
-        'a change that follows COMMIT or ROLLBACK in the same string',
-        'it would not belong to any branch',
-        'put BEGIN before it, or send the statements one by one',
-      )
-    }
+    else if (!isOpen && isChangePlan(plan)) throw refuseAfterEnd()
   }
+}
+
+function refuseAfterEnd(): Error {
+  return refuse(
+    'a change that follows COMMIT or ROLLBACK in the same string',
+    'it would not belong to any branch',
+    'put BEGIN before it, or send the statements one by one',
+  )
 }
 
 /** An empty query, which the server rejects in an aborted transaction. */
@@ -387,13 +420,5 @@ function refuseBinary(): Error {
     'a change',
     'its result is requested in binary format, but the undo log stores rows as text',
     'remove the option binary: true',
-  )
-}
-
-function refuseCursor(): Error {
-  return refuse(
-    'a cursor or stream that writes or locks',
-    'it talks to the server directly and bypasses the undo log',
-    'use query(text, values), or run it outside of the global transaction',
   )
 }

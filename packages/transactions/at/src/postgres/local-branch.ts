@@ -1,34 +1,51 @@
 /** How PostgreSQL runs and ends the local transaction of a branch (../branch.ts). */
 import type { Outcome } from '@settee/drivers/internal'
-import {
-  sqlState,
-  type PgClient,
-  type PgQuery,
-  type PgResult,
-} from '@settee/drivers/internal/postgres'
+import { sqlState, type PgClient, type PgResult } from '@settee/drivers/internal/postgres'
 import { messageOf } from '@settee/kit/internal'
 import { waitForGlobalLocks, changesOf, commitBranch, type LocalCompletion } from '../branch.ts'
 import { LocalTransaction } from '../local-transaction.ts'
 import { packUndoLog } from '../undo/compression.ts'
 import type { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
-import { prepareChange } from './images.ts'
-import type { ChangePlan } from './plan.ts'
+import type { ChangePlan, OpaquePlan } from './plan.ts'
+import { prepareChange, type Change } from './record/change.ts'
+import type { Recording } from './record/recording.ts'
+import { isAltered } from './record/refusals.ts'
+
+/** A local transaction, with what must be done before its undo log is written. */
+export class PostgresTransaction extends LocalTransaction {
+  deferred: Change['deferred']
+  /** True if the session's role may be one that cannot write the undo log. */
+  needsUndoRole = false
+
+  addChange({ undo, deferred, needsUndoRole }: Change): void {
+    this.add(undo)
+    if (this.deferred !== 'triggers') this.deferred = deferred ?? this.deferred
+    this.needsUndoRole ||= needsUndoRole === true
+  }
+}
+
+export interface BranchWork extends Pick<Recording, 'query' | 'send'> {
+  readonly xid: string
+  readonly plan: ChangePlan
+}
 
 /** Runs one statement as a separate branch. */
 export async function runStatementAsBranch(
   environment: AtEnvironment,
   client: DeferredBeginSession,
-  work: { readonly xid: string; readonly plan: ChangePlan; readonly query: PgQuery },
+  work: BranchWork,
+  isRepeated = false,
 ): Promise<Outcome<PgResult>> {
-  const local = new LocalTransaction(work.xid)
-  const change = await prepareChange(environment, client, work.plan, work.query)
+  const { query, send } = work
+  const local = new PostgresTransaction(work.xid)
+  const change = await prepareChange({ environment, client, query, send }, work.plan)
   client.beginWithNext()
   let result: PgResult
   try {
     const changeResult = await change()
     result = changeResult.result
-    local.add(changeResult.undo)
+    local.addChange(changeResult)
     const conflict = await waitForGlobalLocks(environment, work.xid, changeResult.locked, 0)
     if (conflict !== undefined) {
       if (isNoWait(work.plan)) throw conflict.error
@@ -38,7 +55,8 @@ export async function runStatementAsBranch(
   } catch (error) {
     await rollBack(client, error)
     invalidateTables(environment, error)
-    throw error
+    if (isRepeated || !isAltered(error)) throw error
+    return runStatementAsBranch(environment, client, work, true)
   }
   const outcome = await commitLocal(environment, client, local, 0)
   return 'conflict' in outcome ? outcome : { result }
@@ -56,22 +74,52 @@ export function isNoWait(plan: ChangePlan): boolean {
 export function commitLocal(
   environment: AtEnvironment,
   client: PgClient,
-  { xid, statements }: LocalTransaction,
+  local: PostgresTransaction,
   lockWaitMs: number,
 ): Promise<Outcome<PgResult>> {
-  const completion = createCompletion(environment, client)
-  return commitBranch(environment, changesOf(xid, statements), completion, lockWaitMs)
+  const commit = (): Promise<Outcome<PgResult>> => {
+    const changes = changesOf(local.xid, local.statements)
+    return commitBranch(environment, changes, createCompletion(environment, client), lockWaitMs)
+  }
+  if (local.deferred === undefined && !local.needsUndoRole) return commit()
+  return prepareCommit(environment, client, local).then(commit, async (error: unknown) => {
+    await rollBack(client, error)
+    throw error
+  })
 }
 
-function createCompletion(
-  { undoTable }: AtEnvironment,
+/** The plan of a statement that fires deferred triggers. */
+export const deferredTriggersPlan: OpaquePlan = { kind: 'OPAQUE', calls: [] }
+
+/**
+ * Runs the deferred work before the registration: the writes of triggers must be recorded, and a
+ * constraint lock only protects a value that the server has already checked.
+ */
+async function prepareCommit(
+  environment: AtEnvironment,
   client: PgClient,
-): LocalCompletion<PgResult> {
+  local: PostgresTransaction,
+): Promise<void> {
+  const query = { text: 'SET CONSTRAINTS ALL IMMEDIATE' }
+  if (local.deferred === 'constraints') await client.query(query)
+  if (local.deferred === 'triggers') {
+    const change = await prepareChange({ environment, client, query }, deferredTriggersPlan)
+    local.addChange(await change())
+  }
+  if (local.needsUndoRole && local.statements.length > 0)
+    await environment.roles.setUndoRole(client)
+}
+
+function createCompletion(environment: AtEnvironment, client: PgClient): LocalCompletion<PgResult> {
+  const { undoTable } = environment
   return {
     commit: () => client.query({ text: 'COMMIT' }),
     commitWithLog: async (branch, log) =>
       undoTable.insertAndCommit(client, branch, await packUndoLog(log)),
-    rollBack: (error) => rollBack(client, error),
+    rollBack(error) {
+      invalidateTables(environment, error)
+      return rollBack(client, error)
+    },
     // The failure is certain if nothing was sent, or if the server reported the failure and is
     // still connected.
     isDefiniteFailure: (error) =>
@@ -90,10 +138,11 @@ export async function rollBack(client: PgClient, error: unknown): Promise<void> 
   }
 }
 
-/** Clears the table cache after an error that shows that a table or column has changed. */
-export function invalidateTables({ tables }: AtEnvironment, error: unknown): void {
+/** Clears the caches after an error that shows that a table, column, schema or right is gone. */
+export function invalidateTables({ tables, roles }: AtEnvironment, error: unknown): void {
   const state = sqlState(error)
-  if (state === '42P01' || state === '42703') tables.clear()
+  if (state === '42P01' || state === '42703' || state === '3F000') tables.clear()
+  if (state === '42501') roles.clear()
 }
 
 /** Matches the driver's error for a connection that was already broken. */

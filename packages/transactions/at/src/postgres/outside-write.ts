@@ -11,28 +11,34 @@
  */
 import { randomUUID } from 'node:crypto'
 import { memoize, outsideXid, type Outcome } from '@settee/drivers/internal'
-import type { Handled, PgClient, PgQuery, PgResult } from '@settee/drivers/internal/postgres'
+import {
+  sqlState,
+  type Handled,
+  type PgClient,
+  type PgQuery,
+  type PgResult,
+} from '@settee/drivers/internal/postgres'
 import { retryOnConflict } from '../global-lock.ts'
 import type { LockableRecords } from '../lock-keys.ts'
 import { CheckedRows, findHeldRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
-import { noteCommit } from '../retry-on-lock-conflict.ts'
+import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
+import { Effect } from './catalog/routine-source.ts'
 import type { AtEnvironment } from './environment.ts'
-import { recordsOf } from './image-rows.ts'
-import { prepareChange, relationsOf, type Change } from './images.ts'
 import { invalidateTables } from './local-branch.ts'
 import {
   isChangePlan,
   isTransactionPlan,
   referenceOf,
-  type ChangePlan,
+  relationsOf,
   type Plan,
   type SinglePlan,
 } from './plan.ts'
-import type { Run } from './touched.ts'
+import { prepareChange, type Change } from './record/change.ts'
+import type { Recording } from './record/recording.ts'
+import { isAltered } from './record/refusals.ts'
 
-interface Statement {
+interface Statement extends Pick<Recording, 'query' | 'send'> {
   readonly plan: SinglePlan
-  readonly query: PgQuery
 }
 
 /** Plans a statement. A statement that cannot be analysed runs unchanged, with a warning. */
@@ -59,11 +65,12 @@ export async function runOutsideWrite(
   { plan, query, isPooled }: { plan: Plan; query: PgQuery; isPooled: boolean },
 ): Promise<Handled> {
   const parts = plan.kind === 'MANY' ? plan.statements : [{ plan, text: query.text }]
-  const statements = parts.map((statement) => ({
-    plan: statement.plan,
-    query: { ...query, text: statement.text },
-  }))
-  if (!(await needsCheck(environment, session, statements))) return undefined
+  const statements: Statement[] = []
+  for (const part of parts) {
+    const resolved = await resolvePlan(environment, session, part.plan)
+    statements.push({ plan: resolved, query: { ...query, text: part.text } })
+  }
+  if (!statements.some((statement) => isChangePlan(statement.plan))) return undefined
   if (query.binary === true) {
     environment.outsideWrites.warnUnchecked('its result is requested in binary format')
     return undefined
@@ -88,23 +95,47 @@ export async function runOutsideWrite(
   return 'conflict' in outcome ? outcome : toHandled(outcome.result)
 }
 
-/**
- * Tables that AT mode refuses to change are skipped, because no global transaction holds their
- * rows.
- */
-async function needsCheck(
-  { tables }: AtEnvironment,
+/** The data of a COPY cannot be sent again, so it fails if a global transaction holds a row. */
+export async function runOutsideCopy(
+  environment: AtEnvironment,
   session: PgClient,
-  statements: readonly Statement[],
-): Promise<boolean> {
-  for (const { plan } of statements) {
-    for (const relation of isChangePlan(plan) ? relationsOf(plan) : []) {
-      if (isSetteeTable(relation.name)) continue
-      const table = await tables.byName(session, referenceOf(relation))
-      if (table !== undefined && table.refusal === undefined) return true
+  { plan, query, send }: { plan: Plan; query: PgQuery; send: () => Promise<void> },
+): Promise<void> {
+  if (plan.kind !== 'OPAQUE' || (await resolvePlan(environment, session, plan)) !== plan)
+    return send()
+  await runWithLockWait(environment, session, [{ plan, query, send }])
+}
+
+const unchanged: SinglePlan = { kind: 'PASS', calls: [] }
+
+/** Returns a plan for a change only if the statement's rows can be found, and may have locks. */
+async function resolvePlan(
+  { tables, outsideWrites }: AtEnvironment,
+  session: PgClient,
+  plan: SinglePlan,
+): Promise<SinglePlan> {
+  if (isTransactionPlan(plan)) return plan
+  if (plan.kind === 'PASS' || plan.kind === 'OPAQUE') {
+    const calls = await tables.routines.check(session, plan.calls)
+    if (plan.kind === 'PASS' && (plan.isStreamed || calls.effect < Effect.unknown)) return plan
+    if (await tables.routines.hasCapture(session)) {
+      return plan.kind === 'OPAQUE' ? plan : { kind: 'OPAQUE', calls: plan.calls }
     }
+    const refusal = plan.kind === 'OPAQUE' ? plan.refusal : calls.refusal
+    if (refusal !== undefined) outsideWrites.warnUnchecked(refusal())
+    return unchanged
   }
-  return false
+  for (const relation of relationsOf(plan)) {
+    if (isSetteeTable(relation.name)) continue
+    const named = await tables.byName(session, referenceOf(relation))
+    const table = named?.root ?? named
+    if (table === undefined || table.obstacle !== undefined) continue
+    if (table.imageObstacle === undefined) return plan
+    // No global transaction holds the rows of such a table, but they may reference locked rows.
+    const mayReachLocks = table.isCaptured || table.isView || table.references.length > 0
+    if (mayReachLocks && plan.kind !== 'LOCK') return plan
+  }
+  return unchanged
 }
 
 interface TransactionScope {
@@ -129,9 +160,12 @@ async function runWithLockWait(
 ): Promise<PgResult[]> {
   const scope = (await isInTransaction(session)) ? savepointScope : topLevelScope
   try {
-    return await retryOnConflict(environment, outsideXid, () =>
-      attempt(environment, session, statements, scope),
-    )
+    return await retryOnConflict(environment, outsideXid, async () => {
+      const outcome = await attempt(environment, session, statements, scope)
+      if ('conflict' in outcome && statements[0]!.send)
+        throw failByConflict(environment, outcome.conflict)
+      return outcome
+    })
   } catch (error) {
     // Abort the application's transaction, because a failed statement normally does that in
     // PostgreSQL, and applications rely on it.
@@ -150,24 +184,26 @@ async function isInTransaction(session: PgClient): Promise<boolean> {
   return rows.length > 0
 }
 
-/** @param isChecked if false, the statements run unchanged, without the lock check. */
+/** @param check `none` if the statements run unchanged, without the lock check. */
 async function attempt(
   environment: AtEnvironment,
   session: PgClient,
   statements: readonly Statement[],
   scope: TransactionScope,
-  isChecked = true,
+  check: 'first' | 'repeated' | 'none' = 'first',
 ): Promise<Outcome<PgResult[]>> {
   const results: PgResult[] = []
   const cache = scope === savepointScope ? await checkedRowsOf(session) : undefined
   const locked: LockableRecords[] = []
   await session.query({ text: scope.begin })
   try {
-    for (const { plan, query } of statements) {
-      const change =
-        isChecked && isChangePlan(plan)
-          ? await runChange(environment, session, plan, query)
-          : { result: await session.query(query), locked: [] }
+    for (const statement of statements) {
+      const { query } = statement
+      const change = await runChange(
+        environment,
+        session,
+        check === 'none' ? { plan: unchanged, query } : statement,
+      )
       results.push(change.result)
       const conflict = await findHeldRows(
         environment,
@@ -183,9 +219,13 @@ async function attempt(
   } catch (error) {
     await session.query({ text: scope.undo }).catch(() => {})
     invalidateTables(environment, error)
-    if (!isChecked || !isRefusal(error)) throw error
+    if (check === 'none' || statements[0]!.send || !mayComeFromCheck(error)) throw error
+    if (check === 'first' && isAltered(error)) {
+      return attempt(environment, session, statements, scope, 'repeated')
+    }
+    const outcome = await attempt(environment, session, statements, scope, 'none')
     environment.outsideWrites.warnUnchecked(error)
-    return attempt(environment, session, statements, scope, false)
+    return outcome
   }
   if (cache === undefined) {
     noteCommit()
@@ -196,6 +236,14 @@ async function attempt(
     cache.rows.add(locked)
   }
   return { result: results }
+}
+
+/**
+ * Whether the statement may succeed without the check: a role or policy may allow it but not its
+ * RETURNING, and a procedure cannot commit inside the check's transaction.
+ */
+function mayComeFromCheck(error: unknown): boolean {
+  return isRefusal(error) || sqlState(error) === '42501' || sqlState(error) === '2D000'
 }
 
 const checkedRowsCache = memoize((_session: PgClient) => ({ token: '', rows: new CheckedRows() }))
@@ -217,46 +265,22 @@ async function checkedRowsOf(session: PgClient): Promise<ReturnType<typeof check
 
 async function runChange(
   environment: AtEnvironment,
-  session: PgClient,
-  plan: ChangePlan,
-  query: PgQuery,
+  client: PgClient,
+  { plan, query, send }: Statement,
 ): Promise<Pick<Change, 'result' | 'locked'>> {
-  if (!(await needsCheck(environment, session, [{ plan, query }]))) {
-    return { result: await session.query(query), locked: [] }
+  if (!isChangePlan(plan)) return { result: await client.query(query), locked: [] }
+  const recording = {
+    environment: withoutRowLimit(environment),
+    client,
+    query,
+    send,
+    isOutside: true,
   }
-  const lenientEnvironment = withoutUndoLimits(environment)
-  return (
-    await prepareChange(lenientEnvironment, session, withoutUndoChecks(plan), query, toLockedRows)
-  )()
+  return (await prepareChange(recording, plan))()
 }
 
-/** Nothing is undone here, so neither the number of rows nor a function that writes is refused. */
-const withoutUndoLimits = memoize((environment: AtEnvironment): AtEnvironment => ({
+/** Nothing is undone here, so any number of rows is accepted. */
+const withoutRowLimit = memoize((environment: AtEnvironment): AtEnvironment => ({
   ...environment,
   limits: { ...environment.limits, maxRows: 2 ** 40 },
-  functions: { ...environment.functions, check: async () => {} },
 }))
-
-/**
- * Cascades and changed keys are not refused either, except in a pinned UPDATE, which pairs its rows
- * by key.
- */
-const withoutUndoChecks = memoize((plan: ChangePlan): ChangePlan => {
-  const noUndoChecks = { deletes: false, columns: [] }
-  if (plan.kind === 'LOCK') return plan
-  if (plan.kind === 'WRITE') return plan.pin === undefined ? { ...plan, ...noUndoChecks } : plan
-  return { ...plan, targets: plan.targets.map((target) => ({ ...target, ...noUndoChecks })) }
-})
-
-/** The rows to check for global locks, under their keys both before and after the statement. */
-function toLockedRows({ result, touched }: Run): Change {
-  const locked = touched.map(({ table, rows }): LockableRecords => {
-    const rowStates = rows.flatMap(({ before, after }) => [before, after])
-    return recordsOf(
-      table,
-      rowStates.filter((row) => row !== undefined),
-      [],
-    )
-  })
-  return { result, undo: [], locked }
-}

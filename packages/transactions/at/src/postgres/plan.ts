@@ -1,7 +1,7 @@
 /** What to do with a statement inside a global transaction. */
 import { quoteIdentifier, type TransactionPlan } from '@settee/drivers/internal/postgres'
 import type { RangeVar } from '@settee/sql/internal/postgres'
-import type { FunctionCall } from './volatile-functions.ts'
+import type { FunctionCall } from './function-calls.ts'
 
 export type Plan = SinglePlan | ManyPlan
 
@@ -12,10 +12,22 @@ export type SinglePlan = ChangePlan | TransactionPlan | PassPlan
 export interface PassPlan {
   readonly kind: 'PASS'
   readonly calls: readonly FunctionCall[]
+  /** True if its query runs while the rows are fetched, where AT mode cannot watch it. */
+  readonly isStreamed?: boolean
+  /** For SET ROLE and SET CONSTRAINTS. */
+  readonly sets?: 'role' | 'constraints'
+}
+
+/** A statement that runs unchanged and may write. Only capture triggers can record its rows. */
+export interface OpaquePlan {
+  readonly kind: 'OPAQUE'
+  readonly calls: readonly FunctionCall[]
+  /** Creates the error for a database without them. If it is absent, only a write is an error. */
+  readonly refusal?: () => Error
 }
 
 /** Statements whose rows are recorded, or checked for global locks. */
-export type ChangePlan = WritePlan | WithPlan | LockPlan
+export type ChangePlan = WritePlan | WithPlan | LockPlan | OpaquePlan
 
 /** The rows of a table that a statement may change, and how. */
 export interface Target {
@@ -116,9 +128,24 @@ export function aliasOf(target: RangeVar): string {
 }
 
 export function isChangePlan(plan: Plan): plan is ChangePlan {
-  return plan.kind === 'WRITE' || plan.kind === 'WITH' || plan.kind === 'LOCK'
+  return (
+    plan.kind === 'WRITE' || plan.kind === 'WITH' || plan.kind === 'LOCK' || plan.kind === 'OPAQUE'
+  )
 }
 
 export function isTransactionPlan(plan: Plan): plan is TransactionPlan {
   return !isChangePlan(plan) && plan.kind !== 'PASS' && plan.kind !== 'MANY'
+}
+
+export function plansOf(plan: Plan): readonly SinglePlan[] {
+  return plan.kind === 'MANY' ? plan.statements.map((one) => one.plan) : [plan]
+}
+
+export function targetsOf(plan: ChangePlan): readonly Target[] {
+  return plan.kind === 'WRITE' ? [plan] : plan.kind === 'WITH' ? plan.targets : []
+}
+
+/** The tables that a statement is known to change or lock. */
+export function relationsOf(plan: ChangePlan): readonly Relation[] {
+  return plan.kind === 'LOCK' ? plan.relations : targetsOf(plan).map(({ relation }) => relation)
 }

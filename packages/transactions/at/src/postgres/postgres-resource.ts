@@ -8,9 +8,8 @@
  * ```
  *
  * Inside a global transaction (an xid in the context) statements that change rows become branches
- * (analyze-sql.ts lists the forms), and statements that cannot be undone are refused. Functions
- * that an operator, a cast, a view or a column default calls are not checked, and their writes are
- * not undone. The database needs the table `undo_log` ({@link postgresUndoLogDdl}).
+ * (analyze-sql.ts lists the forms), and statements that cannot be undone are refused.
+ * The database needs the table `undo_log` ({@link postgresUndoLogDdl}).
  */
 import { answerLimitOf, type AnswerLimit } from '@settee/drivers/internal'
 import {
@@ -52,13 +51,14 @@ import {
 import type { BranchKey } from '../undo/undo-log.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
-import { AtClient, passesOnPool } from './at-client.ts'
+import { AtClient } from './at-client.ts'
+import { TableCache } from './catalog/table-cache.ts'
 import type { AtEnvironment } from './environment.ts'
+import { passesOnPool } from './pass-plan.ts'
 import { createPlanner } from './planner.ts'
-import { createTableCache } from './table-meta.ts'
+import { Roles } from './roles.ts'
 import { createUndoDialect } from './undo-dialect.ts'
 import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
-import { createFunctionCache } from './volatile-functions.ts'
 
 export interface PostgresResourceOptions<Pool extends PgPool> extends PostgresOptions {
   /** The application's pool. The application is responsible for ending it. */
@@ -187,8 +187,8 @@ function openResource(
   const maxPlanBytes = atOption('maxPlanBytes', options.maxPlanBytes, 32 * 2 ** 20, sizeRange)
   const environment: AtEnvironment = {
     ...baseEnvironment,
-    tables: createTableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock }),
-    functions: createFunctionCache({ ttlMs, maxNames: 10_000, clock }),
+    tables: new TableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock }),
+    roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
     openClient: (session) => new AtClient(environment, session),
     passesOnPool: (connection, text) => passesOnPool(environment, connection, text),

@@ -12,8 +12,9 @@
  */
 import { quoteIdentifier } from '@settee/drivers/internal/postgres'
 import type { RangeVar, ReturningClause, SqlText } from '@settee/sql/internal/postgres'
+import { markerSql } from './catalog/table-version.ts'
+import { quoteLiteral } from './internal-query.ts'
 import { aliasOf, referenceOf, relationOf, type ImageForm } from './plan.ts'
-import { versionSql } from './table-version.ts'
 
 /** Name of the column that separates the user's columns from the image. */
 export const markerName = 'settee:image'
@@ -25,9 +26,23 @@ export const nullIfLossySql = (value: string): string =>
   "pg_catalog.current_setting('client_encoding') = 'UTF8' AND " +
   `pg_catalog.current_setting('extra_float_digits')::int > 0 THEN ${value} END`
 
-/** SQL for the version of the table that `target` resolves to in the session. */
-export const versionOf = (target: RangeVar): string =>
-  versionSql(`'${referenceOf(relationOf(target)).replaceAll("'", "''")}'::pg_catalog.regclass`)
+/** SQL for the oid of the table that `target` resolves to in the session. */
+export const oidOf = (target: RangeVar): string =>
+  `${quoteLiteral(referenceOf(relationOf(target)))}::pg_catalog.regclass`
+
+/** SQL for the version of that table, and the session's role. */
+export const versionOf = (target: RangeVar): string => markerSql(oidOf(target))
+
+/**
+ * Makes the images of a statement say that no row existed, because an INSERT into a partitioned
+ * table cannot return xmax. The server's counts then show a row that the dry run has missed.
+ */
+export function withoutXmax(text: string): string {
+  return text.replaceAll(
+    /"\.xmax <> 0\)(?=, (?:ROW\("|"(?:[^"]|"")+"\.\*$))/g,
+    '".tableoid IS NULL)',
+  )
+}
 
 /** The marker column, for a SELECT or RETURNING list. */
 export const markerColumnSql = (value: string): string => `(${value}) AS "${markerName}"`

@@ -20,7 +20,7 @@ import { firstLocation } from './pinned-update.ts'
 import { aliasOf, relationOf, type LockPlan, type PassPlan } from './plan.ts'
 import { nullIfLossySql, markerColumnSql, versionOf } from './returning.ts'
 import { expectAllowed } from './statement-kinds.ts'
-import { callsOf } from './volatile-functions.ts'
+import { callsOf } from './function-calls.ts'
 import type { Analysis } from './write-target.ts'
 
 export function planLock(
@@ -38,7 +38,7 @@ export function planLock(
   const text =
     from === undefined
       ? sql.text
-      : `${sql.text.slice(0, from.start)}, ${columns.join(', ')}` +
+      : `${sql.text.slice(0, from.start)}${node.targetList === undefined ? '' : ','} ${columns.join(', ')}` +
         sql.text.slice(from.start, sql.end)
   const spliced = expectAllowed(grammar, text)
   const count = (node.targetList?.length ?? 0) + 2 * tables.length

@@ -22,6 +22,8 @@ const allowedKinds: ReadonlySet<string> = new Set([
   'SelectStmt',
   'DeclareCursorStmt',
   'CopyStmt',
+  'CallStmt',
+  'DoStmt',
   'FetchStmt',
   'ClosePortalStmt',
   'TransactionStmt',
@@ -39,12 +41,6 @@ const allowedKinds: ReadonlySet<string> = new Set([
 /** Refusals with a specific message. Other kinds of statements get a generic message. */
 const refusals: Readonly<Record<string, readonly [what: string, why: string, fix: string]>> = {
   TruncateStmt: ['TRUNCATE', 'AT mode cannot record the rows that it removes', 'use DELETE'],
-  DoStmt: ['DO', 'AT mode cannot see what the block does', 'send its statements one by one'],
-  CallStmt: [
-    'CALL',
-    'AT mode cannot see what the procedure does',
-    'send its statements one by one',
-  ],
   ExecuteStmt: [
     'EXECUTE',
     'AT mode does not know the SQL text of the named statement',

@@ -1,14 +1,24 @@
 /** The PostgreSQL operations for rolling back a branch (../undo-branch.ts). */
 import {
   inOwnTransaction,
+  quoteIdentifier,
   sqlState,
   type PgClient,
   type PgPool,
 } from '@settee/drivers/internal/postgres'
+import type { SqlWriter } from '../dirty-report.ts'
 import type { UndoDialect, UndoWork } from '../undo-branch.ts'
+import { toSqlText } from './column-values.ts'
 import type { AtEnvironment } from './environment.ts'
-import { repairStatement } from './repair-statement.ts'
-import { isPermanentFailure, sqlWriter, undoStatement } from './undo-statement.ts'
+import { quoteLiteral } from './internal-query.ts'
+import { undoRecords } from './undo/attempts.ts'
+import { isPermanentFailure } from './undo/context.ts'
+
+/** Writes values as untyped literals, which take the type of their column. */
+const sqlWriter: SqlWriter = {
+  name: quoteIdentifier,
+  literal: ({ value }) => (value === null ? 'NULL' : quoteLiteral(toSqlText(value)!)),
+}
 
 /**
  * @param pool connections for phase two.
@@ -28,15 +38,23 @@ export function createUndoDialect(
   }
 }
 
-function createUndoWork({ tables, undoTable }: AtEnvironment, client: PgClient): UndoWork {
+function createUndoWork(environment: AtEnvironment, client: PgClient): UndoWork {
+  const { undoTable } = environment
+  let triggerValues = new Set<string>()
   return {
-    select: (branch) => undoTable.select(client, branch),
+    async select(branch) {
+      const row = await undoTable.select(client, branch)
+      triggerValues = new Set(row?.triggerValues)
+      return row
+    },
     insertRollbackMarker: (branch) => undoTable.insertRollbackMarker(client, branch),
-    delete: (branch) => undoTable.delete(client, [branch]),
-    undo: (statement, repair) =>
-      repair === undefined
-        ? undoStatement(client, tables, statement)
-        : repairStatement(client, tables, statement, repair),
+    async delete(branch) {
+      await undoTable.delete(client, [branch])
+      if (triggerValues.size > 0)
+        await undoTable.keepTriggerValues(client, branch, [...triggerValues])
+    },
+    undo: (statements, choice) =>
+      undoRecords({ environment, client, triggerValues, choice }, statements),
     async finish() {
       await client.query({ text: 'SET CONSTRAINTS ALL IMMEDIATE' })
     },

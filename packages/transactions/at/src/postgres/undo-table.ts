@@ -74,6 +74,17 @@ SELECT pg_catalog.quote_ident(schema) || '.' || pg_catalog.quote_ident(name) AS 
 FROM found LEFT JOIN path USING (schema)
 WHERE place IS NOT NULL OR count = 1 ORDER BY place LIMIT 1`
 
+/**
+ * The context of a rollback marker that holds a JSON list of trigger values (undo/context.ts).
+ * @format
+ */
+const triggerValuesContext = 'settee=trigger-values-1'
+
+export interface PostgresUndoRow extends UndoRow {
+  /** What triggers have set while later branches of the transaction were rolled back. */
+  readonly triggerValues: readonly string[]
+}
+
 export interface UndoTable {
   /**
    * The qualified table name as SQL; undefined if it does not exist. Only a found name is cached.
@@ -86,7 +97,12 @@ export interface UndoTable {
   /** Whether an error means that the branch already has a row. */
   isDuplicateUndoRow(error: unknown): boolean
   /** The row of a branch, locked until the local transaction ends. */
-  select(client: Connection, branch: BranchKey): Promise<UndoRow | undefined>
+  select(client: Connection, branch: BranchKey): Promise<PostgresUndoRow | undefined>
+  /**
+   * Replaces the stored trigger values of the branch's transaction, after its own row is deleted.
+   * They are kept as its rollback marker, and only while other branches wait for their rollback.
+   */
+  keepTriggerValues(client: Connection, branch: BranchKey, values: readonly string[]): Promise<void>
   delete(client: Connection, branches: readonly BranchKey[]): Promise<void>
   /**
    * Deletes at most `limit` rollback markers older than `saveDays` days, and returns their number.
@@ -135,6 +151,8 @@ export function createUndoTable(name: string): UndoTable {
       sqlState(error) === '23505' &&
       (error as { readonly table?: unknown }).table === name.split('.').at(-1),
     select: async (client, branch) => selectRow(client, await tableOf(client), branch),
+    keepTriggerValues: async (client, ...rest) =>
+      keepValues(client, await tableOf(client), ...rest),
     async delete(client, branches) {
       const table = await tableOf(client)
       await client.query({
@@ -178,23 +196,52 @@ async function selectRow(
   client: Connection,
   table: string,
   { xid, branchId }: BranchKey,
-): Promise<UndoRow | undefined> {
+): Promise<PostgresUndoRow | undefined> {
   const { rows } = await client.query({
     text:
-      `SELECT context, encode(rollback_info, 'base64') AS rollback_info, log_status ` +
+      `SELECT context, encode(rollback_info, 'base64') AS rollback_info, log_status, ` +
+      `(SELECT encode(rollback_info, 'base64') FROM ${table} WHERE xid = $2 ` +
+      `AND context = '${triggerValuesContext}' LIMIT 1) AS trigger_values ` +
       `FROM ${table} WHERE branch_id = $1 AND xid = $2 FOR UPDATE`,
     values: [String(branchId), xid],
   })
   const row = rows[0] as
-    | { context: string; rollback_info: string; log_status: number | string }
+    | {
+        context: string
+        rollback_info: string
+        log_status: number | string
+        trigger_values: string | null
+      }
     | undefined
   if (row === undefined) return undefined
   const { context, rollback_info } = row
   return {
     isRollbackMarker: Number(row.log_status) !== statusNormal,
+    triggerValues: JSON.parse(
+      Buffer.from(row.trigger_values ?? '', 'base64').toString() || '[]',
+    ) as string[],
     async readLog() {
       checkNotSplit(context)
       return { context, bytes: Buffer.from(rollback_info, 'base64') }
     },
   }
+}
+
+async function keepValues(
+  client: Connection,
+  table: string,
+  { xid, branchId }: BranchKey,
+  values: readonly string[],
+): Promise<void> {
+  const { rows } = await client.query({
+    text:
+      `WITH earlier AS (DELETE FROM ${table} WHERE xid = $1 AND context = $2) ` +
+      `SELECT 1 FROM ${table} WHERE xid = $1 AND log_status = ${statusNormal} LIMIT 1`,
+    values: [xid, triggerValuesContext],
+  })
+  if (rows.length === 0) return
+  await client.query({
+    text: insertSql(table, ['$1', '$2', '$3', '$4', String(statusFinished)]),
+    values: [String(branchId), xid, triggerValuesContext, Buffer.from(JSON.stringify(values))],
+  })
 }

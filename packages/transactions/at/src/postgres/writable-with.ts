@@ -28,17 +28,19 @@ import {
   type StatementNode,
   type WithItem,
 } from '@settee/sql/internal/postgres'
+import { refuseUnlessCaptured } from './capture/refusal.ts'
 import { aliasOf, type Target, type WithPlan } from './plan.ts'
 import {
   nullIfLossySql,
   joinReturning,
   markerName,
+  oidOf,
   splitReturning,
   versionOf,
   type RowNames,
 } from './returning.ts'
 import { expectAllowed, refuseNested } from './statement-kinds.ts'
-import { callsOf } from './volatile-functions.ts'
+import { callsOf } from './function-calls.ts'
 import { returningOf, targetOf, type Analysis, type WriteNode } from './write-target.ts'
 
 /** Name of the column that marks a row as part of the main statement's result. */
@@ -238,14 +240,13 @@ function imageJson(
   const rowIfPresent = (prefix: string): string =>
     `CASE WHEN ${prefix}.tableoid IS NOT NULL THEN ${row(prefix)} END`
   const parts = {
-    after: [`${alias}.tableoid`, 'NULL', row(alias)],
-    before: [`${alias}.tableoid`, row(alias), 'NULL'],
-    both: [`COALESCE(${after}.tableoid, ${old}.tableoid)`, rowIfPresent(old), rowIfPresent(after)],
-    touched: [`${alias}.tableoid`, `(${alias}.xmax <> 0)`, row(alias)],
+    after: ['NULL', row(alias)],
+    before: [row(alias), 'NULL'],
+    both: [rowIfPresent(old), rowIfPresent(after)],
+    touched: [`(${alias}.xmax <> 0)`, row(alias)],
   } as const
-  const [oid, ...rows] = parts[image]
   const version = nullIfLossySql(versionOf(table))
-  return `pg_catalog.json_build_array(${version}, (${oid})::int8, ${rows.join(', ')})`
+  return `pg_catalog.json_build_array(${version}, ${oidOf(table)}::oid::int8, ${parts[image].join(', ')})`
 }
 
 /** The names of the columns that a clause returns. */
@@ -277,7 +278,7 @@ function returnedColumnNames(
       const last = val.FuncCall.funcname?.at(-1)
       if (last !== undefined && 'String' in last) return [last.String.sval!]
     }
-    throw refuse(
+    throw refuseUnlessCaptured(
       'RETURNING in a WITH clause',
       'AT mode cannot determine the names of its columns',
       'list the columns, and name each expression with AS',

@@ -1,5 +1,4 @@
 /** Derives from its syntax tree how a writing statement changes the rows of its table. */
-import { refuse } from '@settee/drivers/internal'
 import type {
   DeleteStmt,
   InsertStmt,
@@ -8,6 +7,7 @@ import type {
   PostgresGrammar,
   UpdateStmt,
 } from '@settee/sql/internal/postgres'
+import { refuseUnlessCaptured } from './capture/refusal.ts'
 import { relationOf, type ImageForm, type Target } from './plan.ts'
 import { namesOf, type Returning } from './returning.ts'
 
@@ -77,7 +77,7 @@ export function targetOf(statement: WriteNode, features: ServerFeatures): Target
     }
     case 'MergeStmt': {
       if (!features.hasReturningOld) {
-        throw refuse(
+        throw refuseUnlessCaptured(
           'MERGE',
           'the previous rows are available only in PostgreSQL 18 and later',
           'use INSERT … ON CONFLICT, UPDATE and DELETE',
@@ -123,7 +123,7 @@ function mayKeepValue(item: Node): boolean {
 
 function refuseCurrentOf(condition: Node | undefined, hasReturningOld: boolean): void {
   if (hasReturningOld || condition === undefined || !('CurrentOfExpr' in condition)) return
-  throw refuse(
+  throw refuseUnlessCaptured(
     'UPDATE … WHERE CURRENT OF',
     'the previous row is available only in PostgreSQL 18 and later',
     'use the primary key',

@@ -10,18 +10,18 @@ import {
   type PgResult,
   type PgSession,
 } from '@settee/drivers/internal/postgres'
-import type { Field, Row, UndoValue } from '../undo/undo-log.ts'
-import { toUndoValue } from './column-values.ts'
-import type { LockableRecords, LockableRow } from '../lock-keys.ts'
-import { markerName } from './returning.ts'
-import { keyText, type Table } from './table-meta.ts'
-
-/** A row's column values as text. */
-export type RawRow = readonly (string | null)[]
+import type { LockableRecords, LockableRow } from '../../lock-keys.ts'
+import type { Field, Row, UndoValue } from '../../undo/undo-log.ts'
+import type { Table } from '../catalog/table.ts'
+import { parseMarker, type Marker } from '../catalog/table-version.ts'
+import { keyText } from '../catalog/value-keys.ts'
+import { toUndoValue } from '../column-values.ts'
+import type { RawRow } from '../internal-query.ts'
+import { markerName } from '../returning.ts'
 
 export interface Image {
-  /** {@link Table.version} when the statement ran; undefined without rows. */
-  readonly version: string | undefined
+  /** Undefined without rows. */
+  readonly marker: Marker | undefined
   readonly fields: readonly PgField[]
   readonly rows: readonly RawRow[]
 }
@@ -56,7 +56,7 @@ export async function runWithImages(
   const images = markerIndexes.map((markerIndex, i) => {
     const end = markerIndexes[i + 1] ?? fields.length
     return {
-      version: checkVersion(rows[0]?.[markerIndex]),
+      marker: readMarker(rows[0]?.[markerIndex]),
       fields: fields.slice(markerIndex + 1, end),
       rows: rows.map((row) => row.slice(markerIndex + 1, end)),
     }
@@ -64,9 +64,9 @@ export async function runWithImages(
   return { result: takeColumns(result, markerIndexes[0] ?? fields.length), images }
 }
 
-/** Refuses a NULL version, which means that the session prints values in a lossy format. */
-export function checkVersion(version: string | null | undefined): string | undefined {
-  if (version !== null) return version
+/** Refuses NULL, which means that the session prints values in a lossy format. */
+export function readMarker(text: string | null | undefined): Marker | undefined {
+  if (text !== null) return text === undefined ? undefined : parseMarker(text)
   throw refuse(
     'a change',
     'the session prints dates, intervals, floats or text in a lossy format',
@@ -101,7 +101,7 @@ export function recordsOf(
       fields.push({ name, isPrimaryKey, jdbcType, value })
       if (isPrimaryKey) key.push(keyText(column, value?.text ?? ''))
     })
-    return { fields, lockTexts: [key] }
+    return { fields, lockTexts: key.length > 0 ? [key] : [] }
   }
   return { tableName: table.name, rows: rows.map(recordOf) }
 }
@@ -117,13 +117,6 @@ export function haveSameKey(row: Row, otherRow: Row): boolean {
   return row.fields.every(
     ({ isPrimaryKey, value }, i) =>
       !isPrimaryKey || comparableText(value) === comparableText(otherRow.fields[i]!.value),
-  )
-}
-
-/** A row's primary key as one string, the same for its images before and after. */
-export function keyOf(row: Row): string {
-  return JSON.stringify(
-    row.fields.filter((field) => field.isPrimaryKey).map(({ value }) => comparableText(value)),
   )
 }
 

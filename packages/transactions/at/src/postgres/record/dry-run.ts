@@ -11,33 +11,34 @@
  *      └────────────────────────── ROLLBACK TO s ◄── a row that is not among them ───────────┘
  * ```
  */
-import { quoteIdentifier, type PgSession } from '@settee/drivers/internal/postgres'
+import type { PgSession } from '@settee/drivers/internal/postgres'
 import { txError } from '@settee/tx/internal/resource'
-import { rawKey, runRaw, type RawRow } from './image-rows.ts'
-import { keyCondition } from './key-condition.ts'
+import { savepointSql, type RawRow } from '../internal-query.ts'
+import { findMatchingRows } from '../matching-rows.ts'
+import { rawKey } from './image-rows.ts'
+import { refuseNewKey } from './refusals.ts'
 import type { Run, TouchedTable } from './touched.ts'
-import { refuseNewKey } from './undoable.ts'
 
 /** Maximum number of dry runs while other transactions concurrently insert the same rows. */
 const maxDryRuns = 10
 
-const savepoint = '"settee:rehearsal"'
+const savepoint = savepointSql('rehearsal')
 
 export async function runWithDryRun(client: PgSession, run: () => Promise<Run>): Promise<Run> {
-  await client.query({ text: `SAVEPOINT ${savepoint}` })
+  await client.query({ text: savepoint.begin })
   let keyChangeError: Error | undefined
   for (let remainingRuns = maxDryRuns; remainingRuns > 0; remainingRuns--) {
     const { touched } = await run()
-    await client.query({ text: `ROLLBACK TO SAVEPOINT ${savepoint}` })
+    await client.query({ text: savepoint.rewind })
     const before: Map<string, RawRow>[] = []
     for (const one of touched) before.push(await readRows(client, one))
     const realRun = await run()
     const withImages = realRun.touched.map((one, i) => addBeforeImages(one, before[i]!))
     if (withImages.every((one) => one !== undefined)) {
-      await client.query({ text: `RELEASE SAVEPOINT ${savepoint}` })
-      return { result: realRun.result, touched: withImages }
+      await client.query({ text: savepoint.release })
+      return { ...realRun, touched: withImages }
     }
-    await client.query({ text: `ROLLBACK TO SAVEPOINT ${savepoint}` })
+    await client.query({ text: savepoint.rewind })
     keyChangeError = refusalOfKey(realRun.touched[withImages.indexOf(undefined)]!)
   }
   if (keyChangeError !== undefined) throw keyChangeError
@@ -53,24 +54,23 @@ export async function runWithDryRun(client: PgSession, run: () => Promise<Run>):
  * is a row whose key the statement has changed.
  */
 function refusalOfKey({ table, target }: TouchedTable): Error | undefined {
-  const key = table.primaryKey.find(({ name }) => target.columns.includes(name))
+  const key = table.primaryKey.find(({ name }) => target!.columns.includes(name))
   return key && refuseNewKey(table, key.name)
 }
 
 /** Reads the current state of the rows that a run touched, with the lock that an UPDATE takes. */
-async function readRows(
-  client: PgSession,
-  { table, target, rows }: TouchedTable,
-): Promise<Map<string, RawRow>> {
-  if (target.image !== 'touched' || rows.length === 0) return new Map()
-  const keys = rows.map(({ after }) => rawKey(table, after!))
-  const columns = table.columns.map(({ name }) => quoteIdentifier(name)).join(', ')
-  const values = table.primaryKey.map((_, i) => keys.map((key) => key[i]!))
-  const text = `SELECT ${columns} FROM ${table.sql} WHERE ${keyCondition(table)} FOR NO KEY UPDATE`
-  const result = await runRaw(client, { text, values }, text)
-  return new Map(
-    (result.rows as RawRow[]).map((row) => [JSON.stringify(rawKey(table, row)), row] as const),
-  )
+async function readRows(client: PgSession, touched: TouchedTable): Promise<Map<string, RawRow>> {
+  if (!needsBeforeImages(touched)) return new Map()
+  const { table, rows } = touched
+  const values = rows.map(({ after }) => rawKey(table, after!))
+  const search = { table, columns: table.primaryKey, values, tail: 'FOR NO KEY UPDATE OF t' }
+  const matches = await findMatchingRows(client, search)
+  return new Map(matches.flat().map((row) => [JSON.stringify(rawKey(table, row)), row]))
+}
+
+/** A table without a key is written this way only outside of global transactions. */
+function needsBeforeImages({ table, target }: TouchedTable): boolean {
+  return target?.image === 'touched' && table.primaryKey.length > 0
 }
 
 /**
@@ -81,9 +81,9 @@ function addBeforeImages(
   touchedTable: TouchedTable,
   before: ReadonlyMap<string, RawRow>,
 ): TouchedTable | undefined {
-  if (touchedTable.target.image !== 'touched') return touchedTable
+  if (!needsBeforeImages(touchedTable)) return touchedTable
   // A row whose key an UPDATE has changed must not be mistaken for an inserted row.
-  const isUpdate = touchedTable.target.verb === 'UPDATE' && touchedTable.target.columns.length > 0
+  const isUpdate = touchedTable.target!.verb === 'UPDATE'
   const rows = touchedTable.rows.map(({ after, existed }) => ({
     before: before.get(JSON.stringify(rawKey(touchedTable.table, after!))),
     after,

@@ -1,0 +1,129 @@
+/** Lists from the catalog what AT mode can undo in each table. */
+import type { Connection } from '@settee/drivers/internal/postgres'
+import { systemClock } from '@settee/kit/internal'
+import type { TableSupport, Verdict } from '../table-support.ts'
+import { listApplicationTables } from './capture/migration.ts'
+import { captureRemedy } from './capture/names.ts'
+import { Effect } from './catalog/routine-source.ts'
+import type { Obstacle, RowEvent, Table } from './catalog/table.ts'
+import { TableCache } from './catalog/table-cache.ts'
+import { hasResistingTrigger, imageObstacleOf } from './record/requirements.ts'
+import { maySuppressTriggers, suppressionRemedy } from './record/undo-check.ts'
+import { Roles, type UndoRights } from './roles.ts'
+import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
+
+type Tables = ReadonlyMap<number, Table>
+
+/** The verdicts depend on the schema. The notes also cover the rights of the connected login. */
+export async function listPostgresTables(
+  client: Connection,
+  undoLogTable: string,
+): Promise<TableSupport[]> {
+  checkUndoLogTable(undoLogTable)
+  const undoTable = createUndoTable(undoLogTable)
+  // The verdicts assume an undo table, so that a schema can be checked before it is prepared.
+  const cache = new TableCache({
+    ttlMs: Infinity,
+    maxTables: Infinity,
+    undoLogTable,
+    undoTable: { find: async () => undoLogTable },
+    clock: systemClock,
+  })
+  const tables = new Map<number, Table>()
+  for (const { oid } of await listApplicationTables(client, undoLogTable)) {
+    tables.set(oid, await cache.byOid(client, oid))
+  }
+  const roles = new Roles(undoTable, systemClock, 0)
+  const hasCapture = await cache.routines.hasCapture(client)
+  const list: TableSupport[] = []
+  for (const table of tables.values()) {
+    const rights = await roles.readRights(client, [table])
+    const cascadeObstacle = findCascadeObstacle(tables, table, 'UPDATE')
+    list.push({
+      table: table.label,
+      insert: verdictOf(ownObstacle(table, 'INSERT')),
+      update: verdictOf(ownObstacle(table, 'UPDATE')),
+      delete: verdictOf(
+        ownObstacle(table, 'DELETE') ?? findCascadeObstacle(tables, table, 'DELETE'),
+      ),
+      notes: [
+        cascadeObstacle &&
+          `a change of a referenced column can be refused: ${cascadeObstacle.reason}`,
+        hasCapture && !table.isCaptured && `it has no capture trigger; ${captureRemedy} again`,
+        ...codeNotesOf(table),
+        ...rightsNotesOf(table, rights),
+      ].filter((note) => typeof note === 'string'),
+    })
+  }
+  return list
+}
+
+function verdictOf(obstacle: Obstacle | undefined): Verdict {
+  return obstacle === undefined ? { isUndone: true } : { isUndone: false, ...obstacle }
+}
+
+function ownObstacle(table: Table, event: RowEvent): Obstacle | undefined {
+  if (table.obstacle !== undefined || table.isCaptured) return table.obstacle
+  if (event === 'INSERT' && table.expressionEffect === Effect.writes) {
+    return {
+      reason: 'a default, check or policy calls a function that writes',
+      remedy: captureRemedy,
+    }
+  }
+  const names = table.columns.map(({ name }) => name)
+  return imageObstacleOf(table, [event], names)
+}
+
+function findCascadeObstacle(tables: Tables, start: Table, first: RowEvent): Obstacle | undefined {
+  const reached = [{ table: start, event: first, columns: start.columns.map(({ name }) => name) }]
+  const seen = new Set<string>()
+  let obstacle: Obstacle | undefined
+  for (const { table, event, columns } of reached) {
+    for (const key of table.referencedBy) {
+      const action = event === 'DELETE' ? key.onDelete : key.onUpdate
+      const child = tables.get(key.child.oid)
+      const id = `${key.child.oid} ${key.name} ${event}`
+      const isAffected =
+        event === 'DELETE' || key.parent.columns.some((one) => columns.includes(one))
+      if (action === 'none' || child === undefined || !isAffected || seen.has(id)) continue
+      seen.add(id)
+      const childEvent = event === 'DELETE' && action === 'cascade' ? 'DELETE' : 'UPDATE'
+      reached.push({ table: child, event: childEvent, columns: [...key.child.columns] })
+      const found = imageObstacleOf(child, [childEvent], key.child.columns)
+      obstacle ??= found && {
+        ...found,
+        reason: `a cascade reaches "${child.label}", and ${found.reason}`,
+      }
+    }
+  }
+  return reached.every(({ table }) => table.isCaptured) ? undefined : obstacle
+}
+
+function codeNotesOf(table: Table): readonly (string | false)[] {
+  const triggers = table.triggers.filter(({ isActive }) => isActive)
+  const effects = [table.expressionEffect, ...triggers.map(({ effect }) => effect)]
+  const setsOwnRow = triggers.some(({ assignedColumns }) => assignedColumns.length > 0)
+  return [
+    !table.isCaptured &&
+      effects.includes(Effect.unknown) &&
+      `it runs code that AT mode cannot read, and a statement fails if that code writes; in that case ${captureRemedy}`,
+    setsOwnRow && 'a trigger sets columns of its row, and may set them again in a rollback',
+  ]
+}
+
+function rightsNotesOf(table: Table, rights: UndoRights): readonly (string | false)[] {
+  const resists = hasResistingTrigger(table)
+  return [
+    !rights.hasAccess &&
+      (table.hasRowSecurity
+        ? 'with this login, a change is refused unless the policies also allow the reverse change'
+        : 'this login lacks one of SELECT, INSERT, UPDATE and DELETE, which a rollback needs'),
+    resists &&
+      !maySuppressTriggers([table], rights) &&
+      `with this login, a change is refused if a trigger would write or fail in its rollback; ${suppressionRemedy}`,
+    resists &&
+      rights.mayDisableTriggers &&
+      !rights.mayActAsReplica &&
+      `with this login, a rollback may block the table's writers to disable its triggers; ${suppressionRemedy}`,
+  ]
+}

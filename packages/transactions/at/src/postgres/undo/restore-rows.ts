@@ -1,0 +1,207 @@
+/**
+ * Brings the rows of a step into their target states. The server checks a unique index for each
+ * row, so the order can matter. These methods are tried in turn, and each result is verified:
+ *
+ * ```
+ * one statement ─► the updates one by one, as for shifted values ─► delete and insert, as for swapped values
+ * ```
+ */
+import { sqlState } from '@settee/drivers/internal/postgres'
+import { savepointSql } from '../internal-query.ts'
+import type { Cells } from '../matching-rows.ts'
+import { withoutForeignCascades, cascadingKeysOf } from './constraints.ts'
+import {
+  completeCells,
+  differences,
+  isPermanentFailure,
+  RestoreError,
+  rowIdOf,
+  storedCells,
+  triggerValueOf,
+  type Attempt,
+  type RowWrite,
+} from './context.ts'
+import { findCurrentRows } from './current-rows.ts'
+import { eventOf, firingTriggers, writeRows, writtenColumns } from './write-rows.ts'
+
+/** @throws RestoreError, and errors of the server. */
+export async function restoreRows(attempt: Attempt, allWrites: readonly RowWrite[]): Promise<void> {
+  const writes = joinByKey(allWrites).filter((one) => !one.to || writtenColumns(one).length > 0)
+  if (writes.length === 0) return
+  await withoutForeignCascades(attempt, writes, async () => {
+    if (writes.some((write) => dependsOnOrder(write, writes.length))) {
+      return tryMethods(attempt, writes)
+    }
+    await writeAll(attempt, writes)
+    const mayCascade =
+      writes.some(({ to }) => to) && writes.some((write) => cascadingKeysOf(write).length > 0)
+    const hasTriggers = writes.some(({ table }) => firingTriggers(attempt, table).length > 0)
+    if (mayCascade || hasTriggers) await verify(attempt, writes)
+  })
+}
+
+/** Turns a delete and an insert of the same key into an update, which starts no cascade. */
+function joinByKey(writes: readonly RowWrite[]): readonly RowWrite[] {
+  const deletions = new Map<string, RowWrite>()
+  for (const write of writes) {
+    if (!write.to && write.key.length > 0) deletions.set(rowIdOf(write, write.from!), write)
+  }
+  const joined = new Set<RowWrite>()
+  const result = writes.map((write) => {
+    const deletion = write.from ? undefined : deletions.get(rowIdOf(write, write.to!))
+    if (deletion === undefined) return write
+    joined.add(deletion)
+    const to = storedCells(write.table, completeCells(write.to!, deletion.from))
+    return { ...write, from: deletion.from, to }
+  })
+  return result.filter((write) => !joined.has(write))
+}
+
+function dependsOnOrder(write: RowWrite, writeCount: number): boolean {
+  if (eventOf(write) !== 'UPDATE') return false
+  const { table, key } = write
+  const written = writtenColumns(write)
+  if (written.some((i) => table.columns[i]!.isAlwaysIdentity)) return true
+  const unique = table.valueKeys.flatMap(({ kind, columns }) => (kind === 'unique' ? columns : []))
+  const mayChange = (i: number): boolean => written.includes(i) || table.columns[i]!.isGenerated
+  return writeCount > 1 && [...key, ...unique].some(mayChange)
+}
+
+const methodSavepoint = savepointSql('method')
+const rowSavepoint = savepointSql('row')
+
+async function tryMethods(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
+  const { client } = attempt
+  let firstError: unknown
+  await client.query({ text: methodSavepoint.begin })
+  for (const method of [writeAll, writeOneByOne, deleteAndInsert]) {
+    try {
+      await method(attempt, writes)
+      await verify(attempt, writes)
+      await client.query({ text: methodSavepoint.release })
+      return
+    } catch (error) {
+      if (!(error instanceof RestoreError) && !isPermanentFailure(error)) throw error
+      firstError ??= error
+      await client.query({ text: methodSavepoint.rewind })
+    }
+  }
+  throw firstError
+}
+
+const skippedReason = 'a trigger, policy or cascade keeps a row from getting its earlier state'
+
+async function writeAll(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
+  if ((await writeRows(attempt, writes)) !== writes.length) throw new RestoreError(skippedReason)
+}
+
+/** Starts with the reverse of the statement's order, and postpones what a constraint rejects. */
+async function writeOneByOne(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
+  const { UPDATE: updates = [], DELETE = [], INSERT = [] } = Object.groupBy(writes, eventOf)
+  let pending: (readonly RowWrite[])[] = []
+  for (const group of Map.groupBy(updates, ({ table }) => table.oid).values()) {
+    if (await haveKeysReturned(attempt, group)) continue
+    const singleWrites = group.toReversed().map((write) => [write])
+    pending = pending.concat(await writeWhilePossible(attempt, singleWrites))
+  }
+  pending = await writeWhilePossible(attempt, [DELETE, INSERT, ...pending])
+  await writeAll(attempt, pending.flat())
+}
+
+/** Whether the cascade of a restored parent has already moved the rows to their earlier keys. */
+async function haveKeysReturned(attempt: Attempt, updates: readonly RowWrite[]): Promise<boolean> {
+  const moved = updates.filter((one) => rowIdOf(one, one.from!) !== rowIdOf(one, one.to!))
+  if (moved.length === 0 || moved[0]!.key.length === 0) return false
+  return (await findCurrentRows(attempt.client, moved, ({ to }) => to)).size === moved.length
+}
+
+/** @returns the batches that constraints still reject. */
+async function writeWhilePossible(
+  attempt: Attempt,
+  batches: (readonly RowWrite[])[],
+): Promise<(readonly RowWrite[])[]> {
+  const { client } = attempt
+  const rejected: (readonly RowWrite[])[] = []
+  for (const batch of batches.filter(({ length }) => length > 0)) {
+    await client.query({ text: rowSavepoint.begin })
+    try {
+      // A cascade may have made the write already. Only rows with a key can be verified later.
+      await (batch.every(({ key }) => key.length > 0) ? writeRows : writeAll)(attempt, batch)
+      await client.query({ text: rowSavepoint.release })
+    } catch (error) {
+      if (!sqlState(error)?.startsWith('23')) throw error
+      await client.query({ text: rowSavepoint.cancel })
+      rejected.push(batch)
+    }
+  }
+  if (rejected.length === batches.length) return rejected
+  return writeWhilePossible(attempt, rejected.toReversed())
+}
+
+function deleteAndInsert(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
+  const split = writes.flatMap((write) => {
+    const deletion = { ...write, to: undefined }
+    const isSafe = attempt.mode === 'replica' || cascadingKeysOf(deletion).length === 0
+    const isSplit = isSafe && dependsOnOrder(write, writes.length)
+    return isSplit ? [deletion, { ...write, from: undefined }] : [write]
+  })
+  return writeAll(attempt, split)
+}
+
+/** How often rows are written again after cascades or triggers have changed them. */
+const maxCorrections = 3
+
+async function verify(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
+  const { client, triggerValues } = attempt
+  const restored = writes.filter(({ to }) => to !== undefined)
+  const restoredIds = new Set(restored.map((write) => rowIdOf(write, write.to!)))
+  const remaining = await findCurrentRows(client, writes, (write) => {
+    const { key, from } = write
+    return from && key.length > 0 && !restoredIds.has(rowIdOf(write, from)) ? from : undefined
+  })
+  if (remaining.size > 0) throw new RestoreError(skippedReason)
+  const previous = new Map(restored.map((write) => [write, write.from]))
+  for (let corrections = 0; ; corrections++) {
+    const current = await findCurrentRows(client, restored, ({ to }) => to)
+    if (current.size < restored.length) throw new RestoreError(skippedReason)
+    const wrong = [...current].filter(([write, now]) => {
+      const update = { ...write, from: previous.get(write) }
+      return !differences(now, write.to!).every((i) => isBookkeeping(attempt, update, now, i))
+    })
+    const isAccepted = ([{ table }]: (typeof wrong)[number]): boolean =>
+      corrections > 0 && attempt.acceptsTriggerValues && firingTriggers(attempt, table).length > 0
+    if (wrong.every(isAccepted)) {
+      for (const [{ table, to }, now] of current) {
+        for (const i of differences(now, to!)) triggerValues.add(triggerValueOf(table, i, now[i]))
+      }
+      return
+    }
+    if (corrections === maxCorrections) throw new RestoreError(skippedReason)
+    for (const [write, now] of wrong) previous.set(write, now)
+    await writeRows(
+      attempt,
+      wrong.map(([write, now]) => ({ ...write, from: now })),
+    )
+  }
+}
+
+/** Whether an UPDATE's trigger has stored a time in the column, or has counted it up by one. */
+function isBookkeeping(
+  attempt: Attempt,
+  { table, from }: RowWrite,
+  now: Cells,
+  i: number,
+): boolean {
+  const triggers = firingTriggers(attempt, table)
+  const [earlier, value] = [from?.[i], now[i]]
+  if (triggers.length === 0 || earlier === undefined || typeof value !== 'string') return false
+  const { name, typeName } = table.columns[i]!
+  if (/^int[248]$/.test(typeName)) return earlier !== null && BigInt(value) === BigInt(earlier) + 1n
+  if (!typeName.startsWith('timestamp')) return false
+  // now() has the same value throughout a transaction.
+  return (
+    value !== earlier ||
+    triggers.some(({ assignedColumns }) => assignedColumns.includes(name)) ||
+    attempt.triggerValues.has(triggerValueOf(table, i, value))
+  )
+}
