@@ -244,7 +244,10 @@ export class AtClient {
     query: PgQuery,
     xid: string,
   ): Promise<PgResult> {
-    if (isChangePlan(plan)) throw refuseAfterEnd()
+    if (isChangePlan(plan)) {
+      const { refusal } = await this.#environment.tables.routines.check(this.#session, plan.calls)
+      throw (refusal ?? refuseAfterEnd)()
+    }
     if (plan.kind !== 'BEGIN') return this.#session.query(query)
     await this.#checkNoOpenTransaction(xid)
     const result = await this.#session.begin(query)

@@ -266,7 +266,7 @@ function testTransactions(): void {
     assert.equal(await moneyOf(1), 100)
   })
 
-  test('a COMMIT that the server refuses is reported as failed', async () => {
+  test('a COMMIT that violates a deferred constraint registers no branch', async () => {
     const { coordinator, pool } = fixture
     const client = await pool.connect()
     const { xid } = await coordinator.run(async () => {
@@ -277,13 +277,14 @@ function testTransactions(): void {
       await client.query('DELETE FROM account WHERE id = -1')
     })
     client.release()
-    assert.equal(coordinator.reports.at(-1)!.status, BranchStatus.PhaseOne_Failed)
-    assert.deepEqual(coordinator.branchesOf(xid), [])
+    assert.ok(!coordinator.registrations.some((branch) => branch.xid === xid))
     assert.equal(await fixture.undoCount(), 0)
   })
 
-  test('errors of a server with localised messages are recognised', async () => {
+  test('a commit that the server refuses is reported as failed, in any language', async (t) => {
     const { coordinator, plain } = fixture
+    await plain.query('ALTER TABLE undo_log ADD CONSTRAINT closed CHECK (false) NOT VALID')
+    t.after(() => plain.query('ALTER TABLE undo_log DROP CONSTRAINT closed'))
     const own = server.openPool(plain.options.database!)
     own.on('connect', (client) => {
       const { connection } = client as unknown as { connection: EventEmitter }
@@ -293,8 +294,7 @@ function testTransactions(): void {
     })
     const { pool } = createPostgresResource({ pool: own, port: coordinator })
     const { xid } = await coordinator.run(async () => {
-      const late = pool.query("UPDATE account SET code = 'same' WHERE id IN (1, 2)")
-      await assert.rejects(late, hasCode('23505'))
+      await assert.rejects(pool.query(set(1, 1)), hasCode('23514'))
     })
     assert.equal(coordinator.reports.at(-1)!.status, BranchStatus.PhaseOne_Failed)
     assert.deepEqual(coordinator.branchesOf(xid), [])

@@ -361,7 +361,7 @@ describe('forms of statements in PostgreSQL', () => {
           const { coordinator, pool } = fixture
           let reads = 0
           afterQuery = async (text) => {
-            if (!text.endsWith('FOR NO KEY UPDATE') || reads++ > 0) return
+            if (!text.endsWith('FOR NO KEY UPDATE OF t') || reads++ > 0) return
             await plain.query('INSERT INTO t (id, v) VALUES (61, 1)')
           }
           const sql = 'INSERT INTO t (id, v) VALUES (61, 2) ON CONFLICT (id) DO UPDATE SET v = 2'

@@ -129,14 +129,16 @@ test('a WITH clause that writes detects changes to its table', async () => {
     await send(pool, [inClause, inClause])
     for (const other of ['ADD more int', 'ALTER more TYPE int8']) {
       await plain.query(`ALTER TABLE t ${other}`)
-      await assert.rejects(pool.query(inClause), isRefused(/altered meanwhile/))
+      const inLocal = pool.transaction((client) => client.query(inClause))
+      await assert.rejects(inLocal, isRefused(/altered meanwhile/))
       await pool.query(inClause)
     }
     await plain.query('ALTER TABLE t DROP more')
     await assert.rejects(pool.query(inClause), { code: '42703' })
     await pool.query(inClause)
     await plain.query(
-      'CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
+      `CREATE FUNCTION prune() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM t WHERE id < 0; RETURN NULL; END';
+       CREATE TRIGGER g AFTER UPDATE ON t FOR EACH ROW EXECUTE FUNCTION prune()`,
     )
     await assert.rejects(pool.query(inClause), isRefused(/trigger/))
   })
@@ -275,7 +277,7 @@ test('the callbacks of connect and end come in the context of their call, later 
 })
 
 test('a function that may write is refused in each place of a string', async () => {
-  await fixture.plain.query('CREATE FUNCTION pay() RETURNS int RETURN 1')
+  await fixture.plain.query("CREATE FUNCTION pay() RETURNS void LANGUAGE sql AS 'DELETE FROM t'")
   const texts = ['SELECT 1; SELECT pay()', `${change}; SELECT pay()`, 'BEGIN; COMMIT; SELECT pay()']
   const { result } = await fixture.coordinator.run(() => send(fixture.pool, texts))
   for (const answer of result) assert.match(String(answer), /volatile function "public.pay"/)

@@ -23,6 +23,7 @@ import type { LockableRecords } from '../lock-keys.ts'
 import { CheckedRows, findHeldRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { Effect } from './catalog/routine-source.ts'
+import type { Table } from './catalog/table.ts'
 import type { AtEnvironment } from './environment.ts'
 import { invalidateTables } from './local-branch.ts'
 import {
@@ -128,14 +129,16 @@ async function resolvePlan(
   for (const relation of relationsOf(plan)) {
     if (isSetteeTable(relation.name)) continue
     const named = await tables.byName(session, referenceOf(relation))
-    const table = named?.root ?? named
-    if (table === undefined || table.obstacle !== undefined) continue
-    if (table.imageObstacle === undefined) return plan
-    // No global transaction holds the rows of such a table, but they may reference locked rows.
-    const mayReachLocks = table.isCaptured || table.isView || table.references.length > 0
-    if (mayReachLocks && plan.kind !== 'LOCK') return plan
+    if (named !== undefined && mayMeetLocks(named.root ?? named, plan)) return plan
   }
   return unchanged
+}
+
+function mayMeetLocks(table: Table, plan: SinglePlan): boolean {
+  if (table.obstacle !== undefined) return false
+  if (table.imageObstacle === undefined) return true
+  // Even if no global transaction can hold the rows of the table, they may reference locked rows.
+  return plan.kind !== 'LOCK' && (table.isCaptured || table.isView || table.references.length > 0)
 }
 
 interface TransactionScope {

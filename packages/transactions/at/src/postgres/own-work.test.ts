@@ -25,11 +25,11 @@ import postgres from 'postgres'
 import { createManualClock } from '@settee/kit'
 import { txError } from '@settee/tx/internal/resource'
 import { createPlanner } from './planner.ts'
-import { createTableCache } from './table-meta.ts'
+import { TableCache } from './catalog/table-cache.ts'
 import { createFixture, type Fixture } from '../../test/support/postgres/fixture.ts'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { createUndoTable, postgresUndoLogDdl } from './undo-table.ts'
-import { createFunctionCache } from './volatile-functions.ts'
+import { RoutineCache } from './catalog/routines.ts'
 
 const schema = `CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (LIKE a INCLUDING ALL);
 CREATE TABLE c (LIKE a INCLUDING ALL); CREATE FUNCTION pay() RETURNS int RETURN 1`
@@ -244,8 +244,8 @@ test('plans are cached up to the size limit, and the version is queried once', a
 test('tables and functions are cached until they expire or the cache is full', async () => {
   const undoTable = createUndoTable('undo_log')
   await undoTable.find(fixture.plain)
-  const tables = createTableCache({ ttlMs: 100, maxTables: 2, undoLogTable: '', undoTable, clock })
-  const functions = createFunctionCache({ ttlMs: 100, maxNames: 3, clock })
+  const tables = new TableCache({ ttlMs: 100, maxTables: 2, undoLogTable: '', undoTable, clock })
+  const functions = new RoutineCache({ ttlMs: 100, maxNames: 3, clock })
   for (const ask of [
     (client: Connection, name: string) => tables.byName(client, name),
     (client: Connection, name: string) =>
@@ -262,7 +262,7 @@ test('tables and functions are cached until they expire or the cache is full', a
 })
 
 test('a volatile function is refused by its schema, a harmless one where it would run twice', async () => {
-  const functions = createFunctionCache({ ttlMs: 100, maxNames: 9, clock })
+  const functions = new RoutineCache({ ttlMs: 100, maxNames: 9, clock })
   const check = (name: string, schema?: string, isRepeated = false): Promise<void> =>
     functions.check(fixture.plain, [{ schema, name, isRepeated }])
   await check('pay', 'other')

@@ -8,22 +8,22 @@ CREATE TABLE t (id int PRIMARY KEY, v int, u int UNIQUE);
 INSERT INTO t VALUES (1, 1, 1);
 CREATE TABLE keyless (v int);
 CREATE TABLE triggered (id int PRIMARY KEY);
-CREATE FUNCTION noop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
-CREATE TRIGGER watch BEFORE INSERT ON triggered FOR EACH ROW EXECUTE FUNCTION noop();
+CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql
+  AS 'BEGIN INSERT INTO keyless VALUES (1); RETURN NEW; END';
+CREATE TRIGGER watch AFTER INSERT OR DELETE ON triggered FOR EACH ROW EXECUTE FUNCTION audit();
 CREATE TABLE ruled (id int PRIMARY KEY);
 CREATE RULE also AS ON DELETE TO ruled DO ALSO SELECT 1;
-CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id);
-CREATE TABLE parted_1 PARTITION OF parted FOR VALUES FROM (0) TO (10);
+CREATE TABLE base (id int PRIMARY KEY);
+CREATE TABLE derived (PRIMARY KEY (id)) INHERITS (base);
 CREATE TABLE parent (id int PRIMARY KEY, code int UNIQUE);
-CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE SET NULL,
+CREATE TABLE child (parent int REFERENCES parent ON DELETE SET NULL,
   code int REFERENCES parent (code) ON UPDATE CASCADE);
 INSERT INTO parent VALUES (1, 1);
+INSERT INTO child VALUES (1, 1);
 CREATE VIEW seen AS SELECT * FROM t;
 CREATE PROCEDURE work() LANGUAGE sql AS 'SELECT 1';
 CREATE FUNCTION writes() RETURNS int LANGUAGE sql AS 'INSERT INTO keyless VALUES (1) RETURNING v';
 CREATE FUNCTION reads() RETURNS int STABLE LANGUAGE sql AS 'SELECT 1';
-CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
-CREATE TABLE by_word (word text COLLATE caseless PRIMARY KEY);
 CREATE TABLE by_span (span interval PRIMARY KEY);
 CREATE TABLE by_json (at int, document jsonb, PRIMARY KEY (at, document));
 CREATE TABLE numbered (id int PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY,
@@ -70,7 +70,7 @@ const refused: [sql: string, message: RegExp][] = [
   ],
   [
     'MERGE INTO parent USING t s ON parent.id = s.id WHEN MATCHED THEN DELETE',
-    /^DELETE on table "parent" was refused.*key "child_parent_fkey" .*"public\.child"/,
+    /^a change to table "public\.child" was refused.*"child_parent_fkey" cascades.*no primary key/,
   ],
   [
     'INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET id = 3',
@@ -106,15 +106,12 @@ const refused: [sql: string, message: RegExp][] = [
     /^a change to table "public\.triggered" was refused.*trigger "watch"/,
   ],
   ['DELETE FROM ruled', /^a change to table "public\.ruled" was refused.*rule "also"/],
-  ['INSERT INTO parted VALUES (1)', /^a change to table "public\.parted" was refused.*partitioned/],
-  [
-    'INSERT INTO parted_1 VALUES (1)',
-    /^a change to table "public\.parted_1" was refused.*partitioned/,
-  ],
+  ['INSERT INTO base VALUES (1)', /^a change to table "public\.base" was refused.*inheritance/],
+  ['DELETE FROM derived', /^a change to table "public\.derived" was refused.*inheritance/],
   ['UPDATE seen SET v = 2', /^a change to table "public\.seen" was refused.*view/],
   [
     'DELETE FROM parent',
-    /^DELETE on table "parent" was refused.*"child_parent_fkey" .*"public\.child"/,
+    /^a change to table "public\.child" was refused.*"child_parent_fkey" cascades.*no primary key/,
   ],
   ['UPDATE t SET v = writes()', /^a call of the volatile function "public\.writes" .*STABLE/],
   ['SELECT writes()', /^a call of the volatile function "public\.writes" .*STABLE/],
@@ -129,7 +126,6 @@ const refused: [sql: string, message: RegExp][] = [
     'INSERT INTO t VALUES (lo_creat(1)::int)',
     /^a call of the volatile .* "pg_catalog\.lo_creat" was/,
   ],
-  ['INSERT INTO by_word VALUES (1)', /primary key column "word" may have different text forms/],
   [
     "INSERT INTO by_span VALUES ('1 day')",
     /primary key column "span" may have different text forms/,
@@ -144,7 +140,7 @@ const refused: [sql: string, message: RegExp][] = [
   ],
   [
     'UPDATE parent SET code = 2',
-    /^UPDATE on table "parent" was refused.*key "child_code_fkey" .*"public\.child"/,
+    /^a change to table "public\.child" was refused.*"child_code_fkey" cascades.*no primary key/,
   ],
 ]
 

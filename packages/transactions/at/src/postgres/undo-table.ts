@@ -173,22 +173,7 @@ export function createUndoTable(name: string): UndoTable {
       })
       return rowCount ?? 0
     },
-    async findOld(client, ageMs, limit) {
-      const { rows } = await client.query({
-        text:
-          'SELECT xid, branch_id::text AS id, ' +
-          '(EXTRACT(EPOCH FROM now() - log_created) * 1000)::bigint::text AS age ' +
-          `FROM ${await tableOf(client)} WHERE log_status = ${statusNormal} ` +
-          `AND branch_id <= ${Number.MAX_SAFE_INTEGER} ` +
-          'AND log_created <= now() - make_interval(secs => $1) ORDER BY log_created LIMIT $2',
-        values: [ageMs / 1000, limit],
-      })
-      return (rows as { xid: string; id: string; age: string }[]).map(({ xid, id, age }) => ({
-        xid,
-        branchId: Number(id),
-        ageMs: Number(age),
-      }))
-    },
+    findOld: async (client, ...rest) => findOldRows(client, await tableOf(client), ...rest),
   }
 }
 
@@ -244,4 +229,26 @@ async function keepValues(
     text: insertSql(table, ['$1', '$2', '$3', '$4', String(statusFinished)]),
     values: [String(branchId), xid, triggerValuesContext, Buffer.from(JSON.stringify(values))],
   })
+}
+
+async function findOldRows(
+  client: Connection,
+  table: string,
+  ageMs: number,
+  limit: number,
+): Promise<readonly UndoLogKey[]> {
+  const { rows } = await client.query({
+    text:
+      'SELECT xid, branch_id::text AS id, ' +
+      '(EXTRACT(EPOCH FROM now() - log_created) * 1000)::bigint::text AS age ' +
+      `FROM ${table} WHERE log_status = ${statusNormal} ` +
+      `AND branch_id <= ${Number.MAX_SAFE_INTEGER} ` +
+      'AND log_created <= now() - make_interval(secs => $1) ORDER BY log_created LIMIT $2',
+    values: [ageMs / 1000, limit],
+  })
+  return (rows as { xid: string; id: string; age: string }[]).map(({ xid, id, age }) => ({
+    xid,
+    branchId: Number(id),
+    ageMs: Number(age),
+  }))
 }

@@ -28,7 +28,7 @@ export async function openPostgres(): Promise<Database> {
     plain: createSession(client),
     async install(schema, statements) {
       const sql = statements.join(';\n')
-      await client.query(`RESET ROLE; DROP SCHEMA IF EXISTS settee CASCADE;
+      await client.query(`RESET ROLE; DROP SCHEMA IF EXISTS settee_capture CASCADE;
         DROP SCHEMA public CASCADE; SET ROLE ${users[schema.login]}; CREATE SCHEMA public;
         ${caseless}; ${postgresUndoLogDdl()};
         ${hasIcu ? sql : sql.replaceAll('varchar(9) COLLATE caseless', 'citext')}`)

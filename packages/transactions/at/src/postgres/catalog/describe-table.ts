@@ -159,7 +159,7 @@ const allEvents: readonly RowEvent[] = ['INSERT', 'UPDATE', 'DELETE']
 
 function describeTrigger(
   entry: CatalogEntry,
-  { routine: _, type, ...trigger }: TriggerEntry,
+  { type, ...trigger }: TriggerEntry,
   { effect, sources }: Reach,
   keyNames: readonly string[],
 ): Trigger {
