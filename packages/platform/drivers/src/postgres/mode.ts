@@ -29,6 +29,13 @@ export interface ClientMode extends Watched {
     options?: { readonly isPooled?: boolean; readonly plan?: PlanKind },
   ): Promise<Handled>
   checkReads(text: unknown, xid: string | undefined): Promise<void>
+  /**
+   * Runs a `COPY … FROM STDIN` whose data comes from the application's stream. That stream ends with
+   * the outcome of this call. Without this method, the mode sees the stream in {@link checkReads}.
+   * @param send sends the statement and its data, and settles when the server is ready again. It can
+   *   be called only once, because the data is not kept.
+   */
+  runCopy?(text: string, xid: string | undefined, send: () => Promise<void>): Promise<void>
   fail(error: Error): void
 }
 

@@ -60,6 +60,8 @@ import {
   type InternalQueryClass,
   type InternalQueryHost,
 } from './own-query.ts'
+import { parseSequelizeInsert, runSequelizeInsert } from './sequelize-insert.ts'
+import { isCopyFromStdin } from './statements.ts'
 
 /** The origin of a query. */
 interface Caller {
@@ -228,7 +230,7 @@ export class PgConnection implements InternalQueryHost {
   /** Records a new query. Runs synchronously within `client.query`, in the caller's context. */
   #registerQuery(query: DriverQuery): void {
     const text = query.text ?? query.cursor?.text ?? this.#textOf((query as PlainQuery).name)
-    const xid = branchXid() ?? this.#outsideWrites?.xidOf(text)
+    const xid = branchXid() ?? this.#outsideWrites?.xidOf(parseSequelizeInsert(text)?.text ?? text)
     const isPlainQuery = query instanceof this.#Query
     // A query that is handled immediately gets its result in the current context, and needs no
     // binding.
@@ -395,12 +397,14 @@ export class PgConnection implements InternalQueryHost {
       return mode.isOpen ? mode.handle({ text: 'ROLLBACK' }, undefined) : emptyRollbackResult
     }
     if (query.refusalToIntercept !== undefined) throw query.refusalToIntercept
-    if (!(query instanceof this.#Query)) {
-      await mode.checkReads(query.text ?? query.cursor?.text, xid)
-      return undefined
-    }
+    if (!(query instanceof this.#Query)) return this.#handleStream(mode, query, xid)
     const { name, text = this.#textOf(name), values, binary } = query
     if (typeof text !== 'string') return undefined
+    const insert = parseSequelizeInsert(text)
+    if (insert !== undefined && (mode.isOpen || this.#status !== 'I')) {
+      const result = await runSequelizeInsert(insert, (one) => this.#runThroughMode(mode, one, xid))
+      return { result }
+    }
     const plan = await mode.planOf(text, xid)
     // The server rejects a prepared statement that contains several statements.
     if (plan.kind === 'MANY' && query.requiresPreparation()) return undefined
@@ -412,6 +416,46 @@ export class PgConnection implements InternalQueryHost {
     }
     const rawQuery = { text, values, binary, rowMode: 'array', types: rawText } as const
     return mode.handle(rawQuery, xid, { isPooled, plan })
+  }
+
+  async #runThroughMode(
+    mode: ClientMode,
+    text: string,
+    xid: string | undefined,
+  ): Promise<PgResult> {
+    const query = { text, rowMode: 'array', types: rawText } as const
+    const handled = await mode.handle(query, xid)
+    if (handled === undefined) return this.#session.query(query)
+    if ('conflict' in handled) throw handled.conflict.error
+    return handled.result
+  }
+
+  /**
+   * Handles a query that submits itself. A stream of pg-copy-streams sends its own data, but an
+   * internal statement receives the response, so the stream ends only after the mode has finished.
+   */
+  async #handleStream(
+    mode: ClientMode,
+    stream: DriverQuery,
+    xid: string | undefined,
+  ): Promise<Handled> {
+    const text = stream.text ?? stream.cursor?.text
+    if (!mode.runCopy || !stream.handleCopyInResponse || !isCopyFromStdin(text)) {
+      await mode.checkReads(text, xid)
+      return undefined
+    }
+    const result: PgResult = { command: 'COPY', rowCount: null, rows: [], fields: [] }
+    const submit = (connection: DriverConnection, internalQuery: PlainQuery): unknown => {
+      internalQuery.handleCopyInResponse = () => stream.handleCopyInResponse!(connection)
+      internalQuery.handleCommandComplete = ({ text: tag }) => {
+        result.rowCount ??= Number(tag.slice('COPY '.length))
+      }
+      return stream.submit(connection)
+    }
+    await mode.runCopy(text, xid, async () => {
+      await inDriver(() => this.#run({ text }, submit))
+    })
+    return { result }
   }
 
   /** The text of a named statement, which later queries may use by name alone. */
@@ -467,7 +511,7 @@ export class PgConnection implements InternalQueryHost {
   /** Runs an internal statement; settles when the server is ready for the next statement. */
   #run(
     config: PlainQueryConfig,
-    submit?: (connection: DriverConnection, internalQuery: DriverQuery) => unknown,
+    submit?: (connection: DriverConnection, internalQuery: PlainQuery) => unknown,
   ): Promise<PgResult> {
     return new Promise((resolve, reject) => {
       const client = this.#client

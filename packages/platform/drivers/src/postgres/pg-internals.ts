@@ -21,6 +21,8 @@ export interface DriverQuery extends EventEmitter {
   submit(connection: DriverConnection): unknown
   handleError(error: unknown, connection?: DriverConnection): void
   handleReadyForQuery(connection: DriverConnection): void
+  /** Called when the server expects the data of `COPY … FROM STDIN`. */
+  handleCopyInResponse?(connection: DriverConnection): void
 }
 
 /** The driver's Query class, which handles the server's response message by message. */

@@ -87,6 +87,14 @@ export function transactionPlan(node: TransactionStmt): TransactionPlan {
   }
 }
 
+const copyFromStdin =
+  /^(?:\s|--[^\n]*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*copy\b(?!\s*\().*\bfrom\s+stdin\b/is
+
+/** Whether a text starts with `COPY … FROM STDIN`, judged by its words. The mode parses it. */
+export function isCopyFromStdin(text: unknown): text is string {
+  return typeof text === 'string' && copyFromStdin.test(text)
+}
+
 export function refuseOnPool(kind: TransactionPlan['kind']): Error {
   return refuse(
     `${kind} on a pool`,

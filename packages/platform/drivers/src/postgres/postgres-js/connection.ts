@@ -2,15 +2,18 @@
  * AT mode on an exclusive connection of `postgres`. Runs the statements of `begin`, of its
  * savepoints and of a reserved connection, one at a time.
  */
+import type { Writable } from 'node:stream'
 import { branchXid, type SetteeError } from '@settee/kit/internal'
 import { override } from '../../caller-context.ts'
 import { branchError } from '../../errors.ts'
 import { refuse } from '../../refuse.ts'
-import { watchStatement, runForStatement } from '../../watch-statement.ts'
+import { inDriver, watchStatement, runForStatement } from '../../watch-statement.ts'
 import type { Handled, SqlClientMode, SqlMode } from '../mode.ts'
-import { ignoreError, sqlState } from '../pg-driver.ts'
+import { ignoreError, sqlState, type PgResult } from '../pg-driver.ts'
+import { isCopyFromStdin } from '../statements.ts'
 import { deliverResult, errorOf } from './answer.ts'
 import { asClient } from './as-pg.ts'
+import { copyInProgressError, resolveWithStream, sendCopy } from './copy-stream.ts'
 import type { JsQuery, JsRoot, JsSql } from './driver.ts'
 import type { LeaseLike } from './lease.ts'
 import { toInternalQuery } from './query-text.ts'
@@ -28,6 +31,8 @@ export class JsConnection {
   #query: JsQuery | undefined
   /** The errors since the transaction began, except those rolled back to a savepoint. */
   #failures: unknown[] = []
+  /** The application's stream of the latest `COPY … FROM STDIN`. */
+  #copyStream: Writable | undefined
   #savepointCount = 0
   #isTransactionScope = false
   #hasEnded = false
@@ -42,6 +47,11 @@ export class JsConnection {
     this.#mode = environment.openClient(session)
   }
 
+  /** Whether a COPY waits for data. A query that queued behind it might wait for ever. */
+  get isCopying(): boolean {
+    return this.#copyStream?.writable === true
+  }
+
   /** Runs a query's statement; undefined if postgres.js should send it unchanged. */
   async runThroughMode(
     query: JsQuery,
@@ -52,13 +62,31 @@ export class JsConnection {
     this.#query = query
     query.active = true
     try {
-      return await this.#mode.handle(internalQuery, xid, options)
+      const { text } = internalQuery
+      if (this.#mode.runCopy === undefined || !isCopyFromStdin(text)) {
+        return await this.#mode.handle(internalQuery, xid, options)
+      }
+      await this.#mode.runCopy(text, xid, () => this.#sendCopy(query, text))
+      // The query already has its stream, so the list of results is empty.
+      return { result: [] as unknown as PgResult }
     } catch (error) {
       throw errorOf(this.#root, query, internalQuery, error)
     } finally {
       this.#query = undefined
       setState(query, () => null)
     }
+  }
+
+  #sendCopy(query: JsQuery, text: string): Promise<void> {
+    const internalQuery = this.#lease.sql.unsafe(text)
+    setState(query, () => internalQuery.state)
+    return inDriver(() =>
+      sendCopy(internalQuery, (target) => (this.#copyStream = resolveWithStream(query, target))),
+    )
+  }
+
+  #abortCopy(): void {
+    if (this.isCopying) this.#copyStream!.destroy()
   }
 
   /** Runs the application's queries in order. */
@@ -110,6 +138,7 @@ export class JsConnection {
   }
 
   #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (this.isCopying) return Promise.reject(copyInProgressError())
     const result = this.#tail.then(work)
     this.#tail = result.catch(ignoreError)
     return result
@@ -124,6 +153,7 @@ export class JsConnection {
 
   /** Rolls back the open transaction, after all queued statements. */
   async #rollBack(error: unknown): Promise<void> {
+    this.#abortCopy()
     await this.#enqueue(() => this.#mode.rollBack(error))
   }
 
@@ -181,6 +211,7 @@ export class JsConnection {
     try {
       return await this.#runScope(work)
     } catch (error) {
+      this.#abortCopy()
       await this.#send(`ROLLBACK TO ${name}`)
       this.#failures.length = earlierFailureCount
       throw error

@@ -12,6 +12,7 @@ import { refuse } from '../../refuse.ts'
 import { runForStatement } from '../../watch-statement.ts'
 import type { SqlMode } from '../mode.ts'
 import type { Connection, PgResult } from '../pg-driver.ts'
+import { isCopyFromStdin } from '../statements.ts'
 import { deliverResult } from './answer.ts'
 import { isTemplate, JsConnection, type Work } from './connection.ts'
 import type { JsEndOptions, JsQuery, JsRoot, JsSql } from './driver.ts'
@@ -131,12 +132,10 @@ async function runWithMode(
   query: JsQuery,
   xid: string,
 ): Promise<PgResult | undefined> {
-  const isInGlobalTransaction = xid !== outsideXid
-  if (
-    isInGlobalTransaction &&
-    (await environment.passesOnPool(pool, toInternalQuery(sql, query).text))
-  )
-    return undefined
+  if (xid !== outsideXid) {
+    const { text } = toInternalQuery(sql, query)
+    if (!isCopyFromStdin(text) && (await environment.passesOnPool(pool, text))) return undefined
+  }
   // The connection is free for other callers while the query waits for a global lock.
   return environment.retryOnConflict<PgResult | undefined>(xid, () =>
     withLease(async (connection) => {

@@ -7,6 +7,7 @@ import { memoize } from '../../memoize.ts'
 import type { SqlMode } from '../mode.ts'
 import { deliverResult } from './answer.ts'
 import { JsConnection } from './connection.ts'
+import { copyInProgressError } from './copy-stream.ts'
 import type { JsQuery, JsRoot, JsSql } from './driver.ts'
 import type { Run } from './query-hook.ts'
 import { toInternalQuery } from './query-text.ts'
@@ -43,9 +44,11 @@ const connectionOf = memoize((sql: JsSql, environment: SqlMode, root: JsRoot) =>
  */
 export function createOutsideRunFactory(environment: SqlMode, root: JsRoot): (scope: JsSql) => Run {
   let queueTail: Promise<void> | undefined
+  let connection: JsConnection | undefined
 
   async function runChecked(scope: JsSql, query: JsQuery, xid: string): Promise<boolean> {
-    const handled = await connectionOf(scope, environment, root).runThroughMode(query, xid)
+    connection = connectionOf(scope, environment, root)
+    const handled = await connection.runThroughMode(query, xid)
     if (handled === undefined) return false
     if ('conflict' in handled) throw handled.conflict.error
     await deliverResult(root, query, handled.result)
@@ -53,6 +56,7 @@ export function createOutsideRunFactory(environment: SqlMode, root: JsRoot): (sc
   }
 
   return (scope) => (query, send) => {
+    if (connection?.isCopying === true) return query.reject(copyInProgressError())
     const xid = outsideXidOf(environment, root, query)
     if (xid === undefined && queueTail === undefined) return send()
     const queuedRun = Promise.resolve(queueTail)

@@ -1,4 +1,5 @@
 /** Traces a `postgres` query until it is resolved or rejected, by postgres.js or by AT mode. */
+import { Writable } from 'node:stream'
 import { WatchedStatement, type Watched } from '../../watch-statement.ts'
 import type { JsQuery, JsRoot } from './driver.ts'
 import { toInternalQuery } from './query-text.ts'
@@ -16,7 +17,8 @@ export function watchQuery(
   const resolve = query.resolve.bind(query)
   const reject = query.reject.bind(query)
   query.resolve = (result) => {
-    statement.end()
+    // A COPY is resolved with its stream first, and is settled again when it has ended.
+    if (!(result instanceof Writable)) statement.end()
     resolve(result)
   }
   query.reject = (error) => {
