@@ -1,4 +1,5 @@
 /** Runs a statement while the capture triggers record, and collects the rows that it has changed. */
+import { isRefusal } from '../../outside-writes.ts'
 import type { Table } from '../catalog/table.ts'
 import { queryRows, type RawRow } from '../internal-query.ts'
 import { parseRecord, readMarker } from '../record/image-rows.ts'
@@ -22,7 +23,15 @@ export async function runCaptured(recording: Recording, run: () => Promise<Run>)
     return ownRun
   }
   const tables = new Map<number, Table>()
-  for (const count of ownRun.writes!) tables.set(count.oid, await capturedTable(recording, count))
+  for (const count of ownRun.writes!) {
+    try {
+      tables.set(count.oid, await capturedTable(recording, count))
+    } catch (error) {
+      // Other statements outside of global transactions run again without the check. A COPY cannot.
+      if (!recording.isOutside || !recording.send || !isRefusal(error)) throw error
+      environment.outsideWrites.warnUnchecked(error)
+    }
+  }
   const { changes, role } = await takeChanges(recording, ownRun.writes![0]!)
   checkRowCount(environment, changes.length, 'a change')
   const rootOf = (oid: number): Table => tables.get(oid)!.root ?? tables.get(oid)!
