@@ -14,7 +14,7 @@ export async function openMysql(dialect: MysqlFlavour): Promise<Database> {
   const server = await start({ args })
   const { host, port, user, password } = server
   const login = { host, port, user, password }
-  const users = { superuser: user, owner: 'application' }
+  const users = { superuser: user, owner: 'application', writer: 'writer' }
   const client = await mysql.createConnection({
     ...login,
     multipleStatements: true,
@@ -22,6 +22,8 @@ export async function openMysql(dialect: MysqlFlavour): Promise<Database> {
   })
   await client.query(`CREATE DATABASE shop; USE shop;
     CREATE USER application IDENTIFIED BY '${password}'; GRANT ALL ON shop.* TO application;
+    CREATE USER writer IDENTIFIED BY '${password}';
+    GRANT SELECT, INSERT, UPDATE, DELETE, TRIGGER ON shop.* TO writer;
     ${mysqlUndoLogDdl()}`)
   return {
     dialect,

@@ -2,9 +2,10 @@
 import { at, postgresUndoLogDdl } from '@settee/at/postgres'
 import { startPostgres } from '@settee/databases/postgres'
 import pg from 'pg'
+import { buildCaptureSql } from '../../src/postgres/capture/migration.ts'
 import type { Database, Session } from './database.ts'
 import { sortRows } from './dump.ts'
-import type { Row } from './schema.ts'
+import type { Row, Schema } from './schema.ts'
 
 const types = { getTypeParser: () => String }
 
@@ -13,11 +14,11 @@ export async function openPostgres(): Promise<Database> {
   const server = await startPostgres({ args: settings.flatMap((setting) => ['-c', setting]) })
   const { host, port, user, password } = server
   const login = { host, port, user, password, database: 'postgres', types }
-  const users = { superuser: user, owner: 'application' }
+  const users = { superuser: user, owner: 'application', writer: 'writer' }
   const client = new pg.Client(login)
   await client.connect()
   await client.query(`CREATE ROLE application LOGIN PASSWORD '${password}';
-    ALTER DATABASE postgres OWNER TO application`)
+    ALTER DATABASE postgres OWNER TO application; CREATE ROLE writer LOGIN PASSWORD '${password}'`)
   const hasIcu = (await client.query("SELECT FROM pg_collation WHERE collname = 'und-x-icu'"))
     .rowCount
   const caseless = hasIcu
@@ -29,13 +30,11 @@ export async function openPostgres(): Promise<Database> {
     async install(schema, statements) {
       const sql = statements.join(';\n')
       await client.query(`RESET ROLE; DROP SCHEMA IF EXISTS settee_capture CASCADE;
-        DROP SCHEMA public CASCADE; SET ROLE ${users[schema.login]}; CREATE SCHEMA public;
+        DROP SCHEMA public CASCADE; SET ROLE application; CREATE SCHEMA public;
         ${caseless}; ${postgresUndoLogDdl()};
         ${hasIcu ? sql : sql.replaceAll('varchar(9) COLLATE caseless', 'citext')}`)
-      if (schema.hasCapture) {
-        const { buildCaptureSql } = await import('../../src/postgres/capture/migration.ts')
-        await client.query(await buildCaptureSql(client, { undoLogTable: 'undo_log' }))
-      }
+      if (schema.hasCapture) await client.query(await buildCaptureSql(client))
+      if (schema.login === 'writer') await client.query(formatGrants(schema))
     },
     openPool(tx, schema, options) {
       const pool = at(tx, new pg.Pool({ ...login, user: users[schema.login] }), options)
@@ -54,6 +53,14 @@ export async function openPostgres(): Promise<Database> {
       await server.stop()
     },
   }
+}
+
+function formatGrants({ hasCapture }: Schema): string {
+  const right = 'SET ON PARAMETER session_replication_role'
+  return `RESET ROLE; GRANT USAGE ON SCHEMA public TO writer;
+    GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO writer;
+    GRANT USAGE ON ALL SEQUENCES IN SCHEMA public TO writer;
+    ${hasCapture ? `GRANT ${right} TO writer` : `REVOKE ${right} FROM writer`}`
 }
 
 function createSession(client: pg.ClientBase): Session {

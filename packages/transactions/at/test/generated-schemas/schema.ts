@@ -47,9 +47,12 @@ export interface Table {
 export interface Schema {
   readonly dialect: Dialect
   readonly hasCapture: boolean
-  readonly login: 'superuser' | 'owner'
+  readonly login: (typeof logins)[number]
   readonly tables: readonly Table[]
 }
+
+/** `writer` owns nothing, and has only the rights that the manual asks for. */
+const logins = ['superuser', 'owner', 'writer'] as const
 
 const words = ['ann', 'bob', "c'y", 'd,e;', 'eve', 'Ann', 'BOB', 'Eve', 'änn', 'bob ']
 
@@ -66,7 +69,7 @@ export const valuesByType = {
 export function generateSchema(choices: Choices, dialect: Dialect): Schema {
   const tables: Table[] = []
   const hasCapture = dialect === 'postgres' && choices.chance(0.4)
-  const schema = { dialect, hasCapture, login: choices.pick(['superuser', 'owner']), tables }
+  const schema = { dialect, hasCapture, login: choices.pick(logins), tables }
   for (let left = choices.between(2, 4); left > 0; left--)
     tables.push(generateTable(choices, schema))
   for (const [index, table] of tables.entries()) {

@@ -26,6 +26,8 @@ type Generate = (source: Source, table: Table) => Omit<Statement, 'table'>
 export function generateStatements(source: Source): Statement[] {
   const { chance, between, pick } = source.choices
   const statements = Array.from({ length: chance(0.65) ? 1 : between(2, 3) }, (): Statement => {
+    const cascade = chance(0.25) ? generateCascade(source) : undefined
+    if (cascade !== undefined) return cascade
     const table = pick(source.schema.tables)
     const generate = table.hasRoutines && chance(0.3) ? writeIndirectly : pick(generators)
     return { ...generate(source, table), table: table.name }
@@ -165,6 +167,41 @@ const move: Generate = (source, table) => {
   return update(source, table, 'update of a reference', reference)
 }
 
+/** Deletes or changes a parent whose children follow it. */
+function generateCascade(source: Source): Statement | undefined {
+  const { choices, schema, dump } = source
+  const event = choices.pick(['onDelete', 'onUpdate', 'onUpdate'])
+  const references = schema.tables.flatMap(({ name, foreignKeys }) =>
+    foreignKeys
+      .filter((key) => key[event] === 'CASCADE' || key[event] === 'SET NULL')
+      .filter(
+        (key) => event === 'onDelete' || schema.hasCapture || key.parentColumns !== key.parent.key,
+      )
+      .flatMap((key) =>
+        dump[name]!.map((row) => ({ key, values: key.columns.map((one) => row[one]) })),
+      )
+      .filter(({ values }) => !values.includes(null)),
+  )
+  if (references.length === 0) return undefined
+  const { key, values } = choices.pick(references)
+  const { parent, parentColumns } = key
+  const table = parent.name
+  const pairs = parentColumns.map(
+    (name, place) => `${name} = ${formatValue(parent, name, values[place])}`,
+  )
+  const where = `WHERE ${pairs.join(' AND ')}`
+  if (event === 'onDelete') return { kind: 'delete', table, sql: `DELETE FROM ${table} ${where}` }
+  const column = parentColumns.at(-1)!
+  const value = formatValue(parent, column, pickValue(source, parent, column))
+  const refusal = findKeyRefusal(schema, parent, [column])
+  return {
+    kind: 'update',
+    table,
+    sql: `UPDATE ${table} SET ${column} = ${value} ${where}`,
+    refusal,
+  }
+}
+
 /** Rows take each other's unique values, in a way that does not depend on the server's plan. */
 const renumber: Generate = (source, table) => {
   const isDeferred = table.uniques.some((one) => one.columns.includes('code') && one.timing !== '')
@@ -186,7 +223,7 @@ const writeIndirectly: Generate = (source, table) => {
 
 const weights: readonly (readonly [Generate, number])[] = [
   [insert, 6],
-  [remove, 4],
+  [remove, 3],
   [changeValue, 4],
   [move, 3],
   [addAmount, 2],
