@@ -104,6 +104,8 @@ const definitions = {
     text: 'rows of {table} now reference its rows',
     former: ['rows of {table} point at its rows by now'],
   },
+  'at.parentMissing': { text: 'its rows reference rows of {table} that no longer exist' },
+  'at.keyAssigned': { text: 'a trigger changes the key of a restored row' },
   'at.uniqueValueTaken': { text: 'another row has taken its unique value' },
 
   // XA mode.

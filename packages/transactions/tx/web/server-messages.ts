@@ -90,6 +90,8 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'at.rowsChanged': '相关的行后来已被修改',
   'at.tableChanged': '表已被删除或修改',
   'at.rowsReferenced': '{table} 中已有行引用这些行',
+  'at.parentMissing': '这些行所引用的 {table} 中的行已不存在',
+  'at.keyAssigned': '触发器更改了被恢复行的键',
   'at.uniqueValueTaken': '另一行已占用其唯一值',
   'xa.committedOutside':
     '{xid} 的分支 {branchId} 应当回滚，但凭证行表明它已被提交。请手工撤销其变更',

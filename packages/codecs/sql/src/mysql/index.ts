@@ -4,6 +4,8 @@
 export type * from './ast.ts'
 export { defaultMysqlMode, parseSqlMode, type MysqlMode } from './sql-mode.ts'
 export { parseJsonValue, readJsonSql, writeJsonSql, type MysqlJsonValue } from './json-values.ts'
+export { tokenizeMysql } from './lexer.ts'
+export { tokenKind, Tokens } from './tokens.ts'
 export { parseMysql, type MysqlParseLimits } from './parse.ts'
 export {
   createMysqlParser,

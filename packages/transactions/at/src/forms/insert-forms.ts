@@ -268,12 +268,7 @@ export const upserts: FormGroup = {
     {
       name: '`REPLACE` in a table that a foreign key references with `ON DELETE CASCADE`',
       postgres: absent,
-      mysql: refused(
-        "REPLACE INTO customer VALUES (1, 'new')",
-        'REPLACE on table "customer"',
-        'a foreign key would also change rows of table "forms.purchase"',
-        'declare the foreign key ON DELETE NO ACTION and delete those rows first',
-      ),
+      mysql: undone("REPLACE INTO customer VALUES (1, 'new')"),
       sqlite: undone("REPLACE INTO customer VALUES (1, 'new')"),
     },
     {

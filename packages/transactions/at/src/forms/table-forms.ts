@@ -45,12 +45,7 @@ export const dependents: FormGroup = {
           'the foreign key "purchase_customer_fkey" would also change rows of table "public.purchase"',
           deleteFirstRemedy,
         ),
-        refused(
-          deleteCustomer,
-          'DELETE on table "customer"',
-          'a foreign key would also change rows of table "forms.purchase"',
-          deleteFirstRemedy,
-        ),
+        undone(deleteCustomer),
       ]),
     },
     {
@@ -62,12 +57,7 @@ export const dependents: FormGroup = {
           'the foreign key "member_team_fkey" would also change rows of table "public.member"',
           deleteFirstRemedy,
         ),
-        refused(
-          deleteTeam,
-          'DELETE on table "team"',
-          'a foreign key would also change rows of table "forms.member"',
-          deleteFirstRemedy,
-        ),
+        undone(deleteTeam),
       ]),
     },
     {
@@ -79,12 +69,7 @@ export const dependents: FormGroup = {
           'the foreign key "stock_code_fkey" would also change rows of table "public.stock"',
           'declare the foreign key ON UPDATE NO ACTION',
         ),
-        refused(
-          updateProduct,
-          'UPDATE on table "product"',
-          'a foreign key would also change rows of table "forms.stock"',
-          'declare the foreign key ON UPDATE NO ACTION',
-        ),
+        undone(updateProduct),
       ]),
     },
     everywhere(
@@ -105,8 +90,8 @@ export const dependents: FormGroup = {
       ),
       mysql: refused(
         insertInto('watched'),
-        'a change to table "forms.watched"',
-        'its trigger "copies" would also fire during the undo',
+        'INSERT on table "watched"',
+        'its trigger "copies" writes another table',
         'move the logic of the trigger into the application',
       ),
       sqlite: undone(insertInto('noted')),

@@ -1,7 +1,7 @@
 /** Plans of UPDATE and DELETE. */
 import { refuse } from '@settee/drivers/internal'
 import type { DeleteStatement, Range, UpdateStatement } from '@settee/sql/internal/mysql'
-import { callsIn, isRepeatable, refuseAssignments } from './expressions.ts'
+import { callsIn, isRepeatable, readsColumn, refuseAssignments } from './expressions.ts'
 import type { DeletePlan, NamedTableUse, RowSource, UpdatePlan } from './plan.ts'
 import { join, slice } from './sql-fragment.ts'
 import { findByAlias, shareLocks, tablesOf, updateLockOf } from './table-references.ts'
@@ -11,6 +11,11 @@ type ChangeStatement = UpdateStatement | DeleteStatement
 export function planUpdate(text: string, statement: UpdateStatement): UpdatePlan {
   const tables = statement.tables.items.flatMap(tablesOf)
   if (statement.isMultiTable && statement.limit !== undefined) throw refuseLimit('UPDATE')
+  const assignedAt: UpdatePlan['assignedAt'] = (index) => {
+    const { value } = statement.assignments.items[index]!
+    if (!isRepeatable(value)) return undefined
+    return slice(text, statement, value, { insertions: shareLocks(value) })
+  }
   return {
     kind: 'UPDATE',
     text: slice(text, statement, statement),
@@ -25,10 +30,14 @@ export function planUpdate(text: string, statement: UpdateStatement): UpdatePlan
       table: column.table?.name,
       name: column.column.name,
     })),
-    assignedAt(index) {
+    assignedAt,
+    finalValueOf(column) {
+      const names = statement.assignments.items.map((one) => one.column.column.name.toLowerCase())
+      const index = names.lastIndexOf(column.toLowerCase())
+      if (index === -1 || statement.isMultiTable || statement.isIgnore) return undefined
+      // An assignment sees the values of those to its left.
       const { value } = statement.assignments.items[index]!
-      if (!isRepeatable(value)) return undefined
-      return slice(text, statement, value, { insertions: shareLocks(value) })
+      return readsColumn(value, names.slice(0, index)) ? undefined : assignedAt(index)
     },
   }
 }

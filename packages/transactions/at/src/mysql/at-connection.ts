@@ -304,7 +304,7 @@ class MysqlAtConnection implements AtConnection {
     const environment = this.#environment
     let hasRun = false
     try {
-      const change = await this.#prepareStep(callContext, step, () => (hasRun = true))
+      const change = await this.#prepareStep(callContext, step, (value) => (hasRun = value))
       const { undo, locked = [] } = await change()
       local.add(undo)
       const { lockWaitWithRowLocksMs } = environment.limits
@@ -351,7 +351,7 @@ class MysqlAtConnection implements AtConnection {
   async #prepareStep(
     callContext: CallContext,
     step: Step,
-    onRun: () => void = () => {},
+    setHasRun: (hasRun: boolean) => void = () => {},
   ): ReturnType<typeof prepareChange> {
     const { plan } = step
     const environment = this.#environment
@@ -361,7 +361,7 @@ class MysqlAtConnection implements AtConnection {
       if (pendingStatements.length > 0)
         await runInOneRoundTrip(session, pendingStatements.splice(0))
       const result = await runStep(callContext, step, fragment)
-      onRun()
+      setHasRun(true)
       return result
     }
     if (!isChangePlan(plan)) {
@@ -377,6 +377,8 @@ class MysqlAtConnection implements AtConnection {
       state: callContext.state,
       values: step.values,
       run,
+      noteRolledBack: () => setHasRun(false),
+      isOutside: false,
       buffer: () => callContext.call.buffer(),
       checkedTables: this.#checkedTables,
       pendingStatements,

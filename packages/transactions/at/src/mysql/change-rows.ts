@@ -1,32 +1,52 @@
 /** Runs UPDATE and DELETE and records their before and after images. */
 import { memoize, refuse } from '@settee/drivers/internal'
-import type { RawResult, RawValue } from '@settee/drivers/internal/mysql'
-import { assert } from '@settee/kit/internal'
-import type { StatementUndoLog } from '../undo/undo-log.ts'
+import type { RawValue } from '@settee/drivers/internal/mysql'
 import { quoteName } from './column-types.ts'
-import { runInternal, type Change, type Execution } from './execution.ts'
+import { partsOf } from './constraints.ts'
+import type { AffectedRows } from './dependent-rows.ts'
+import {
+  needsCheck,
+  runInternal,
+  verifyChecks,
+  type Change,
+  type Execution,
+  type TableChange,
+} from './execution.ts'
 import {
   imageColumns,
   imageOf,
   keyCondition,
   keyOf,
   readImage,
+  recordedColumns,
   storedColumns,
   type Image,
+  type ImageColumn,
 } from './images.ts'
-import { runInOneRoundTrip, type InternalStatement } from './compound-statement.ts'
+import type { InternalStatement } from './compound-statement.ts'
+import { runKeyUpdate } from './key-update.ts'
 import type { DeletePlan, NamedTableUse, UpdatePlan } from './plan.ts'
-import { keyAssignmentOf, keyColumnOf, refuseNewKey, type KeyAssignment } from './same-key.ts'
+import { recordChange } from './record-change.ts'
+import { cascadesOf, deletion, mayRemoveKey, updateOf, type Effect } from './row-effects.ts'
+import {
+  isChangeableKey,
+  keyAssignmentOf,
+  keyColumnOf,
+  refuseNewKey,
+  type KeyAssignment,
+} from './same-key.ts'
 import { join, type Fragment } from './sql-fragment.ts'
-import type { Column, Table, TableCheck } from './table-meta.ts'
+import type { Table } from './table-meta.ts'
 import { findByAlias } from './table-references.ts'
 
 /** A table that a statement writes, under one of its aliases. */
 export interface WriteTarget {
   readonly use: NamedTableUse
   readonly table: Table
-  /** The columns of the table's images, with the primary key first. */
-  readonly columns: readonly Column[]
+  /** The columns of the table's images. */
+  readonly columns: readonly ImageColumn[]
+  /** Without the columns of the primary key, which most statements assign but do not change. */
+  readonly effect: Effect
   readonly keyAssignments: readonly KeyAssignment[]
 }
 
@@ -36,6 +56,7 @@ interface FoundRows {
   readonly image: Image
   /** True if an outer join found no row of this table for some rows of the other tables. */
   readonly hasMissing: boolean
+  readonly changesKey?: boolean
 }
 
 export async function runUpdate(
@@ -44,21 +65,37 @@ export async function runUpdate(
   targets: readonly WriteTarget[],
 ): Promise<Change> {
   const foundRows = await findRows(execution, plan, targets)
-  await execution.run(restrictToFoundRows(plan, foundRows))
-  const undo: StatementUndoLog[] = []
-  for (const before of mergeByTable(foundRows)) {
-    const { table, columns } = before.target
-    if (before.image.rows.length === 0) continue
-    const condition = keyCondition(table, before.image.rows)
-    const after = await readImage(execution.session, table, columns, condition)
-    undo.push({
-      sqlType: 'UPDATE',
-      tableName: table.name,
-      beforeImage: before.image,
-      afterImage: alignRows(table, before.image, after, targets),
-    })
-  }
-  return { undo }
+  const statement = restrictToFoundRows(plan, foundRows)
+  const rowsByTable = mergeByTable(foundRows).filter(({ image }) => image.rows.length > 0)
+  const affected = rowsByTable.map(affectedRowsOf)
+  if (
+    foundRows[0]!.changesKey ||
+    affected.some(({ table, effect }) => cascadesOf(table, effect).length > 0)
+  )
+    return runKeyUpdate(execution, plan, affected, statement)
+  return recordChange(execution, affected, async () => {
+    await execution.run(statement)
+    const changes: TableChange[] = []
+    for (const { target, image } of rowsByTable) {
+      const { table, columns } = target
+      const after = await readImage(
+        execution.session,
+        table,
+        columns,
+        keyCondition(table, image.rows),
+      )
+      changes.push({
+        table,
+        before: image.rows,
+        after: alignRows(table, image, after, targets).rows,
+      })
+    }
+    return changes
+  })
+}
+
+function affectedRowsOf({ target: { table, effect }, image }: FoundRows): AffectedRows {
+  return { table, effect, rows: image.rows }
 }
 
 /** The rows of `after`, one for each row of `before` and in the same order. */
@@ -75,8 +112,8 @@ function alignRows(
     const keyAssigned = targets
       .flatMap((one) => one.keyAssignments)
       .find((one) => one.table === table)
-    assert(keyAssigned !== undefined, 'a row of the before image is missing after the UPDATE')
-    throw refuseNewKey(table, keyAssigned.column)
+    // Without an assignment, a trigger has changed the key.
+    throw refuseNewKey(table, keyAssigned?.column ?? table.primaryKey[0]!)
   })
   return { tableName: table.name, rows }
 }
@@ -87,24 +124,18 @@ export async function runDelete(
   targets: readonly WriteTarget[],
 ): Promise<Change> {
   const foundRows = await findRows(execution, plan, targets)
-  const { affectedRows } = await execution.run(restrictToFoundRows(plan, foundRows))
   const rowsByTable = mergeByTable(foundRows)
-  const count = rowsByTable.reduce((sum, { image }) => sum + image.rows.length, 0)
-  const undo: StatementUndoLog[] = []
-  for (const { target, image } of rowsByTable) {
-    const { table } = target
-    const deletedImage =
-      affectedRows === count ? image : await withoutRemaining(execution, target, image)
-    if (deletedImage.rows.length === 0) continue
-    const emptyImage = { tableName: table.name, rows: [] }
-    undo.push({
-      sqlType: 'DELETE',
-      tableName: table.name,
-      beforeImage: deletedImage,
-      afterImage: emptyImage,
-    })
-  }
-  return { undo }
+  return recordChange(execution, rowsByTable.map(affectedRowsOf), async () => {
+    const { affectedRows } = await execution.run(restrictToFoundRows(plan, foundRows))
+    const count = rowsByTable.reduce((sum, { image }) => sum + image.rows.length, 0)
+    const changes: TableChange[] = []
+    for (const { target, image } of rowsByTable) {
+      const deleted =
+        affectedRows === count ? image : await withoutRemaining(execution, target, image)
+      changes.push({ table: target.table, before: deleted.rows, after: [] })
+    }
+    return changes
+  })
 }
 
 /** The rows that were really deleted. DELETE IGNORE skips rows that a foreign key protects. */
@@ -166,18 +197,28 @@ async function findRows(
       'change fewer rows at a time or raise maxRows',
     )
   }
+  let changesKey = false
   for (const [i, { table, column }] of search.keyAssignments.entries()) {
     const columnIndex = i - search.keyAssignments.length
-    if (rows.some((row) => String(row.at(columnIndex)) !== '1')) throw refuseNewKey(table, column)
+    if (rows.every((row) => String(row.at(columnIndex)) === '1')) continue
+    const isKnown = plan.kind === 'UPDATE' && plan.finalValueOf(column.name) !== undefined
+    changesKey = isKnown && (execution.isOutside || isChangeableKey(table, column))
+    if (!changesKey) throw refuseNewKey(table, column)
   }
-  if (search.readsKeysFirst) return [await readByKeys(execution, targets[0]!, rows)]
+  if (search.readsKeysFirst)
+    return [{ ...(await readByKeys(execution, targets[0]!, rows)), changesKey }]
   let start = 0
   return targets.map((target) => {
     const from = start
     start += target.columns.length
     const targetRows = rows.map((row) => row.slice(from, start))
     const image = imageOf(target.table, target.columns, targetRows)
-    return { target, image, hasMissing: targetRows.some((row) => isMissing(row, target)) }
+    return {
+      target,
+      image,
+      changesKey,
+      hasMissing: targetRows.some((row) => isMissing(row, target)),
+    }
   })
 }
 
@@ -211,27 +252,17 @@ const searchOf = memoize(
     const list = [columns.join(', '), ...keyAssignments.flatMap(({ test }) => [', ', ...test])]
     return {
       text: buildImageQuery(plan, list, limits.maxRows),
-      checks: targets.map(({ table }) => tables.checkOf(table, mayCascade(plan, table))),
+      checks: targets.map(({ table, effect }) =>
+        tables.checkOf(table, keyAssignments.length > 0 || mayRemoveKey(table, effect)),
+      ),
       readsKeysFirst,
       keyAssignments,
     }
   },
 )
 
-/**
- * Whether the statement could trigger a foreign key action, because it deletes rows or changes a
- * unique key.
- */
-function mayCascade(plan: UpdatePlan | DeletePlan, { uniqueKeys }: Table): boolean {
-  if (plan.kind === 'DELETE') return true
-  const keys = new Set(
-    uniqueKeys.flatMap(({ columns }) => columns.map(({ name }) => name.toLowerCase())),
-  )
-  return plan.columns.some(({ name }) => keys.has(name.toLowerCase()))
-}
-
 function isMissing(row: readonly RawValue[], { columns }: WriteTarget): boolean {
-  return columns.some(({ isPrimaryKey }, i) => isPrimaryKey && row[i] === null)
+  return columns.some((one, i) => 'name' in one && one.isPrimaryKey && row[i] === null)
 }
 
 function buildImageQuery(
@@ -299,40 +330,6 @@ function mergeByTable(foundRows: readonly FoundRows[]): readonly FoundRows[] {
   return [...rowsByTable.values()]
 }
 
-/** Compares the table with its cached metadata, once in each local transaction. */
-export async function checkTable(
-  execution: Execution,
-  table: Table,
-  cascades: boolean,
-): Promise<void> {
-  const check = execution.environment.tables.checkOf(table, cascades)
-  if (!needsCheck(execution, check)) return
-  const { answers } = await runInOneRoundTrip(execution.session, check.statements)
-  verifyChecks(execution, [check], answers)
-}
-
-/**
- * A check is repeated until it has passed once in this local transaction, because the round trip of
- * an earlier attempt may have failed.
- */
-function needsCheck({ checkedTables }: Execution, { name }: TableCheck): boolean {
-  return !checkedTables.has(name)
-}
-
-function verifyChecks(
-  { checkedTables }: Execution,
-  checks: readonly TableCheck[],
-  answers: RawResult['answers'],
-): void {
-  let start = 0
-  for (const check of checks) {
-    const end = start + check.statements.length
-    check.verify(answers.slice(start, end))
-    checkedTables.add(check.name)
-    start = end
-  }
-}
-
 /** The tables that an UPDATE writes, with the columns that its images need. */
 export function updateTargets(
   plan: UpdatePlan,
@@ -351,12 +348,13 @@ export function updateTargets(
   }
   return Array.from(aliases, ([use, table]) => {
     const names = writtenColumns.get(table.sql)!
-    const columns = storedColumns(table).filter(
-      ({ isPrimaryKey, isOnUpdate, name }) =>
-        isPrimaryKey || isOnUpdate || names.has(name.toLowerCase()),
-    )
+    const effect = updateOf(table, [...names])
+    const columns = [
+      ...storedColumns(table).filter((one) => one.isPrimaryKey || effect.columns.includes(one)),
+      ...partsOf(table, effect.columns),
+    ]
     const keyAssignments = keyAssigned.flatMap(([owner, one]) => (owner === use ? [one] : []))
-    return { use, table, columns, keyAssignments }
+    return { use, table, columns, effect, keyAssignments }
   })
 }
 
@@ -389,6 +387,6 @@ export function deleteTargets(
 ): readonly WriteTarget[] {
   return plan.targets.map((use) => {
     const [, table] = tables.find(([one]) => one === use || one.alias === use.alias)!
-    return { use, table, columns: storedColumns(table), keyAssignments: [] }
+    return { use, table, columns: recordedColumns(table), effect: deletion, keyAssignments: [] }
   })
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { ResultSetHeader } from 'mysql2/promise'
-import { BranchStatus } from '@settee/tx/internal/resource'
+import { BranchStatus, removeConstraintLocks } from '@settee/tx/internal/resource'
 import { createFixture, isRefused, type Fixture } from '../../test/support/mysql/fixture.ts'
 import { shareTestMariadb } from '@settee/test-support/mariadb'
 import { isMariadb, shareTestMysql, type TestMysql } from '@settee/test-support/mysql'
@@ -88,6 +88,9 @@ const undone: readonly [sql: string, locks: RegExp, values?: unknown[]][] = [
   ['UPDATE t LEFT JOIN u USING (id) SET t.v = 9, u.v = 9 WHERE t.id = 2', /^t:2$/],
   ['UPDATE t a JOIN t b ON b.id = a.id + 2 SET a.v = 9, b.v = 8', /^t:1,3$/],
   ['UPDATE t JOIN (SELECT 2 AS n) d ON n = id SET v = 9', /^t:2$/],
+  ['UPDATE pair SET B = 2', /^pair:1$/],
+  ['REPLACE INTO twig VALUES (1, NULL)', /^twig:1$/],
+  ['INSERT INTO tree VALUES (4, 4)', /^tree:4$/],
   ['UPDATE pair SET c = 2', /^pair:1$/],
   ['INSERT INTO coded VALUES (DEFAULT, 1, DEFAULT)', /^coded:5$/],
   ['INSERT INTO coded (a) SELECT RAND()', /^coded:5$/],
@@ -150,7 +153,10 @@ for (const [sql, locks, values = []] of undone) {
     const statuses = await coordinator.rollback(xid)
     assert.ok(statuses.every((one) => one === BranchStatus.PhaseTwo_Rollbacked))
     assert.equal(result[0].affectedRows, bare.affectedRows)
-    assert.match(coordinator.registrations.map((one) => one.lockKeys || 'none').join(), locks)
+    assert.match(
+      coordinator.registrations.map((one) => removeConstraintLocks(one.lockKeys) || 'none').join(),
+      locks,
+    )
     await assertUntouched(fixture)
   })
 }
@@ -178,15 +184,11 @@ const refused: readonly [sql: string, reason: RegExp][] = [
     'INSERT INTO t (id) VALUES (2) ON DUPLICATE KEY UPDATE id = 7',
     /^an UPDATE of key column "id" of table "t" /,
   ],
-  ['UPDATE pair SET a = 2', /foreign key .* of table ".*\.follower"/],
-  ['UPDATE pair SET B = 2', /foreign key .* of table ".*\.follower"/],
   ['INSERT INTO counter VALUES (1, 1, 9, 1, 1, 0, 0, 0)', /it is a sequence/],
   ['DELETE FROM big', /too long to be restored by a single statement/],
   ['REPLACE INTO coded (a) VALUES (1)', /the unique key "b" is on a column prefix/],
   ['INSERT INTO word SELECT a.id * 10 + b.id, 1 FROM t a, t b', /^INSERT of more than 3 rows/],
   ['DELETE FROM odd', /column "kind" has no exact and unambiguous form in UTF-8/],
-  ['DELETE FROM twig', /^DELETE on table "twig" .* change rows of table ".*\.twig"/],
-  ['REPLACE INTO twig VALUES (1, NULL)', /^REPLACE on table "twig" /],
   ["REPLACE INTO flag VALUES (2, 'b,a')", /key column "tags" is not known/],
   ['REPLACE INTO flag VALUES (2, 1)', /key column "tags" is not known/],
   ['INSERT INTO t (v, id) VALUES (7, v + 1)', /key column "id" is not known/],

@@ -10,7 +10,9 @@ import type { AtEnvironment } from './environment.ts'
 import type { LockableRecords } from '../lock-keys.ts'
 import { runInOneRoundTrip, type InternalStatement } from './compound-statement.ts'
 import { bindInternal, type Fragment } from './sql-fragment.ts'
-import type { StatementUndoLog } from '../undo/undo-log.ts'
+import type { RecordedStatement } from '../branch.ts'
+import type { ImageRow } from './constraints.ts'
+import type { Table, TableCheck } from './table-meta.ts'
 
 export interface Execution {
   readonly environment: AtEnvironment
@@ -21,6 +23,10 @@ export interface Execution {
   readonly values: readonly BoundValue[]
   /** Runs the application's statement, or a rewritten form that has the same result. */
   readonly run: (fragment: Fragment) => Promise<StatementResult>
+  /** Notes that the statement was rolled back, so that its local transaction can continue. */
+  readonly noteRolledBack: () => void
+  /** True outside of global transactions, where a statement needs its locks but no undo. */
+  readonly isOutside: boolean
   /** Buffers streamed rows from now on, so that the statement can run again. */
   readonly buffer: () => void
   /** Tables whose cached metadata has been verified in this local transaction. */
@@ -29,9 +35,18 @@ export interface Execution {
   readonly pendingStatements: InternalStatement[]
 }
 
+/** Rows of one table that were all inserted, all deleted, or all updated. */
+export interface TableChange {
+  readonly table: Table
+  readonly before: readonly ImageRow[]
+  /** For an update, in the order of `before`. */
+  readonly after: readonly ImageRow[]
+  readonly changesKey?: boolean
+}
+
 export interface Change {
   /** The undo records, in execution order. */
-  readonly undo: readonly StatementUndoLog[]
+  readonly undo: readonly RecordedStatement[]
   /** Rows that SELECT … FOR UPDATE has locked. */
   readonly locked?: readonly LockableRecords[]
 }
@@ -52,4 +67,38 @@ export function runInternal(
     statement,
     ...followingStatements,
   ])
+}
+
+/** Compares the table with its cached metadata, once in each local transaction. */
+export async function checkTable(
+  execution: Execution,
+  table: Table,
+  cascades: boolean,
+): Promise<void> {
+  const check = execution.environment.tables.checkOf(table, cascades)
+  if (!needsCheck(execution, check)) return
+  const { answers } = await runInOneRoundTrip(execution.session, check.statements)
+  verifyChecks(execution, [check], answers)
+}
+
+/**
+ * A check is repeated until it has passed once in this local transaction, because the round trip of
+ * an earlier attempt may have failed.
+ */
+export function needsCheck({ checkedTables }: Execution, { name }: TableCheck): boolean {
+  return !checkedTables.has(name)
+}
+
+export function verifyChecks(
+  { checkedTables }: Execution,
+  checks: readonly TableCheck[],
+  answers: RawResult['answers'],
+): void {
+  let start = 0
+  for (const check of checks) {
+    const end = start + check.statements.length
+    check.verify(answers.slice(start, end))
+    checkedTables.add(check.name)
+    start = end
+  }
 }

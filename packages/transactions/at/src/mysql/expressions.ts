@@ -120,3 +120,14 @@ export function namesColumns(expression: Expression): boolean {
   })
   return hasColumn
 }
+
+/** @param names column names in lower case. */
+export function readsColumn(expression: Expression, names: readonly string[]): boolean {
+  let isRead = false
+  walkMysql(expression, (node) => {
+    if (node.kind !== 'column') return
+    const { column } = node as Extract<Expression, { kind: 'column' }>
+    isRead ||= names.includes(column.name.toLowerCase())
+  })
+  return isRead
+}

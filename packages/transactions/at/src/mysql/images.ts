@@ -5,28 +5,35 @@
 import { memoize, refuse } from '@settee/drivers/internal'
 import type { MysqlSession, RawValue } from '@settee/drivers/internal/mysql'
 import { epochMs } from '../undo/jackson-time.ts'
-import type { LockableRow } from '../lock-keys.ts'
 import type { Field, Row, TableRecords } from '../undo/undo-log.ts'
 import { inQuotes } from '../in-quotes.ts'
 import {
   canonicalText,
+  isSameValue,
   quoteName,
   readExpression,
   toUndoValue,
   writeLiteral,
 } from './column-types.ts'
+import { partsOf, type ImageRow, type KeyPart } from './constraints.ts'
 import { lockTextsOf } from './lock-keys.ts'
 import type { Column, Table } from './table-meta.ts'
 
 /** Rows of a table, with their global lock keys. */
 export interface Image extends TableRecords {
-  readonly rows: readonly LockableRow[]
+  readonly rows: readonly ImageRow[]
 }
 
+/** What an image query reads. The parts of keys follow the columns. */
+export type ImageColumn = Column | KeyPart
+
 /** The columns of a SELECT that reads an image. */
-export function imageColumns(columns: readonly Column[], alias: string): string {
+export function imageColumns(columns: readonly ImageColumn[], alias: string): string {
+  const prefix = `${quoteName(alias)}.`
   return columns
-    .map(({ name, type }) => readExpression(type, `${quoteName(alias)}.${quoteName(name)}`))
+    .map((one) =>
+      'read' in one ? one.read(prefix) : readExpression(one.type, prefix + quoteName(one.name)),
+    )
     .join(', ')
 }
 
@@ -35,13 +42,27 @@ export function storedColumns(table: Table): readonly Column[] {
   return table.columns.filter(({ isGenerated }) => !isGenerated)
 }
 
+/** What phase one reads of a whole row. */
+export const recordedColumns: (table: Table) => readonly ImageColumn[] = memoize((table: Table) => [
+  ...storedColumns(table),
+  ...partsOf(table, table.columns),
+])
+
+/** The columns that both rows have, with different values. */
+export function changedColumns({ columns }: Table, left: Row, right: Row): readonly Column[] {
+  return columns.filter(({ name, type }) => {
+    const [one, other] = [fieldOf(left, name), fieldOf(right, name)]
+    return one !== undefined && other !== undefined && !isSameValue(type, one.value, other.value)
+  })
+}
+
 /** Converts result rows to an image. Drops duplicates, and rows of outer joins that have no key. */
 export function imageOf(
   table: Table,
-  columns: readonly Column[],
+  columns: readonly ImageColumn[],
   rows: readonly (readonly RawValue[])[],
 ): Image {
-  const rowsByKey = new Map<string, LockableRow>()
+  const rowsByKey = new Map<string, ImageRow>()
   for (const raw of rows) {
     const row = rowOf(table, columns, raw)
     if (row !== undefined) rowsByKey.set(rows.length === 1 ? '' : keyOf(table, row), row)
@@ -51,12 +72,20 @@ export function imageOf(
 
 function rowOf(
   table: Table,
-  columns: readonly Column[],
+  columns: readonly ImageColumn[],
   raw: readonly RawValue[],
-): LockableRow | undefined {
+): ImageRow | undefined {
   const fields: Field[] = []
-  for (const { name, type, isPrimaryKey } of columns) {
-    const value = toUndoValue(type, raw[fields.length]!)
+  let parts: Map<KeyPart, RawValue> | undefined
+  for (let i = 0; i < columns.length; i++) {
+    const column = columns[i]!
+    if ('read' in column) {
+      parts ??= new Map()
+      parts.set(column, raw[i]!)
+      continue
+    }
+    const { name, type, isPrimaryKey } = column
+    const value = toUndoValue(type, raw[i]!)
     if (value === undefined) {
       throw refuse(
         `a change to table ${inQuotes(table.name)}`,
@@ -69,7 +98,7 @@ function rowOf(
     if (isPrimaryKey && value === null) return undefined
     fields.push({ name, isPrimaryKey, jdbcType: type.jdbcType, value })
   }
-  return { fields, lockTexts: lockTextsOf(table, fields) }
+  return { fields, lockTexts: lockTextsOf(table, fields), parts }
 }
 
 /** A row's primary key as one canonical string, whichever client recorded the row. */
@@ -77,6 +106,11 @@ export function keyOf(table: Table, row: Row): string {
   return JSON.stringify(
     table.primaryKey.map(({ name, type }) => canonicalText(type, valueIn(row, name))),
   )
+}
+
+/** Identifies a row among those of all tables. */
+export function rowIdOf(table: Table, row: Row): string {
+  return `${table.sql} ${keyOf(table, row)}`
 }
 
 export function fieldOf(row: Row, name: string): Field | undefined {
@@ -134,13 +168,13 @@ function literalOf({ name, type }: Column, row: Row): string {
   return writeLiteral(type, valueIn(row, name))
 }
 
-const selectListOf = memoize((columns: readonly Column[]) => imageColumns(columns, 't'))
+const selectListOf = memoize((columns: readonly ImageColumn[]) => imageColumns(columns, 't'))
 
 /** Reads and locks the rows that match `condition`. */
 export async function readImage(
   session: MysqlSession,
   table: Table,
-  columns: readonly Column[],
+  columns: readonly ImageColumn[],
   condition: string,
 ): Promise<Image> {
   const list = selectListOf(columns)

@@ -12,6 +12,7 @@ import type { InsertPlan, InsertValue } from './plan.ts'
 import { join, type Fragment } from './sql-fragment.ts'
 import { storedKey } from './stored-key.ts'
 import type { Column, Table, UniqueKey } from './table-meta.ts'
+import { normalizersOf } from './triggers.ts'
 
 /** A key value: SQL, the next AUTO_INCREMENT value, NULL, or unknown. */
 export type KeyValue =
@@ -32,7 +33,12 @@ export interface InsertRows {
  * The condition that a row has the values of `key`; undefined when no row can have them.
  * @param isUpsert also matches the values as their columns would store them.
  */
-export function keyMatch(key: UniqueKey, row: InsertRow, isUpsert: boolean): Fragment | undefined {
+export function keyMatch(
+  table: Table,
+  key: UniqueKey,
+  row: InsertRow,
+  isUpsert: boolean,
+): Fragment | undefined {
   const parts: Fragment[] = []
   for (const column of key.columns) {
     const value = row.valueOf(column)
@@ -41,16 +47,24 @@ export function keyMatch(key: UniqueKey, row: InsertRow, isUpsert: boolean): Fra
     const equals = `${quoteName(column.name)} =`
     const exactMatch = join(equals, value.sql)
     const storedValue = isUpsert ? storedKey(column.type, value.sql) : undefined
-    parts.push(
-      storedValue === undefined
-        ? exactMatch
-        : ['(', ...exactMatch, ` OR ${equals} `, ...storedValue, ')'],
-    )
+    const otherMatches = [
+      storedValue,
+      normalizedValue(table, column, storedValue ?? value.sql),
+    ].flatMap((sql) => (sql === undefined ? [] : [` OR ${equals} `, ...sql]))
+    parts.push(otherMatches.length === 0 ? exactMatch : ['(', ...exactMatch, ...otherMatches, ')'])
   }
   return ['(', ...parts.flatMap((part, i) => (i === 0 ? part : [' AND ', ...part])), ')']
 }
 
-function refuseUnknown({ name }: Column): Error {
+/** The value as a trigger may store it; undefined if it is the same, or unknown. */
+function normalizedValue(table: Table, column: Column, value: Fragment): Fragment | undefined {
+  const functions = normalizersOf(table, column) ?? []
+  if (functions.length === 0) return undefined
+  const conversion = ` USING ${column.type.charset}) COLLATE ${column.collation}`
+  return [`${functions.join('(')}(CONVERT(`, ...value, conversion + ')'.repeat(functions.length)]
+}
+
+export function refuseUnknown({ name }: Column): Error {
   return refuse(
     'an INSERT',
     `the value of key column ${inQuotes(name)} is not known before the statement runs`,

@@ -17,11 +17,15 @@
 import { refuse } from '@settee/drivers/internal'
 import type { StatementResult } from '@settee/drivers/internal/mysql'
 import { txError } from '@settee/tx/internal/resource'
-import type { StatementUndoLog } from '../undo/undo-log.ts'
 import { inQuotes } from '../in-quotes.ts'
-import { checkTable } from './change-rows.ts'
 import { isSameValue, quoteName } from './column-types.ts'
-import { runInternal, type Change, type Execution } from './execution.ts'
+import {
+  checkTable,
+  runInternal,
+  type Change,
+  type Execution,
+  type TableChange,
+} from './execution.ts'
 import { findGeneratedIds, mayInterleave } from './generated-numbers.ts'
 import {
   imageColumns,
@@ -29,15 +33,26 @@ import {
   inCondition,
   keyCondition,
   keyOf,
+  recordedColumns,
   storedColumns,
   type Image,
 } from './images.ts'
-import { keyMatch, queryRows, valueRows, type InsertRow, type InsertRows } from './insert-keys.ts'
+import {
+  keyMatch,
+  queryRows,
+  refuseUnknown,
+  valueRows,
+  type InsertRow,
+  type InsertRows,
+} from './insert-keys.ts'
 import type { InsertPlan } from './plan.ts'
+import { recordChange } from './record-change.ts'
+import { deletion, insertion, updateOf, type Effect } from './row-effects.ts'
 import { keyColumnOf, refuseNewKey } from './same-key.ts'
 import type { Fragment } from './sql-fragment.ts'
 import { isUnpredictable } from './stored-key.ts'
 import type { Column, Table, UniqueKey } from './table-meta.ts'
+import { triggerColumns } from './triggers.ts'
 
 interface Insert {
   readonly execution: Execution
@@ -61,17 +76,41 @@ export async function runInsert(
   table: Table,
 ): Promise<Change> {
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
-  const keys = isUpsert ? table.uniqueKeys : table.uniqueKeys.filter(isPrimary)
+  const keys = isUpsert
+    ? table.uniqueKeys
+    : table.uniqueKeys.filter(({ name }) => name === table.keyName)
   const { rows, text } = await readRows(execution, plan, table, keys)
   checkRowCount(execution, rows.length)
-  const matches = rows.map((row) => matchOf(keys, row, isUpsert))
+  const matches = rows.map((row) => matchOf(table, keys, row, isUpsert))
   const isAutoIncrementQuery = plan.source.kind === 'query' && matches.includes(undefined)
   const isInterleaved = isAutoIncrementQuery && (await mayInterleave(execution))
   const insert = { execution, plan, table, rows, matches, isInterleaved }
   checkUniformKeys(insert)
-  const mayExist = isUpsert || plan.isIgnore || plan.source.kind === 'query'
+  const assignedKey = triggerColumns(table, 'INSERT').find(({ isPrimaryKey }) => isPrimaryKey)
+  if (assignedKey !== undefined && matches.includes(undefined)) throw refuseUnknown(assignedKey)
+  const mayExist =
+    isUpsert || assignedKey !== undefined || plan.isIgnore || plan.source.kind === 'query'
   const before = mayExist ? await readMatches(insert) : emptyImage(table)
-  const result = await execution.run(text)
+  const affected = effectsOf(plan, table).map((effect) => ({ table, effect, rows: before.rows }))
+  return recordChange(execution, affected, async () =>
+    readChanges(insert, await execution.run(text), before),
+  )
+}
+
+/** What the statement may do to the rows of its table. */
+export function effectsOf({ isReplace, onDuplicate }: InsertPlan, table: Table): readonly Effect[] {
+  if (onDuplicate === undefined) return isReplace ? [insertion, deletion] : [insertion]
+  const names = onDuplicate.filter(({ isSame }) => !isSame).map(({ name }) => name)
+  return [insertion, updateOf(table, names)]
+}
+
+async function readChanges(
+  insert: Insert,
+  result: StatementResult,
+  before: Image,
+): Promise<readonly TableChange[]> {
+  const { execution, plan, rows, table } = insert
+  const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
   await checkTable(execution, table, isUpsert)
   const after = await readAfter(insert, result, before)
   if (isUpsert) {
@@ -87,7 +126,7 @@ export async function runInsert(
   if (insertedRows.length !== expected || (isPlainInsert && insertedRows.length !== rows.length)) {
     throw rowsNotFoundError(table)
   }
-  return { undo: insertLog(table, { ...after, rows: insertedRows }) }
+  return [{ table, before: [], after: insertedRows }]
 }
 
 function readRows(
@@ -99,10 +138,6 @@ function readRows(
   return plan.source.kind === 'rows'
     ? valueRows(execution, plan, table, keys)
     : queryRows(execution, plan, table, keys)
-}
-
-function isPrimary({ name }: UniqueKey): boolean {
-  return name === 'PRIMARY'
 }
 
 function checkRowCount({ environment }: Execution, count: number): void {
@@ -117,12 +152,13 @@ function checkRowCount({ environment }: Execution, count: number): void {
 
 /** The condition that finds a new row, or the rows that it would conflict with. */
 function matchOf(
+  table: Table,
   keys: readonly UniqueKey[],
   row: InsertRow,
   isUpsert: boolean,
 ): Fragment | undefined {
   const parts = keys.flatMap((key) => {
-    const match = keyMatch(key, row, isUpsert)
+    const match = keyMatch(table, key, row, isUpsert)
     return match === undefined ? [] : [match]
   })
   if (parts.length === 0) return undefined
@@ -156,7 +192,7 @@ function readMatches({ execution, table, matches }: Insert): Promise<Image> {
 }
 
 async function readWhere(execution: Execution, table: Table, condition: Fragment): Promise<Image> {
-  const columns = storedColumns(table)
+  const columns = recordedColumns(table)
   const list = imageColumns(columns, 't')
   const { rows } = await runInternal(execution, [
     `SELECT ${list} FROM ${table.sql} AS t WHERE `,
@@ -198,7 +234,7 @@ async function checkAllRowsFound(
   // server may have converted it and changed another row.
   const unpredictableMatches = table.uniqueKeys
     .filter(({ columns }) => columns.some(({ type }) => isUnpredictable(type)))
-    .flatMap((key) => rows.map((row) => keyMatch(key, row, true)))
+    .flatMap((key) => rows.map((row) => keyMatch(table, key, row, true)))
   const expected = [...knownMatches, ...unpredictableMatches.filter((match) => match !== undefined)]
   const counts = expected.flatMap((match, i): Fragment => [
     i === 0 ? 'SELECT ' : ' + ',
@@ -267,22 +303,12 @@ async function readFirstGeneratedId(
   return BigInt(String(rows[0]![0]))
 }
 
-// -------------------------------------------------------------------------------------- undo logs
-
-function insertLog(table: Table, insertedRows: Image): readonly StatementUndoLog[] {
-  if (insertedRows.rows.length === 0) return []
-  const tableName = table.name
-  return [
-    { sqlType: 'INSERT', tableName, beforeImage: emptyImage(table), afterImage: insertedRows },
-  ]
-}
-
 function buildUpsertChange(
   { plan, rows, table }: Insert,
   { affectedRows }: StatementResult,
   before: Image,
   after: Image,
-): Change {
+): readonly TableChange[] {
   const afterByKey = new Map(after.rows.map((row) => [keyOf(table, row), row]))
   const insertedRows = withoutKeys(table, after, before)
   const updatedRows = before.rows.map((row) => {
@@ -299,15 +325,10 @@ function buildUpsertChange(
   const hasAllRows = insertedRows.length + updatedRows.length >= rows.length
   if (affectedRows !== -1 && hasAllRows && affectedRows > maxAffectedRows)
     throw concurrentChangeError(table)
-  const tableName = table.name
-  const updated: StatementUndoLog = {
-    sqlType: 'UPDATE',
-    tableName,
-    beforeImage: before,
-    afterImage: { tableName, rows: updatedRows },
-  }
-  const inserted = insertLog(table, { tableName, rows: insertedRows })
-  return { undo: updatedRows.length === 0 ? inserted : [updated, ...inserted] }
+  return [
+    { table, before: before.rows, after: updatedRows },
+    { table, before: [], after: insertedRows },
+  ]
 }
 
 function buildReplaceChange(
@@ -315,21 +336,16 @@ function buildReplaceChange(
   { affectedRows }: StatementResult,
   before: Image,
   after: Image,
-): Change {
-  const tableName = table.name
+): readonly TableChange[] {
   if (affectedRows > 0 && after.rows.length === 0) throw rowsNotFoundError(table)
   const hasAllRows = after.rows.length >= rows.length
   if (affectedRows !== -1 && hasAllRows && affectedRows > before.rows.length + rows.length) {
     throw concurrentChangeError(table)
   }
-  const removed: StatementUndoLog = {
-    sqlType: 'DELETE',
-    tableName,
-    beforeImage: before,
-    afterImage: emptyImage(table),
-  }
-  const inserted = insertLog(table, after)
-  return { undo: before.rows.length === 0 ? inserted : [removed, ...inserted] }
+  return [
+    { table, before: before.rows, after: [] },
+    { table, before: [], after: after.rows },
+  ]
 }
 
 function isSameRow(table: Table, left: Image['rows'][number], right: typeof left): boolean {

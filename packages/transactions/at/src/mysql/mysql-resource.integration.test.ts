@@ -119,10 +119,10 @@ test('what cannot be undone is refused before it runs', async (context) => {
   const { coordinator, plain, pool } = fixture
   for (const sql of [
     'CREATE TABLE watched (id INT PRIMARY KEY, a INT)',
-    'CREATE TRIGGER watch BEFORE UPDATE ON watched FOR EACH ROW SET NEW.a = 5',
+    'CREATE TRIGGER watch BEFORE UPDATE ON watched FOR EACH ROW DELETE FROM account',
     'CREATE TABLE parent (id INT PRIMARY KEY)',
-    'CREATE TABLE child (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON ' +
-      'DELETE CASCADE)',
+    'CREATE TABLE child (p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE)',
+    'INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1)',
     'CREATE TABLE keyless (id INT)',
     'CREATE TABLE prefixed (id VARCHAR(50), PRIMARY KEY (id(10)))',
     'CREATE TABLE unsafe (id INT PRIMARY KEY) ENGINE = MyISAM',

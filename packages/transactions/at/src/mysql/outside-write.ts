@@ -17,17 +17,22 @@ import {
   type StatementCall,
 } from '@settee/drivers/internal/mysql'
 import { txError } from '@settee/tx/internal/resource'
-import { changedRows } from '../branch.ts'
+import { changedRows, type RecordedStatement } from '../branch.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import type { LockableRecords } from '../lock-keys.ts'
 import { CheckedRows, findHeldRows, isSetteeTable, isRefusal } from '../outside-writes.ts'
 import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { quoteName } from './column-types.ts'
+import { columnsNamed } from './constraints.ts'
+import { DependentRows } from './dependent-rows.ts'
+import type { Execution } from './execution.ts'
 import type { AtEnvironment } from './environment.ts'
 import { imageColumns, imageOf } from './images.ts'
 import { invalidateTables, rollBack } from './local-branch.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, Plan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
+import { buildRecords } from './record-change.ts'
+import { deletion, type Effect } from './row-effects.ts'
 import { bindInternal, join, type Fragment } from './sql-fragment.ts'
 import { isChangePlan, runStep, stepsOf, type Step } from './steps.ts'
 import type { Table } from './table-meta.ts'
@@ -200,37 +205,32 @@ export class OutsideWrite {
       hasRun = true
       return runStep(this.#callContext, step, fragment)
     }
+    const execution: Execution = {
+      environment,
+      session,
+      state,
+      values: step.values,
+      run,
+      checkedTables,
+      pendingStatements: [],
+      isOutside: true,
+      buffer: () => {},
+      noteRolledBack: () => {},
+    }
     try {
-      const { values } = step
-      const execution = {
-        environment,
-        session,
-        state,
-        values,
-        run,
-        checkedTables,
-        pendingStatements: [],
-      }
-      const change = await prepareChange({ ...execution, buffer: () => {} }, plan)
+      const change = await prepareChange(execution, plan)
       const { undo, locked = [] } = await change()
-      return [...undo.map(changedRows), ...locked]
+      return [...locksOf(undo), ...locked]
     } catch (error) {
       invalidateTables(environment, error)
       if (!isRefusal(error)) throw error
       // AT mode has refused the statement because it could not be undone. That does not matter
       // here, because only its keys are needed.
       const search = hasRun || plan.kind === 'INSERT' ? undefined : keySearchOf(step)
-      if (search === undefined) environment.outsideWrites.warnUnchecked(error)
-      const rows =
-        search === undefined
-          ? []
-          : await readKeys(
-              session,
-              step,
-              join(search, 'rows' in plan ? plan.rows.lock : 'FOR UPDATE'),
-            )
+      if (search !== undefined) return runWithoutImages(execution, step, search)
+      environment.outsideWrites.warnUnchecked(error)
       if (!hasRun) await run(plan.text)
-      return rows
+      return []
     }
   }
 
@@ -259,6 +259,49 @@ export class OutsideWrite {
   }
 }
 
+function locksOf(records: readonly RecordedStatement[]): readonly LockableRecords[] {
+  return records.flatMap((record) => [changedRows(record), ...(record.locks ?? [])])
+}
+
+/** Runs the unchanged statement, and reads only the keys of its rows and of their dependent rows. */
+async function runWithoutImages(
+  execution: Execution,
+  step: CheckedStep,
+  search: Fragment,
+): Promise<readonly LockableRecords[]> {
+  const { plan } = step
+  const { environment, session } = execution
+  const images = await readKeys(
+    session,
+    step,
+    join(search, 'rows' in plan ? plan.rows.lock : 'FOR UPDATE'),
+  )
+  const dependents = new DependentRows(execution)
+  for (const [i, [use, cachedTable]] of step.tables.entries()) {
+    // The statement may have been refused because the table was altered.
+    const table = (await environment.tables.byName(session, use.name, use.schema)) ?? cachedTable
+    const effect = effectOn(plan, use, table)
+    if (effect === undefined || table.constraints.length === 0) continue
+    const affected = { table, effect, rows: images[i]!.rows }
+    await dependents.include(affected)
+    await dependents.follow([affected])
+  }
+  await execution.run(plan.text)
+  return [...images, ...locksOf(buildRecords(await dependents.readChanges([]), false))]
+}
+
+function effectOn(plan: Plan, use: NamedTableUse, { columns }: Table): Effect | undefined {
+  if (plan.kind === 'DELETE' && plan.targets.includes(use)) return deletion
+  if (plan.kind !== 'UPDATE') return undefined
+  return {
+    event: 'UPDATE',
+    columns: columnsNamed(
+      plan.columns.map(({ name }) => name),
+      columns,
+    ),
+  }
+}
+
 /**
  * Lifts the row limit for an INSERT. A large UPDATE or DELETE can fall back to reading only its
  * keys, but an INSERT cannot.
@@ -268,13 +311,14 @@ const withoutMaxRows = memoize((environment: AtEnvironment): AtEnvironment => ({
   limits: { ...environment.limits, maxRows: 2 ** 40 },
 }))
 
-/** Whether the server generates the keys of all rows, so that no transaction can hold them. */
+/** Whether the server generates every key value of all rows, so that no transaction can hold them. */
 function generatesAllKeys(
   { isReplace, onDuplicate, columns, source }: InsertPlan,
   table: Table,
 ): boolean {
   const autoIncrementColumn = table.primaryKey.find(({ isAutoIncrement }) => isAutoIncrement)
   if (autoIncrementColumn === undefined || isReplace || onDuplicate !== undefined) return false
+  if (table.constraints.some(({ method }) => method !== 'changeParentKey')) return false
   const index = indexOf(autoIncrementColumn.name, columns, table)
   if (index === -1) return true
   if (source.kind === 'query') return false

@@ -15,7 +15,7 @@ import { createManualClock, systemRandom } from '@settee/kit'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { undoContext } from '../undo/undo-context.ts'
-import { readCascades } from './cascades.ts'
+import { readReferences } from './foreign-keys.ts'
 import { StockDatabase } from '../../test/support/mysql/stock.ts'
 import { runInOneRoundTrip } from './compound-statement.ts'
 import { createRoutineCache } from './routines.ts'
@@ -162,12 +162,22 @@ test('foreign keys that change rows are known, each by itself and from any datab
   await shop.root.query(`CREATE TABLE far.p (x INT, y INT, FOREIGN KEY (x) REFERENCES shop.p (a),
     FOREIGN KEY (x, y) REFERENCES shop.p (a, b) ON UPDATE CASCADE,
     FOREIGN KEY (y) REFERENCES shop.p (a) ON DELETE SET NULL)`)
-  const far = { table: '`far`.`p`', columns: ['a'], isSelf: false, onDelete: true, onUpdate: false }
-  assert.deepEqual(await readCascades(session, 'shop', 'p'), [
-    { ...far, foreignColumns: ['x', 'y'], columns: ['a', 'b'], onDelete: false, onUpdate: true },
-    { ...far, foreignColumns: ['y'] },
-    { ...far, table: '`shop`.`p`', foreignColumns: ['b'], isSelf: true },
-  ])
+  const references = await readReferences(session, 'shop', 'p')
+  assert.deepEqual(
+    references.map(({ child, parent, onDelete, onUpdate }) => [
+      child.sql,
+      child.columns,
+      parent.columns,
+      onDelete,
+      onUpdate,
+    ]),
+    [
+      ['`far`.`p`', ['x'], ['a'], undefined, undefined],
+      ['`far`.`p`', ['x', 'y'], ['a', 'b'], undefined, 'CASCADE'],
+      ['`far`.`p`', ['y'], ['a'], 'SET NULL', undefined],
+      ['`shop`.`p`', ['b'], ['a'], 'CASCADE', undefined],
+    ],
+  )
 })
 
 test('a log of many packets is joined again, and refused when a part is missing', async () => {

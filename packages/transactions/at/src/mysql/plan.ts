@@ -84,6 +84,11 @@ export interface UpdatePlan extends RowChangePlan {
    * evaluate it.
    */
   readonly assignedAt: (index: number) => Fragment | undefined
+  /**
+   * The expression that gives the new value of the named column when a SELECT evaluates it on the
+   * old row; undefined if the statement has none.
+   */
+  readonly finalValueOf: (column: string) => Fragment | undefined
 }
 
 export interface DeletePlan extends RowChangePlan {

@@ -8,13 +8,14 @@ import {
   updateTargets,
   type WriteTarget,
 } from './change-rows.ts'
-import { quoteName } from './column-types.ts'
 import type { Change, Execution } from './execution.ts'
-import { runInsert } from './insert-rows.ts'
+import { effectsOf, runInsert } from './insert-rows.ts'
 import { runLock } from './lock-rows.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, UpdatePlan } from './plan.ts'
+import { refusalOfEffect, type Effect } from './row-effects.ts'
 import { keyColumnOf, refuseNewKey } from './same-key.ts'
-import type { Table, UniqueKey } from './table-meta.ts'
+import type { Table } from './table-meta.ts'
+import { normalizersOf } from './triggers.ts'
 
 /** Runs a change that has passed the checks. So far only information_schema has been queried. */
 export type PreparedChange = () => Promise<Change>
@@ -43,19 +44,21 @@ export async function prepareChange(
     case 'INSERT': {
       const [first] = tables
       if (first === undefined) return () => runOnMissingTable(execution, plan)
-      checkInsert(plan, first[1])
+      for (const effect of effectsOf(plan, first[1])) checkEffect(execution, first[1], effect)
+      checkUpsert(plan, first[1])
       return () => runInsert(execution, plan, first[1])
     }
     case 'UPDATE': {
       if (tables.length === 0) return () => runOnMissingTable(execution, plan)
       const targets = resolveUpdateTargets(plan, tables)
+      for (const { table, effect } of targets) checkEffect(execution, table, effect)
       return () => runUpdate(execution, plan, targets)
     }
     case 'DELETE': {
       const isKnown = plan.targets.every((target) => tables.some(([use]) => use === target))
       if (!isKnown) return () => runOnMissingTable(execution, plan)
       const targets = deleteTargets(plan, tables)
-      for (const { table } of targets) checkDelete(table, 'DELETE')
+      for (const { table, effect } of targets) checkEffect(execution, table, effect)
       return () => runDelete(execution, plan, targets)
     }
     case 'LOCK': {
@@ -80,7 +83,6 @@ function resolveUpdateTargets(plan: UpdatePlan, tables: Tables): readonly WriteT
     cached.tables.every(([, table], i) => table === tables[i]![1])
   if (isSame) return cached.targets
   const targets = updateTargets(plan, tables)
-  for (const { table } of targets) checkUpdate(table, plan.columns)
   lastTargets.set(plan, { tables, targets })
   return targets
 }
@@ -91,86 +93,54 @@ async function runOnMissingTable(execution: Execution, plan: ChangePlan): Promis
   throw refuse(plan.kind, 'it does not name a known table', 'name an existing table')
 }
 
-function checkTable(table: Table): void {
-  if (table.refusal !== undefined) throw table.refusal
+function checkEffect({ environment, isOutside }: Execution, table: Table, effect: Effect): void {
+  const refusal = isOutside ? table.refusal : refusalOfEffect(table, effect)
+  if (refusal === undefined) return
+  environment.tables.forget(table)
+  throw refusal
 }
 
 function checkLock(table: Table): void {
   if (table.primaryKey.length === 0) {
-    checkTable(table)
-    throw refuse(
-      `FOR UPDATE on table ${inQuotes(table.name)}`,
-      'it has no primary key',
-      'add a primary key',
+    throw (
+      table.refusal ??
+      refuse(
+        `FOR UPDATE on table ${inQuotes(table.name)}`,
+        'it has no primary key',
+        'add a primary key',
+      )
     )
   }
 }
 
-function checkDelete(table: Table, kind: string): void {
-  checkTable(table)
-  const cascade = table.cascades.find(({ onDelete }) => onDelete)
-  if (cascade === undefined && table.mayHaveHiddenCascades) throw refuseHiddenCascades(kind, table)
-  if (cascade === undefined) return
-  throw refuse(
-    `${kind} on table ${inQuotes(table.name)}`,
-    `a foreign key would also change rows of table ${inQuotes(cascade.table)}`,
-    'declare the foreign key ON DELETE NO ACTION and delete those rows first',
-  )
-}
-
-/**
- * Primary key columns are skipped here, because a statement that changes a primary key is refused
- * when it runs.
- */
-function checkUpdate(table: Table, assignments: readonly { readonly name: string }[]): void {
-  checkTable(table)
-  const nonKeyAssignments = assignments.filter(({ name }) => keyColumnOf(table, name) === undefined)
-  const names = new Set(nonKeyAssignments.map(({ name }) => name.toLowerCase()))
-  const cascade = table.cascades.find(
-    ({ onUpdate, columns }) => onUpdate && columns.some((name) => names.has(name.toLowerCase())),
-  )
-  const setsKey = table.uniqueKeys.some((key) =>
-    key.columns.some(({ name }) => names.has(name.toLowerCase())),
-  )
-  if (cascade === undefined && setsKey && table.mayHaveHiddenCascades)
-    throw refuseHiddenCascades('UPDATE', table)
-  if (cascade === undefined) return
-  throw refuse(
-    `UPDATE on table ${inQuotes(table.name)}`,
-    `a foreign key would also change rows of table ${inQuotes(cascade.table)}`,
-    'declare the foreign key ON UPDATE NO ACTION',
-  )
-}
-
-function refuseHiddenCascades(kind: string, { name, schema }: Table): Error {
-  return refuse(
-    `${kind} on table ${inQuotes(name)}`,
-    'foreign keys may change rows of tables that this user cannot see',
-    `grant the user the REFERENCES privilege on ${quoteName(schema)}.*`,
-  )
-}
-
-function checkInsert(plan: InsertPlan, table: Table): void {
-  checkTable(table)
+function checkUpsert(plan: InsertPlan, table: Table): void {
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
   if (!isUpsert) return
   const kind = plan.isReplace ? 'REPLACE' : 'ON DUPLICATE KEY UPDATE'
   const partialKey = table.uniqueKeys.find(({ isPartial }) => isPartial)
-  if (partialKey !== undefined) throw refusePartialKey(kind, table, partialKey)
-  if (plan.isReplace) checkDelete(table, kind)
+  if (partialKey !== undefined) {
+    throw refuseUpsert(
+      kind,
+      table,
+      `the unique key ${inQuotes(partialKey.name)} is on a column prefix or an expression`,
+    )
+  }
+  const assigned = table.uniqueKeys
+    .flatMap(({ columns }) => columns)
+    .find((column) => normalizersOf(table, column) === undefined)
+  if (assigned !== undefined)
+    throw refuseUpsert(kind, table, `a trigger sets the unique column "${assigned.name}"`)
   const assignments = (plan.onDuplicate ?? []).filter(({ isSame }) => !isSame)
   for (const { name, mayBeSame } of assignments) {
     const key = keyColumnOf(table, name)
     if (key !== undefined && !mayBeSame) throw refuseNewKey(table, key)
   }
-  checkUpdate(table, assignments)
 }
 
-function refusePartialKey(kind: string, table: Table, key: UniqueKey): Error {
+function refuseUpsert(kind: string, table: Table, cause: string): Error {
   return refuse(
     `${kind} on table ${inQuotes(table.name)}`,
-    `the unique key ${inQuotes(key.name)} is on a column prefix or an expression, so AT mode ` +
-      'cannot determine the conflicting rows',
+    `${cause}, so AT mode cannot determine the conflicting rows`,
     'read the row with SELECT … FOR UPDATE and choose between INSERT and UPDATE',
   )
 }

@@ -90,6 +90,29 @@ describe('a user who cannot see the whole catalog', () => {
     await fixture.close()
   })
 
+  test('a hidden function in a trigger is not taken for a built-in function', async (t) => {
+    const fixture = await createFixture(
+      await start(),
+      `${schema};
+      CREATE FUNCTION hidden() RETURNS INT DETERMINISTIC BEGIN DELETE FROM child; RETURN 1; END;
+      CREATE TRIGGER secret BEFORE INSERT ON audited FOR EACH ROW SET NEW.n = hidden();
+      CREATE TRIGGER plain BEFORE UPDATE ON parent FOR EACH ROW
+        SET @a = CONCAT(NOW(), UUID(), COALESCE(ROUND(1), JSON_OBJECT()), UNIX_TIMESTAMP(), ST_X(POINT(1, 1)))`,
+    )
+    t.after(() => fixture.close())
+    for (const rights of [
+      [`${changes}, TRIGGER ON db.*`],
+      [`${changes}, TRIGGER, EXECUTE ON db.*`],
+    ]) {
+      await assert.rejects(
+        changeAs(await start(), fixture, rights, 'INSERT INTO audited VALUES (2, 2)'),
+        isRefused(/calls the function ".*\.hidden", which this user cannot read/),
+      )
+      await changeAs(await start(), fixture, rights, 'UPDATE parent SET code = code + 9')
+    }
+    assert.deepEqual(await fixture.rows('SELECT * FROM child'), [[1, 1, 1]])
+  })
+
   test('an undo table without privileges is not simply reported as missing', async () => {
     const fixture = await createFixture(await start(), schema)
     const changing = changeAs(
@@ -111,7 +134,10 @@ describe('a user who cannot see the whole catalog', () => {
     const fixture = await createFixture(mariadb, schema)
     const rights = [`SELECT, UPDATE ON db.audited`, `${changes} ON db.undo_log`]
     const changing = changeAs(mariadb, fixture, rights, 'UPDATE audited SET n = 9')
-    await assert.rejects(changing, isRefused(/its trigger "audit" would also fire during the undo/))
+    await assert.rejects(
+      changing,
+      isRefused(/its trigger "audit" cannot be read; grant the user the TRIGGER/),
+    )
     await fixture.close()
   })
 })

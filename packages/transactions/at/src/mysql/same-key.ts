@@ -1,13 +1,14 @@
 /**
  * Query builders write a whole row back, so `SET id = ?` usually assigns the row's current key.
- * Such an UPDATE runs; an UPDATE that would change a key is refused. The SELECT that finds the rows
- * also compares each key with its new value. A collation may treat different keys as equal, so the
- * rows are read again by their exact keys after the statement.
+ * Such an UPDATE runs; an UPDATE that would change a key is refused, unless the key is changeable.
+ * The SELECT that finds the rows also compares each key with its new value. A collation may treat
+ * different keys as equal, so the rows are read again by their exact keys after the statement.
  */
 import { refuse } from '@settee/drivers/internal'
 import { inQuotes } from '../in-quotes.ts'
 import { quoteName } from './column-types.ts'
 import type { NamedTableUse } from './plan.ts'
+import { cascadesOf } from './row-effects.ts'
 import type { Fragment } from './sql-fragment.ts'
 import type { Column, Table } from './table-meta.ts'
 
@@ -30,7 +31,26 @@ export function keyAssignmentOf(
 ): KeyAssignment {
   if (value === undefined) throw table.refusal ?? refuseNewKey(table, column)
   const key = `${quoteName(use.alias)}.${quoteName(column.name)}`
+  if (column.type.charset !== undefined && isChangeableKey(table, column)) {
+    const [open, close] = ['CAST(CONVERT((', ') USING utf8mb4) AS BINARY)']
+    return {
+      table,
+      column,
+      test: [`(${key} IS NULL OR ${open}${key}${close} = ${open}`, ...value, `${close})`],
+    }
+  }
   return { table, column, test: [`(${key} IS NULL OR ${key} = (`, ...value, '))'] }
+}
+
+/**
+ * Whether the schema provides for changes of a key column: they cascade, or the column belongs to a
+ * unique key that stands in for a primary key.
+ */
+export function isChangeableKey(table: Table, column: Column): boolean {
+  return (
+    table.keyName !== 'PRIMARY' ||
+    cascadesOf(table, { event: 'UPDATE', columns: [column] }).length > 0
+  )
 }
 
 /** The primary key column called `name` (case-insensitive), if there is one. */

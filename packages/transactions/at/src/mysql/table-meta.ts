@@ -1,6 +1,6 @@
 /**
  * Table metadata from information_schema: columns, keys, and anything that would prevent an undo.
- * It is cached, because reading it takes five queries.
+ * It is cached, because reading it takes many queries.
  *
  * A temporary table may shadow a table of the same name, and a table may be altered while it is
  * cached. {@link TableCache.checkOf} detects both with SHOW CREATE TABLE. That check runs once in
@@ -8,7 +8,6 @@
  */
 import { refuse } from '@settee/drivers/internal'
 import {
-  bindNames,
   errnoOf,
   queryCatalog,
   textOf,
@@ -18,16 +17,31 @@ import {
 } from '@settee/drivers/internal/mysql'
 import { remember, type Clock } from '@settee/kit/internal'
 import { inQuotes } from '../in-quotes.ts'
-import {
-  matchesKnownCascades,
-  sameSchemaCascadesSql,
-  readCascades,
-  type Cascade,
-} from './cascades.ts'
 import { columnTypeOf, quoteName, type ColumnType } from './column-types.ts'
 import type { InternalStatement } from './compound-statement.ts'
-import { readVisibility, type Visibility } from './privileges.ts'
-import { mysqlUndoLogDdl, type UndoTable } from './undo-table.ts'
+import { describeConstraints, type Constraint } from './constraints.ts'
+import {
+  buildReferenceQuery,
+  parseReferences,
+  readForeignKeys,
+  readReferences,
+  type ForeignKey,
+  type Reference,
+} from './foreign-keys.ts'
+import { readVisibility } from './privileges.ts'
+import {
+  isTemporary,
+  refusalOfColumn,
+  refusalOfDefinition,
+  refusalOfHiddenTriggers,
+  refusalOfKey,
+  refusalOfKind,
+  refusalOfUndoLog,
+  refuseTemporary,
+  type Refusal,
+} from './table-refusals.ts'
+import { buildTriggerQuery, readTriggers, triggerVersionOf, type Trigger } from './triggers.ts'
+import type { UndoTable } from './undo-table.ts'
 
 export interface Column {
   readonly name: string
@@ -36,6 +50,10 @@ export interface Column {
   readonly isAutoIncrement: boolean
   /** A generated column cannot be written and is not part of any image. */
   readonly isGenerated: boolean
+  /** The expression of a generated column; otherwise empty. */
+  readonly expression: string
+  /** Empty if the type has none. */
+  readonly collation: string
   readonly isInvisible: boolean
   /** True for ON UPDATE CURRENT_TIMESTAMP. */
   readonly isOnUpdate: boolean
@@ -46,10 +64,18 @@ export interface Column {
   readonly hasInsensitiveCollation: boolean
 }
 
+/** A column, a prefix of a column, or an expression. */
+export interface IndexPart {
+  readonly column: Column | undefined
+  readonly length?: number | undefined
+  readonly expression?: string | undefined
+}
+
 /** A unique index, the primary key included. */
 export interface UniqueKey {
   readonly name: string
   readonly columns: readonly Column[]
+  readonly parts: readonly IndexPart[]
   /** True for an index on a column prefix or an expression, which plain values cannot match. */
   readonly isPartial: boolean
 }
@@ -64,14 +90,21 @@ export interface Table {
    */
   readonly name: string
   readonly columns: readonly Column[]
-  /** In the order of the primary key's index. */
+  /** The index that identifies rows: `PRIMARY`, or else a unique key without nulls. */
+  readonly keyName: string
+  /** The columns of that index, in its order. */
   readonly primaryKey: readonly Column[]
   readonly uniqueKeys: readonly UniqueKey[]
-  readonly cascades: readonly Cascade[]
+  readonly foreignKeys: readonly ForeignKey[]
+  /** The foreign keys that reference this table. */
+  readonly references: readonly Reference[]
+  readonly constraints: readonly Constraint[]
+  readonly triggers: readonly Trigger[]
+  readonly triggerVersion: string
   /** True if tables that the user cannot see may have further cascades. */
   readonly mayHaveHiddenCascades: boolean
   /** If set, every change to the table is refused with this error. */
-  readonly refusal: Error | undefined
+  readonly refusal: Refusal | undefined
   /** The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter. */
   readonly definition: string
 }
@@ -92,6 +125,8 @@ export interface TableCache {
    * @param mayCascade whether to check for newly added foreign keys of other tables too.
    */
   checkOf(table: Table, mayCascade: boolean): TableCheck
+  /** Drops a table after a refusal, because the user may then fix its cause. */
+  forget(table: Table): void
   /** Clears the cache, after an error that shows a schema change. */
   clear(): void
 }
@@ -141,21 +176,24 @@ export function createTableCache(options: TableCacheOptions): TableCache {
       return table
     },
     checkOf(table, mayCascade) {
-      const keys = [table.schema, bareNameOf(table)]
+      const [schema, name] = [table.schema, bareNameOf(table)]
       const statements = [
         { sql: `SHOW CREATE TABLE ${table.sql}` },
-        { sql: bindNames(triggerSql, keys) },
-        ...(mayCascade ? [{ sql: sameSchemaCascadesSql(table.schema, bareNameOf(table)) }] : []),
-      ]
-      const verify: TableCheck['verify'] = ([createTableRows, triggers, cascades]) => {
-        const definition = extractDefinition(createTableRows!)
-        const isSame = definition === table.definition && triggers!.length === 0
+        { sql: buildTriggerQuery(schema, name, table.triggers.length > 0) },
         // SHOW CREATE TABLE does not list the foreign keys of other tables.
-        const hasSameKeys =
-          cascades === undefined ||
-          matchesKnownCascades(table.cascades, cascades, table.schema, bareNameOf(table))
-        if (isSame && hasSameKeys) return
+        ...(mayCascade ? [{ sql: buildReferenceQuery(schema, schema, name) }] : []),
+      ]
+      const verify: TableCheck['verify'] = ([createTableRows, triggers, referenceRows]) => {
+        const definition = extractDefinition(createTableRows!)
+        const isSame =
+          definition === table.definition && triggerVersionOf(triggers!) === table.triggerVersion
+        const change =
+          referenceRows === undefined
+            ? 'none'
+            : compareReferences(table, parseReferences(referenceRows))
+        if (isSame && change === 'none') return
         tables.clear()
+        if (isSame && change === 'withoutActions') return
         const reason = isTemporary(definition ?? '')
           ? 'the session has a temporary table with this name, which other sessions cannot see'
           : 'the table was altered meanwhile, or a trigger or a referencing foreign key was added'
@@ -167,8 +205,24 @@ export function createTableCache(options: TableCacheOptions): TableCache {
       }
       return { name: `${table.sql}${mayCascade ? ' cascades' : ''}`, statements, verify }
     },
+    forget(table) {
+      for (const [key, cached] of tables) if (cached.table === table) tables.delete(key)
+    },
     clear: () => tables.clear(),
   }
+}
+
+/** Which foreign keys of the table's own schema differ from the cached ones. */
+function compareReferences(
+  { references, schema }: Table,
+  current: readonly Reference[],
+): 'none' | 'withoutActions' | 'withActions' {
+  const known = references.filter(({ child }) => child.schema === schema)
+  if (JSON.stringify(known) === JSON.stringify(current)) return 'none'
+  const [before, now] = [known, current].map((keys) =>
+    JSON.stringify(keys.filter(({ onDelete, onUpdate }) => onDelete ?? onUpdate)),
+  )
+  return before === now ? 'withoutActions' : 'withActions'
 }
 
 /** Loads the metadata of a table, whatever letter case the server stores its name in. */
@@ -184,49 +238,65 @@ async function loadTable(
   const keys = [schema, tableName]
   const sql = `${quoteName(schema)}.${quoteName(tableName)}`
   const subject = `a change to table "${schema}.${tableName}"`
-  const indexes = await queryCatalog(session, indexSql, keys)
-  const primaryKeyRows = indexes.filter(([index]) => textOf(index!) === 'PRIMARY')
-  const primaryNames = primaryKeyRows.map(([, column]) => textOf(column!))
+  const { isMariadb } = await session.state()
+  const indexes = await queryCatalog(session, indexSql(isMariadb), keys)
   const rows = await queryCatalog(session, columnSql, keys)
-  const unsupportedColumn = rows.find((row) => typeOf(row) === undefined)
-  const columns = rows.flatMap((row) => describeColumn(row, primaryNames) ?? [])
-  const byName = new Map(columns.map((column) => [column.name, column]))
-  const primaryKey = primaryNames.flatMap((column) => byName.get(column!) ?? [])
-  const cascades = await readCascades(session, schema, tableName)
-  const visibility = await readVisibility(session, schema, tableName)
   const definition = kind === 'BASE TABLE' ? await readDefinition(session, sql) : undefined
-  const triggers = await countTriggers(session, [schema, tableName])
-  const refusals = [
-    () => refusalOfUndoLog(session, subject, options),
-    () => refusalOfKind(subject, kind, engine ?? 'none', isTransactional === 'YES'),
-    () => refusalOfDefinition(subject, definition),
-    () =>
-      unsupportedColumn === undefined
-        ? undefined
-        : refuse(
-            subject,
-            `its column ${inQuotes(textOf(unsupportedColumn[0]!))} has the unsupported type ${textOf(unsupportedColumn[2]!)}`,
-            'change the table outside of the global transaction',
-          ),
-    () => refusalOfTrigger(subject, triggers, schema, visibility),
-    () => refusalOfKey(subject, primaryKey, primaryKeyRows),
-  ]
-  let refusal: Error | undefined
-  for (const find of refusals) refusal ??= await find()
-  const unqualifiedName = quoteIfNeeded(tableName)
-  return {
+  const columnsWithoutKey = rows.flatMap((row) => describeColumn(row) ?? [])
+  const key = chooseKey(uniqueKeysOf(indexes, columnsWithoutKey), definition ?? '')
+  const columns = columnsWithoutKey.map((column) => ({
+    ...column,
+    isPrimaryKey: key?.columns.includes(column) === true,
+  }))
+  const uniqueKeys = uniqueKeysOf(indexes, columns)
+  const visibility = await readVisibility(session, schema, tableName)
+  const { rows: triggerRows } = await session.run(buildTriggerQuery(schema, tableName, true))
+  const nameOf = (someSchema: string, someTable: string): string =>
+    (someSchema === options.database ? '' : `${quoteIfNeeded(someSchema)}.`) +
+    quoteIfNeeded(someTable)
+  const table = {
     schema,
     sql,
-    name:
-      schema === options.database ? unqualifiedName : `${quoteIfNeeded(schema)}.${unqualifiedName}`,
+    name: nameOf(schema, tableName),
     columns,
-    primaryKey,
-    uniqueKeys: uniqueKeysOf(indexes, byName),
-    cascades,
+    keyName: key?.name ?? '',
+    primaryKey: uniqueKeys.find((one) => one.name === key?.name)?.columns ?? [],
+    uniqueKeys,
+    foreignKeys: await readForeignKeys(session, schema, tableName),
+    references: await readReferences(session, schema, tableName),
+    triggers: await readTriggers(session, schema, triggerRows, columns),
+    triggerVersion: triggerVersionOf(triggerRows),
     mayHaveHiddenCascades: !visibility.seesAllTables,
-    refusal,
+    refusal:
+      (await refusalOfUndoLog(session, subject, options.undoTable)) ??
+      refusalOfKind(subject, kind, engine ?? 'none', isTransactional === 'YES') ??
+      refusalOfDefinition(subject, definition) ??
+      refusalOfColumn(
+        subject,
+        rows.find((row) => typeOf(row) === undefined),
+      ) ??
+      (triggerRows.length > 0 ? undefined : refusalOfHiddenTriggers(subject, schema, visibility)) ??
+      refusalOfKey(subject, key),
     definition: definition ?? '',
   }
+  return { ...table, constraints: describeConstraints(table, nameOf) }
+}
+
+/**
+ * The primary key, or else the first suitable unique key in the table's definition. The server
+ * appends a new key there, so that the choice and the global locks stay the same.
+ */
+function chooseKey(keys: readonly UniqueKey[], definition: string): UniqueKey | undefined {
+  const positionOf = ({ name }: UniqueKey): number =>
+    definition.indexOf(`UNIQUE KEY ${quoteName(name)}`)
+  return (
+    keys.find(({ name }) => name === 'PRIMARY') ??
+    keys
+      .toSorted((a, b) => positionOf(a) - positionOf(b))
+      .find(
+        (key) => !key.columns.some((one) => one.isNullable) && refusalOfKey('', key) === undefined,
+      )
+  )
 }
 
 /** Handles temporary tables, which information_schema does not list. */
@@ -245,13 +315,14 @@ async function loadTemporaryTable(
     columns: [],
     primaryKey: [],
     uniqueKeys: [],
-    cascades: [],
+    keyName: '',
+    foreignKeys: [],
+    references: [],
+    constraints: [],
+    triggers: [],
+    triggerVersion: '',
     mayHaveHiddenCascades: false,
-    refusal: refuse(
-      `a change to table "${database}.${name}"`,
-      'a temporary table is visible to only one session',
-      'use a permanent table',
-    ),
+    refusal: refuseTemporary(`a change to table "${database}.${name}"`),
     definition,
   }
 }
@@ -266,25 +337,10 @@ const columnSql = `SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAM
 EXTRA, COLUMN_DEFAULT, IS_NULLABLE, GENERATION_EXPRESSION
 FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? ORDER BY ORDINAL_POSITION`
 
-const indexSql = `SELECT INDEX_NAME, COLUMN_NAME, SUB_PART
+const indexSql = (isMariadb: boolean): string => `SELECT INDEX_NAME, COLUMN_NAME, SUB_PART
+${isMariadb ? '' : '/*!80013 , EXPRESSION */'}
 FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0
 ORDER BY INDEX_NAME, SEQ_IN_INDEX`
-
-const triggerSql = `SELECT TRIGGER_NAME FROM information_schema.TRIGGERS
-WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?`
-
-interface Triggers {
-  readonly count: number
-  readonly first: string | undefined
-}
-
-async function countTriggers(
-  session: MysqlSession,
-  keys: readonly [schema: string, name: string],
-): Promise<Triggers> {
-  const rows = await queryCatalog(session, triggerSql, keys)
-  return { count: rows.length, first: rows[0] === undefined ? undefined : textOf(rows[0][0]!) }
-}
 
 function bareNameOf({ schema, sql }: Table): string {
   return sql.slice(quoteName(schema).length + 2, -1).replaceAll('``', '`')
@@ -307,10 +363,6 @@ function extractDefinition([row]: readonly (readonly RawValue[])[]): string | un
 
 const noSuchTableErrno = 1146
 
-function isTemporary(definition: string): boolean {
-  return definition.startsWith('CREATE TEMPORARY')
-}
-
 // --------------------------------------------------------------------------------- description
 
 function typeOf(row: readonly RawValue[]): ColumnType | undefined {
@@ -318,10 +370,7 @@ function typeOf(row: readonly RawValue[]): ColumnType | undefined {
   return columnTypeOf(typeName, typeSql, charset)
 }
 
-function describeColumn(
-  row: readonly RawValue[],
-  primaryKey: readonly (string | undefined)[],
-): Column | undefined {
+function describeColumn(row: readonly RawValue[]): Column | undefined {
   const type = typeOf(row)
   if (type === undefined) return undefined
   const [
@@ -344,7 +393,9 @@ function describeColumn(
   return {
     name,
     type,
-    isPrimaryKey: primaryKey.includes(name),
+    isPrimaryKey: false,
+    expression: generationExpression ?? '',
+    collation,
     isAutoIncrement: /auto_increment/i.test(extra),
     isGenerated:
       /GENERATED/i.test(extra.replace(/DEFAULT_GENERATED/i, '')) ||
@@ -359,116 +410,23 @@ function describeColumn(
 
 function uniqueKeysOf(
   rows: readonly (readonly RawValue[])[],
-  columns: ReadonlyMap<string, Column>,
+  columns: readonly Column[],
 ): readonly UniqueKey[] {
-  const keys = new Map<string, { columns: Column[]; isPartial: boolean }>()
-  for (const row of rows) {
-    const [index = '', columnName, part] = row.map(textOf)
-    let key = keys.get(index)
-    if (key === undefined) keys.set(index, (key = { columns: [], isPartial: false }))
-    const column = columnName === undefined ? undefined : columns.get(columnName)
-    if (column === undefined || column.isGenerated || part !== undefined) key.isPartial = true
-    if (column !== undefined) key.columns.push(column)
-  }
-  return Array.from(keys, ([name, key]) => ({ name, ...key }))
+  const rowsByIndex = Map.groupBy(rows, ([index]) => textOf(index!)!)
+  return Array.from(rowsByIndex, ([name, indexRows]) => {
+    const parts = indexRows.map((row): IndexPart => {
+      const [, columnName, length, expression] = row.map(textOf)
+      const column = columns.find((one) => one.name === columnName)
+      return { column, length: length === undefined ? undefined : Number(length), expression }
+    })
+    const isPartial = parts.some(
+      ({ column, length }) => column?.isGenerated !== false || length !== undefined,
+    )
+    return { name, parts, columns: parts.flatMap(({ column }) => column ?? []), isPartial }
+  })
 }
 
 /** An identifier that is quoted only when necessary. */
 function quoteIfNeeded(name: string): string {
   return /^[A-Za-z_][\w$]*$/.test(name) ? name : quoteName(name)
-}
-
-// ------------------------------------------------------------------------------------ refusals
-
-const changeOutsideRemedy = 'change the table outside of the global transaction'
-
-async function refusalOfUndoLog(
-  session: MysqlSession,
-  subject: string,
-  { undoTable }: TableCacheOptions,
-): Promise<Error | undefined> {
-  if (await undoTable.exists(session)) return undefined
-  const ddl = mysqlUndoLogDdl(undoTable.name)
-  const reason = `the table "${undoTable.name}" does not exist, or this user has no privileges on it`
-  return refuse(subject, reason, `grant the privileges, or create the table with:\n${ddl}`)
-}
-
-function refusalOfKind(
-  subject: string,
-  kind: string,
-  engine: string,
-  isTransactional: boolean,
-): Error | undefined {
-  if (/VIEW/.test(kind)) return refuse(subject, 'it is a view', 'change the underlying tables')
-  if (kind === 'SEQUENCE') return refuse(subject, 'it is a sequence', changeOutsideRemedy)
-  if (kind === 'SYSTEM VERSIONED') {
-    return refuse(
-      subject,
-      'its history would keep the undone changes',
-      'use a table without system versioning',
-    )
-  }
-  if (kind !== 'BASE TABLE') return refuse(subject, `it is a ${kind}`, changeOutsideRemedy)
-  if (isTransactional) return undefined
-  const reason = `its engine ${engine} does not support transactions`
-  return refuse(subject, reason, 'convert it to InnoDB')
-}
-
-function refusalOfDefinition(subject: string, definition: string | undefined): Error | undefined {
-  if (definition === undefined) {
-    return refuse(subject, 'SHOW CREATE TABLE does not find it', 'try again')
-  }
-  if (!isTemporary(definition)) return undefined
-  return refuse(
-    subject,
-    'a temporary table is visible to only one session',
-    'use a permanent table',
-  )
-}
-
-function refusalOfTrigger(
-  subject: string,
-  { first }: Triggers,
-  schema: string,
-  { seesTriggers }: Visibility,
-): Error | undefined {
-  if (first === undefined && seesTriggers) return undefined
-  if (first === undefined) {
-    const reason = 'this user may not list its triggers, which would also fire during the undo'
-    return refuse(subject, reason, `grant the user the TRIGGER privilege on ${quoteName(schema)}.*`)
-  }
-  const reason = `its trigger "${first}" would also fire during the undo`
-  return refuse(subject, reason, 'move the logic of the trigger into the application')
-}
-
-function refusalOfKey(
-  subject: string,
-  primaryKey: readonly Column[],
-  indexRows: readonly (readonly RawValue[])[],
-): Error | undefined {
-  if (indexRows.length === 0 || primaryKey.length < indexRows.length) {
-    return refuse(
-      subject,
-      'it has no primary key, which a rollback needs to find the rows',
-      'add a primary key',
-    )
-  }
-  const generatedColumn = primaryKey.find(({ isGenerated }) => isGenerated)
-  if (generatedColumn !== undefined) {
-    const reason = `its primary key column "${generatedColumn.name}" is a generated column`
-    return refuse(subject, reason, 'use an ordinary column as the primary key')
-  }
-  const prefix = indexRows.find(([, , part]) => part !== null)
-  if (prefix !== undefined) {
-    const reason = `its primary key covers only a prefix of column ${inQuotes(textOf(prefix[1]!))}`
-    return refuse(subject, reason, 'use the whole column in the key')
-  }
-  const floatColumn = primaryKey.find(({ type }) => type.kind === 'float' || type.kind === 'double')
-  if (floatColumn !== undefined) {
-    const reason = `its primary key column "${floatColumn.name}" is a floating-point number`
-    return refuse(subject, reason, 'use a DECIMAL or integer type for the key')
-  }
-  if (primaryKey[0]!.type.kind !== 'timestamp') return undefined
-  const reason = `its primary key begins with the TIMESTAMP column "${primaryKey[0]!.name}"`
-  return refuse(subject, reason, 'use DATETIME, or put another column first')
 }

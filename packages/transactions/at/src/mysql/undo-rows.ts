@@ -11,7 +11,7 @@ import {
 } from '@settee/drivers/internal/mysql'
 import type { Row } from '../undo/undo-log.ts'
 import { isForbidden, quoteName, writeLiteral } from './column-types.ts'
-import { keyCondition, valueIn } from './images.ts'
+import { keyCondition, keyOf, valueIn } from './images.ts'
 import type { Column, Table } from './table-meta.ts'
 
 /** A change of one row. `from` is undefined for an insertion, and `to` for a deletion. */
@@ -123,11 +123,14 @@ function* statementsOf(
   yield* insertsOf(table, columns, addedRows)
   for (const { from, to } of changes) {
     if (from === undefined || to === undefined) continue
-    const setColumns = columns.filter(({ isPrimaryKey }) => !isPrimaryKey)
+    const setColumns =
+      keyOf(table, from) === keyOf(table, to)
+        ? columns.filter(({ isPrimaryKey }) => !isPrimaryKey)
+        : columns
     if (setColumns.length === 0) continue
     const list = setColumns.map((column) => `${quoteName(column.name)} = ${literal(column, to)}`)
     yield {
-      sql: `UPDATE ${table.sql} SET ${list.join(', ')} WHERE ${keyCondition(table, [to])}`,
+      sql: `UPDATE ${table.sql} SET ${list.join(', ')} WHERE ${keyCondition(table, [from])}`,
       isNonStrict: needsNonStrictMode(columns, to),
     }
   }

@@ -1,17 +1,30 @@
 /**
  * Undoes one statement if its rows still match its after image. Dirty rows are handled as the
  * operator has chosen.
+ *
+ * The records of a statement with a cascade form a group. Its rows may reference each other in a
+ * cycle, and restoring a parent must not cascade again. So a group is undone with foreign keys off,
+ * and undo-references.ts checks them afterwards.
  */
 import { txMessageCatalog } from '@settee/tx/internal/resource'
-import { errnoOf, textLiteral, type MysqlSession } from '@settee/drivers/internal/mysql'
+import { errnoOf, type MysqlSession } from '@settee/drivers/internal/mysql'
 import { messageOf } from '@settee/kit/internal'
-import { dirtyStatement, partialReason, type DirtyImages, type SqlWriter } from '../dirty-report.ts'
+import { dirtyStatement, partialReason, type DirtyImages } from '../dirty-report.ts'
 import type { DirtyStatement, Repair } from '../undo-branch.ts'
-import type { Field, Row, StatementUndoLog } from '../undo/undo-log.ts'
-import { isSameValue, isStoredForm, jsonLiteral, quoteName } from './column-types.ts'
-import { fieldOf, keyCondition, keyOf, readImage, storedColumns } from './images.ts'
-import type { Cascade } from './cascades.ts'
+import type { Row, StatementUndoLog } from '../undo/undo-log.ts'
+import { isSameValue, isStoredForm } from './column-types.ts'
+import { runInOneRoundTrip } from './compound-statement.ts'
+import { fieldOf, keyCondition, keyOf, readImage, rowIdOf, storedColumns } from './images.ts'
+import { isRefusal } from '../outside-writes.ts'
+import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effects.ts'
 import type { Column, Table, TableCache } from './table-meta.ts'
+import type { TriggerValues } from './trigger-values.ts'
+import {
+  buildCascadeChecks,
+  buildOrphanChecks,
+  runChecks,
+  type ReferenceCheck,
+} from './undo-references.ts'
 import { changeRows, type RowChange } from './undo-rows.ts'
 
 interface RowStates {
@@ -20,23 +33,149 @@ interface RowStates {
   readonly now: Row | undefined
 }
 
-/** Undoes `statement`, or returns the reason and the dirty rows that prevent it. */
-export async function undoStatement(
-  session: MysqlSession,
-  tables: TableCache,
-  statement: StatementUndoLog,
-  repair: Repair | undefined,
-): Promise<DirtyStatement | undefined> {
-  const { beforeImage, afterImage, tableName } = statement
-  const imageRows = beforeImage.rows.length > 0 ? beforeImage.rows : afterImage.rows
-  if (imageRows.length === 0) return undefined
+/** The `extension` of an undo record. It is also set for triggers, and without a primary key. */
+export interface RecordExtension {
+  /** The position of the record in its group, from 0. */
+  readonly groupIndex?: number | undefined
+  /** True if the rows of the two images correspond by position, and not by key. */
+  readonly changesKey?: boolean | undefined
+}
+
+interface UndoContext {
+  readonly session: MysqlSession
+  readonly tables: TableCache
+  readonly triggerValues: TriggerValues
+  /** True in phase one, which has already compared the tables with their cached metadata. */
+  readonly isTrial: boolean
+}
+
+interface RecordUndo extends UndoContext {
+  readonly repair: Repair | undefined
+  /** Collects the checks that are due at the end; undefined while foreign keys are on. */
+  readonly orphanChecks: ReferenceCheck[] | undefined
+}
+
+/** A record, and its table unless that has been dropped. */
+type TableRecord = readonly [StatementUndoLog, Table | undefined]
+
+function extensionOf({ extension = {} }: StatementUndoLog): RecordExtension {
+  return extension
+}
+
+/** The function takes the records of one local transaction, from the last to the first. */
+export function createRecordUndoer(
+  context: UndoContext,
+): (record: StatementUndoLog, repair: Repair | undefined) => Promise<DirtyStatement | undefined> {
+  const group: TableRecord[] = []
+  const checkedTables = new Set<Table>()
+  return async (record, repair) => {
+    if (rowsOf(record).length === 0) return undefined
+    group.push([record, await findCurrentTable(context, record, checkedTables)])
+    if ((extensionOf(record).groupIndex ?? 0) > 0) return undefined
+    const records = group.splice(0)
+    if (repair === undefined || repair.choice === 'before')
+      return undoGroup(context, records, repair)
+    await context.session.run('SAVEPOINT settee_repair')
+    const dirty = await undoGroup(context, records, repair)
+    if (dirty?.isRejected !== true) return dirty
+    // The before image cannot be restored, but the operator's choice does not require it.
+    await context.session.run('ROLLBACK TO SAVEPOINT settee_repair')
+    for (const [one, table] of records) {
+      if (table === undefined || columnsOf(table, rowsOf(one)[0]!) === undefined) continue
+      for (const row of rowsOf(one)) repair.settled.add(rowIdOf(table, row))
+    }
+    return undefined
+  }
+}
+
+function rowsOf({ beforeImage, afterImage }: StatementUndoLog): readonly Row[] {
+  return beforeImage.rows.length > 0 ? beforeImage.rows : afterImage.rows
+}
+
+/** Reloads the table if the undo depends on triggers or foreign keys, and these have changed. */
+async function findCurrentTable(
+  { session, tables, isTrial }: UndoContext,
+  record: StatementUndoLog,
+  checkedTables: Set<Table>,
+): Promise<Table | undefined> {
+  const { extension, sqlType, tableName, afterImage } = record
   const table = await findTable(session, tables, tableName)
-  const columns = table === undefined ? undefined : columnsOf(table, imageRows[0]!)
+  if (table === undefined || isTrial || checkedTables.has(table)) return table
+  const names = afterImage.rows[0]?.fields.map(({ name }) => name) ?? []
+  if (
+    extension === undefined &&
+    sqlType !== 'INSERT' &&
+    !mayRemoveKey(table, updateOf(table, names))
+  )
+    return table
+  checkedTables.add(table)
+  const check = tables.checkOf(table, true)
+  try {
+    check.verify((await runInOneRoundTrip(session, check.statements)).answers)
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+  }
+  return findTable(session, tables, tableName)
+}
+
+interface Failure extends DirtyStatement {
+  /** True if a constraint or a trigger rejects the restored rows. */
+  readonly isRejected?: boolean
+}
+
+function rejection(...details: Parameters<typeof dirtyStatement>): Failure {
+  return { ...dirtyStatement(...details), isRejected: true }
+}
+
+async function undoGroup(
+  context: UndoContext,
+  records: readonly TableRecord[],
+  repair: Repair | undefined,
+): Promise<Failure | undefined> {
+  const { session } = context
+  const last = records[0]!
+  if (!needsForeignKeysOff(last))
+    return undoRecord({ ...context, repair, orphanChecks: undefined }, last)
+  const orphanChecks: ReferenceCheck[] = []
+  const failures: Failure[] = []
+  await session.run('SET foreign_key_checks = 0')
+  try {
+    for (const record of records) {
+      const failure = await undoRecord({ ...context, repair, orphanChecks }, record)
+      if (failure !== undefined) failures.push(failure)
+    }
+  } finally {
+    await session.run('SET foreign_key_checks = 1').catch(() => session.destroy())
+  }
+  if (failures.length > 0) return { ...failures[0]!, rows: failures.flatMap(({ rows }) => rows) }
+  const reason = await runChecks(session, orphanChecks)
+  return reason === undefined ? undefined : rejection(last[0], reason)
+}
+
+function needsForeignKeysOff([record, table]: TableRecord): boolean {
+  if (extensionOf(record).groupIndex !== undefined) return true
+  if (table?.mayHaveHiddenCascades !== false) return false
+  // A trigger may assign a column whose changes cascade.
+  if (record.sqlType === 'UPDATE') return cascadesOf(table, updateOf(table, [])).length > 0
+  // InnoDB cannot delete a row that references itself, nor cascade more than 15 levels deep.
+  return (
+    record.sqlType === 'INSERT' && table.references.some(({ child }) => child.sql === table.sql)
+  )
+}
+
+/** Undoes a record, or returns the reason and the dirty rows that prevent it. */
+async function undoRecord(
+  undo: RecordUndo,
+  [record, table]: TableRecord,
+): Promise<Failure | undefined> {
+  const { session, repair } = undo
+  const columns = table === undefined ? undefined : columnsOf(table, rowsOf(record)[0]!)
   if (table === undefined || columns === undefined) {
     return repair?.choice === 'now'
       ? undefined
-      : dirtyStatement(statement, txMessageCatalog.format('at.tableChanged'))
+      : dirtyStatement(record, txMessageCatalog.format('at.tableChanged'))
   }
+  const statement = undo.triggerValues.applyTo(record)
   const states = await readStates(session, table, columns, statement)
   const changedRows = states.filter((row) => !isSameRow(table, row.before, row.after))
   const dirtyRows = changedRows.filter(
@@ -51,39 +190,40 @@ export async function undoStatement(
   if (isPartial && changes.some(({ from, to }) => from === undefined && to !== undefined)) {
     return dirtyStatement(statement, partialReason)
   }
-  if (repair === undefined) return applyChanges(session, table, columns, statement, changes)
-  await session.run('SAVEPOINT settee_repair')
-  const dirty = await applyChanges(session, table, columns, statement, changes)
-  if (dirty === undefined || repair.choice === 'before') return dirty
-  // The before image cannot be restored, but the operator's choice does not require it.
-  await session.run('ROLLBACK TO SAVEPOINT settee_repair')
-  for (const { before, after } of changedRows)
-    repair.settled.add(rowIdOf(table, (before ?? after)!))
-  return undefined
+  return applyChanges(undo, table, columns, statement, changes)
 }
 
 /** Applies `changes`, or returns what prevents them. */
 async function applyChanges(
-  session: MysqlSession,
+  undo: RecordUndo,
   table: Table,
   columns: readonly Column[],
   statement: StatementUndoLog,
   changes: readonly RowChange[],
-): Promise<DirtyStatement | undefined> {
-  const referencingTable = await findCascadedTable(session, table, changes)
-  if (referencingTable !== undefined) {
-    return dirtyStatement(
-      statement,
-      txMessageCatalog.format('at.rowsReferenced', { table: referencingTable }),
-    )
-  }
+): Promise<Failure | undefined> {
+  const { session, orphanChecks, triggerValues } = undo
+  if (orphanChecks === undefined) {
+    const reason = await runChecks(session, buildCascadeChecks(table, changes))
+    if (reason !== undefined) return rejection(statement, reason)
+  } else orphanChecks.push(...(await buildOrphanChecks(session, table, changes)))
   try {
     await changeRows(session, table, columns, changes.toReversed())
+    if (table.triggers.every((trigger) => trigger.columns.length === 0)) return undefined
+    for (const { from: stored, to: written } of await correctTriggers(
+      session,
+      table,
+      columns,
+      changes,
+    )) {
+      if (stored === undefined)
+        return rejection(statement, txMessageCatalog.format('at.keyAssigned'))
+      triggerValues.add(table, written!, stored)
+    }
     return undefined
   } catch (error) {
     if (!isPermanentFailure(error)) throw error
     const isDuplicateKey = errnoOf(error) === 1062
-    return dirtyStatement(
+    return rejection(
       statement,
       isDuplicateKey ? txMessageCatalog.format('at.uniqueValueTaken') : messageOf(error),
       changes.map(({ from, to }) => imagesOf(table, statement, from, to)),
@@ -91,8 +231,42 @@ async function applyChanges(
   }
 }
 
-function rowIdOf(table: Table, row: Row): string {
-  return `${table.sql} ${keyOf(table, row)}`
+/**
+ * Reads the restored rows. If an INSERT trigger has overwritten values, such as a creation time,
+ * this tries to restore them with an UPDATE.
+ * @returns the changes that would still be needed to restore the rows exactly.
+ */
+async function correctTriggers(
+  session: MysqlSession,
+  table: Table,
+  columns: readonly Column[],
+  changes: readonly RowChange[],
+): Promise<readonly RowChange[]> {
+  const written = changes.flatMap(({ to }) => to ?? [])
+  const readRemaining = async (): Promise<readonly RowChange[]> => {
+    const image = await readImage(session, table, columns, keyCondition(table, written))
+    const stored = byKey(table, image.rows)
+    return written
+      .map((to) => ({ from: stored.get(keyOf(table, to)), to }))
+      .filter(({ from, to }) => !matchesImage(table, from, to))
+  }
+  const remaining = written.length === 0 ? [] : await readRemaining()
+  const isCorrectable =
+    remaining.length > 0 &&
+    remaining.every(({ from }) => from !== undefined) &&
+    changes.every(({ from }) => from === undefined) &&
+    refusalOfEffect(table, { event: 'UPDATE', columns: [] }) === undefined
+  if (!isCorrectable) return remaining
+  await session.run('SAVEPOINT settee_correction')
+  try {
+    await changeRows(session, table, columns, remaining)
+    const corrected = await readRemaining()
+    if (corrected.every(({ from }) => from !== undefined)) return corrected
+  } catch (error) {
+    if (!isPermanentFailure(error)) throw error
+  }
+  await session.run('ROLLBACK TO SAVEPOINT settee_correction')
+  return remaining
 }
 
 function imagesOf(
@@ -121,11 +295,14 @@ function changeOf(
 }
 
 /**
- * Whether a retry cannot succeed: a constraint rejects the rows, a value no longer fits its column,
- * or a privilege was revoked.
+ * Whether a retry cannot succeed: a constraint or a trigger rejects the rows, a value no longer
+ * fits its column, or a privilege was revoked.
  */
 export function isPermanentFailure(error: unknown): boolean {
-  return permanentErrors.has(errnoOf(error) ?? 0)
+  // SIGNAL can choose any error number.
+  const isSignal =
+    error instanceof Error && 'sqlState' in error && String(error.sqlState).startsWith('45')
+  return isSignal || permanentErrors.has(errnoOf(error) ?? 0)
 }
 
 const permanentErrors: ReadonlySet<number> = new Set([
@@ -142,6 +319,8 @@ const permanentErrors: ReadonlySet<number> = new Set([
   1416, // invalid geometry
   1451, // a child row exists
   1452, // the parent row is missing
+  1643, // SIGNAL of the class "not found"
+  1644, // SIGNAL
   1906, // a generated column
   3105, // a generated column
   3140, // invalid JSON
@@ -176,8 +355,9 @@ async function readStates(
   session: MysqlSession,
   table: Table,
   columns: readonly Column[],
-  { beforeImage, afterImage }: StatementUndoLog,
+  statement: StatementUndoLog,
 ): Promise<readonly RowStates[]> {
+  const { beforeImage, afterImage } = statement
   const before = byKey(table, beforeImage.rows)
   const after = byKey(table, afterImage.rows)
   const rows = [...new Map([...before, ...after]).entries()]
@@ -187,6 +367,17 @@ async function readStates(
   )
   const image = await readImage(session, table, columns, condition)
   const now = byKey(table, image.rows)
+  if (extensionOf(statement).changesKey === true) {
+    return afterImage.rows.map((row, i) => {
+      const oldKey = keyOf(table, beforeImage.rows[i]!)
+      const restored = after.has(oldKey) ? undefined : now.get(oldKey)
+      return {
+        before: beforeImage.rows[i],
+        after: row,
+        now: now.get(keyOf(table, row)) ?? restored,
+      }
+    })
+  }
   return rows.map(([key]) => ({
     before: before.get(key),
     after: after.get(key),
@@ -220,59 +411,4 @@ function isSameRow(
       column !== undefined && match !== undefined && isEqual(column.type, field.value, match.value)
     )
   })
-}
-
-/** Finds a table whose rows a foreign key would change if these rows were deleted. */
-async function findCascadedTable(
-  session: MysqlSession,
-  table: Table,
-  changes: readonly RowChange[],
-): Promise<string | undefined> {
-  const removedRows = changes.flatMap(({ from, to }) => (to === undefined && from ? [from] : []))
-  if (removedRows.length === 0) return undefined
-  for (const cascade of table.cascades.filter(({ onDelete }) => onDelete)) {
-    const { rows } = await session.run(cascadedSql(table, cascade, removedRows))
-    if (rows.length > 0) return cascade.table
-  }
-  return undefined
-}
-
-function cascadedSql(table: Table, cascade: Cascade, removedRows: readonly Row[]): string {
-  const joinCondition = cascade.columns
-    .map((name, i) => `c.${quoteName(cascade.foreignColumns[i]!)} = p.${quoteName(name)}`)
-    .join(' AND ')
-  // Exclude the rows that are being deleted, because rows of the same statement may reference each
-  // other.
-  const excludeRemoved = cascade.isSelf ? ` AND NOT ${keyCondition(table, removedRows, 'c')}` : ''
-  // Only a locking read sees rows that were committed after the transaction's snapshot.
-  return (
-    `SELECT 1 FROM ${cascade.table} AS c JOIN ${table.sql} AS p ON ${joinCondition} ` +
-    `WHERE ${keyCondition(table, removedRows, 'p')}${excludeRemoved} LIMIT 1 LOCK IN SHARE MODE`
-  )
-}
-
-/** Formats names and values for the SQL that the operator sees. */
-export const sqlWriter: SqlWriter = { name: quoteName, literal: literalOf }
-
-function literalOf({ value }: Field): string {
-  if (value === null) return 'NULL'
-  if (value.jsonTypes) return jsonLiteral(value)
-  const { javaType, text } = value
-  switch (javaType) {
-    case 'java.lang.Boolean':
-      return text === 'true' ? '1' : '0'
-    case 'javax.sql.rowset.serial.SerialBlob':
-      return `X'${text}'`
-    case 'java.lang.Integer':
-    case 'java.lang.Long':
-    case 'java.math.BigInteger':
-    case 'java.math.BigDecimal':
-    case 'java.lang.Float':
-    case 'java.lang.Double':
-      return text
-    case 'java.lang.String':
-      return `'${text.replaceAll("'", "''").replaceAll('\\', '\\\\')}'`
-    default:
-      return textLiteral(text)
-  }
 }

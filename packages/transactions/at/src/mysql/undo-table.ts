@@ -76,6 +76,8 @@ export interface UndoTable {
    * ends.
    */
   select(session: MysqlSession, branch: BranchKey): Promise<UndoRow | undefined>
+  /** The branches of a global transaction that have an undo log, the latest first. */
+  findBranches(session: MysqlSession, xid: string): Promise<readonly BranchKey[]>
   delete(session: MysqlSession, branches: readonly BranchKey[]): Promise<void>
   /**
    * Deletes at most `limit` rollback markers older than `saveDays` days, and returns their number.
@@ -170,15 +172,8 @@ export function createUndoTable({ name, database, random }: UndoTableOptions): U
       await session.run(text, values)
     },
     select: (session, branch) => selectRow(session, sql, branch),
-    async delete(session, branches) {
-      const xids = [...new Set(branches.map(({ xid }) => xid))]
-      // Branch ids are unique across transactions, so xids and ids need not be matched as pairs.
-      await session.run(
-        `DELETE FROM ${sql} WHERE xid IN (${placeholders(xids)}) AND ` +
-          `(branch_id IN (${placeholders(branches)}) OR context IN (${placeholders(branches)}))`,
-        [...xids, ...branches.map(({ branchId }) => branchId), ...branches.map(partContext)],
-      )
-    },
+    findBranches: (session, xid) => selectBranches(session, sql, xid),
+    delete: (session, branches) => deleteRows(session, sql, branches),
     async deleteOld(session, saveDays, limit) {
       const { affectedRows } = await session.run(
         `DELETE FROM ${sql} WHERE log_created <= NOW(6) - INTERVAL ? DAY ` +
@@ -242,6 +237,33 @@ async function selectRow(
       return { context, bytes: Buffer.concat([bytesOf(row[1]!), ...parts]) }
     },
   }
+}
+
+async function deleteRows(
+  session: MysqlSession,
+  sql: string,
+  branches: readonly BranchKey[],
+): Promise<void> {
+  const xids = [...new Set(branches.map(({ xid }) => xid))]
+  // Branch ids are unique across transactions, so xids and ids need not be matched as pairs.
+  await session.run(
+    `DELETE FROM ${sql} WHERE xid IN (${placeholders(xids)}) AND ` +
+      `(branch_id IN (${placeholders(branches)}) OR context IN (${placeholders(branches)}))`,
+    [...xids, ...branches.map(({ branchId }) => branchId), ...branches.map(partContext)],
+  )
+}
+
+async function selectBranches(
+  session: MysqlSession,
+  sql: string,
+  xid: string,
+): Promise<readonly BranchKey[]> {
+  const { rows } = await session.run(
+    `SELECT branch_id FROM ${sql} WHERE xid = ? AND log_status = ${statusNormal} ` +
+      "AND context NOT LIKE 'branchId=%' ORDER BY branch_id DESC",
+    [xid],
+  )
+  return rows.map(([id]) => ({ xid, branchId: BigInt(String(id)) }))
 }
 
 async function selectOld(

@@ -1,0 +1,136 @@
+/** Runs a statement, and turns its changes and those of its cascades into undo records. */
+import { refuse } from '@settee/drivers/internal'
+import { strictModeSql } from '@settee/drivers/internal/mysql'
+import type { RecordedStatement } from '../branch.ts'
+import { inQuotes } from '../in-quotes.ts'
+import { isRefusal } from '../outside-writes.ts'
+import { runInOneRoundTrip } from './compound-statement.ts'
+import { constraintLocksOf } from './constraints.ts'
+import { DependentRows, type AffectedRows } from './dependent-rows.ts'
+import type { Change, Execution, TableChange } from './execution.ts'
+import { cascadesOf, needsTrialUndo } from './row-effects.ts'
+import { TriggerValues } from './trigger-values.ts'
+import { moveTriggerRemedy } from './triggers.ts'
+import { createRecordUndoer, type RecordExtension } from './undo-statement.ts'
+
+/**
+ * @param affected the rows that the statement is going to change, which must be locked.
+ * @param run runs the statement, and returns its own changes.
+ */
+export async function recordChange(
+  execution: Execution,
+  affected: readonly AffectedRows[],
+  run: () => Promise<readonly TableChange[]>,
+): Promise<Change> {
+  const needsTrial = affected.some(({ table, effect }) => needsTrialUndo(table, effect))
+  if (!needsTrial && affected.every(({ table, effect }) => cascadesOf(table, effect).length === 0))
+    return { undo: buildRecords(await run(), false) }
+  const dependents = new DependentRows(execution)
+  await dependents.follow(affected)
+  const record = async (): Promise<readonly RecordedStatement[]> => {
+    const changes = await run()
+    // The statement's own rows may have taken unique values from the others, so they come last.
+    return buildRecords(
+      [...(await dependents.readChanges(changes)), ...changes],
+      !dependents.isEmpty,
+    )
+  }
+  const isTried = !execution.isOutside && (needsTrial || dependents.needsTrialUndo)
+  return { undo: await (isTried ? recordWithTrialUndo(execution, record) : record()) }
+}
+
+export function buildRecords(
+  allChanges: readonly TableChange[],
+  hasDependents: boolean,
+): readonly RecordedStatement[] {
+  const changes = allChanges.filter(({ before, after }) => before.length + after.length > 0)
+  const isGroup = hasDependents || (changes.length > 1 && mayReferenceEachOther(changes))
+  return changes.map(({ table, before, after, changesKey }, i) => {
+    const tableName = table.name
+    const beforeImage = { tableName, rows: before }
+    const locks = constraintLocksOf(table, before, after)
+    const record: RecordedStatement = {
+      sqlType: before.length === 0 ? 'INSERT' : after.length === 0 ? 'DELETE' : 'UPDATE',
+      tableName,
+      beforeImage,
+      afterImage: { tableName, rows: after },
+      locks: changesKey ? [beforeImage, ...locks] : locks,
+    }
+    if (!isGroup && !changesKey && table.triggers.length === 0 && table.keyName === 'PRIMARY')
+      return record
+    const extension: RecordExtension = { groupIndex: isGroup ? i : undefined, changesKey }
+    return { ...record, extension }
+  })
+}
+
+function mayReferenceEachOther(changes: readonly TableChange[]): boolean {
+  const tables = changes.map(({ table }) => table)
+  return (
+    !tables.some(({ mayHaveHiddenCascades }) => mayHaveHiddenCascades) &&
+    tables.some(({ references }) =>
+      references.some(({ child }) => tables.some(({ sql }) => sql === child.sql)),
+    )
+  )
+}
+
+/**
+ * Runs the statement and its undo, and rolls the undo back. If the undo has failed, this rolls the
+ * statement back too and refuses it.
+ */
+async function recordWithTrialUndo(
+  execution: Execution,
+  record: () => Promise<readonly RecordedStatement[]>,
+): Promise<readonly RecordedStatement[]> {
+  const { session, pendingStatements } = execution
+  execution.buffer()
+  await runInOneRoundTrip(session, [
+    ...pendingStatements.splice(0),
+    { sql: 'SAVEPOINT settee_statement' },
+  ])
+  try {
+    const records = await record()
+    if (records.length > 0) await tryUndo(execution, records)
+    return records
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+    await session.run('ROLLBACK TO SAVEPOINT settee_statement')
+    execution.noteRolledBack()
+    throw error
+  }
+}
+
+/** The session variables that an undo depends on or changes. */
+const settings = ['sql_mode', 'time_zone', 'foreign_key_checks']
+
+async function tryUndo(
+  { environment, session }: Execution,
+  records: readonly RecordedStatement[],
+): Promise<void> {
+  await session.run('SAVEPOINT settee_trial')
+  await session.run(`SET ${settings.map((name) => `@settee_${name} = @@${name}`).join(', ')}`)
+  try {
+    await session.run(`${strictModeSql}, time_zone = '+00:00'`)
+    const triggerValues = new TriggerValues()
+    const undo = createRecordUndoer({
+      session,
+      tables: environment.tables,
+      triggerValues,
+      isTrial: true,
+    })
+    for (const record of records.toReversed()) {
+      const failure = await undo(record, undefined)
+      if (failure === undefined) continue
+      throw refuse(
+        `${record.sqlType} on table ${inQuotes(record.tableName)}`,
+        `a trigger would make its undo fail (${String(failure.error.details['reason'])})`,
+        moveTriggerRemedy,
+      )
+    }
+    await session.run('ROLLBACK TO SAVEPOINT settee_trial')
+  } finally {
+    // The application must not continue with other settings than its own.
+    await session
+      .run(`SET ${settings.map((name) => `${name} = @settee_${name}`).join(', ')}`)
+      .catch(() => session.destroy())
+  }
+}

@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { openSchemaCase } from '../../test/support/mysql/schema-case.ts'
+
+const account = `
+CREATE TABLE account (id INT PRIMARY KEY, money INT, version INT DEFAULT 0, at TIMESTAMP(6) NULL);
+INSERT INTO account VALUES (1, 100, 0, '2020-01-01'), (2, -5, 0, '2020-01-01');
+CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, note TEXT)`
+
+const trigger = (event: string, body: string, table = 'account'): string =>
+  `CREATE TRIGGER ${table}_${event.replace(' ', '_')} ${event} ON ${table} FOR EACH ROW ${body}`
+const reject = "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'not allowed', MYSQL_ERRNO = 30001"
+const touch = trigger(
+  'BEFORE UPDATE',
+  'SET NEW.at = NOW(6), NEW.version = OLD.version + 1, NEW.money = GREATEST(NEW.money, 0)',
+)
+const pay = 'UPDATE account SET money = money - 10 WHERE id = 1'
+
+test('what a trigger sets in the undo is not taken for another writer', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account}; ${touch}; ${trigger('BEFORE INSERT', 'SET NEW.at = NOW(6)')}`,
+  )
+  const statements = [
+    pay,
+    'INSERT INTO account (id, money) VALUES (3, 3)',
+    pay,
+    "INSERT INTO audit VALUES (1, 'x')",
+    'UPDATE account SET money = 7 WHERE id <> 2',
+    'DELETE FROM account WHERE id <> 2',
+  ]
+  for (const branches of [statements, ['BEGIN', ...statements, 'COMMIT']]) {
+    await db.rollBack(await db.begin(...branches))
+    assert.deepEqual(await db.rows("SELECT id, money, at > '2021-01-01' FROM account"), [
+      [1, 100, 1],
+      [2, -5, 0],
+    ])
+    assert.equal(await db.undoCount(), 0)
+  }
+})
+
+test('another writer is reported, even in a column that a trigger sets', async (t) => {
+  const db = await openSchemaCase(t, `${account}; ${touch}`)
+  const last = await db.begin(pay)
+  await db.plain.query('UPDATE account SET money = 500 WHERE id = 1')
+  await db.assertDirty(last, /its rows were changed since/)
+  db.coordinator.clear()
+
+  const between = await db.begin(pay)
+  await db.plain.query('UPDATE account SET money = 700 WHERE id = 1')
+  await db.coordinator.within(between, () => db.pool.query(pay))
+  await db.coordinator.rollback(between)
+  assert.match(db.dirty[0]!.error.message, /its rows were changed since/)
+  assert.deepEqual(await db.rows('SELECT money FROM account WHERE id = 1'), [[700]])
+})
+
+test('a deleted row gets back the values that an INSERT trigger overwrites', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account}; ${trigger('BEFORE INSERT', 'SET NEW.at = NOW(6), NEW.money = NEW.money * 100')}`,
+  )
+  await db.assertUndone(pay, 'DELETE FROM account')
+})
+
+test('a trigger that writes prevents only the statements whose run or undo fires it', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account};
+    CREATE TABLE card (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES account (id) ON DELETE CASCADE);
+    INSERT INTO card VALUES (1);
+    CREATE PROCEDURE note() INSERT INTO audit (note) VALUES ('x');
+    CREATE FUNCTION noted() RETURNS INT READS SQL DATA BEGIN CALL note; RETURN 1; END;
+    ${trigger('BEFORE UPDATE', 'SET NEW.version = noted()')};
+    ${trigger('AFTER DELETE', String.raw`BEGIN SET @a = 'it\'s'; DELETE FROM audit; SET @a = ''''; END`, 'card')}`,
+  )
+  await db.assertRefused(pay, /its trigger "account_BEFORE_UPDATE" writes another table/)
+  await db.assertRefused(
+    'INSERT INTO account (id) VALUES (1) ON DUPLICATE KEY UPDATE money = 1',
+    /writes another table/,
+  )
+  await db.assertRefused(
+    'INSERT INTO card VALUES (2)',
+    /would fire during the undo, and writes another table/,
+  )
+  await db.assertRefused('DELETE FROM card', /writes another table/)
+  // A cascade fires no trigger.
+  await db.assertUndone('INSERT INTO account (id) VALUES (3)', 'DELETE FROM account')
+  await db.plain.query(trigger('AFTER INSERT', 'CALL note()', 'card'))
+  await db.assertRefused(
+    'DELETE FROM account',
+    /\.card", but its trigger .* would fire during the undo/,
+  )
+  await db.plain.query('DROP TRIGGER card_AFTER_INSERT')
+  await db.assertUndone('DELETE FROM account')
+})
+
+test('a trigger may read tables, and call routines that write nothing', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account};
+    CREATE PROCEDURE count_notes(OUT n INT) SELECT COUNT(*) INTO n FROM audit FOR UPDATE;
+    /*!50003 CREATE*/ /*!50003 TRIGGER dumped BEFORE UPDATE ON account FOR EACH ROW BEGIN
+      DECLARE moment DATETIME(6) DEFAULT IFNULL(NEW.at, NOW()); -- UPDATE nothing
+      CALL count_notes(NEW.version);
+      SET @text = REPLACE(CAST(CONCAT('DELETE', UUID()) AS CHAR(9)), 'a', 'b');
+    END */`,
+  )
+  await db.assertUndone(pay, pay)
+})
+
+test('a statement is refused if a trigger would reject its undo', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account};
+    ${trigger('BEFORE UPDATE', `IF NEW.money < 0 OR NEW.version < OLD.version THEN ${reject}; END IF`)};
+    ${trigger('BEFORE INSERT', `IF NEW.money < 0 OR @closed THEN ${reject}; END IF`)};
+    ${trigger('BEFORE DELETE', reject, 'audit')}`,
+  )
+  await db.assertUndone(pay, 'DELETE FROM account WHERE id = 1')
+  for (const sql of [
+    'UPDATE account SET version = 1 WHERE id = 1',
+    'UPDATE account SET money = 5',
+    'DELETE FROM account',
+  ])
+    await db.assertRefused(sql, /a trigger would make its undo fail \(not allowed\)/)
+  await db.assertRefused("INSERT INTO audit VALUES (1, 'x')", /rejects every row/)
+  await assert.rejects(db.begin('UPDATE account SET money = -1'), { errno: 30001 })
+
+  const client = await db.pool.getConnection()
+  await client.query("SET time_zone = '+05:00', sql_mode = 'ANSI', foreign_key_checks = 0")
+  const settings = 'SELECT @@time_zone, @@sql_mode, @@foreign_key_checks'
+  const [before] = await client.query(settings)
+  const { xid } = await db.coordinator.run(() => client.query('DELETE FROM account WHERE id = 1'))
+  assert.deepEqual((await client.query(settings))[0], before)
+  await db.plain.query(trigger('AFTER INSERT', reject))
+  await db.assertDirty(xid, /not allowed/)
+})
+
+test('a trigger may set the key only if the rows are found again', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${account};
+    ${trigger('BEFORE INSERT', 'IF NEW.id IS NULL OR NEW.money < 0 THEN SET NEW.id = 50; END IF')};
+    ${trigger('BEFORE UPDATE', 'IF NEW.money = 0 THEN SET NEW.id = 60; END IF')};
+    ${trigger('BEFORE INSERT', 'SET NEW.id = 1', 'audit')}`,
+  )
+  await db.assertUndone(
+    'INSERT INTO account (id) VALUES (3)',
+    pay,
+    'DELETE FROM account WHERE id <> 2',
+  )
+  await db.assertRefused('INSERT INTO account (money) VALUES (3)', /key column "id" is not known/)
+  await db.assertRefused("INSERT INTO audit (note) VALUES ('x')", /key column "id" is not known/)
+  await db.assertRefused(
+    'INSERT INTO account (id, money) VALUES (1, -1)',
+    /cannot find all of its rows/,
+  )
+  await db.assertRefused(
+    'REPLACE INTO account (id) VALUES (1)',
+    /a trigger sets the unique column "id"/,
+  )
+  await db.assertRefused('DELETE FROM account', /a trigger changes the key of a restored row/)
+  await db.assertRefused(
+    'UPDATE account SET money = 0 WHERE id = 1',
+    /once its primary key has changed/,
+  )
+})
+
+test('a trigger may normalise a unique column that is referenced', async (t) => {
+  const normalize = 'SET NEW.mail = LOWER(TRIM(NEW.mail))'
+  const db = await openSchemaCase(
+    t,
+    `
+    CREATE TABLE user (id INT PRIMARY KEY, mail VARCHAR(9) COLLATE utf8mb4_bin UNIQUE, n INT);
+    CREATE TABLE post (id INT PRIMARY KEY, mail VARCHAR(9) COLLATE utf8mb4_bin,
+      FOREIGN KEY (mail) REFERENCES user (mail) ON UPDATE CASCADE ON DELETE CASCADE);
+    INSERT INTO user VALUES (1, 'ann', 0), (2, 'OLD', 0); INSERT INTO post VALUES (1, 'ann'), (2, 'OLD');
+    ${trigger('BEFORE INSERT', normalize, 'user')}; ${trigger('BEFORE UPDATE', normalize, 'user')}`,
+  )
+  await db.assertUndone(
+    "INSERT INTO user VALUES (7, ' ANN', 0), (8, 'Bob', 0) ON DUPLICATE KEY UPDATE n = 5",
+  )
+  await db.assertUndone("REPLACE INTO user VALUES (7, 'Ann', 1)")
+  await db.assertUndone("UPDATE user SET mail = 'Eve' WHERE id = 1")
+  await db.assertRefused('UPDATE user SET n = 1 WHERE id = 2', /a trigger would make its undo fail/)
+})

@@ -1,0 +1,125 @@
+/** Keeps an undo from changing rows that it has not recorded, and from leaving orphans. */
+import type { MysqlSession } from '@settee/drivers/internal/mysql'
+import { txMessageCatalog } from '@settee/tx/internal/resource'
+import type { Row } from '../undo/undo-log.ts'
+import { quoteName, writeLiteral } from './column-types.ts'
+import { columnsNamed } from './constraints.ts'
+import { joinChildren, referenceCondition, type ForeignKey } from './foreign-keys.ts'
+import { changedColumns, keyCondition, readImage, valueIn } from './images.ts'
+import { affects } from './row-effects.ts'
+import type { Table } from './table-meta.ts'
+import { triggerColumns } from './triggers.ts'
+import type { RowChange } from './undo-rows.ts'
+
+/** A query that finds a row if a foreign key prevents the undo, and the reason to report then. */
+export interface ReferenceCheck {
+  /** A locking read, which also sees rows that were committed after the transaction's snapshot. */
+  readonly sql: string
+  readonly reason: string
+}
+
+/** @returns the reason of the first check that fails. */
+export async function runChecks(
+  session: MysqlSession,
+  checks: readonly ReferenceCheck[],
+): Promise<string | undefined> {
+  for (const { sql, reason } of checks) {
+    const { rows } = await session.run(sql)
+    if (rows.length > 0) return reason
+  }
+  return undefined
+}
+
+/** The checks to run before `changes` while foreign keys are on: no action may reach a child. */
+export function buildCascadeChecks(
+  table: Table,
+  changes: readonly RowChange[],
+): readonly ReferenceCheck[] {
+  return table.references.flatMap((reference) => {
+    const { child, parent, onDelete, onUpdate } = reference
+    const cascading = changes.filter(
+      ({ to }) => (to === undefined ? onDelete : onUpdate) !== undefined,
+    )
+    const rows = rowsThatChange(table, cascading, parent.columns, 'from')
+    if (rows.length === 0) return []
+    // Rows of the same statement may reference each other.
+    const isOther = child.sql === table.sql ? ` AND NOT ${keyCondition(table, rows, 'c')}` : ''
+    const sql = `SELECT 1 FROM ${joinChildren(reference)} WHERE ${keyCondition(table, rows, 'p')}${isOther} LIMIT 1 FOR UPDATE`
+    return [{ sql, reason: txMessageCatalog.format('at.rowsReferenced', { table: child.sql }) }]
+  })
+}
+
+/**
+ * The checks that replace the server's while foreign keys are off. Call this before `changes`, and
+ * run the checks when all rows of the statement are restored.
+ */
+export async function buildOrphanChecks(
+  session: MysqlSession,
+  table: Table,
+  changes: readonly RowChange[],
+): Promise<readonly ReferenceCheck[]> {
+  const checks: ReferenceCheck[] = []
+  for (const key of table.foreignKeys) {
+    const rows = rowsThatChange(table, changes, key.child.columns, 'to')
+    if (rows.length === 0) continue
+    const reason = txMessageCatalog.format('at.parentMissing', { table: key.parent.sql })
+    checks.push({ sql: buildOrphanQuery(key, keyCondition(table, rows, 'c')), reason })
+  }
+  for (const key of table.references) {
+    const rows = rowsThatChange(table, changes, key.parent.columns, 'from')
+    if (rows.length === 0) continue
+    // An image lacks generated columns, and may lack the unchanged columns of the key.
+    const columns = columnsNamed(key.parent.columns, table.columns)
+    const image = await readImage(
+      session,
+      table,
+      [...table.primaryKey, ...columns],
+      keyCondition(table, rows),
+    )
+    const conditions = image.rows.map((row) =>
+      columns
+        .map(
+          ({ name, type }, i) =>
+            `c.${quoteName(key.child.columns[i]!)} = ${writeLiteral(type, valueIn(row, name))}`,
+        )
+        .join(' AND '),
+    )
+    const reason = txMessageCatalog.format('at.rowsReferenced', { table: key.child.sql })
+    checks.push({ sql: buildOrphanQuery(key, `(${conditions.join(' OR ')})`), reason })
+  }
+  return checks
+}
+
+function buildOrphanQuery(key: ForeignKey, condition: string): string {
+  const { child, parent } = key
+  const hasValue = child.columns.map((name) => `c.${quoteName(name)} IS NOT NULL`).join(' AND ')
+  return (
+    `SELECT 1 FROM ${child.sql} AS c LEFT JOIN ${parent.sql} AS p ON ${referenceCondition(key)} ` +
+    `WHERE ${condition} AND ${hasValue} AND p.${quoteName(parent.columns[0]!)} IS NULL ` +
+    'LIMIT 1 LOCK IN SHARE MODE'
+  )
+}
+
+/** One state of the rows that may gain or lose a value in the named columns. */
+function rowsThatChange(
+  table: Table,
+  changes: readonly RowChange[],
+  names: readonly string[],
+  state: keyof RowChange,
+): readonly Row[] {
+  return changes
+    .filter(
+      ({ from, to }) =>
+        !from ||
+        !to ||
+        affects(
+          table,
+          {
+            event: 'UPDATE',
+            columns: [...changedColumns(table, from, to), ...triggerColumns(table, 'UPDATE')],
+          },
+          names,
+        ),
+    )
+    .flatMap((change) => change[state] ?? [])
+}
