@@ -15,6 +15,7 @@ import {
   processLogger,
   type Logger,
 } from '@settee/kit/internal'
+import type { DatabaseSystem } from '@settee/sql/internal/text'
 import { badOption, txError } from '@settee/tx/internal/resource'
 import { outsideHolderXid, type LockEnvironment } from './global-lock.ts'
 import { describeLockKeys, lockKeysOf, type LockableRecords } from './lock-keys.ts'
@@ -49,6 +50,16 @@ const writesOrLocks =
   /\b(?:insert|update|delete|merge|replace\s+into|for\s+(?:key\s+)?share|row_count)\b/i
 const opaqueStatement = /^(?:truncate|call|do|execute|load)$/i
 const copyFrom = /^[^(]*(?:\([\w\s,"]*\))?\s*\bfrom\b/i
+/** Keywords and built-in functions that ordinary reads put before a parenthesis. */
+const readWords =
+  'select|from|join|lateral|on|using|where|and|or|not|in|any|all|exists|as|by|having|when|then|else|' +
+  'values|array|row|over|filter|union|distinct|cast|coalesce|nullif|greatest|least|extract|count|sum|' +
+  String.raw`min|max|avg|now|lower|upper|concat|unnest|row_number|date_trunc|version|set_config|current_\w+|` +
+  String.raw`(?:array|string)_agg|jsonb?_(?:agg|build_\w+)|(?:row_)?to_jsonb?|pg_\w+`
+const callsFunction = new RegExp(
+  String.raw`(?:["\u0080-\uffff]|\b(?!(?:${readWords})\s*\()\w+)\s*\(`,
+  'i',
+)
 const laterWrite = /;\s*(?:insert|update|delete|replace|merge)\b/i
 
 /** Maximum number of tables, and of warnings, that are remembered. */
@@ -57,18 +68,24 @@ const maxNames = 10_000
 export class OutsideWriteMonitor implements OutsideWrites {
   readonly isChecked: boolean
   readonly #warnsOfTables: boolean
+  /** Whether the dialect may be able to find the rows that routines and COPY write. */
+  readonly #seesIndirectWrites: boolean
   readonly #log: Logger
   /** How each table has been written so far. */
   readonly #tables = new Map<string, 'inside' | 'outside' | 'both'>()
   readonly #warnedReasons = new Set<string>()
 
   /** @throws SETTEE_TX_BAD_OPTION. */
-  constructor({ respectGlobalLocks, log = processLogger.component('tx') }: OutsideOptions) {
+  constructor(
+    { respectGlobalLocks, log = processLogger.component('tx') }: OutsideOptions,
+    system?: DatabaseSystem,
+  ) {
     if (respectGlobalLocks !== undefined && typeof respectGlobalLocks !== 'boolean') {
       throw badOption(`respectGlobalLocks must be true or false, not ${String(respectGlobalLocks)}`)
     }
     this.isChecked = respectGlobalLocks === true
     this.#warnsOfTables = respectGlobalLocks === undefined
+    this.#seesIndirectWrites = system === 'postgresql'
     this.#log = log
   }
 
@@ -89,8 +106,13 @@ export class OutsideWriteMonitor implements OutsideWrites {
     const word = firstWord.exec(text)?.[1] ?? ''
     if (/^commit$/i.test(word)) noteCommit()
     if (/^(?:insert|update|delete|replace|merge)$/i.test(word)) return outsideXid
-    if (mayPrecedeWrite.test(word)) return writesOrLocks.test(text) ? outsideXid : undefined
+    if (mayPrecedeWrite.test(word)) {
+      const mayWrite =
+        writesOrLocks.test(text) || (this.#seesIndirectWrites && callsFunction.test(text))
+      return mayWrite ? outsideXid : undefined
+    }
     if (opaqueStatement.test(word) || (/^copy$/i.test(word) && copyFrom.test(text))) {
+      if (this.#seesIndirectWrites && /^(?:call|do|copy)$/i.test(word)) return outsideXid
       this.warnUnchecked(`the rows that ${word.toUpperCase()} changes are not known`)
     } else if (laterWrite.test(text)) {
       this.warnUnchecked(`a string that begins with ${word.toUpperCase()} also changes rows`)

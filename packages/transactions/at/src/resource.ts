@@ -106,7 +106,7 @@ export function branchEnvironmentOf(
   options: AtOptions,
   resourceId: string,
   system: DatabaseSystem,
-  outsideWrites: OutsideWriteMonitor = new OutsideWriteMonitor(options),
+  outsideWrites: OutsideWriteMonitor = new OutsideWriteMonitor(options, system),
 ): BranchEnvironment {
   const { lockWaitMs, lockWaitWithRowLocksMs, maxRows, maxUndoLength } = options
   return {

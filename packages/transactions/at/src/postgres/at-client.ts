@@ -135,6 +135,7 @@ export class AtClient {
   /** Checks a query that submits itself, such as a cursor, because it bypasses the undo log. */
   async checkReads(text: unknown, xid: string | undefined): Promise<void> {
     if (xid === outsideXid && this.#local === undefined) {
+      if (typeof text === 'string' && (await this.planOf(text, xid)).kind === 'PASS') return
       return this.#environment.outsideWrites.warnUnchecked('it is sent by a cursor or stream')
     }
     const plan = typeof text === 'string' ? await this.planOf(text) : undefined
@@ -346,6 +347,8 @@ export class AtClient {
     }
     return this.#failOnError(local, async () => {
       const done = await change()
+      // The driver also reports the errors of internal statements that a savepoint has undone.
+      local.failure = undefined
       const { result, locked } = done
       local.addChange(done)
       const waitMs = isNoWait(plan) ? 0 : environment.limits.lockWaitWithRowLocksMs
@@ -379,7 +382,7 @@ export class AtClient {
     try {
       return await work()
     } catch (error) {
-      if (!wasRolledBack(error)) local.failure ??= error as Error
+      local.failure = wasRolledBack(error) ? undefined : (local.failure ?? (error as Error))
       this.conflict = local.conflict
       invalidateTables(this.#environment, error)
       throw error

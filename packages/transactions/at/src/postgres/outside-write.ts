@@ -187,13 +187,12 @@ async function isInTransaction(session: PgClient): Promise<boolean> {
   return rows.length > 0
 }
 
-/** @param check `none` if the statements run unchanged, without the lock check. */
 async function attempt(
   environment: AtEnvironment,
   session: PgClient,
   statements: readonly Statement[],
   scope: TransactionScope,
-  check: 'first' | 'repeated' | 'none' = 'first',
+  isRepeated = false,
 ): Promise<Outcome<PgResult[]>> {
   const results: PgResult[] = []
   const cache = scope === savepointScope ? await checkedRowsOf(session) : undefined
@@ -202,11 +201,7 @@ async function attempt(
   try {
     for (const statement of statements) {
       const { query } = statement
-      const change = await runChange(
-        environment,
-        session,
-        check === 'none' ? { plan: unchanged, query } : statement,
-      )
+      const change = await runChange(environment, session, statement)
       results.push(change.result)
       const conflict = await findHeldRows(
         environment,
@@ -222,13 +217,13 @@ async function attempt(
   } catch (error) {
     await session.query({ text: scope.undo }).catch(() => {})
     invalidateTables(environment, error)
-    if (check === 'none' || statements[0]!.send || !mayComeFromCheck(error)) throw error
-    if (check === 'first' && isAltered(error)) {
-      return attempt(environment, session, statements, scope, 'repeated')
+    if (statements[0]!.send || !mayComeFromCheck(error)) throw error
+    if (!isRepeated && isAltered(error)) {
+      return attempt(environment, session, statements, scope, true)
     }
-    const outcome = await attempt(environment, session, statements, scope, 'none')
+    const result = await runUnchecked(session, statements, scope)
     environment.outsideWrites.warnUnchecked(error)
-    return outcome
+    return { result }
   }
   if (cache === undefined) {
     noteCommit()
@@ -239,6 +234,17 @@ async function attempt(
     cache.rows.add(locked)
   }
   return { result: results }
+}
+
+/** Sends the statements as one string, which the server treats as the application's own. */
+async function runUnchecked(
+  session: PgClient,
+  statements: readonly Statement[],
+  scope: TransactionScope,
+): Promise<PgResult[]> {
+  if (scope === topLevelScope) noteCommit()
+  const text = statements.map(({ query }) => query.text).join('\n;')
+  return [await session.query({ ...statements[0]!.query, text })].flat()
 }
 
 /**

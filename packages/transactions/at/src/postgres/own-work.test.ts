@@ -32,7 +32,7 @@ import { createUndoTable, postgresUndoLogDdl } from './undo-table.ts'
 import { RoutineCache } from './catalog/routines.ts'
 
 const schema = `CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (LIKE a INCLUDING ALL);
-CREATE TABLE c (LIKE a INCLUDING ALL); CREATE FUNCTION pay() RETURNS int RETURN 1`
+CREATE TABLE c (LIKE a INCLUDING ALL); CREATE FUNCTION pay() RETURNS void LANGUAGE sql AS 'DELETE FROM c'`
 const clock = createManualClock()
 const limit = { clock, firstAnswerMs: 1e9, furtherAnswerMs: 1e9 }
 
@@ -248,7 +248,7 @@ test('tables and functions are cached until they expire or the cache is full', a
   const functions = new RoutineCache({ ttlMs: 100, maxNames: 3, clock })
   for (const ask of [
     (client: Connection, name: string) => tables.byName(client, name),
-    (client: Connection, name: string) =>
+    async (client: Connection, name: string) =>
       functions.check(client, [{ schema: undefined, name, isRepeated: false }]),
   ]) {
     const trips: number[] = []
@@ -263,8 +263,10 @@ test('tables and functions are cached until they expire or the cache is full', a
 
 test('a volatile function is refused by its schema, a harmless one where it would run twice', async () => {
   const functions = new RoutineCache({ ttlMs: 100, maxNames: 9, clock })
-  const check = (name: string, schema?: string, isRepeated = false): Promise<void> =>
-    functions.check(fixture.plain, [{ schema, name, isRepeated }])
+  const check = async (name: string, schema?: string, isRepeated = false): Promise<void> => {
+    const { refusal } = await functions.check(fixture.plain, [{ schema, name, isRepeated }])
+    if (refusal !== undefined) throw refusal()
+  }
   await check('pay', 'other')
   await check('random')
   await assert.rejects(check('pay', 'public'), /its writes cannot be undone/)

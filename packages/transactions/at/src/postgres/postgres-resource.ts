@@ -121,7 +121,7 @@ export function createPostgresDriver<Module extends PgModuleLike>(
   },
 ): Module {
   const environments = new Map<string, AtEnvironment>()
-  const outsideWrites = new OutsideWriteMonitor(options)
+  const outsideWrites = new OutsideWriteMonitor(options, 'postgresql')
   const environmentOf = (client: PgClientLike): AtEnvironment => {
     const resourceId = options.resourceId ?? defaultResourceId(addressOf(client))
     const cachedEnvironment = environments.get(resourceId)

@@ -28,31 +28,51 @@ CREATE FUNCTION pay(amount int) RETURNS numeric LANGUAGE sql
   BEGIN ATOMIC UPDATE account SET money = money - amount WHERE id = 1 RETURNING money; END;
 CREATE PROCEDURE swap() LANGUAGE sql AS $$ UPDATE account SET rank = 0 WHERE id = 1;
   UPDATE account SET rank = 1 WHERE id = 2; UPDATE account SET rank = 2 WHERE id = 1 $$;
-${triggerSql('audit', 'AFTER INSERT OR UPDATE OR DELETE ON account', `INSERT INTO audit (row) VALUES (to_jsonb(NEW));
-  UPDATE owner SET total = total + coalesce(NEW.money, 0) - coalesce(OLD.money, 0) WHERE id = 1; RETURN NULL;`)}
+${triggerSql(
+  'audit',
+  'AFTER INSERT OR UPDATE OR DELETE ON account',
+  `INSERT INTO audit (row) VALUES (to_jsonb(NEW));
+  UPDATE owner SET total = total + coalesce(NEW.money, 0) - coalesce(OLD.money, 0) WHERE id = 1; RETURN NULL;`,
+)}
 ${triggerSql('append_only', 'BEFORE UPDATE OR DELETE ON audit', "RAISE 'append only';", 'STATEMENT')}
 ${triggerSql('at_commit', 'AFTER INSERT ON late INITIALLY DEFERRED', "INSERT INTO event VALUES ('late'); RETURN NULL;")}`
 
 for (const login of ['owner', 'replica'] as const) {
   test(`with capture triggers, indirect writes are undone: ${login}`, async (t) => {
-    const { expectUndone } = await openSchema(t, server, schema, { login, capture: true, isOlder: true })
-    await expectUndone('UPDATE account SET money = 5', 'DELETE FROM account', 'INSERT INTO account VALUES (1, 2, 3)')
+    const { expectUndone } = await openSchema(t, server, schema, {
+      login,
+      capture: true,
+      isOlder: true,
+    })
+    await expectUndone(
+      'UPDATE account SET money = 5',
+      'DELETE FROM account',
+      'INSERT INTO account VALUES (1, 2, 3)',
+    )
     await expectUndone('SELECT pay(1), pay(2)')
     await expectUndone('CALL swap()')
-    await expectUndone('DO $$ BEGIN DELETE FROM account; DELETE FROM owner; INSERT INTO owner VALUES (1); END $$')
+    await expectUndone(
+      'DO $$ BEGIN DELETE FROM account; DELETE FROM owner; INSERT INTO owner VALUES (1); END $$',
+    )
     await expectUndone('UPDATE rich SET money = 0')
     await expectUndone('UPDATE account SET id = id + 5', 'UPDATE owner SET id = 9 WHERE id = 2')
-    await expectUndone('MERGE INTO owner USING account a ON a.id = owner.id WHEN MATCHED THEN UPDATE SET total = 1')
+    await expectUndone(
+      'MERGE INTO owner USING account a ON a.id = owner.id WHEN MATCHED THEN UPDATE SET total = 1',
+    )
     await expectUndone('WITH a AS (INSERT INTO owner VALUES (3)) UPDATE owner SET total = 1')
     await expectUndone('UPDATE base SET v = 0', 'DELETE FROM base')
     await expectUndone('INSERT INTO ruled VALUES (1), (2)', 'DELETE FROM ruled WHERE id = 1')
-    await expectUndone('INSERT INTO late VALUES (1)', 'INSERT INTO late VALUES (2); SET CONSTRAINTS ALL IMMEDIATE')
+    await expectUndone(
+      'INSERT INTO late VALUES (1)',
+      'INSERT INTO late VALUES (2); SET CONSTRAINTS ALL IMMEDIATE',
+    )
     await expectUndone('BEGIN; SELECT pay(1); SAVEPOINT s; SELECT pay(2); ROLLBACK TO s; COMMIT')
   })
 
   test(`without triggers, an undo still respects constraints: ${login}`, async (t) => {
     const db = await openSchema(t, server, schema, { login, capture: true })
-    const quietly = (sql: string) => db.admin(`SET LOCAL session_replication_role = replica; ${sql}`)
+    const quietly = (sql: string) =>
+      db.admin(`SET LOCAL session_replication_role = replica; ${sql}`)
     const created = await db.run('INSERT INTO owner VALUES (3); SELECT pay(1)')
     await quietly('INSERT INTO account VALUES (3, 3)')
     await db.expectStuck(created, /now reference|foreign key/)
@@ -67,10 +87,18 @@ for (const login of ['owner', 'replica'] as const) {
 
 test('a table without a key gets back each of its equal rows', async (t) => {
   const db = await openSchema(t, server, schema, { login: 'writer', capture: true })
-  await db.expectUndone('INSERT INTO event TABLE event', 'UPDATE event SET ratio = 1', 'DELETE FROM event')
-  await db.expectUndone('DELETE FROM event WHERE ctid = (SELECT max(ctid) FROM event WHERE ratio > 0)')
+  await db.expectUndone(
+    'INSERT INTO event TABLE event',
+    'UPDATE event SET ratio = 1',
+    'DELETE FROM event',
+  )
+  await db.expectUndone(
+    'DELETE FROM event WHERE ctid = (SELECT max(ctid) FROM event WHERE ratio > 0)',
+  )
   const earlier = await db.dump()
-  const xids = await Promise.all(Array.from({ length: 20 }, () => db.run("INSERT INTO event VALUES ('same')")))
+  const xids = await Promise.all(
+    Array.from({ length: 20 }, () => db.run("INSERT INTO event VALUES ('same')")),
+  )
   await db.expectBlocked("DELETE FROM event WHERE label = 'same'")
   await Promise.all(xids.map(db.rollBack))
   assert.deepEqual(await db.dump(), earlier)
@@ -80,7 +108,12 @@ test('functions, procedures and views wait for global locks, and return their re
   const db = await openSchema(t, server, schema, { capture: true })
   const { xid, result } = await db.coordinator.run(() => db.pool.query('SELECT pay($1)', [1]))
   assert.deepEqual(result.rows, [{ pay: '99' }])
-  for (const sql of ['SELECT * FROM public."pay" (1)', 'CALL swap()', 'DELETE FROM rich', 'UPDATE owner SET total = 0']) {
+  for (const sql of [
+    'SELECT * FROM public."pay" (1)',
+    'CALL swap()',
+    'DELETE FROM rich',
+    'UPDATE owner SET total = 0',
+  ]) {
     await db.expectBlocked(sql)
   }
   await db.coordinator.commit(xid)
@@ -96,7 +129,9 @@ test('a login that cannot turn an audit trigger off is told which right it needs
 
 test('a table that was created after the migration is noticed', async (t) => {
   const db = await openSchema(t, server, schema, { login: 'replica', capture: true })
-  await db.admin('CREATE TABLE newer (id int PRIMARY KEY REFERENCES owner ON DELETE CASCADE); INSERT INTO newer VALUES (2)')
+  await db.admin(
+    'CREATE TABLE newer (id int PRIMARY KEY REFERENCES owner ON DELETE CASCADE); INSERT INTO newer VALUES (2)',
+  )
   await db.expectUndone('INSERT INTO newer VALUES (1)', 'DELETE FROM owner WHERE id = 2')
   const indirect = 'DO $$ BEGIN DELETE FROM newer; END $$'
   await db.expectRefused(indirect, /"newer".*has no capture trigger/, 'ROLLBACK')
@@ -107,7 +142,11 @@ test('a table that was created after the migration is noticed', async (t) => {
 test('what the triggers cannot record fails', async (t) => {
   const db = await openSchema(t, server, schema, { capture: true })
   await db.expectRefused('DO $$ BEGIN TRUNCATE event; END $$', /TRUNCATE/, 'ROLLBACK')
-  await db.expectRefused('DO $$ BEGIN RESET ALL; DELETE FROM event; END $$', /RESET ALL/, 'ROLLBACK')
+  await db.expectRefused(
+    'DO $$ BEGIN RESET ALL; DELETE FROM event; END $$',
+    /RESET ALL/,
+    'ROLLBACK',
+  )
   await db.expectRefused('SELECT lo_creat(1)', /lo_creat/)
   await db.expectRefused('DECLARE c CURSOR FOR SELECT pay(1)', /cursor/)
 })

@@ -11,7 +11,7 @@ before(async () => {
 after(() => server.stop())
 
 const schema = `
-CREATE TABLE team (id int PRIMARY KEY, code int UNIQUE, leader int, updated_at timestamptz);
+CREATE TABLE team (id int PRIMARY KEY, code int UNIQUE, leader int8, updated_at timestamptz);
 CREATE TABLE person (id int8 PRIMARY KEY, team int REFERENCES team ON DELETE CASCADE ON UPDATE CASCADE,
   mentor int8 REFERENCES person ON DELETE SET NULL ON UPDATE CASCADE);
 CREATE TABLE note (id int PRIMARY KEY, author int8 REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE,
@@ -38,7 +38,11 @@ CREATE TABLE line (id int PRIMARY KEY, sale int, region text,
 INSERT INTO sale VALUES (1, 'east', 10), (2, 'west', 20), (3, 'east', 30);
 INSERT INTO line VALUES (1, 1, 'east'), (2, 2, 'west');`
 
-for (const options of [{ login: 'writer' }, { login: 'writer', isOlder: true }, { capture: true }] as const) {
+for (const options of [
+  { login: 'writer' },
+  { login: 'writer', isOlder: true },
+  { capture: true },
+] as const) {
   const variant = JSON.stringify(options)
 
   test(`cascades over several levels, with cycles, are undone: ${variant}`, async (t) => {
@@ -49,8 +53,12 @@ for (const options of [{ login: 'writer' }, { login: 'writer', isOlder: true }, 
     await expectUndone('UPDATE team SET code = 11 WHERE id = 1')
     await expectUndone('UPDATE team SET id = 7 WHERE id = 1', 'DELETE FROM team WHERE id = 7')
     await expectUndone('UPDATE person SET id = id + 100')
-    await expectUndone('INSERT INTO team VALUES (1, 5), (4, 6) ON CONFLICT (id) DO UPDATE SET code = excluded.code')
-    await expectUndone('WITH gone AS (DELETE FROM team WHERE id < 3 RETURNING id) SELECT * FROM gone')
+    await expectUndone(
+      'INSERT INTO team VALUES (1, 5), (4, 6) ON CONFLICT (id) DO UPDATE SET code = excluded.code',
+    )
+    await expectUndone(
+      'WITH gone AS (DELETE FROM team WHERE id < 3 RETURNING id) SELECT * FROM gone',
+    )
     await expectUndone(`INSERT INTO "Slot" VALUES (30, 2)`, `UPDATE "Slot" SET label = 'x'`)
   })
 
@@ -82,7 +90,9 @@ for (const options of [{ login: 'writer' }, { login: 'writer', isOlder: true }, 
 
 test('a cascade returns the result of the statement itself', async (t) => {
   const { coordinator, pool } = await openSchema(t, server, schema)
-  const { result } = await coordinator.run(() => pool.query('DELETE FROM team WHERE id = $1 RETURNING code', [1]))
+  const { result } = await coordinator.run(() =>
+    pool.query('DELETE FROM team WHERE id = $1 RETURNING code', [1]),
+  )
   assert.deepEqual([result.command, result.rowCount, result.rows], ['DELETE', 1, [{ code: 10 }]])
 })
 
@@ -101,7 +111,10 @@ test("an undo does not cascade into another writer's rows", async (t) => {
   const xid = await db.run('UPDATE team SET code = 11 WHERE id = 1')
   await db.admin('INSERT INTO "Slot" VALUES (11, 9)')
   const { branchId } = await db.expectStuck(xid, /rows of public."Slot" now reference/)
-  assert.equal(await db.resource.rollbackBranch(xid, branchId, 'now'), BranchStatus.PhaseTwo_Rollbacked)
+  assert.equal(
+    await db.resource.rollbackBranch(xid, branchId, 'now'),
+    BranchStatus.PhaseTwo_Rollbacked,
+  )
   assert.deepEqual(await db.admin('SELECT count(*) FROM "Slot" WHERE code = 11'), [['3']])
 })
 
@@ -113,7 +126,9 @@ test('a child that was stored before its parent, under a deferred key, is undone
      CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE INITIALLY DEFERRED);
      INSERT INTO child VALUES (1, NULL)`,
   )
-  await expectUndone('UPDATE child SET parent = 5; INSERT INTO child VALUES (2, 5); INSERT INTO parent VALUES (5)')
+  await expectUndone(
+    'UPDATE child SET parent = 5; INSERT INTO child VALUES (2, 5); INSERT INTO parent VALUES (5)',
+  )
 })
 
 test('workers that take parents off a queue each get one', async (t) => {
@@ -124,7 +139,8 @@ test('workers that take parents off a queue each get one', async (t) => {
      INSERT INTO job SELECT generate_series(1, 120); INSERT INTO part TABLE job`,
   )
   const earlier = await db.dump()
-  const take = 'DELETE FROM job WHERE id = (SELECT id FROM job ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED)'
+  const take =
+    'DELETE FROM job WHERE id = (SELECT id FROM job ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED)'
   const xids = await Promise.all(Array.from({ length: 100 }, () => db.run(take)))
   assert.deepEqual(await db.admin('SELECT count(*) FROM part'), [['20']])
   await Promise.all(xids.map(db.rollBack))

@@ -25,7 +25,11 @@ const withRole = (name: string) => `SET LOCAL ROLE @tenant; ${withSetting(name)}
 
 const setups = {
   'the owner sets a role': [{}, '', withRole],
-  'the policies also apply to the owner': [{}, 'ALTER TABLE doc FORCE ROW LEVEL SECURITY', withRole],
+  'the policies also apply to the owner': [
+    {},
+    'ALTER TABLE doc FORCE ROW LEVEL SECURITY',
+    withRole,
+  ],
   'the login is subject to the policies': [{ login: 'writer' }, '', withSetting],
   'the login has only the undo table': [
     { login: 'writer' },
@@ -39,8 +43,12 @@ for (const [title, [options, extra, enter]] of Object.entries(setups)) {
   test(`a tenant's changes are undone: ${title}`, async (t) => {
     const { expectUndone } = await openSchema(t, server, schema + extra, options)
     await expectUndone(`${enter('green')} INSERT INTO plan VALUES (1)`)
-    await expectUndone(`${enter('green')} INSERT INTO doc VALUES (3, 'green'); UPDATE doc SET body = 'x'`)
-    await expectUndone(`${enter('green')} DELETE FROM doc; ${enter('blue')} UPDATE doc SET body = 'y'`)
+    await expectUndone(
+      `${enter('green')} INSERT INTO doc VALUES (3, 'green'); UPDATE doc SET body = 'x'`,
+    )
+    await expectUndone(
+      `${enter('green')} DELETE FROM doc; ${enter('blue')} UPDATE doc SET body = 'y'`,
+    )
   })
 }
 
@@ -59,24 +67,37 @@ test("a tenant's role can neither read nor forge the recorded rows, and stays se
     'SELECT settee_capture.take_changes_v1(9)',
     'DO $$ BEGIN INSERT INTO settee_capture.change_v1 (table_id) VALUES (1); END $$',
   ]) {
-    await assert.rejects(db.run(`${withRole('green')} DELETE FROM doc; ${sql}`), { code: '42501' }, sql)
+    await assert.rejects(
+      db.run(`${withRole('green')} DELETE FROM doc; ${sql}`),
+      { code: '42501' },
+      sql,
+    )
   }
   await db.rollBack(xid)
   await db.admin('GRANT SELECT ON undo_log TO @tenant')
-  await db.expectRefused(`${withRole('green')} DELETE FROM doc`, /could read its rows in the undo table; revoke/)
+  await db.expectRefused(
+    `${withRole('green')} DELETE FROM doc`,
+    /could read its rows in the undo table; revoke/,
+  )
 })
 
 test('tenants with their own logins must not share a readable undo table', async (t) => {
   const byLogin = `ALTER POLICY own ON doc USING (tenant = current_user); ALTER ROLE @tenant LOGIN;
     GRANT ALL ON undo_log TO @tenant`
   const db = await openSchema(t, server, schema + byLogin, { login: 'writer' })
-  await db.expectRefused('INSERT INTO doc VALUES (3, current_user)', /could read its rows in the undo table/)
+  await db.expectRefused(
+    'INSERT INTO doc VALUES (3, current_user)',
+    /could read its rows in the undo table/,
+  )
 })
 
 test('a change whose reverse the policies forbid is refused', async (t) => {
   const noDelete = 'CREATE POLICY keep ON doc AS RESTRICTIVE FOR DELETE USING (false)'
   const db = await openSchema(t, server, schema + noDelete, { login: 'writer' })
-  await db.expectRefused(`${withSetting('green')} INSERT INTO doc VALUES (3, 'green')`, /allow the reverse change/)
+  await db.expectRefused(
+    `${withSetting('green')} INSERT INTO doc VALUES (3, 'green')`,
+    /allow the reverse change/,
+  )
 })
 
 test('a row that a policy hides from the rollback is not taken for deleted', async (t) => {
@@ -91,7 +112,9 @@ test('a cascade into hidden rows needs capture triggers', async (t) => {
     ${triggerSql('note', 'AFTER UPDATE ON doc', 'INSERT INTO audit VALUES (OLD.body); RETURN NULL;')}
     ALTER FUNCTION note SECURITY DEFINER`
   const remove = `${withRole('green')} DELETE FROM doc`
-  await (await openSchema(t, server, schema + hidden)).expectRefused(remove, /"page".*cannot see/, 'ROLLBACK')
+  await (
+    await openSchema(t, server, schema + hidden)
+  ).expectRefused(remove, /"page".*cannot see/, 'ROLLBACK')
   const db = await openSchema(t, server, schema + hidden, { capture: true })
   await db.expectUndone(`${withRole('green')} UPDATE doc SET body = 'x'`, remove)
 })

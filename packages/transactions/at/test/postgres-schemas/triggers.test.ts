@@ -15,19 +15,33 @@ CREATE TABLE account (id int PRIMARY KEY, money int, secret text, version int DE
   created_at timestamptz DEFAULT '2020-01-01', updated_at timestamp DEFAULT '2020-01-01');
 INSERT INTO account VALUES (1, 100, 'a'), (2, 100, 'b');
 CREATE TABLE log (id serial PRIMARY KEY);`
-const touch = triggerSql('touch', 'BEFORE UPDATE ON account', 'NEW.updated_at = clock_timestamp(); RETURN NEW;')
+const touch = triggerSql(
+  'touch',
+  'BEFORE UPDATE ON account',
+  'NEW.updated_at = clock_timestamp(); RETURN NEW;',
+)
 const pay = 'UPDATE account SET money = money - 1'
 
 test('updated_at holds the local time of the rollback, and is not taken for another writer', async (t) => {
   const db = await openSchema(t, server, tables + touch, { login: 'writer' })
   await db.admin("ALTER ROLE @login SET TimeZone = 'Asia/Tokyo'")
-  await db.expectUndone('INSERT INTO log VALUES (1)', 'INSERT INTO account VALUES (3, 5)', pay, `${pay}; ${pay}`, 'DELETE FROM account WHERE id = 2')
+  await db.expectUndone(
+    'INSERT INTO log VALUES (1)',
+    'INSERT INTO account VALUES (3, 5)',
+    pay,
+    `${pay}; ${pay}`,
+    'DELETE FROM account WHERE id = 2',
+  )
   const isRecent = "abs(extract(epoch FROM updated_at - (now() AT TIME ZONE 'Asia/Tokyo'))) < 3600"
   assert.deepEqual(await db.admin(`SELECT bool_and(${isRecent}) FROM account`), [[true]])
 })
 
 test('another writer of a column that a trigger sets is still noticed', async (t) => {
-  const clamp = triggerSql('clamp', 'BEFORE UPDATE ON account', 'NEW.money := greatest(NEW.money, 0); RETURN NEW;')
+  const clamp = triggerSql(
+    'clamp',
+    'BEFORE UPDATE ON account',
+    'NEW.money := greatest(NEW.money, 0); RETURN NEW;',
+  )
   const db = await openSchema(t, server, tables + clamp)
   const xid = await db.run(pay)
   await db.admin(pay)
@@ -35,20 +49,48 @@ test('another writer of a column that a trigger sets is still noticed', async (t
 })
 
 test('a version counter keeps counting, and a time of creation comes back', async (t) => {
-  const db = await openSchema(t, server, tables + triggerSql('stamp', 'BEFORE INSERT ON account', 'NEW.created_at := now(); RETURN NEW;'), { login: 'writer' })
+  const db = await openSchema(
+    t,
+    server,
+    tables +
+      triggerSql('stamp', 'BEFORE INSERT ON account', 'NEW.created_at := now(); RETURN NEW;'),
+    { login: 'writer' },
+  )
   await db.expectUndone('DELETE FROM account')
-  await db.admin(triggerSql('bump', 'BEFORE UPDATE ON account', 'NEW.version := OLD.version + 1; RETURN NEW;'))
+  await db.admin(
+    triggerSql('bump', 'BEFORE UPDATE ON account', 'NEW.version := OLD.version + 1; RETURN NEW;'),
+  )
   await db.rollBack(await db.run(pay, pay))
   assert.deepEqual(await db.admin('SELECT DISTINCT money, version FROM account'), [[100, 4]])
 })
 
 const resisting = {
-  raises: [triggerSql('guard', 'BEFORE UPDATE ON account', "IF NEW.money > OLD.money THEN RAISE 'no refunds'; END IF; RETURN NEW;"), pay],
-  'skips the row': [triggerSql('keep', 'BEFORE DELETE ON account', 'RETURN NULL;'), 'INSERT INTO account VALUES (3)'],
-  'sets the key': [triggerSql('renumber', 'BEFORE INSERT ON account', 'NEW.id := NEW.id + 10; RETURN NEW;'), 'DELETE FROM account'],
-  writes: [triggerSql('note', 'AFTER DELETE ON account', 'INSERT INTO log DEFAULT VALUES; RETURN NULL;'), 'INSERT INTO account VALUES (3)'],
+  raises: [
+    triggerSql(
+      'guard',
+      'BEFORE UPDATE ON account',
+      "IF NEW.money > OLD.money THEN RAISE 'no refunds'; END IF; RETURN NEW;",
+    ),
+    pay,
+  ],
+  'skips the row': [
+    triggerSql('keep', 'BEFORE DELETE ON account', 'RETURN NULL;'),
+    'INSERT INTO account VALUES (3)',
+  ],
+  'sets the key': [
+    triggerSql('renumber', 'BEFORE INSERT ON account', 'NEW.id := NEW.id + 10; RETURN NEW;'),
+    'DELETE FROM account',
+  ],
+  writes: [
+    triggerSql('note', 'AFTER DELETE ON account', 'INSERT INTO log DEFAULT VALUES; RETURN NULL;'),
+    'INSERT INTO account VALUES (3)',
+  ],
   'hashes the restored value again': [
-    triggerSql('hash', 'BEFORE UPDATE ON account', 'IF NEW.secret <> OLD.secret THEN NEW.secret := md5(NEW.secret); END IF; RETURN NEW;'),
+    triggerSql(
+      'hash',
+      'BEFORE UPDATE ON account',
+      'IF NEW.secret <> OLD.secret THEN NEW.secret := md5(NEW.secret); END IF; RETURN NEW;',
+    ),
     "UPDATE account SET secret = 'c'",
   ],
 } as const
@@ -68,7 +110,12 @@ for (const [what, [trigger, sql]] of Object.entries(resisting)) {
 test('triggers that validate, normalise or read a setting need no rights', async (t) => {
   const body = `IF NEW.money < 0 OR current_setting('app.user') = '' THEN RAISE 'invalid'; END IF;
     NEW.secret := lower(NEW.secret); RETURN NEW;`
-  const db = await openSchema(t, server, tables + triggerSql('valid', 'BEFORE UPDATE ON account', body), { login: 'writer' })
+  const db = await openSchema(
+    t,
+    server,
+    tables + triggerSql('valid', 'BEFORE UPDATE ON account', body),
+    { login: 'writer' },
+  )
   await db.expectUndone(`SET LOCAL app."user" = 'ann'; ${pay}, secret = 'C'`)
 })
 
@@ -93,17 +140,32 @@ test('a write that shows only afterwards fails its local transaction', async (t)
      CREATE VIEW inner_view AS SELECT next_id(); CREATE VIEW outer_view AS TABLE inner_view;
      ${triggerSql('dynamic', 'AFTER INSERT ON account', "EXECUTE 'DEL' || 'ETE FROM account WHERE id = 1'; RETURN NULL;")}`,
   )
-  for (const sql of ['INSERT INTO ticket DEFAULT VALUES', 'SELECT disguised()', 'TABLE outer_view']) {
+  for (const sql of [
+    'INSERT INTO ticket DEFAULT VALUES',
+    'SELECT disguised()',
+    'TABLE outer_view',
+  ]) {
     await db.expectRefused(sql, /also writes table "log".*settee tx capture/, 'ROLLBACK')
   }
-  await db.expectRefused('INSERT INTO account VALUES (3)', /also writes table "account"/, 'ROLLBACK')
+  await db.expectRefused(
+    'INSERT INTO account VALUES (3)',
+    /also writes table "account"/,
+    'ROLLBACK',
+  )
   await db.expectUndone('INSERT INTO ticket VALUES (1)', 'SELECT token()')
   const list = await listPostgresTables(db.plain, 'undo_log')
-  assert.deepEqual(list.filter(({ insert }) => !insert.isUndone).map(({ table }) => table), ['public.ticket'])
+  assert.deepEqual(
+    list.filter(({ insert }) => !insert.isUndone).map(({ table }) => table),
+    ['public.ticket'],
+  )
 })
 
 test('a row that violates a NOT VALID constraint is not changed', async (t) => {
-  const db = await openSchema(t, server, `${tables} ALTER TABLE account ADD CHECK (secret <> 'a') NOT VALID`)
+  const db = await openSchema(
+    t,
+    server,
+    `${tables} ALTER TABLE account ADD CHECK (secret <> 'a') NOT VALID`,
+  )
   await db.expectRefused('DELETE FROM account WHERE id = 1', /NOT VALID/)
   await db.expectUndone('DELETE FROM account WHERE id = 2')
 })

@@ -39,15 +39,6 @@ test('a table with a new trigger beside those of its foreign keys is refused', a
   await assert.rejects(running, isRefused(/trigger "w" /))
 })
 
-test('a table that a new foreign key cascades from is refused, until the key goes', async () => {
-  const { coordinator, plain, pool } = await createFixture(server, schema)
-  await coordinator.run(() => pool.query('INSERT INTO watched VALUES (1), (2)'))
-  await plain.query('CREATE TABLE child (id int PRIMARY KEY REFERENCES watched ON DELETE CASCADE)')
-  const remove = (): Promise<unknown> =>
-    coordinator.run(() => pool.query('DELETE FROM watched WHERE id = 1'))
-  await assert.rejects(remove, isRefused(/foreign key "child_id_fkey" .*"public.child"/))
-})
-
 test('a table whose trigger was dropped is accepted immediately', async () => {
   const { coordinator, plain, pool } = await createFixture(server, schema)
   await plain.query('CREATE TRIGGER w AFTER INSERT ON watched FOR EACH ROW EXECUTE FUNCTION note()')

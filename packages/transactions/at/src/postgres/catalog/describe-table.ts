@@ -163,7 +163,7 @@ function describeTrigger(
   { effect, sources }: Reach,
   keyNames: readonly string[],
 ): Trigger {
-  const { assignedFields, mayFail, maySkipRow } = sources[0]!
+  const { assignedFields, transformedFields, mayFail, maySkipRow } = sources[0]!
   const isBeforeRow = (type & typeBits.beforeRow) === typeBits.beforeRow
   const assignedColumns = isBeforeRow ? assignedFields : []
   const mayLoseRow =
@@ -179,7 +179,13 @@ function describeTrigger(
     isActive: !trigger.isOfChild && (trigger.mode !== 'R' || entry.isReplicaSession),
     effect,
     assignedColumns,
-    isSimple: effect === Effect.none && !mayFail && !mayLoseRow && !callsOtherSource,
+    transformedColumns: transformedFields,
+    isSimple:
+      effect === Effect.none &&
+      !mayFail &&
+      !mayLoseRow &&
+      !callsOtherSource &&
+      transformedFields.length === 0,
   }
 }
 
@@ -195,6 +201,7 @@ function describeRule(entry: CatalogEntry, rule: CatalogEntry['rules'][number]):
     isOfChild: false,
     effect: Effect.writes,
     assignedColumns: [],
+    transformedColumns: [],
     isSimple: false,
   }
 }

@@ -27,6 +27,9 @@ export interface SourceFacts {
   readonly calledNames: ReadonlySet<string>
   /** The fields of records that it assigns, as in `NEW.updated_at := now()`. */
   readonly assignedFields: readonly string[]
+  /** Those of them that change again if it runs on its own result, such as a hashed password. */
+  readonly transformedFields: readonly string[]
+  readonly locksRows: boolean
   /** The strings that may be names of custom settings. */
   readonly settings: readonly string[]
   /** Whether it raises errors, or depends on other rows or on settings. */
@@ -43,6 +46,9 @@ const unknownWords =
   /(?<!\. )\b(?:execute|do|create|alter|drop|refresh|copy|grant|revoke|comment on)\b/
 const failingWords =
   /\b(?:raise(?! (?:debug|log|info|notice|warning))|assert|current_setting|(?<!distinct )from)\b/
+/** An operator, except that of a counter, or a call of a function that is not idempotent. */
+const changingWords =
+  /[-*/|]|\+ (?!1$)|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least|now) )\w+ \(/
 const settingName = /^'[a-z_]\w*(?:\.[a-z_]\w*)+'$/i
 const statementStarts = new Set([';', 'begin', 'then', 'else', 'loop'])
 
@@ -56,6 +62,11 @@ export function readSource(source: string): SourceFacts {
     words[i - 1] === '.' &&
     (words[i - 3] === 'into' ||
       (statementStarts.has(words[i - 3] ?? '') && /^:?=$/.test(words[i + 1] ?? '')))
+  const isTransformed = (i: number): boolean => {
+    const value = words.slice(i + 2, words.indexOf(';', i))
+    const usesItself = value.some((word, j) => word === 'new' && names[i + j + 4] === names[i])
+    return usesItself && changingWords.test(value.join(' '))
+  }
   const select = (test: (i: number) => boolean): string[] =>
     names.flatMap((name, i) => (name !== undefined && test(i) ? [name] : []))
   // The pattern ends a nested comment too early, and may then take code for a string.
@@ -67,6 +78,8 @@ export function readSource(source: string): SourceFacts {
     names: new Set(select(() => true)),
     calledNames: new Set(select((i) => words[i + 1] === '(')),
     assignedFields: select(isAssigned),
+    transformedFields: select((i) => isAssigned(i) && isTransformed(i)),
+    locksRows: /\bfor (?:no )?(?:key )?(?:update|share)\b/.test(code),
     // The name of a sequence in nextval('public.t_id_seq'::regclass) looks the same.
     settings: tokens.flatMap((token, i) =>
       settingName.test(token) && words[i + 3] !== 'regclass' ? [token.slice(1, -1)] : [],

@@ -110,7 +110,8 @@ export class RoutineCache {
         if (effect >= Effect.unknown && isCompiled(routine)) {
           return { effect, refusal: () => refuseCall(routine), isFinal: true }
         }
-        if (effect >= Effect.unknown) refusal = () => refuseCall(routine)
+        const locksRows = reach.sources.some((source) => source.locksRows)
+        if (effect >= Effect.unknown || locksRows) refusal = () => refuseCall(routine)
         else if (call.isRepeated) refusal ??= () => refuseRepeatedCall(routine)
       }
     }

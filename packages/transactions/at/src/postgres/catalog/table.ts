@@ -89,6 +89,8 @@ export interface Trigger {
   readonly effect: Effect
   /** The columns of its own row that it is known to set. */
   readonly assignedColumns: readonly string[]
+  /** Those of them whose restored value it would change, as by hashing it again. */
+  readonly transformedColumns: readonly string[]
   /** True if it only computes columns of its row, so that it cannot make an undo fail. */
   readonly isSimple: boolean
 }

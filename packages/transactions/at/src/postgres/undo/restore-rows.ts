@@ -168,9 +168,7 @@ async function verify(attempt: Attempt, writes: readonly RowWrite[]): Promise<vo
       const update = { ...write, from: previous.get(write) }
       return !differences(now, write.to!).every((i) => isBookkeeping(attempt, update, now, i))
     })
-    const isAccepted = ([{ table }]: (typeof wrong)[number]): boolean =>
-      corrections > 0 && attempt.acceptsTriggerValues && firingTriggers(attempt, table).length > 0
-    if (wrong.every(isAccepted)) {
+    if (wrong.every(([write, now]) => corrections > 0 && isAcceptable(attempt, write, now))) {
       for (const [{ table, to }, now] of current) {
         for (const i of differences(now, to!)) triggerValues.add(triggerValueOf(table, i, now[i]))
       }
@@ -204,4 +202,17 @@ function isBookkeeping(
     triggers.some(({ assignedColumns }) => assignedColumns.includes(name)) ||
     attempt.triggerValues.has(triggerValueOf(table, i, value))
   )
+}
+
+/** Whether the row may keep the values that triggers have computed, since they cannot be turned off. */
+function isAcceptable(attempt: Attempt, { table, to }: RowWrite, now: Cells): boolean {
+  const triggers = firingTriggers(attempt, table)
+  if (!attempt.acceptsTriggerValues || triggers.length === 0) return false
+  const transformed = triggers.flatMap((trigger) => trigger.transformedColumns)
+  const assigned = triggers.flatMap((trigger) => trigger.assignedColumns)
+  // A trigger that is not simple may also have returned the old row.
+  const isComputed = (name: string): boolean =>
+    !transformed.includes(name) &&
+    (assigned.includes(name) || triggers.every(({ isSimple }) => isSimple))
+  return differences(now, to!).every((i) => isComputed(table.columns[i]!.name))
 }

@@ -6,10 +6,13 @@ import type { TestPostgres } from '@settee/test-support/postgres'
 import { BranchStatus } from '@settee/tx/internal/resource'
 import type { DirtyReport } from '../../../src/dirty-report.ts'
 import { buildCaptureSql } from '../../../src/postgres/capture/migration.ts'
-import { createPostgresResource, type PostgresOptions } from '../../../src/postgres/postgres-resource.ts'
+import {
+  createPostgresResource,
+  type PostgresOptions,
+} from '../../../src/postgres/postgres-resource.ts'
 import { postgresUndoLogDdl } from '../../../src/postgres/undo-table.ts'
 import { MemoryCoordinator } from '../coordinator.ts'
-import { isRefused } from './fixture.ts'
+import { isRefused, type Fixture } from './fixture.ts'
 import { asOlderServer } from './older-server.ts'
 
 export interface SchemaOptions extends Partial<PostgresOptions> {
@@ -29,7 +32,8 @@ export async function openSchema(
   const name = uniqueDatabaseName('schema')
   const expand = (sql: string) => sql.replaceAll(/@(login|tenant)/g, `${name}_$1`)
   const plain = await server.createPool(name, { max: 1 })
-  const admin = async (sql: string) => (await plain.query({ text: expand(sql), rowMode: 'array' })).rows
+  const admin = async (sql: string) =>
+    (await plain.query({ text: expand(sql), rowMode: 'array' })).rows
   // Test files change the shared catalog of parameter rights one at a time.
   await admin(`CREATE ROLE @tenant; CREATE ROLE @login LOGIN PASSWORD 'secret' IN ROLE @tenant;
     ${login === 'replica' ? 'LOCK pg_parameter_acl IN EXCLUSIVE MODE; GRANT SET ON PARAMETER session_replication_role TO @login' : ''}`)
@@ -59,13 +63,26 @@ export async function openSchema(
     await resource.close?.()
     await Promise.all([own.end(), plain.end()])
   })
+  const database = { pool, plain, resource, coordinator, dirty, admin, expand }
+  const actions = createActions(database)
+  return { ...database, ...actions, ...createChecks(database, actions) }
+}
 
+interface Database extends Pick<Fixture, 'pool' | 'coordinator' | 'dirty'> {
+  readonly admin: (sql: string) => Promise<string[][]>
+  readonly expand: (sql: string) => string
+}
+
+function createActions({ pool, coordinator, dirty, admin, expand }: Database) {
   /** The rows of all tables, including the undo table, without the column `updated_at`. */
   async function dump() {
     const tables = await admin(
       "SELECT oid::regclass::text FROM pg_class WHERE relkind = 'r' AND oid >= 16384",
     )
-    const parts = tables.map(([table]) => `SELECT $$${table} $$ || (to_jsonb(r) - 'updated_at')::text FROM ONLY ${table} r`)
+    const parts = tables.map(
+      ([table]) =>
+        `SELECT $$${table} $$ || (to_jsonb(r) - 'updated_at')::text FROM ONLY ${table} r`,
+    )
     return (await admin(`${parts.join(' UNION ALL ')} ORDER BY 1`)).flat()
   }
 
@@ -79,10 +96,20 @@ export async function openSchema(
 
   async function rollBack(xid: string) {
     const statuses = new Set(await coordinator.rollback(xid))
-    assert.deepEqual(dirty.map(({ error }) => error.message), [])
+    assert.deepEqual(
+      dirty.map(({ error }) => error.message),
+      [],
+    )
     assert.deepEqual(statuses, new Set([BranchStatus.PhaseTwo_Rollbacked]))
   }
 
+  return { dump, run, rollBack }
+}
+
+function createChecks(
+  { pool, coordinator, dirty, expand }: Database,
+  { dump, run, rollBack }: ReturnType<typeof createActions>,
+) {
   async function expectUndone(...texts: string[]) {
     const earlier = await dump()
     const xid = await run(...texts)
@@ -116,15 +143,16 @@ export async function openSchema(
   /** Checks that a rollback needs an operator and changes nothing. */
   async function expectStuck(xid: string, message: RegExp) {
     const earlier = await dump()
-    assert.deepEqual(await coordinator.rollback(xid), [BranchStatus.PhaseTwo_RollbackFailed_Unretryable])
+    assert.deepEqual(await coordinator.rollback(xid), [
+      BranchStatus.PhaseTwo_RollbackFailed_Unretryable,
+    ])
     const report = dirty.pop()!
     assert.match(report.error.message, message)
     assert.deepEqual(await dump(), earlier)
     return report
   }
 
-  const checks = { expectUndone, expectRefused, expectBlocked, expectStuck }
-  return { pool, plain, resource, coordinator, dirty, admin, expand, dump, run, rollBack, ...checks }
+  return { expectUndone, expectRefused, expectBlocked, expectStuck }
 }
 
 /** A PL/pgSQL trigger. `when` is such as `BEFORE UPDATE ON account`. */
