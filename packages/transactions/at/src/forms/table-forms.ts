@@ -14,14 +14,6 @@ import {
 
 const insertInto = (table: string): string => `INSERT INTO ${table} VALUES (5, 'five')`
 
-function cascade(sql: string, [postgres, mysql]: readonly [Cell, Cell]) {
-  return { postgres, mysql, sqlite: undone(sql) }
-}
-
-const deleteFirstRemedy = 'declare the foreign key ON DELETE NO ACTION and delete those rows first'
-const deleteCustomer = 'DELETE FROM customer WHERE id = 1'
-const deleteTeam = 'DELETE FROM team WHERE id = 1'
-const updateProduct = 'UPDATE product SET code = 11 WHERE id = 1'
 const changeOutsideRemedy = 'change the table outside of the global transaction'
 
 export const dependents: FormGroup = {
@@ -36,42 +28,21 @@ export const dependents: FormGroup = {
       'INSERT INTO city VALUES (3, 3)',
       'COMMIT',
     ),
-    {
-      name: '`ON DELETE CASCADE`',
-      ...cascade(deleteCustomer, [
-        refused(
-          deleteCustomer,
-          'DELETE on table "customer"',
-          'the foreign key "purchase_customer_fkey" would also change rows of table "public.purchase"',
-          deleteFirstRemedy,
-        ),
-        undone(deleteCustomer),
-      ]),
-    },
-    {
-      name: '`ON DELETE SET NULL`',
-      ...cascade(deleteTeam, [
-        refused(
-          deleteTeam,
-          'DELETE on table "team"',
-          'the foreign key "member_team_fkey" would also change rows of table "public.member"',
-          deleteFirstRemedy,
-        ),
-        undone(deleteTeam),
-      ]),
-    },
-    {
-      name: '`ON UPDATE CASCADE`, when the column changes',
-      ...cascade(updateProduct, [
-        refused(
-          updateProduct,
-          'UPDATE on table "product"',
-          'the foreign key "stock_code_fkey" would also change rows of table "public.stock"',
-          'declare the foreign key ON UPDATE NO ACTION',
-        ),
-        undone(updateProduct),
-      ]),
-    },
+    everywhere('`ON DELETE CASCADE`', 'DELETE FROM customer WHERE id = 1'),
+    everywhere('`ON DELETE SET NULL`', 'DELETE FROM team WHERE id = 1'),
+    everywhere(
+      '`ON UPDATE CASCADE`, when the column changes',
+      'UPDATE product SET code = 11 WHERE id = 1',
+    ),
+    everywhere(
+      '`ON UPDATE SET NULL`, when the column changes',
+      'UPDATE product SET code = 21 WHERE id = 2',
+    ),
+    everywhere(
+      'a cascade over several levels, with a self-reference',
+      'DELETE FROM customer WHERE id = 2',
+    ),
+    everywhere('`ON UPDATE CASCADE` of a primary key', 'UPDATE purchase SET id = 9 WHERE id = 3'),
     everywhere(
       'a parent row whose other columns change',
       "UPDATE customer SET note = 'new' WHERE id = 1",
@@ -80,8 +51,9 @@ export const dependents: FormGroup = {
       'a child row with such a foreign key',
       'UPDATE purchase SET customer = 2 WHERE id = 1',
     ),
+    everywhere('a trigger that changes only its own row', 'UPDATE doubled SET n = 5'),
     {
-      name: 'a trigger',
+      name: 'a trigger that writes another table',
       postgres: refused(
         insertInto('watched'),
         'a change to table "public.watched"',
@@ -151,6 +123,15 @@ export const tables: FormGroup = {
       postgres: undone(`UPDATE documents SET body = jsonb_set(body, '{a}', '2'), tags[1] = 'z'`),
       mysql: undone(`UPDATE documents SET body = JSON_SET(body, '$.a', 2)`),
       sqlite: undone(`UPDATE documents SET body = json_set(body, '$.a', 2)`),
+    },
+    {
+      name: 'a unique key without nulls in place of a primary key',
+      postgres: undone('DELETE FROM by_unique'),
+      mysql: undone('DELETE FROM by_unique'),
+      sqlite: refusedTable(
+        'DELETE FROM by_unique',
+        'table "by_unique" has no primary key, which a rollback needs to find the rows',
+      ),
     },
     {
       name: 'no primary key',

@@ -29,6 +29,8 @@ CREATE TRIGGER copies_noted AFTER INSERT ON noted BEGIN
   INSERT INTO notes (note) VALUES (NEW.note); END;
 CREATE TRIGGER copies AFTER INSERT ON watched BEGIN
   INSERT INTO keyless VALUES (NEW.note); END;
+CREATE TRIGGER doubles AFTER UPDATE OF n ON doubled BEGIN
+  UPDATE doubled SET twice = NEW.n * 2 WHERE id = NEW.id; END;
 CREATE VIRTUAL TABLE search USING fts5(note);
 CREATE VIEW seen AS SELECT * FROM account;
 CREATE TRIGGER writes_seen INSTEAD OF UPDATE ON seen BEGIN
