@@ -49,7 +49,7 @@ const mayPrecedeWrite = /^(?:select|with|begin|start|set|savepoint|release|commi
 const writesOrLocks =
   /\b(?:insert|update|delete|merge|replace\s+into|for\s+(?:key\s+)?share|row_count)\b/i
 const opaqueStatement = /^(?:truncate|call|do|execute|load)$/i
-const copyFrom = /^[^(]*(?:\([\w\s,"]*\))?\s*\bfrom\b/i
+const copyFrom = /^[^(]*(?:\([\w\s,"]*\))?\s*\bfrom\b|\bfrom\s+stdin\b/i
 /** Keywords and built-in functions that ordinary reads put before a parenthesis. */
 const readWords =
   'select|from|join|lateral|on|using|where|and|or|not|in|any|all|exists|as|by|having|when|then|else|' +
