@@ -8,8 +8,9 @@ import { sellerOf } from './contracts.ts'
 import type { Databases } from './databases.ts'
 import { serviceNames } from './databases.ts'
 import { startTotals } from './purchases.ts'
+import { auditStock, type StockAudit } from './stock-audit.ts'
 
-export interface Audit {
+export interface Audit extends StockAudit {
   /** The xid of each order's global transaction, by order id. */
   readonly xidOfOrder: ReadonlyMap<string, string>
   /** Up to ten orders that exist in some databases but not in all. */
@@ -62,6 +63,7 @@ export async function auditShop(databases: Databases): Promise<Audit> {
   const movedQuantity = sum(movements, 'quantity')
   const paidAmount = sum(entries, 'amount')
   return {
+    ...(await auditStock(databases)),
     xidOfOrder: new Map([...orders].map(([orderId, row]) => [orderId, String(row['xid'])])),
     halfDone: [...halfDone(orders, movements, entries)].slice(0, 10),
     isConserved:

@@ -25,6 +25,8 @@ export interface Purchase {
   readonly userId: string
   readonly productId: string
   readonly quantity: number
+  /** A saved cart, which the purchase removes. */
+  readonly cartId?: string | undefined
   /** An artificial delay in the account service, in ms, to make a purchase time out. */
   readonly paymentDelayMs: number
 }
@@ -33,6 +35,7 @@ export interface Deduction {
   readonly orderId: string
   readonly productId: string
   readonly quantity: number
+  readonly cartId?: string | undefined
 }
 
 export interface Debit {

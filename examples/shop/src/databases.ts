@@ -22,7 +22,7 @@ import { orderSchema } from './services/order.ts'
 import { returnsSchema } from './services/returns.ts'
 import { settlementSchema } from './services/settlement.ts'
 import { shippingSchema } from './services/shipping.ts'
-import { stockSchema } from './services/stock.ts'
+import { stockSchema, stockTriggers } from './services/stock.ts'
 
 export const serviceNames: readonly ServiceName[] = ['order', 'stock', 'account']
 const databaseNames: readonly DatabaseName[] = [...serviceNames, 'shipping']
@@ -122,7 +122,9 @@ class OpenDatabases implements Databases {
 
   async fill(name: DatabaseName, sql: string): Promise<void> {
     await this.query(name, sql)
-    for (const ddl of this.#engines.get(name)!.ddl) await this.query(name, ddl)
+    const engine = this.#engines.get(name)!
+    if (name === 'stock') await this.query(name, stockTriggers[engine.dialect])
+    for (const ddl of engine.ddl) await this.query(name, ddl)
   }
 
   async killAndRestart(server: ServerName): Promise<void> {

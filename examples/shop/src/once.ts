@@ -220,6 +220,7 @@ function report(findings: Findings): boolean {
     ['transactions that need an operator', String(pending.failedCount), pending.failedCount === 0],
     ['partly written orders', audit.halfDone.join(', ') || '0', audit.halfDone.length === 0],
     ['stock and money conserved', audit.isConserved ? 'yes' : 'NO', audit.isConserved],
+    ...checkStock(findings),
     ['undo rows left', String(audit.undoRowCount), audit.undoRowCount === 0],
     ['global locks left', String(pending.lockCount), pending.lockCount === 0],
     ...checkJava(javaCalls, committed),
@@ -289,6 +290,14 @@ function printTable(checks: readonly Check[], { workload, audit, omissions }: Fi
 function checkJava(callCount: number | undefined, committedCount: number): readonly Check[] {
   if (callCount === undefined) return []
   return [['calls to the Java service', String(callCount), callCount >= committedCount]]
+}
+
+function checkStock({ audit, workload }: Findings): readonly Check[] {
+  const carts = `${audit.checkoutCount} + ${workload.unpaidCartCount}`
+  return [
+    checkNone('carts deleted + restored, by cascade', carts, audit.wrongCarts),
+    checkNone('sold products with updated_at', audit.soldProductCount, audit.unstampedProducts),
+  ]
 }
 
 function checkMessages({ audit, pending }: Findings): readonly Check[] {

@@ -23,6 +23,10 @@ const failingPeriod = 5
 const slowPosition = 19
 const blockedPosition = 9
 
+/** Every second purchase comes from a saved cart, until the carts are used up. */
+export const cartIds: readonly string[] = Array.from({ length: 500 }, (_, i) => `cart-${i}`)
+export const cartOptions: readonly string[] = ['gift wrap', 'greeting card']
+
 export function makePurchase(number: number, seed: number): Purchase {
   const random = createSeededRandom(seed * 1_000_003 + number)
   const cyclePosition = number % cycleLength
@@ -37,6 +41,7 @@ export function makePurchase(number: number, seed: number): Purchase {
     userId: cyclePosition === blockedPosition ? 'blocked-0' : userId,
     productId: row ?? `product-${random.below(productCount)}`,
     quantity: 1 + random.below(5),
+    cartId: number % 2 === 0 ? cartIds[number / 2] : undefined,
     paymentDelayMs: isSlow ? slowPaymentMs : 0,
   }
 }
@@ -48,11 +53,21 @@ export const seedSql: Readonly<Record<DatabaseName, string>> = {
     'sellers',
     Array.from({ length: sellerCount }, (_, i) => `(${i}, 0)`),
   ),
-  stock: insertAll('stock', [
-    ...rowsOf('product', productCount, (i) => `${listPriceOf(i)}, ${startQuantity}`),
-    ...rowsOf('hot', 1, () => `100, ${startQuantity}`),
-    ...rowsOf('slow', productCount, () => `100, ${startQuantity}`),
-  ]),
+  stock: [
+    insertAll('stock (product_id, price, quantity)', [
+      ...rowsOf('product', productCount, (i) => `${listPriceOf(i)}, ${startQuantity}`),
+      ...rowsOf('hot', 1, () => `100, ${startQuantity}`),
+      ...rowsOf('slow', productCount, () => `100, ${startQuantity}`),
+    ]),
+    insertAll(
+      'carts',
+      cartIds.map((id) => `('${id}')`),
+    ),
+    insertAll(
+      'cart_options',
+      cartIds.flatMap((id) => cartOptions.map((name) => `('${id}', '${name}')`)),
+    ),
+  ].join(';'),
   account: insertAll('accounts', [
     ...rowsOf('user', userCount, () => String(startBalance)),
     ...rowsOf('slow', productCount, () => String(startBalance)),

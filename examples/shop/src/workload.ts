@@ -44,6 +44,8 @@ export class Workload implements Target {
   readonly killed: Victim[] = []
   readonly returns: Returns
   readonly #sale: Sale
+  /** The carts that a purchase had already deleted when its payment failed. */
+  unpaidCartCount = 0
   readonly #options: WorkloadOptions
   readonly #progress: ProgressLine
   #doneCount = 0
@@ -136,6 +138,7 @@ export class Workload implements Target {
     )
     signal.throwIfAborted()
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
+    if (purchase.cartId && outcome === 'SHOP_NOT_ENOUGH_MONEY') this.unpaidCartCount++
     if (outcome === 'ok') {
       this.confirmed.add(purchase.orderId)
       this.returns.consider(purchase.orderId)

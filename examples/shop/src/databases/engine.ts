@@ -7,6 +7,7 @@ export type Row = Readonly<Record<string, unknown>>
 export interface DatabaseEngine {
   /** Shown in the table that is printed at startup. */
   readonly description: string
+  readonly dialect: 'sqlite' | 'postgres' | 'mysql'
   /**
    * Statements that create the undo log and barrier tables. Empty if they are created
    * automatically.

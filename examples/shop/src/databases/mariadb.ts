@@ -21,6 +21,7 @@ export async function openMariadb(
   const [number] = version.split('-')
   return {
     description: version.includes('MariaDB') ? `MariaDB ${number}` : `MySQL ${number}`,
+    dialect: 'mysql',
     ddl: [mysqlUndoLogDdl(), mysqlBarrierDdl()],
     urlOf,
     query: (name, sql) => run(urlOf(name), sql),

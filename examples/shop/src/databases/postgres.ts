@@ -19,6 +19,7 @@ export async function openPostgres(
   const [version] = await run(serverUrl, 'SHOW server_version')
   return {
     description: `PostgreSQL ${String(version!['server_version'])}`,
+    dialect: 'postgres',
     ddl: [postgresUndoLogDdl(), postgresBarrierDdl()],
     urlOf,
     query: (name, sql) => run(urlOf(name), sql),

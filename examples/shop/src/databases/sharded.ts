@@ -11,6 +11,7 @@ export async function openSharded(serverUrl: string): Promise<DatabaseEngine> {
   const { description, ddl } = shards[0]!
   return {
     description: `${shards.length} shards of ${description}`,
+    dialect: 'postgres',
     ddl,
     urlOf: (name) => shards.map((shard) => shard.urlOf(name)).join(' '),
     query: async (name, sql) =>

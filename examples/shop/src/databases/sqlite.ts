@@ -8,6 +8,7 @@ export function openSqlite(folder: string): DatabaseEngine {
   const fileOf = (name: DatabaseName): string => join(folder, `${name}.sqlite`)
   return {
     description: 'SQLite, one file per service',
+    dialect: 'sqlite',
     ddl: [],
     urlOf: (name) => `sqlite:${fileOf(name)}`,
     async query(name, sql) {

@@ -54,9 +54,10 @@ export const order = createApp({ name: 'order' }).use(
       const points = awardsPoints ? applicationClient(ctx, 'points') : undefined
       const { send } = producer(ctx)
 
-      async function purchase({ orderId, userId, productId, quantity, paymentDelayMs }: Purchase) {
+      async function purchase(request: Purchase) {
+        const { orderId, userId, productId, quantity, cartId, paymentDelayMs } = request
         ctx.log.info(`user "${userId}" orders ${quantity} of "${productId}"`, { userId, productId })
-        const { price } = await stock.deduct({ orderId, productId, quantity })
+        const { price } = await stock.deduct({ orderId, productId, quantity, cartId })
         const amount = price * quantity
         await database.query('INSERT INTO orders VALUES ($1, $2, $3, $4, $5, $6)', [
           orderId,

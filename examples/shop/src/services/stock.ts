@@ -11,7 +11,8 @@ export const stockSchema = `
   CREATE TABLE stock (
     product_id VARCHAR(64) NOT NULL PRIMARY KEY,
     price INTEGER NOT NULL,
-    quantity INTEGER NOT NULL
+    quantity INTEGER NOT NULL,
+    updated_at TIMESTAMP(3) NULL
   );
   CREATE TABLE stock_movements (
     order_id VARCHAR(64) NOT NULL PRIMARY KEY,
@@ -22,7 +23,36 @@ export const stockSchema = `
     restock_id VARCHAR(64) NOT NULL PRIMARY KEY,
     order_id VARCHAR(64) NOT NULL,
     quantity INTEGER NOT NULL
+  );
+  CREATE TABLE carts (
+    cart_id VARCHAR(64) NOT NULL PRIMARY KEY
+  );
+  CREATE TABLE cart_options (
+    cart_id VARCHAR(64) NOT NULL,
+    name VARCHAR(64) NOT NULL,
+    PRIMARY KEY (cart_id, name),
+    FOREIGN KEY (cart_id) REFERENCES carts (cart_id) ON DELETE CASCADE
+  );
+  CREATE TABLE checkouts (
+    order_id VARCHAR(64) NOT NULL PRIMARY KEY,
+    cart_id VARCHAR(64) NOT NULL
   )`
+
+/** The trigger that sets `stock.updated_at`, in each SQL dialect. */
+export const stockTriggers = {
+  sqlite: `
+    CREATE TRIGGER set_updated_at AFTER UPDATE ON stock BEGIN
+      UPDATE stock SET updated_at = datetime('subsec') WHERE product_id = NEW.product_id;
+    END`,
+  postgres: `
+    CREATE FUNCTION set_updated_at() RETURNS trigger LANGUAGE plpgsql
+      AS 'BEGIN NEW.updated_at = now(); RETURN NEW; END';
+    CREATE TRIGGER set_updated_at BEFORE UPDATE ON stock
+      FOR EACH ROW EXECUTE FUNCTION set_updated_at()`,
+  mysql: `
+    CREATE TRIGGER set_updated_at BEFORE UPDATE ON stock
+      FOR EACH ROW SET NEW.updated_at = NOW(3)`,
+} as const
 
 const shop = defineSettings('shop', {
   sale: { type: 'boolean', default: false, summary: 'Reduces all prices by 10 %.' },
@@ -47,7 +77,7 @@ export const stock = createApp({ name: 'stock' })
           return { price: settings.sale ? Math.round(price * 0.9) : price }
         }
 
-        const deduct = ({ orderId, productId, quantity }: Deduction) =>
+        const deduct = ({ orderId, productId, quantity, cartId }: Deduction) =>
           database.transaction(async (local) => {
             const { rowCount } = await local.query(
               'UPDATE stock SET quantity = quantity - $1 WHERE product_id = $2 AND quantity >= $1',
@@ -64,6 +94,7 @@ export const stock = createApp({ name: 'stock' })
               productId,
               quantity,
             ])
+            if (cartId) await checkOut(local, cartId, orderId)
             return quote(local, productId)
           })
 
@@ -91,5 +122,11 @@ export const stock = createApp({ name: 'stock' })
       }),
     ),
   )
+
+/** The database deletes the cart's options too, and a global rollback restores them. */
+async function checkOut(local: Queries, cartId: string, orderId: string): Promise<void> {
+  const { rowCount } = await local.query('DELETE FROM carts WHERE cart_id = $1', [cartId])
+  if (rowCount === 1) await local.query('INSERT INTO checkouts VALUES ($1, $2)', [orderId, cartId])
+}
 
 if (import.meta.main) await stock.run()

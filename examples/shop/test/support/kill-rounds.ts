@@ -231,6 +231,7 @@ async function findHeld({ databases, bank }: Shop): Promise<readonly string[]> {
 
 function findHalfDone(audit: Audit, bought: readonly string[]): readonly string[] {
   const violations: string[] = []
+  if (audit.wrongCarts.length > 0) violations.push(`wrong carts: ${audit.wrongCarts.join(', ')}`)
   if (audit.halfDone.length > 0) violations.push(`half done: ${audit.halfDone.join(', ')}`)
   violations.push(...audit.wronglyShipped.map((how) => `shipped: ${how}`))
   if (!audit.isConserved) violations.push('stock or money is not conserved')

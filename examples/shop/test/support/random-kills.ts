@@ -56,6 +56,7 @@ export async function killDuringPurchases(t: TestContext, usual: Run): Promise<v
   await runFinalAudit(shop, t)
   const audit = await auditShop(shop.databases)
   assert.deepEqual(audit.halfDone, [])
+  assert.deepEqual(audit.wrongCarts, [])
   assert.deepEqual(audit.wronglyShipped, [])
   assert.equal(audit.isConserved, true)
   assert.equal(audit.undoRowCount, 0)
