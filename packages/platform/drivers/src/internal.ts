@@ -33,3 +33,4 @@ export {
   type StatementWatch,
 } from './watch-statement.ts'
 export * from './deprecated.ts'
+export { DatabaseIdentity } from './database-identity.ts'

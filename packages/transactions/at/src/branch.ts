@@ -16,7 +16,7 @@ import {
   lockOnlyXid,
   txError,
   txMessageCatalog,
-  type BranchRegistration,
+  type InternalRegistration,
 } from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
 import { readBackoff, reportFailed, type LockEnvironment } from './global-lock.ts'
@@ -45,6 +45,8 @@ export interface BranchEnvironment extends LockEnvironment {
   /** The Java package prefix of the Seata clients that may read the undo logs. */
   readonly undoNamespace: SeataNamespace
   readonly outsideWrites: OutsideWriteMonitor
+  /** Identifies the database of one connection. Only that connection's environment has it. */
+  readonly readStamp?: (() => string | Promise<string>) | undefined
 }
 
 /** An undo record in phase one. */
@@ -96,6 +98,8 @@ export async function commitBranch<Result>(
       lockWaitMs,
       holdsRowLocks: true,
       statement: describeStatements(statements),
+      ...(environment.readStamp && xid !== lockOnlyXid && { stamp: await environment.readStamp() }),
+      ...(statements.some(({ extension }) => extension !== undefined) && { isExtended: true }),
     })
   } catch (error) {
     await completion.rollBack(error)
@@ -126,7 +130,7 @@ export async function commitBranch<Result>(
  * wait, so that its refusal reveals the conflict. That costs an extra round trip only when the
  * branch has to wait anyway.
  */
-function register(environment: LockEnvironment, branch: BranchRegistration): Promise<Long> {
+function register(environment: LockEnvironment, branch: InternalRegistration): Promise<Long> {
   const { port, watch } = environment
   if (watch === undefined || branch.lockWaitMs === 0) return port.registerBranch(branch)
   return port.registerBranch({ ...branch, lockWaitMs: 0 }).catch((error: unknown) => {

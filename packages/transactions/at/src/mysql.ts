@@ -17,7 +17,7 @@ import {
   type ResourceHost,
   type TransactionHost,
 } from '@settee/tx/internal/resource'
-import { atOptionNames } from './resource.ts'
+import { atOptionNames, wrapOnce } from './resource.ts'
 import {
   createMysqlDriver,
   createMysqlResource,
@@ -61,7 +61,7 @@ export interface MysqlModuleLike {
  * DataSourceProxy in org.apache.seata.
  *
  * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
- * @throws SETTEE_TX_BAD_OPTION when the database is already under global transactions.
+ * @throws SETTEE_TX_BAD_OPTION when the pool is already under global transactions.
  */
 export function at<Target extends MysqlTarget>(
   { resources }: TransactionHost,
@@ -82,7 +82,9 @@ export function at<Target extends MysqlTarget>(
     )
   checkOptionNames('at()', options, optionNames, badOption)
   const register = resources.add.bind(resources)
-  return createMysqlResource({ ...options, ...resources, pool: target, register })
+  return wrapOnce(resources, target, () =>
+    createMysqlResource({ ...options, ...resources, pool: target, register }),
+  )
 }
 
 /**

@@ -27,7 +27,7 @@ import {
   type ResourceHost,
   type TransactionHost,
 } from '@settee/tx/internal/resource'
-import { atOptionNames } from './resource.ts'
+import { atOptionNames, wrapOnce } from './resource.ts'
 import {
   createPostgresClientResource,
   createPostgresDriver,
@@ -67,7 +67,7 @@ const optionNames: OptionNames<PostgresAtOptions> = {
  * transactions, and may change 10,000 rows. Seata's equivalent: DataSourceProxy in org.apache.seata.
  *
  * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
- * @throws SETTEE_TX_BAD_OPTION when the database is already under global transactions.
+ * @throws SETTEE_TX_BAD_OPTION when the pool is already under global transactions.
  */
 export function at<Pool extends PgPool>(
   tx: TransactionHost,
@@ -86,7 +86,8 @@ export function at(
   options: PostgresAtOptions = {},
 ): unknown {
   checkOptionNames('at()', options, optionNames, badOption)
-  return open(target, { ...options, ...resources, register: resources.add.bind(resources) })
+  const register = resources.add.bind(resources)
+  return wrapOnce(resources, target, () => open(target, { ...options, ...resources, register }))
 }
 
 /**

@@ -20,6 +20,7 @@ import {
   BranchStatus,
   BranchType,
   type BranchPort,
+  type DatabaseResource,
   type Resource,
   type ResourceHost,
   type UndoLogKey,
@@ -91,6 +92,17 @@ export function atOption(
   range: NumberRange,
 ): number {
   return numberOption(name, value, fallback, range, badOption)
+}
+
+const hostsByTarget = new WeakMap<object, ResourceHost>()
+
+/** Runs `wrap`, unless the pool or connection is wrapped already and would ignore the new options. */
+export function wrapOnce<Result>(host: ResourceHost, target: object, wrap: () => Result): Result {
+  if (hostsByTarget.get(target) === host)
+    throw badOption('the pool is already under global transactions; pass it to at() only once')
+  const result = wrap()
+  hostsByTarget.set(target, host)
+  return result
 }
 
 /** How long table metadata is cached, in ms. */
@@ -190,4 +202,25 @@ export function createAtResource(
       await end?.()
     },
   })
+}
+
+/** Lets the resource manager check that a branch belongs to the resource's database. */
+export function withIdentity(
+  resource: Resource,
+  dialect: UndoDialect,
+  names: Pick<DatabaseResource, 'identity' | 'formerResourceId'>,
+): DatabaseResource {
+  async function holdsBranch(branch: BranchKey): Promise<boolean> {
+    let hasLog = false
+    await dialect.inTransaction(async (work) => {
+      // A rollback marker proves nothing, because earlier releases write one in any database.
+      hasLog = (await work.select(branch))?.isRollbackMarker === false
+    })
+    return hasLog
+  }
+  return {
+    ...resource,
+    ...names,
+    holdsBranch: (xid, branchId) => runOutside(() => holdsBranch({ xid, branchId })),
+  }
 }

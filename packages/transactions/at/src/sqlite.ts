@@ -16,6 +16,7 @@ import {
   type ResourceHost,
   type TransactionHost,
 } from '@settee/tx/internal/resource'
+import { wrapOnce } from './resource.ts'
 import type { SqlitePool } from './sqlite/sqlite-pool.ts'
 import { createSqliteResource, type SqliteResourceOptions } from './sqlite/sqlite-resource.ts'
 
@@ -63,7 +64,9 @@ export function at(
     throw txError('SETTEE_TX_BAD_OPTION', 'at() of @settee/at/sqlite takes a DatabaseSync')
   }
   checkOptionNames('at()', options, optionNames, badOption)
-  const { pool, resource } = createSqliteResource({ ...options, ...resources, database })
+  const { pool, resource } = wrapOnce(resources, database, () =>
+    createSqliteResource({ ...options, ...resources, database }),
+  )
   resources.add(resource)
   return pool
 }

@@ -20,6 +20,9 @@ const definitions = {
     text: 'not connected: no process of "{application}" serves "{resourceId}"',
     former: ['not connected: {application} with {resourceId}'],
   },
+  'tx.onlyOlderClients': {
+    text: 'only Java clients or releases before 0.4.0 serve "{resourceId}", and they cannot end this branch safely; start a process of "{application}" with 0.4.0 or later',
+  },
   'tx.branchNeedsOperator': {
     text: '"{resourceId}" cannot end branch {branchId} without an operator: {error}',
     former: ['{resourceId} cannot end branch {branchId}; a person must settle it: {error}'],
@@ -77,6 +80,11 @@ const definitions = {
     text: 'client detected transaction timeout before commit, so change to rollback, xid = {xid}; the work took longer than its timeoutMs of {timeoutMs}',
   },
 
+  // After a message whose code starts with `database.`, the coordinator asks another process.
+  'database.other': {
+    text: 'the database that was reached as "{resourceId}" has no record of this branch, and is not known to be the one in which it ran; start a process that connects to that database, or resolve the branch if a restore or failover has lost its changes',
+  },
+  'database.unusable': { text: 'no pool of the process can write to the database: {error}' },
   // `@settee/drivers` cannot import this package, so it builds these two texts itself.
   'database.notConnected': {
     text: 'no connection to the database: {error}; the branch is tried again',

@@ -32,11 +32,13 @@ export {
 export type {
   BranchPort,
   BranchRegistration,
+  InternalRegistration,
   Resource,
   ResourceHost,
   TransactionHost,
   UndoLogKey,
 } from './client/resource.ts'
+export type { DatabaseResource } from './client/resource-group.ts'
 export {
   interceptTransaction,
   openClients,

@@ -30,12 +30,7 @@ import type { IdGap } from './core/id-sequence.ts'
 import type { CoordinatorOptions } from './core/limits.ts'
 import type { LockQueueOptions } from './core/lock-queue.ts'
 import { describeLockWaits, type LockWaitView } from './core/lock-wait-view.ts'
-import {
-  failedOutcome,
-  type BranchCall,
-  type PhaseTwo,
-  type PhaseTwoOptions,
-} from './core/phase-two.ts'
+import type { BranchCall, PhaseTwo, PhaseTwoOptions } from './core/phase-two.ts'
 import { refusalMessage } from './core/refusal.ts'
 import type { BranchOutcome } from './core/commands.ts'
 import type { CoordinatorState } from './core/state.ts'
@@ -46,7 +41,8 @@ import { repairChoices } from './protocol/repair.ts'
 import type { CarryPolicy } from './server/carried-requests.ts'
 import { ChannelTable } from './server/channel-table.ts'
 import { CoordinatorShell } from './server/coordinator.ts'
-import { findSession } from './server/find-session.ts'
+import { routeBranchCall } from './server/branch-routing.ts'
+import { FormerIds } from './server/former-ids.ts'
 import type { Forwarder } from './server/forwarder.ts'
 import type { LocalConfirms } from './server/local-confirms.ts'
 import { OperatorLog } from './server/operator-log.ts'
@@ -254,6 +250,7 @@ class SeataTxServer implements TxServer {
   readonly #shell: CoordinatorShell
   readonly #channels = new ChannelTable<Session>()
   readonly #orphans = new OrphanedBranches()
+  readonly #formerIds: FormerIds
   readonly #operatorLog: OperatorLog
   readonly #onBadPeer: (error: SetteeError) => void
   readonly #options: TxServerOptions
@@ -310,6 +307,7 @@ class SeataTxServer implements TxServer {
         snapshotEveryBytes: options.snapshotEveryBytes,
       }),
     })
+    this.#formerIds = new FormerIds(this.#shell)
   }
 
   get address(): string {
@@ -439,6 +437,7 @@ class SeataTxServer implements TxServer {
   }
 
   #onLead(): void {
+    this.#formerIds.recover()
     this.#Forwarder = undefined
     for (const forwarder of this.#forwarders.values()) forwarder.handOver()
     this.#forwarders.clear()
@@ -461,6 +460,7 @@ class SeataTxServer implements TxServer {
     )
     session.access = this.#options.access?.() ?? session.access
     session.carryPolicy = this.#options.carryPolicy
+    session.formerIds = this.#formerIds
     session.entry = this.#findEntryAddress(connection)
     const client = new SeataPeer({
       connection,
@@ -508,13 +508,7 @@ class SeataTxServer implements TxServer {
   }
 
   #callApplication(call: BranchCall, done: (outcome: BranchOutcome) => void): void {
-    const session = findSession(this.#channels, this.state, call)
-    if (session !== undefined) return session.callBranch(call, done)
-    const [application = ''] = call.clientId.split(':', 1)
-    const { resourceId } = call
-    done(
-      failedOutcome(call, txMessageCatalog.format('tx.notConnected', { application, resourceId })),
-    )
+    routeBranchCall(this.#channels, this.state, call, done)
   }
 
   /** Periodically asks resource managers to delete undo logs that are no longer needed. */

@@ -58,6 +58,8 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'tx.sagaReport': '由 saga 引擎上报',
   'tx.restart': '重启',
   'tx.notConnected': '{application} 未连接（{resourceId}）',
+  'tx.onlyOlderClients':
+    '{resourceId} 上只有 Java 客户端或 0.4.0 之前的版本，它们无法安全地结束该分支；请启动 0.4.0 或更高版本的 {application} 进程',
   'tx.branchNeedsOperator': '{resourceId} 无法结束分支 {branchId}，需运维人员处理：{error}',
   'tx.rollbackFailed': '回滚失败',
   'tx.commitFailed': '提交失败',
@@ -82,6 +84,9 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'tx.queryFailed': '查询失败',
   'tx.callFailed': '全局事务 {xid} 中的一次调用失败：{error}',
   'tx.clientTimedOut': '事务 {xid} 在提交前已超时，改为回滚：工作耗时超过 {timeoutMs} 毫秒',
+  'database.other':
+    '通过 {resourceId} 连接到的数据库没有该分支的记录，也无法确认分支曾在其中执行；请启动连接到原数据库的进程；若其修改已因恢复或故障切换而丢失，请人工了结该分支',
+  'database.unusable': '该进程没有可写入数据库的连接池：{error}',
   'database.notConnected': '无法连接数据库，将再次尝试。数据库报告：{error}',
   'database.timedOut': '数据库在 {limitMs} 毫秒内没有应答，连接已关闭，将再次尝试该分支',
   'at.rolledBackEarly': '{xid} 的分支 {branchId} 在本地提交前已被回滚',

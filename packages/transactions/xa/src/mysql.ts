@@ -36,7 +36,7 @@ const maxPlans = 2000
  * remains responsible for ending the pool. Based on DataSourceProxyXA in org.apache.seata.
  *
  * @throws SETTEE_DRIVER_UNSUPPORTED for an unsupported release of the driver.
- * @throws SETTEE_TX_BAD_OPTION, also if the pool or database is already under global transactions.
+ * @throws SETTEE_TX_BAD_OPTION, also if the pool is already under global transactions.
  */
 export function xa<Pool extends Mysql2PoolLike>(
   { resources }: TransactionHost,
@@ -62,7 +62,12 @@ export function xa<Pool extends Mysql2PoolLike>(
     resourceId,
     limits,
     database,
-    resource: new XaResource(database, { ...resources, ...limits, resourceId }),
+    resource: new XaResource(database, {
+      ...resources,
+      ...limits,
+      resourceId,
+      identity: database.identity,
+    }),
     watch: createStatementWatch(resources, 'mysql', resourceId),
     planOf: createPlanner(maxPlans, planStatements),
     checkEngines: createEngineCheck(resources.clock),

@@ -2,9 +2,9 @@
 import { createStatementWatch, withoutRetry } from '@settee/drivers/internal'
 import {
   addTransaction,
-  defaultResourceId,
   interceptPool,
   isDriverPool,
+  resourceIdsOf,
   type AtPool,
   type PgMode,
   type PgPool,
@@ -39,7 +39,7 @@ export type XaPool<Pool extends PgPool> = AtPool<Pool>
  * DataSourceProxyXA in org.apache.seata.
  *
  * @throws SETTEE_DRIVER_UNSUPPORTED for an unsupported release of the driver.
- * @throws SETTEE_TX_BAD_OPTION, also if the pool or database is already under global transactions.
+ * @throws SETTEE_TX_BAD_OPTION, also if the pool is already under global transactions.
  */
 export function xa<Pool extends PgPool>(
   { resources }: TransactionHost,
@@ -49,14 +49,20 @@ export function xa<Pool extends PgPool>(
   if (!isDriverPool(pool)) throw badOption('xa() of @settee/xa/postgres takes a Pool of pg')
   checkDriver(pool, 'pg')
   const limits = limitsOf(resources, options)
-  const { resourceId = defaultResourceId(pool.options) } = options
+  const ids = resourceIdsOf(pool, options.resourceId)
+  const { resourceId } = ids
   const database = new PostgresDatabase(pool, limits.answers)
   const environment: PostgresEnvironment & PgMode = {
     ...resources,
     resourceId,
     limits,
     database,
-    resource: new XaResource(database, { ...resources, ...limits, resourceId }),
+    resource: new XaResource(database, {
+      ...resources,
+      ...limits,
+      ...ids,
+      identity: database.identity,
+    }),
     watch: createStatementWatch(resources, 'postgresql', resourceId),
     retryOnConflict: withoutRetry,
     planOf: createPlanner(),

@@ -15,7 +15,13 @@
 import { runOutside } from '@settee/drivers/internal'
 import { isSetteeError, messageOf, sleep, type Clock, type Timer } from '@settee/kit/internal'
 import { BranchStatus, BranchType, txError, txMessageCatalog } from '@settee/tx/internal/resource'
-import type { BranchPort, Resource, ResourceHost, UndoLogKey } from '@settee/tx/internal/resource'
+import type {
+  BranchPort,
+  DatabaseResource,
+  Resource,
+  ResourceHost,
+  UndoLogKey,
+} from '@settee/tx/internal/resource'
 import type { Long } from '@settee/wire/internal'
 import type { Ending, XaBranch, XaDatabase, XaWork } from './database.ts'
 import { checkGtrid, encodeGid, isAlias } from './identifier.ts'
@@ -27,6 +33,9 @@ export interface XaResourceOptions {
   readonly holdCommit?: ResourceHost['holdCommit']
   /** The age at which proof rows are deleted, in days. */
   readonly proofDays: number
+  /** Default: phase two does not check which database it reaches. */
+  readonly identity?: DatabaseResource['identity']
+  readonly formerResourceId?: string
 }
 
 const sweepPeriodMs = 10 * 60_000
@@ -37,6 +46,8 @@ const prepareWaitMs = 1000
 export class XaResource implements Resource {
   readonly branchType: BranchType = BranchType.XA
   readonly resourceId: string
+  readonly formerResourceId: string | undefined
+  readonly identity: DatabaseResource['identity'] | undefined
   readonly #database: XaDatabase
   readonly #options: XaResourceOptions
   readonly #preparesInFlight = new Map<string, Promise<unknown>>()
@@ -46,6 +57,8 @@ export class XaResource implements Resource {
 
   constructor(database: XaDatabase, options: XaResourceOptions) {
     this.resourceId = options.resourceId
+    this.formerResourceId = options.formerResourceId
+    this.identity = options.identity
     this.#database = database
     this.#options = options
   }
@@ -54,9 +67,14 @@ export class XaResource implements Resource {
    * Registers a branch; {@link prepare} or {@link withdraw} must follow.
    *
    * @param alias the id of work that has already begun. The coordinator stores it for phase two.
+   * @param readStamp identifies the database of the branch's connection.
    * @throws SETTEE_TX_XA_UNAVAILABLE, and the coordinator's refusals.
    */
-  async register(xid: string, alias?: string): Promise<XaBranch> {
+  async register(
+    xid: string,
+    alias?: string,
+    readStamp?: () => string | Promise<string | undefined>,
+  ): Promise<XaBranch> {
     // Also block the commit locally: the registration may fail, and Seata's coordinator commits
     // without a report.
     const release = this.#options.holdCommit?.(xid, `an XA branch of "${this.resourceId}"`)
@@ -70,6 +88,7 @@ export class XaResource implements Resource {
       lockWaitMs: 0,
       holdsRowLocks: false,
       reportsPhaseOne: true,
+      ...(readStamp && { stamp: await readStamp() }),
       ...(alias !== undefined && { actionContext: { alias } }),
     })
     const branch = { xid, branchId, ...(alias !== undefined && { alias }) }
@@ -122,6 +141,11 @@ export class XaResource implements Resource {
     const { branchType, resourceId } = this
     await this.#options.port.reportBranch(xid, { branchId, branchType, resourceId, status })
     this.#commitHoldReleases.get(branch)?.()
+  }
+
+  async holdsBranch(xid: string, branchId: Long): Promise<boolean> {
+    const [database, branch] = [this.#database, { xid, branchId }]
+    return (await database.isPrepared(branch)) || (await database.read(branch)) !== undefined
   }
 
   async commitBranch(xid: string, branchId: Long, applicationData = ''): Promise<BranchStatus> {

@@ -29,6 +29,8 @@ export { asSent } from './mysql2-text.ts'
 export { createOwnConnections, withSession, type OwnConnections } from './own-connections.ts'
 export { nonStrictModeSql, strictModeSql } from './own-settings.ts'
 export { InternalSession } from './own-statements.ts'
+export { createMysqlIdentity } from './identity.ts'
+export { createRotatingSource, type RotatingSource } from './rotating-source.ts'
 export { resourceIdOf } from './resource-id.ts'
 export {
   adoptConnection,

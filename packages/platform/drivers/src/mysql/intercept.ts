@@ -80,8 +80,13 @@ export function interceptMysql(
 
 /**
  * Installs AT mode on a new pool or connection. `address` comes from the options that created it.
+ * `login` distinguishes the users and sockets of one address.
  */
-export type Attach = (target: MysqlTarget, address: MysqlAddress | undefined) => void
+export type Attach = (
+  target: MysqlTarget,
+  address: MysqlAddress | undefined,
+  login?: string,
+) => void
 
 /**
  * Wraps a driver module so that its pools and connections have AT mode. For ORMs that create their
@@ -154,13 +159,27 @@ function attachToCreated(created: object, attach: Attach, options: unknown): obj
     case undefined:
       break
     case 'mysql2 cluster':
-      mysql2.interceptCluster(recognized.target, (pool) => attach(pool, undefined))
+      mysql2.interceptCluster(recognized.target, (pool) =>
+        attach(pool, undefined, readLogin(pool.config.connectionConfig)),
+      )
       break
     case 'mariadb cluster':
-      mariadb.interceptCluster(recognized.target, attach)
+      mariadb.interceptCluster(recognized.target, (pool, address, settings) =>
+        attach(pool, address, readLogin(settings)),
+      )
+      break
+    case 'mysql2 pool':
+      attach(
+        created as MysqlTarget,
+        undefined,
+        readLogin(recognized.target.config.connectionConfig),
+      )
+      break
+    case 'mysql2 connection':
+      attach(created as MysqlTarget, undefined, readLogin(recognized.target.config))
       break
     default:
-      attach(created as MysqlTarget, readAddress(options))
+      attach(created as MysqlTarget, readAddress(options), readLogin(options))
   }
   return created
 }
@@ -177,6 +196,12 @@ function readAddress(options: unknown): MysqlAddress | undefined {
   if (!isObject(options)) return undefined
   const { host = 'localhost', port = 3306, database } = options as Partial<MysqlAddress>
   return { host, port: Number(port), database }
+}
+
+function readLogin(options: unknown): string {
+  const url = typeof options === 'string' ? URL.parse(options) : null
+  const settings = url ? { user: url.username, ...Object.fromEntries(url.searchParams) } : options
+  return isObject(settings) ? JSON.stringify([settings.user, settings.socketPath]) : ''
 }
 
 function recognize(value: unknown): RecognizedTarget | undefined {

@@ -146,14 +146,14 @@ interface MariadbPooled {
 /** Intercepts the pool of each node when the cluster creates it. */
 export function interceptCluster(
   wrapper: MariadbWrapper,
-  attach: (pool: MariadbPool, address: MysqlAddress) => void,
+  attach: (pool: MariadbPool, address: MysqlAddress, settings: object) => void,
 ): void {
   const cluster = emitterBehind(wrapper) as MariadbCluster
   const { _createPool: createPool } = cluster
   replaceMethods(cluster, {
     _createPool: (options) => {
       const pool = createPool.call(cluster, options)
-      attach(pool, addressOf(options.connOptions))
+      attach(pool, addressOf(options.connOptions), options.connOptions)
       return pool
     },
   })

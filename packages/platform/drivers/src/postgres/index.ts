@@ -30,7 +30,14 @@ export {
   type PlainQuery,
   type PlainQueryClass,
 } from './pg-internals.ts'
-export { addressOf, isPgClient, openSeparate, wrapModule, type PgModuleLike } from './pg-module.ts'
+export {
+  addressOf,
+  isPgClient,
+  loginOf,
+  openSeparate,
+  wrapModule,
+  type PgModuleLike,
+} from './pg-module.ts'
 export {
   addTransaction,
   interceptPool,
@@ -44,7 +51,8 @@ export { isPostgresJs, type JsRoot, type PostgresJsLike } from './postgres-js/dr
 export { asPool } from './postgres-js/as-pg.ts'
 export { interceptSql } from './postgres-js/intercept-sql.ts'
 export { openSeparateSql } from './postgres-js/separate-sql.ts'
-export { defaultResourceId } from './resource-id.ts'
+export { createPostgresIdentity } from './identity.ts'
+export { defaultResourceId, resourceIdsOf } from './resource-id.ts'
 export { createSpareConnection, type PgSingle, type SpareConnection } from './spare-connection.ts'
 export {
   checkBackslash,

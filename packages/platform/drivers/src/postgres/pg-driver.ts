@@ -49,6 +49,8 @@ export interface LeadingStatement {
 }
 
 export interface PgClient extends PgSession {
+  /** The same object for all sessions on one socket. Absent if the socket has only this session. */
+  readonly socketKey?: object | undefined
   /** Runs `first` and then `query` in one round trip; absent if the driver cannot. */
   queryAfter?(first: LeadingStatement, query: PgQuery): Promise<PgResult>
   /**

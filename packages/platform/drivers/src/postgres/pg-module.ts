@@ -3,6 +3,7 @@
  * their own connections (`driver` of TypeORM, `_driver` of Knex, `dialectModule` of Sequelize). The
  * wrapped module creates the driver's own objects, each with AT mode installed.
  */
+import type { EventEmitter } from 'node:events'
 import { override } from '../caller-context.ts'
 import { interceptPool } from './pg-pool.ts'
 import { connectionOf, interceptClient, type EnvironmentOf } from './pg-connection.ts'
@@ -25,12 +26,20 @@ export function isPgClient(value: object): value is PgClientLike {
   return 'connectionParameters' in value && 'query' in value
 }
 
-/** The module with `Client` and `Pool` classes whose connections have AT mode. */
+/**
+ * The module with `Client` and `Pool` classes whose connections have AT mode.
+ * @param onLogin called for each connection whose credentials the server has accepted.
+ */
 export function wrapModule<Module extends PgModuleLike>(
   module: Module,
   environmentOf: EnvironmentOf,
+  onLogin: (client: PgClientLike) => void = () => {},
 ): Module {
-  const Client = withAtMode(module.Client, (client) => interceptClient(client, environmentOf))
+  const Client = withAtMode(module.Client, (client) => {
+    interceptClient(client, environmentOf)
+    const emitter = client as unknown as Partial<EventEmitter>
+    emitter.once?.('connect', () => onLogin(client))
+  })
   const Pool = withAtMode(module.Pool, (pool: object & { Client?: unknown }) => {
     // Some libraries use `pool.Client` to open a connection outside of the pool.
     if (pool.Client === module.Client) pool.Client = Client
@@ -46,7 +55,7 @@ export function wrapModule<Module extends PgModuleLike>(
       // Also wraps `default` of a namespace object, and `native` if that is installed.
       if ((key !== 'default' && key !== 'native') || overrides.has(key) || !isModule(value))
         return value
-      overrides.set(key, wrapModule(value, environmentOf))
+      overrides.set(key, wrapModule(value, environmentOf, onLogin))
       return overrides.get(key)
     },
   })
@@ -77,6 +86,12 @@ function withAtMode<Instance extends object>(
 /** The address of a client, in the form of pool options. */
 export function addressOf(client: PgClientLike): PgPool['options'] {
   return client.connectionParameters as PgPool['options']
+}
+
+/** Distinguishes the clients that may differ in their database or rights. */
+export function loginOf(client: PgClientLike): string {
+  const { host, port, database, user, options } = client.connectionParameters as Settings
+  return JSON.stringify([host, port, database, user, options])
 }
 
 /**

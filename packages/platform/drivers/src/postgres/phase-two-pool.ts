@@ -57,6 +57,11 @@ export function openLike(target: PgPool, connectionTimeoutMillis: number, max = 
   const overrides = { max, min: 0, allowExitOnIdle: true, connectionTimeoutMillis }
   const options = { ...pool.options, password, ...overrides }
   const newPool = new (classOf(pool))(options, pool.Client)
+  // The application may change its credentials at any time.
+  for (const name of ['user', 'password', 'connectionString']) {
+    const get = (): unknown => Reflect.get(pool.options, name)
+    Object.defineProperty(newPool.options, name, { get })
+  }
   newPool.on('error', ignoreError)
   newPool.on('connect', (client: PgClient) => {
     // A separate function, because borrowers remove `ignoreError` when they have finished.

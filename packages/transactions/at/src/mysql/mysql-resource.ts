@@ -12,9 +12,11 @@
  * refused. The pool is modified in place, so existing references cannot bypass AT mode. The
  * database needs the table `undo_log` ({@link mysqlUndoLogDdl}).
  */
-import { answerLimitOf, refuse } from '@settee/drivers/internal'
+import { answerLimitOf, refuse, type DatabaseIdentity } from '@settee/drivers/internal'
 import {
+  createMysqlIdentity,
   createOwnConnections,
+  createRotatingSource,
   interceptModule,
   interceptMysql,
   resourceIdOf,
@@ -22,8 +24,10 @@ import {
   type Attach,
   type ConnectAt,
   type MysqlAddress,
+  type MysqlSession,
   type MysqlSource,
   type MysqlTarget,
+  type RotatingSource,
 } from '@settee/drivers/internal/mysql'
 import { createPlanner } from '@settee/drivers/internal/mysql-statements'
 import { countRange } from '@settee/kit/internal'
@@ -34,6 +38,7 @@ import {
   createAtResource,
   rollbackLockTimeoutOf,
   tableTtlOf,
+  withIdentity,
   type AtOptions,
 } from '../resource.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
@@ -74,14 +79,14 @@ export function createMysqlResource<Pool extends MysqlTarget>(
   attach(pool, undefined, outsideWrites, (source, address) => {
     const openedResource = openResource(options, source, address, outsideWrites)
     if (openedResource.resource !== undefined) register(openedResource.resource)
-    return openedResource.environment
+    return openedResource
   })
   return pool
 }
 
 /**
- * Wraps a driver module for an ORM that opens its own connections. Each database becomes a resource
- * when the first connection to it is opened. Modules in one process, such as `mysql2` and
+ * Wraps a driver module for an ORM that opens its own connections. Each login to a database becomes
+ * a resource when its first connection is opened. Modules in one process, such as `mysql2` and
  * `mysql2/promise`, share these resources.
  */
 export function createMysqlDriver<Module extends object>(
@@ -94,20 +99,30 @@ export function createMysqlDriver<Module extends object>(
     refusal: undefined,
     resourceId: '',
   })
-  const sharedState = driverStates.get(port) ?? { environments: new Map(), replaced: new WeakMap() }
+  const sharedState: SharedDriverState = driverStates.get(port) ?? {
+    logins: new Map(),
+    replaced: new WeakMap(),
+  }
   driverStates.set(port, sharedState)
-  const { environments, replaced } = sharedState
-  const attachTo: Attach = (target, knownAddress) => {
-    attach(target, knownAddress, outsideWrites, (source, address) => {
-      const resourceId = resourceIdOf(options, address)
-      const cachedEnvironment = resourceId === undefined ? undefined : environments.get(resourceId)
-      if (cachedEnvironment !== undefined) return cachedEnvironment
-      const { environment, resource } = openResource(options, source, address, outsideWrites)
-      if (resource !== undefined) {
-        register(resource)
-        environments.set(resource.resourceId, environment)
+  const { logins, replaced } = sharedState
+  const attachTo: Attach = (target, knownAddress, login) => {
+    attach(target, knownAddress, outsideWrites, (newSource, address) => {
+      const key = JSON.stringify([
+        address?.host,
+        address?.port,
+        options.database ?? address?.database,
+        login,
+      ])
+      const known = logins.get(key)
+      if (!newSource.isAlone) known?.source.add(newSource)
+      if (known !== undefined) return known
+      const source = createRotatingSource(newSource)
+      const opened = openResource(options, source, address, outsideWrites, () => logins.delete(key))
+      if (opened.resource !== undefined) {
+        register(opened.resource)
+        logins.set(key, { ...opened, source })
       }
-      return environment
+      return opened
     })
   }
   return interceptModule(module, attachTo, replaced)
@@ -115,26 +130,36 @@ export function createMysqlDriver<Module extends object>(
 
 /** The state that driver modules share when they use the same coordinator. */
 interface SharedDriverState {
-  /** By resource id. */
-  readonly environments: Map<string, AtEnvironment>
+  /** By address and user. */
+  readonly logins: Map<string, OpenedDatabase & { readonly source: RotatingSource }>
   /** The wrapper of each function or class of a module. */
   readonly replaced: WeakMap<object, object>
 }
 
 const driverStates = new WeakMap<BranchPort, SharedDriverState>()
 
+/** It has only an environment if AT mode refuses all changes. */
+interface OpenedDatabase {
+  readonly environment: AtEnvironment
+  readonly resource?: Resource
+  readonly identity?: DatabaseIdentity<MysqlSession>
+}
+
 /** Opens the resource of a pool or connection as soon as its address is known. */
 function attach(
   target: MysqlTarget,
   knownAddress: MysqlAddress | undefined,
   outsideWrites: OutsideWriteMonitor,
-  open: (source: MysqlSource, address: MysqlAddress | undefined) => AtEnvironment,
+  open: (source: MysqlSource, address: MysqlAddress | undefined) => OpenedDatabase,
 ): void {
-  let environment: AtEnvironment | undefined
-  const connectAt: ConnectAt = (session) =>
-    createAtConnection((environment ??= open(source, session.address)), session)
+  let opened: OpenedDatabase | undefined
+  const connectAt: ConnectAt = (session) => {
+    const { environment, identity } = (opened ??= open(source, session.address))
+    const readStamp = identity && (() => identity.stampOf(session, session))
+    return createAtConnection({ ...environment, readStamp }, session)
+  }
   const source = interceptMysql(target, Object.assign(connectAt, { outsideWrites }), knownAddress)
-  if (source.address !== undefined) environment = open(source, source.address)
+  if (source.address !== undefined) opened = open(source, source.address)
 }
 
 /** Creates the resource of a source's database, without intercepting any connection. */
@@ -154,12 +179,13 @@ function openResource(
   source: MysqlSource,
   address: MysqlAddress | undefined,
   outsideWrites: OutsideWriteMonitor,
-): { environment: AtEnvironment; resource: Resource | undefined } {
+  onClose?: () => void,
+): OpenedDatabase {
   const resourceId = resourceIdOf(options, address)
   const refusal = refusalOf(resourceId, source)
   const input = { address, refusal, resourceId: resourceId ?? '', outsideWrites }
   const baseEnvironment = createEnvironment(options, input)
-  if (refusal !== undefined) return { environment: baseEnvironment, resource: undefined }
+  if (refusal !== undefined) return { environment: baseEnvironment }
   const [lockTimeoutMs, limit] = [rollbackLockTimeoutOf(options), answerLimitOf(options)]
   const phaseTwoConnections = createOwnConnections(source, lockTimeoutMs, limit)
   // These connections are separate, so that phase two never queues behind the application's reads.
@@ -178,9 +204,18 @@ function openResource(
   const end = (): void => {
     phaseTwoConnections.close()
     lookAhead.close()
+    onClose?.()
   }
-  const events = { ...options, end }
-  return { environment, resource: createAtResource(environment, dialect, undoRows, events) }
+  const [table, database = options.database ?? address?.database] = undoTable.name
+    .split('.')
+    .toReversed()
+  const identity = createMysqlIdentity(
+    phaseTwoConnections,
+    environment.clock,
+    `${database}.${table}`,
+  )
+  const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
+  return { environment, identity, resource: withIdentity(phaseTwo, dialect, { identity }) }
 }
 
 interface EnvironmentInput {

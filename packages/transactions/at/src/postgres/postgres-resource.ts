@@ -17,6 +17,7 @@ import {
   addTransaction,
   asPool,
   createPhaseTwoPool,
+  createPostgresIdentity,
   createSpareConnection,
   defaultResourceId,
   inOwnTransaction,
@@ -24,8 +25,10 @@ import {
   interceptPool,
   interceptSql,
   limitPool,
+  loginOf,
   openSeparate,
   openSeparateSql,
+  resourceIdsOf,
   wrapModule,
   type AtPool,
   type Connection,
@@ -46,6 +49,7 @@ import {
   createAtResource,
   rollbackLockTimeoutOf,
   tableTtlOf,
+  withIdentity,
   type AtOptions,
 } from '../resource.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
@@ -96,7 +100,12 @@ export function openPostgresDatabase(
   pool: PgPool,
 ): { environment: AtEnvironment; resource: Resource } {
   const timeouts = answerLimitOf(options)
-  return openResource(options, createPhaseTwoPool(pool, timeouts.firstAnswerMs), timeouts)
+  const ids = resourceIdsOf(pool, options.resourceId)
+  return openResource(
+    { ...options, ...ids },
+    createPhaseTwoPool(pool, timeouts.firstAnswerMs),
+    timeouts,
+  )
 }
 
 /**
@@ -106,31 +115,43 @@ export function openPostgresDatabase(
 export function createPostgresClientResource<Client extends PgClientLike>(
   options: PostgresOptions & { readonly client: Client },
 ): { client: Client; resource: Resource } {
-  const { environment, resource } = openClientResource(options, options.client)
+  const { environment, resource } = openClientResource(options, () => options.client)
   interceptClient(options.client, fixedEnvironment(environment))
   return { client: options.client, resource }
 }
 
 /**
  * Wraps the `pg` module for an ORM that opens its own connections. Each database becomes a resource
- * with its first statement in a global transaction.
+ * with its first statement in a global transaction. From then on, each login has a resource, which
+ * connects with the password that the server has last accepted.
  */
 export function createPostgresDriver<Module extends PgModuleLike>(
   options: PostgresOptions & {
     readonly module: Module
   },
 ): Module {
-  const environments = new Map<string, AtEnvironment>()
+  const logins = new Map<string, { client: PgClientLike; environment?: AtEnvironment }>()
+  const usedIds = new Set<string>()
   const outsideWrites = new OutsideWriteMonitor(options, 'postgresql')
   const environmentOf = (client: PgClientLike): AtEnvironment => {
-    const resourceId = options.resourceId ?? defaultResourceId(addressOf(client))
-    const cachedEnvironment = environments.get(resourceId)
-    if (cachedEnvironment !== undefined) return cachedEnvironment
-    const { environment } = openClientResource({ ...options, resourceId }, client, outsideWrites)
-    environments.set(resourceId, environment)
-    return environment
+    const key = loginOf(client)
+    const login = logins.get(key) ?? { client }
+    const onClose = (): void => void logins.delete(key)
+    login.environment ??= openClientResource(
+      { ...options, onClose },
+      () => login.client,
+      outsideWrites,
+    ).environment
+    logins.set(key, login)
+    usedIds.add(defaultResourceId(addressOf(client)))
+    return login.environment
   }
-  return wrapModule(options.module, Object.assign(environmentOf, { outsideWrites }))
+  const onLogin = (client: PgClientLike): void => {
+    if (usedIds.size === 0 || !usedIds.has(defaultResourceId(addressOf(client)))) return
+    environmentOf(client)
+    logins.get(loginOf(client))!.client = client
+  }
+  return wrapModule(options.module, Object.assign(environmentOf, { outsideWrites }), onLogin)
 }
 
 function fixedEnvironment(environment: AtEnvironment): () => AtEnvironment {
@@ -150,16 +171,21 @@ export function createPostgresJsResource<Sql extends PostgresJsLike>(
   return { sql: options.sql, resource }
 }
 
+interface OpenOptions extends PostgresOptions {
+  readonly formerResourceId?: string
+  readonly onClose?: () => void
+}
+
 function openClientResource(
-  options: PostgresOptions,
-  client: PgClientLike,
+  options: OpenOptions,
+  getClient: () => PgClientLike,
   outsideWrites?: OutsideWriteMonitor,
 ): { environment: AtEnvironment; resource: Resource } {
   const timeouts = answerLimitOf(options)
-  const open = (): PgSingle => openSeparate(client, timeouts.firstAnswerMs)
+  const open = (): PgSingle => openSeparate(getClient(), timeouts.firstAnswerMs)
   return openResource(
     options,
-    createSpareConnection(open, addressOf(client)),
+    createSpareConnection(open, addressOf(getClient())),
     timeouts,
     outsideWrites,
   )
@@ -167,7 +193,7 @@ function openClientResource(
 
 /** @param connections for phase two; they end with the resource. */
 function openResource(
-  options: PostgresOptions,
+  options: OpenOptions,
   connections: PhaseTwoPool | SpareConnection,
   timeouts: AnswerLimit,
   outsideWrites?: OutsideWriteMonitor,
@@ -185,12 +211,17 @@ function openResource(
   )
   const { clock } = baseEnvironment
   const maxPlanBytes = atOption('maxPlanBytes', options.maxPlanBytes, 32 * 2 ** 20, sizeRange)
+  const anyConnection: Connection = { query: (query) => onPool((client) => client.query(query)) }
+  const identity = createPostgresIdentity(anyConnection, clock, (client) => undoTable.find(client))
   const environment: AtEnvironment = {
     ...baseEnvironment,
     tables: new TableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock }),
     roles: new Roles(undoTable, clock, ttlMs),
     undoTable,
-    openClient: (session) => new AtClient(environment, session),
+    openClient(session) {
+      const readStamp = () => identity.stampOf(session, session.socketKey ?? session)
+      return new AtClient({ ...environment, readStamp }, session)
+    },
     passesOnPool: (connection, text) => passesOnPool(environment, connection, text),
     retryOnConflict: (xid, attempt) => retryOnConflict(environment, xid, attempt),
     planOf: createPlanner(maxPlanBytes),
@@ -214,10 +245,13 @@ function openResource(
     find: (ageMs: number, limit: number) =>
       onPool((client) => undoTable.findOld(client, ageMs, limit)),
   }
-  const resource = createAtResource(environment, dialect, undoRows, {
-    ...options,
-    end: () => connections.end(),
-  })
+  const end = (): Promise<void> => {
+    options.onClose?.()
+    return connections.end()
+  }
+  const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
+  const { formerResourceId } = options
+  const resource = withIdentity(phaseTwo, dialect, { identity, formerResourceId })
   options.register?.(resource)
   return { environment, resource }
 }

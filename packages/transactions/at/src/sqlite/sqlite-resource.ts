@@ -13,12 +13,13 @@ import type { DatabaseSync } from 'node:sqlite'
 import { countRange, durationOrZeroRange, durationRange } from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
 import { BranchStatus, BranchType } from '@settee/tx/internal/resource'
-import type { Resource } from '@settee/tx/internal/resource'
+import type { DatabaseResource, Resource } from '@settee/tx/internal/resource'
 import type { BranchEnvironment } from '../branch.ts'
 import { atOption, branchEnvironmentOf, type AtOptions } from '../resource.ts'
 import { describeChanges, sendDirtyReport, type DirtyReport } from '../dirty-report.ts'
 import { createUndoDeletion, maxDeletionBatch, type UndoDeletion } from '../undo-deletion.ts'
 import { checkOpen, type Connection, openConnection } from './connection.ts'
+import { createSqliteIdentity } from './identity.ts'
 import { openReadConnection } from './read-connection.ts'
 import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
 import { readLog, undoBranch } from './undo.ts'
@@ -85,8 +86,10 @@ export function createSqliteResource(options: SqliteResourceOptions): {
   const deletion = createUndoDeletion(clock, (branches) =>
     deleteUndoLogs(connection, queue, branches),
   )
+  const identity = createSqliteIdentity(connection, clock)
   const ports = {
     ...environment,
+    readStamp: identity && (() => identity.stampOf(connection, connection)),
     connection,
     reader,
     queue,
@@ -99,7 +102,15 @@ export function createSqliteResource(options: SqliteResourceOptions): {
     if (database.isOpen) database.close()
   })
   const resource = createResource(environment, { connection, queue, deletion }, options.onDirty)
-  return { pool, resource: watchPhaseTwo(environment, resource) }
+  const holdsBranch: DatabaseResource['holdsBranch'] = async (xid, branchId) =>
+    typeof connection.undoLogs.find({ xid, branchId }) === 'string'
+  return {
+    pool,
+    resource: {
+      ...watchPhaseTwo(environment, resource),
+      ...(identity && { identity, holdsBranch }),
+    },
+  }
 }
 
 interface ResourceParts {

@@ -21,7 +21,13 @@ import { promisify } from 'node:util'
 import zlib, { deflateRaw, gunzip, inflate, inflateRaw, type InflateRaw } from 'node:zlib'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
 import { txError } from '@settee/tx/internal/resource'
-import { readUndoContext, undoContext, unreadable, zippedUndoContext } from './undo-context.ts'
+import {
+  markContext,
+  readUndoContext,
+  undoContext,
+  unreadable,
+  zippedUndoContext,
+} from './undo-context.ts'
 
 export interface PackedUndoLog {
   /** The value of the column `context`, which describes the encoding of the bytes. */
@@ -35,8 +41,8 @@ const compressAboveBytes = 64 * 1024
 /** Packs the JSON of an undo log. */
 export async function packUndoLog(text: string): Promise<PackedUndoLog> {
   const bytes = Buffer.from(text)
-  if (bytes.length <= compressAboveBytes) return { context: undoContext, bytes }
-  return { context: zippedUndoContext, bytes: await zip(bytes) }
+  if (bytes.length <= compressAboveBytes) return { context: markContext(undoContext, text), bytes }
+  return { context: markContext(zippedUndoContext, text), bytes: await zip(bytes) }
 }
 
 /**

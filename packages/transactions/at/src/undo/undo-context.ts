@@ -5,6 +5,7 @@
  * ```
  * serializer=jackson&compressorType=NONE
  * serializer=jackson&compressorType=ZIP&map=4194304&subId=71,72
+ * serializer=#settee-v2:jackson&compressorType=NONE      a record has an extension
  * ```
  */
 import { refuseNewerMarker } from '@settee/kit/internal'
@@ -15,6 +16,17 @@ export const undoContext = 'serializer=jackson&compressorType=NONE' as const
 
 /** The context of a log that is Jackson JSON in a ZIP archive. */
 export const zippedUndoContext = 'serializer=jackson&compressorType=ZIP' as const
+
+/** Java clients and releases before 0.4.0 have no such serializer, so they refuse the log. @format */
+const extendedSerializer = '#settee-v2:jackson'
+
+/** Returns `context`, with the marker of version 2 if a record of the JSON `log` has an extension. */
+export function markContext(context: string, log: string): string {
+  // No value can contain this text, because JSON escapes the quotes in a string.
+  return log.includes(',"setteeExtension":')
+    ? context.replace('jackson', extendedSerializer)
+    : context
+}
 
 export interface UndoContext {
   /** The constant of org.apache.seata.core.compressor.CompressorType, such as `NONE`. */
@@ -36,8 +48,9 @@ export function readUndoContext(text: string): UndoContext {
     const equals = pair.indexOf('=')
     if (equals > 0) entries.set(pair.slice(0, equals), pair.slice(equals + 1))
   }
-  if (entries.get('serializer') !== 'jackson') {
-    refuseNewerMarker('a row of undo_log', entries.get('serializer') ?? '', (message, options) =>
+  const serializer = entries.get('serializer') ?? ''
+  if (serializer !== 'jackson' && serializer !== extendedSerializer) {
+    refuseNewerMarker('a row of undo_log', serializer, (message, options) =>
       txError('SETTEE_TX_BAD_UNDO_LOG', message, options),
     )
     throw unreadable(text, 'serializer', 'set client.undo.logSerialization=jackson there')

@@ -78,6 +78,8 @@ export interface CoordinatorLinkOptions extends DialTarget {
   readonly onWarning: (error: SetteeError) => void
   /** Called once for each outage that is not brief. */
   readonly onOutage?: (error: SetteeError) => void
+  /** Changes a request just before it is sent, when the coordinator's version is known. */
+  readonly adapt?: <Request extends RequestMessage>(request: Request) => Request
   /** Called when a reported outage ends. */
   readonly onRecovered?: (address: string) => void
   /** @deprecated Use `onRecovered`. */
@@ -207,6 +209,11 @@ export class CoordinatorLink {
     this.#refusalBackoffTimer?.cancel()
     this.#failWaiting(closedError())
     this.#dialer.close()
+  }
+
+  /** @internal Returns a request in the form for the coordinator that is connected now. */
+  adapt(request: RequestOf<CallType>): RequestOf<CallType> {
+    return adaptConstraintLocks(this.#options.adapt?.(request) ?? request, this.#serverVersion)
   }
 
   /** @internal Called when a call times out before there is a connection. */
@@ -402,7 +409,7 @@ class LinkCall extends SeataCall {
     return this.#settled.promise
   }
   sendTo(peer: SeataPeer): void {
-    this.message = adaptConstraintLocks(this.#request, this.#link.serverVersion)
+    this.message = this.#link.adapt(this.#request)
     peer.call(this)
   }
   onAnswer(message: ResponseMessage): void {

@@ -24,6 +24,7 @@ import {
 } from '@settee/kit/internal'
 import type { Long } from '@settee/wire/internal'
 import { badOption, txError } from '../errors.ts'
+import { addLocation, readsFormerIds } from '../protocol/branch-location.ts'
 import { markXid } from '../protocol/carried.ts'
 import { deniedCode } from '../protocol/denial.ts'
 import { leavingSoon } from '../protocol/global-end.ts'
@@ -50,6 +51,7 @@ import type { CoordinatorLink } from './coordinator-link.ts'
 import { checkOutsideCallersTry } from './callers-try.ts'
 import { watchOrphans } from './orphan-watch.ts'
 import type { BranchPort, BranchRegistration, InternalRegistration, Resource } from './resource.ts'
+import { isDatabaseResource, ResourceGroup, type DatabaseResource } from './resource-group.ts'
 import { lockConflictError } from './lock-conflict.ts'
 
 export interface ResourceManagerOptions {
@@ -83,7 +85,9 @@ export class ResourceManager implements BranchPort {
   readonly #onWarning: ResourceManagerOptions['onWarning']
   readonly #limits: Readonly<Record<keyof typeof limitTable, number>>
   readonly #queues = new Map<string, BranchQueue>()
-  readonly #stopWatching: (() => void)[] = []
+  /** Each resource, with the function that stops the search for its orphans. */
+  readonly #resources = new Map<Resource, () => void>()
+  #isClosed = false
   #lastAtXid: string | undefined
 
   /** @throws SETTEE_TX_BAD_OPTION. */
@@ -108,19 +112,60 @@ export class ResourceManager implements BranchPort {
         `resourceId "${resourceId}" must not be empty or contain a comma, which separates ids`,
       )
     }
-    if (this.#queues.has(keyOf(resource))) {
+    const isDatabase = isDatabaseResource(resource)
+    if (this.#queues.has(keyOf(resource)) && !(isDatabase && this.#findGroup(resource))) {
       throw txError(
         'SETTEE_TX_BAD_OPTION',
         `"${resourceId}" is already under global transactions; share its pool`,
       )
     }
+    // An ORM may open connections after the client has closed.
+    if (this.#isClosed) return
+    if (isDatabase) this.#addToGroups(resource)
+    else this.#addQueue(resource)
+    const { clock } = this.#link
+    const statusOf = (xid: string): Promise<GlobalStatus> => this.#queryStatus(xid)
+    this.#resources.set(resource, watchOrphans(resource, { clock, port: this, statusOf }))
+    // A further pool of a known database is registered too, so that waiting branches are retried.
+    this.#link.register()
+  }
+
+  #addQueue(resource: Resource): void {
     const { maxRunningBranches, maxWaitingBranches } = this.#limits
     const limits = { maxRunning: maxRunningBranches, maxWaiting: maxWaitingBranches }
     this.#queues.set(keyOf(resource), new BranchQueue(resource, limits, this.#link))
-    const { clock } = this.#link
-    const statusOf = (xid: string): Promise<GlobalStatus> => this.#queryStatus(xid)
-    this.#stopWatching.push(watchOrphans(resource, { clock, port: this, statusOf }))
-    this.#link.register()
+  }
+
+  #addToGroups(resource: DatabaseResource): void {
+    for (const key of listGroupKeys(resource)) {
+      if (!this.#queues.has(keyOf(key))) this.#addQueue(new ResourceGroup(key.resourceId, resource))
+      this.#findGroup(key)?.add(resource)
+    }
+    const surplus = this.#findGroup(resource)!.findSurplus()
+    if (surplus === undefined) return
+    for (const key of listGroupKeys(surplus)) this.#findGroup(key)?.remove(surplus)
+    this.#resources.get(surplus)!()
+    this.#resources.delete(surplus)
+    surplus.close().catch(this.#onWarning)
+  }
+
+  #findGroup(key: ResourceKey): ResourceGroup | undefined {
+    const resource = this.#queues.get(keyOf(key))?.resource
+    return resource instanceof ResourceGroup ? resource : undefined
+  }
+
+  /**
+   * Makes a request for locks meet those of releases before 0.4.0. A coordinator that cannot relate
+   * two ids gets the former one.
+   */
+  adaptRequest<Request extends RequestMessage>(request: Request): Request {
+    if (!('lockKey' in request) || request.branchType !== BranchType.AT) return request
+    const group = this.#findGroup(request)
+    if (group?.formerIds === undefined) return request
+    if (!readsFormerIds(this.#link.serverVersion))
+      return { ...request, resourceId: group.sharedFormerId }
+    const { formerIds } = group
+    return { ...request, applicationData: addLocation(request.applicationData, { formerIds }) }
   }
 
   async registerBranch(registration: BranchRegistration): Promise<Long> {
@@ -306,13 +351,10 @@ export class ResourceManager implements BranchPort {
 
   /** Waits for the branches that are ending, then closes the resources. */
   async close(): Promise<void> {
-    for (const stop of this.#stopWatching) stop()
-    await Promise.all(
-      [...this.#queues.values()].map(async (queue) => {
-        await queue.stop()
-        await queue.resource.close().catch(this.#onWarning)
-      }),
-    )
+    this.#isClosed = true
+    for (const stopWatching of this.#resources.values()) stopWatching()
+    await Promise.all(this.#queues.values().map((queue) => queue.stop()))
+    await Promise.all(this.#resources.keys().map((one) => one.close().catch(this.#onWarning)))
   }
 
   #deleteUndoLogs({ resourceId, saveDays }: UndoLogDeleteRequest): void {
@@ -403,14 +445,24 @@ export function encodeApplicationData(
     trace: traceForPhaseTwo(),
     reportsPhaseOne: registration.reportsPhaseOne,
     hasCancel: registration.hasCancel,
+    stamp: registration.stamp,
+    isExtended: registration.isExtended,
   })
+}
+
+type ResourceKey = Pick<Resource, 'resourceId' | 'branchType'>
+
+/** A pool also ends the branches that an earlier release has registered under its former id. */
+function listGroupKeys(resource: DatabaseResource): readonly ResourceKey[] {
+  const { formerResourceId: resourceId, branchType } = resource
+  return resourceId === undefined ? [resource] : [resource, { resourceId, branchType }]
 }
 
 /**
  * A database has the same resource id in AT and XA mode. The keys differ, so that neither mode ends
  * the other mode's branches.
  */
-function keyOf({ resourceId, branchType }: Pick<Resource, 'resourceId' | 'branchType'>): string {
+function keyOf({ resourceId, branchType }: ResourceKey): string {
   return branchType === BranchType.XA ? `XA,${resourceId}` : resourceId
 }
 

@@ -161,8 +161,12 @@ export interface ResourceHost {
   readonly holdLocks?: ((request: LockRequest) => Promise<HeldLocks>) | undefined
 }
 
-/** A registration with the field that only Settee's own messages and jobs set. */
+/** A registration with the fields that only Settee's own resources set. */
 export interface InternalRegistration extends BranchRegistration {
+  /** See `BranchLocation`. Default none. */
+  readonly stamp?: string | undefined
+  /** See `BranchLocation`. Default false. */
+  readonly isExtended?: true | undefined
   /**
    * The right that the confirm will need. Settee's coordinator refuses the branch with
    * SETTEE_ACCESS_DENIED if this service lacks it. Default none.

@@ -284,6 +284,7 @@ class SeataTx extends DeprecatedTx implements Tx {
         ...identify(asksForConstraintLocks),
         resourceIds: this.#resources.resourceIds,
       }),
+      adapt: (request) => this.#resources.adaptRequest(request),
       onRequest: (message, requestId, frameType, peer) =>
         this.#resources.onRequest(message, requestId, frameType, peer),
     })

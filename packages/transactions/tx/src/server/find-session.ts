@@ -13,20 +13,22 @@ export function findSession(
   channels: ChannelTable<Session>,
   state: CoordinatorState,
   call: BranchCall,
+  isWanted: (session: Session) => boolean = () => true,
 ): Session | undefined {
   const { resourceId } = call
-  const best = channels.find(call)
+  const find = (hasRight: (session: Session) => boolean): Session | undefined =>
+    channels.find(call, (session) => isWanted(session) && hasRight(session))
+  const best = channels.find(call, isWanted)
   if (best === undefined) return undefined
   if (best.rights.isBoundToCaller(resourceId)) {
     const { callerHash } = splitClientId(call.clientId)
     // A branch without a caller may be from before its service had an identity.
-    if (callerHash !== '')
-      return channels.find(call, ({ rights }) => rights.callerHash === callerHash)
+    if (callerHash !== '') return find(({ rights }) => rights.callerHash === callerHash)
   }
   if (!best.rights.restrictsResources) return best
   // The connection that has registered the branch may hold its local transaction.
   if (best.clientId === call.clientId) return best
-  const rightful = channels.find(call, ({ rights }) => !rights.checkResource(resourceId))
+  const rightful = find(({ rights }) => !rights.checkResource(resourceId))
   const transaction = state.transactions.get(call.xid)
   // An orphan has no record of who has registered it.
   if (rightful !== undefined || transaction === undefined) return rightful
@@ -35,8 +37,7 @@ export function findSession(
       ? (transaction.branches[0]?.clientId ?? `${transaction.applicationId}:0.0.0.0:0`)
       : call.clientId
   const application = applicationOf({ clientId })
-  return channels.find(
-    call,
+  return find(
     ({ rights, applicationId }) =>
       (rights.callerHash !== '' || applicationId === application) &&
       !rights.checkBranch({ resourceId, clientId }),

@@ -63,6 +63,7 @@ import type { Channel, ChannelTable } from './channel-table.ts'
 import { ClientRights } from './client-rights.ts'
 import type { CoordinatorShell } from './coordinator.ts'
 import { buildFailureResponse } from './failures.ts'
+import type { FormerIds } from './former-ids.ts'
 import type { Reply } from './settle-waiters.ts'
 
 /**
@@ -98,6 +99,7 @@ export class Session implements Channel {
   upstream: Upstream | undefined
   /** Default: commits carry no branches. */
   carryPolicy: CarryPolicy | undefined
+  formerIds: FormerIds | undefined
   access: Access = openAccess
   rights: ClientRights = new ClientRights(openAccess, undefined)
   clientId: string
@@ -129,6 +131,11 @@ export class Session implements Channel {
 
   get isOpen(): boolean {
     return this.#connection.isOpen
+  }
+
+  /** Whether the client declines the branches of other databases. Both features came with 0.4.0. */
+  get checksDatabase(): boolean {
+    return this.#identity?.extraData.includes(asksForConstraintLocks) === true
   }
 
   /** The client's complete registration, as one message. */
@@ -326,11 +333,16 @@ export class Session implements Channel {
         : !rights.checkResource(resourceId)
     const owner = findBranchOwner(this.#channels, this, message, mayServe)
     if (!('clientId' in owner)) return respond({ type, ...this.#buildResult(owner), branchId: 0 })
+    const conflict = this.formerIds?.findRefusal(message)
+    if (conflict) return respond({ type, ...this.#buildResult(conflict), branchId: 0 })
     this.#shell.registerBranch(
       { xid, branchType, resourceId, clientId: owner.clientId, lockKeys: lockKey, applicationData },
       (refusal, error, branchId) => {
         if (error !== undefined) return this.fail(message.type, error, respond)
-        if (refusal === null) return respond({ type, ...success, branchId })
+        if (refusal === null) {
+          this.formerIds?.noteBranch(message)
+          return respond({ type, ...success, branchId })
+        }
         this.#afterLeadershipCheck(message, respond, () =>
           respond({ type, ...this.#buildResult(refusal), branchId: 0 }),
         )
@@ -409,7 +421,7 @@ export class Session implements Channel {
       respond({
         type: MessageType.GlobalLockQueryResult,
         ...success,
-        lockable: conflict === null,
+        lockable: conflict === null && !this.formerIds?.findConflict(message),
       })
     } catch (error) {
       respond({

@@ -144,7 +144,8 @@ export class XaConnection implements AtConnection {
   async #begin(xid: string): Promise<LocalTransaction> {
     const { database, resource, limits } = this.#environment
     await database.ready()
-    const branch = await resource.register(xid)
+    const readStamp = () => database.identity.stampOf(this.#session, this.#session)
+    const branch = await resource.register(xid, undefined, readStamp)
     try {
       const work = await database.start(this.#session, branch, limits.lockWaitMs)
       return { xid, started: { branch, work } }

@@ -6,8 +6,9 @@
  * the branch is detached when it is prepared: in MySQL by `xa_detach_on_prepare`, and in MariaDB by
  * `pseudo_slave_mode`, which is also used to replay a binary log.
  */
-import { runOutside, type AnswerLimit } from '@settee/drivers/internal'
+import { runOutside, type AnswerLimit, type DatabaseIdentity } from '@settee/drivers/internal'
 import {
+  createMysqlIdentity,
   createOwnConnections,
   errnoOf,
   queryCatalog,
@@ -63,6 +64,7 @@ export function mayHaveRolledBack(error: unknown): boolean {
 }
 
 export class MysqlDatabase implements XaDatabase {
+  readonly identity: DatabaseIdentity<MysqlSession>
   readonly #phaseTwoConnections: ReturnType<typeof createOwnConnections>
   readonly #name: string
   /**
@@ -78,6 +80,7 @@ export class MysqlDatabase implements XaDatabase {
       limit,
       phaseTwoConnectionCount,
     )
+    this.identity = createMysqlIdentity(this.#phaseTwoConnections, limit.clock, name)
     this.#name = name
     this.#table = `\`${name.replaceAll('`', '``')}\`.settee_barrier`
   }

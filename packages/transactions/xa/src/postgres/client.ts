@@ -170,9 +170,14 @@ export class XaClient implements ClientMode {
       await this.#session.query({ text: 'COMMIT' })
       return
     }
+    // A failed transaction cannot be read or prepared, but its branch must prevent the commit.
+    const readStamp = () =>
+      Promise.resolve(database.identity.stampOf(this.#session, this.#session)).catch(
+        () => undefined,
+      )
     const branch = await database
       .ready()
-      .then(() => resource.register(xid))
+      .then(() => resource.register(xid, undefined, readStamp))
       .catch(this.#discardAndRethrow)
     const prepare = (): Promise<boolean> =>
       database.prepare((text) => this.#session.query({ text }), branch)

@@ -1,6 +1,7 @@
 /** Prepared transactions and proof rows in PostgreSQL. */
-import { runOutside, type AnswerLimit } from '@settee/drivers/internal'
+import { runOutside, type AnswerLimit, type DatabaseIdentity } from '@settee/drivers/internal'
 import {
+  createPostgresIdentity,
   inOwnTransaction,
   limitPool,
   openLike,
@@ -34,12 +35,14 @@ export function isLocked(error: unknown): boolean {
 
 export class PostgresDatabase implements XaDatabase {
   readonly #pool: PgPool
+  readonly identity: DatabaseIdentity<Connection>
   readonly close: () => Promise<void>
 
   /** @param applicationPool the application's pool. Only its options are used, not its connections. */
   constructor(applicationPool: PgPool, limit: AnswerLimit) {
     const phaseTwoPool = openLike(applicationPool, limit.firstAnswerMs, phaseTwoConnectionCount)
     this.#pool = limitPool(phaseTwoPool, limit)
+    this.identity = createPostgresIdentity(this.#pool, limit.clock, () => this.ready())
     this.close = () => phaseTwoPool.end()
   }
 

@@ -26,6 +26,7 @@ export function asClient(
     async parse(text) {
       await sendInternal(lease.sql.unsafe(text).describe())
     },
+    socketKey: lease.socketKey,
     isLost: () => lease.isLost,
     release: () => {},
     on: () => {},

@@ -19,13 +19,15 @@ import type { JsHandler, JsQuery, JsRoot, JsSql } from './driver.ts'
 import { closedError, fenceSocket, type Fence, type JsSocket } from './fence.ts'
 
 /** A lease, or a connection that postgres.js has reserved for one caller. */
-export type LeaseLike = Pick<Lease, 'sql' | 'lost' | 'isLost' | 'release'>
+export type LeaseLike = Pick<Lease, 'sql' | 'lost' | 'isLost' | 'release' | 'socketKey'>
 
 export class Lease {
   /** Like the application's `sql` function, but every query runs on this connection. */
   readonly sql: JsSql
   /** Fails when the connection breaks while it is leased. */
   readonly lost: Promise<never>
+  /** The same object for all leases of one socket. */
+  readonly socketKey?: object
   readonly #root: JsRoot
   readonly #fence: Fence
   #queuedQueries: JsQuery[] = []
@@ -38,6 +40,7 @@ export class Lease {
   /** Must be called while postgres.js is sending `leaseQuery` on the connection. */
   constructor(root: JsRoot, socket: JsSocket, leaseQuery: JsQuery) {
     this.#root = root
+    this.socketKey = socketKeyOf(leaseQuery.state as Backend)
     this.#fence = fenceSocket(socket, () => this.#sendQueued())
     // If another caller's query is still running on the connection, wait for it. postgres.js
     // resends a query whose plan is stale, possibly after this lease's BEGIN.
@@ -106,6 +109,21 @@ export class Lease {
       reject(error)
     }
   }
+}
+
+interface Backend {
+  readonly pid: unknown
+  readonly secret: unknown
+}
+
+const socketKeys = new WeakMap<Backend, Backend>()
+
+/** postgres.js overwrites its `backend` object when it connects again. */
+function socketKeyOf(backend: Backend): object {
+  const key = socketKeys.get(backend)
+  if (key === undefined || key.pid !== backend.pid || key.secret !== backend.secret)
+    socketKeys.set(backend, { ...backend })
+  return socketKeys.get(backend)!
 }
 
 /** Leases an exclusive connection. */

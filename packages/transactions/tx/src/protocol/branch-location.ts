@@ -1,0 +1,54 @@
+/**
+ * Settee's fields in `applicationData` that lead phase two to the database of an AT or XA branch.
+ * Seata and earlier releases store them, and otherwise ignore them. @format
+ */
+import { constraintLockOffer } from './constraint-lock.ts'
+
+export interface BranchLocation {
+  /** Identifies the database. Only the resource interprets it. */
+  readonly stamp?: string
+  /** Only a client of 0.4.0 or later can apply the undo log. */
+  readonly isExtended?: true
+  /** The ids that releases before 0.4.0 give the branch's database. */
+  readonly formerIds?: readonly string[]
+  /** Added by the coordinator: the resource must decline the call unless it has the best evidence. */
+  readonly isStrict?: true
+}
+
+const maxFormerIds = 8
+
+/** Ignores invalid JSON, and fields of the wrong type. */
+export function readLocation(applicationData: string): BranchLocation {
+  const { stamp, isExtended, formerIds, isStrict } = parseObject(applicationData)
+  return {
+    ...(typeof stamp === 'string' && { stamp }),
+    ...(isExtended === true && { isExtended }),
+    ...(isStrict === true && { isStrict }),
+    ...(Array.isArray(formerIds) && {
+      formerIds: formerIds.slice(0, maxFormerIds).filter((id) => typeof id === 'string'),
+    }),
+  }
+}
+
+export function addLocation(applicationData: string, location: BranchLocation): string {
+  return JSON.stringify({ ...parseObject(applicationData), ...location })
+}
+
+/** Whether a client of Settee has registered this AT branch only to wait for global locks. */
+export function isPlaceholder(applicationData: string): boolean {
+  const { autoCommit, lockWaitMs } = parseObject(applicationData)
+  return autoCommit === true && lockWaitMs !== undefined
+}
+
+/** Coordinators that offer constraint locks also share locks between an id and its former ids. */
+export function readsFormerIds(serverVersion: string): boolean {
+  return serverVersion.includes(constraintLockOffer)
+}
+
+function parseObject(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return text.startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : {}
+  } catch {
+    return {}
+  }
+}
