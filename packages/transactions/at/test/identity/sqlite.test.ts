@@ -65,3 +65,18 @@ test('a repair waits for the right database too', async (t) => {
   await services.expectEnd(xid)
   assert.equal(await right.run('SELECT balance FROM account'), 1)
 })
+
+test('a branch ends after more pools than a process keeps have come and gone', async (t) => {
+  const { right, wrong } = await createPair(t)
+  const services = await startServices(t)
+  const { tx, pool } = await services.start('stock', right.open)
+  const xid = await services.change(pool)
+  for (let id = 2; id < 110; id++) {
+    const other = await wrong.open(tx)
+    await tx.run({ name: 'open' }, () => other.query(`INSERT INTO account VALUES (${id}, 0)`))
+    await other.end()
+  }
+  await services.manager.rollback(xid)
+  await services.expectEnd(xid)
+  assert.equal(await right.run('SELECT balance FROM account'), 1)
+})
