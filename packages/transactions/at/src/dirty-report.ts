@@ -76,9 +76,12 @@ function rowKey({ statement, before, after }: DirtyImages): string {
 }
 
 /** In a table without a key, all values identify a row. */
-function keyText({ fields }: Row): string {
-  const key = fields.some(isKey) ? fields.filter(isKey) : fields
-  return JSON.stringify(key.map(({ value }) => value?.text))
+function keyFields({ fields }: Row): readonly Field[] {
+  return fields.some(isKey) ? fields.filter(isKey) : fields
+}
+
+function keyText(row: Row): string {
+  return JSON.stringify(keyFields(row).map(({ value }) => value?.text))
 }
 
 /**
@@ -150,7 +153,7 @@ function buildChangeSql(
   writer: SqlWriter,
 ): string {
   const assign = (field: Field): string => `${writer.name(field.name)} = ${writer.literal(field)}`
-  const where = (row: Row): string => row.fields.filter(isKey).map(assign).join(' AND ')
+  const where = (row: Row): string => keyFields(row).map(assign).join(' AND ')
   if (target === undefined) {
     return currentRow === undefined ? '' : `DELETE FROM ${tableSql} WHERE ${where(currentRow)};`
   }

@@ -1,5 +1,13 @@
 /** UPDATE and DELETE. */
-import { absent, everywhere, refused, undone, withoutMysql, type FormGroup } from './form.ts'
+import {
+  absent,
+  everywhere,
+  needsCapture,
+  refused,
+  undone,
+  withoutMysql,
+  type FormGroup,
+} from './form.ts'
 
 const multiTableLimitRefusal = [
   'LIMIT counts joined rows, so a second evaluation may select different rows',
@@ -208,7 +216,7 @@ export const updates: FormGroup = {
     ),
     {
       name: '`UPDATE` of the primary key',
-      postgres: refused(
+      postgres: needsCapture(
         'UPDATE account SET id = 10 WHERE id = 1',
         'an UPDATE of key column "id" of table "account"',
         ...keyChangeRefusal,
@@ -222,8 +230,8 @@ export const updates: FormGroup = {
     },
     {
       name: '`UPDATE` of one column of a composite primary key',
-      postgres: refused(
-        'UPDATE composed SET line = line + 1',
+      postgres: needsCapture(
+        'UPDATE composed SET line = line + 10',
         'an UPDATE of key column "line" of table "composed"',
         ...keyChangeRefusal,
       ),
@@ -362,7 +370,7 @@ export const writableWith: FormGroup = {
     },
     {
       name: 'two changes to the same table',
-      postgres: refused(
+      postgres: needsCapture(
         'WITH one AS (DELETE FROM account WHERE id = 1) UPDATE account SET money = 0 WHERE id = 2',
         ...doubleWriteRefusal,
       ),
@@ -371,7 +379,7 @@ export const writableWith: FormGroup = {
     },
     {
       name: 'a `RETURNING` whose columns have no names',
-      postgres: refused(
+      postgres: needsCapture(
         'WITH gone AS (DELETE FROM transfer RETURNING id + 1) SELECT * FROM gone',
         'RETURNING in a WITH clause',
         'AT mode cannot determine the names of its columns',

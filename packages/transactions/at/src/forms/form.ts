@@ -3,6 +3,7 @@
  * docs/reference/sql-support.md are generated. A form has a cell for each dialect: its statements and their
  * expected outcome.
  */
+import { captureRemedy } from '../postgres/capture/names.ts'
 
 /**
  * One statement, or a batch of the `mariadb` driver, which is one SQL text with many rows of
@@ -70,6 +71,8 @@ export interface RefusedCell extends RunnableCell {
   readonly why: string
   /** The remedy, as it appears in the message. SQLite's refusals have none. */
   readonly instead: string | undefined
+  /** True if the form is undone once PostgreSQL has the capture triggers. */
+  readonly needsCapture?: boolean
 }
 
 /** The dialect has no equivalent. */
@@ -137,6 +140,17 @@ export function refused(
     why: reason,
     instead: remedy,
   }
+}
+
+/** A refusal of PostgreSQL that the capture triggers remove. */
+export function needsCapture(
+  sql: string,
+  subject: string,
+  reason: string,
+  otherRemedy?: string,
+): RefusedCell {
+  const remedy = otherRemedy === undefined ? captureRemedy : `${otherRemedy}, or ${captureRemedy}`
+  return { ...refused(sql, subject, reason, remedy), instead: otherRemedy, needsCapture: true }
 }
 
 /** A refusal of SQLite while it compiles the statement. */

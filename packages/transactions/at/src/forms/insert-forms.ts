@@ -2,6 +2,7 @@
 import {
   absent,
   everywhere,
+  needsCapture,
   refused,
   refusedTable,
   undone,
@@ -82,8 +83,8 @@ export const inserts: FormGroup = {
     },
     {
       name: '`COPY … FROM`, `LOAD DATA`',
-      postgres: refused(
-        'COPY account FROM STDIN',
+      postgres: needsCapture(
+        'COPY account (id, owner, money) FROM STDIN',
         'COPY',
         'AT mode cannot determine which rows it writes',
         'use a multi-row INSERT',
@@ -213,7 +214,7 @@ export const upserts: FormGroup = {
     },
     {
       name: '… that sets the primary key',
-      postgres: refused(
+      postgres: needsCapture(
         `${conflictingAndNewRows} ON CONFLICT (id) DO UPDATE SET id = 30`,
         'an UPDATE of key column "id" of table "account"',
         ...keyChangeRefusal,
@@ -414,11 +415,10 @@ export const keys: FormGroup = {
     },
     {
       name: 'a value computed from other columns',
-      postgres: refused(
+      postgres: needsCapture(
         'INSERT INTO by_sum (a) VALUES (1)',
         'a change to table "public.by_sum"',
         'its primary key column "id" is a generated column',
-        'use an ordinary column as the primary key',
       ),
       mysql: absent,
       sqlite: absent,
@@ -456,11 +456,11 @@ export const keys: FormGroup = {
     },
     {
       name: 'none',
-      postgres: refused(
+      postgres: needsCapture(
         "INSERT INTO keyless VALUES ('two')",
         'a change to table "public.keyless"',
         'it has no primary key, which a rollback needs to find the rows',
-        'add a primary key',
+        'add a primary key or a unique key without nulls',
       ),
       mysql: refused(
         "INSERT INTO keyless VALUES ('two')",

@@ -108,7 +108,7 @@ export const locks: FormGroup = {
         'SELECT * FROM keyless FOR UPDATE',
         'a change to table "public.keyless"',
         'it has no primary key, which a rollback needs to find the rows',
-        'add a primary key',
+        'lock the rows of an ordinary table with a primary key',
       ),
       mysql: refused(
         'SELECT * FROM keyless FOR UPDATE',

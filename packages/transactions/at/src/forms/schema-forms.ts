@@ -2,6 +2,7 @@
 import {
   absent,
   failing,
+  needsCapture,
   refused,
   refusedBySqlite,
   undone,
@@ -11,6 +12,10 @@ import {
 } from './form.ts'
 
 const schemaChangeReason = 'it changes the schema or attaches a database'
+const unrecordedRefusal = [
+  'a statement that also writes table "keyless"',
+  'a trigger, function or cascade has changed rows that AT mode cannot see',
+] as const
 const runOutsideRemedy = 'run it outside of the global transaction'
 
 function ddl(name: string, sql: string, [postgres, mysql]: readonly [string, string]): Form {
@@ -156,11 +161,11 @@ export const routines: FormGroup = {
     },
     {
       name: 'a function that may write',
-      postgres: refused(
+      postgres: needsCapture(
         updateCalling('writes'),
         'a call of the volatile function "public.writes"',
         'its writes cannot be undone',
-        'declare it STABLE if it writes nothing, or send its statements one by one',
+        'declare it STABLE if it writes nothing',
       ),
       mysql: refused(
         updateCalling('writes'),
@@ -172,11 +177,11 @@ export const routines: FormGroup = {
     },
     {
       name: 'such a function in a `SELECT`',
-      postgres: refused(
+      postgres: needsCapture(
         'SELECT writes()',
         'a call of the volatile function "public.writes"',
         'its writes cannot be undone',
-        'declare it STABLE if it writes nothing, or send its statements one by one',
+        'declare it STABLE if it writes nothing',
       ),
       mysql: refused(
         'SELECT writes()',
@@ -188,19 +193,19 @@ export const routines: FormGroup = {
     },
     {
       name: 'such a function as the default of a column',
-      postgres: unnoticed('INSERT INTO defaulted (id) VALUES (1)'),
+      postgres: needsCapture('INSERT INTO defaulted (id) VALUES (1)', ...unrecordedRefusal),
       mysql: absent,
       sqlite: absent,
     },
     {
       name: 'such a function in a view',
-      postgres: absent,
+      postgres: needsCapture('SELECT * FROM writing', ...unrecordedRefusal),
       mysql: unnoticed('SELECT * FROM writing'),
       sqlite: absent,
     },
     {
       name: '`CALL`',
-      postgres: refused(
+      postgres: needsCapture(
         'CALL work()',
         'CALL',
         'AT mode cannot see what the procedure does',
@@ -216,7 +221,7 @@ export const routines: FormGroup = {
     },
     {
       name: '`DO`',
-      postgres: refused(
+      postgres: needsCapture(
         'DO $$ BEGIN DELETE FROM account; END $$',
         'DO',
         'AT mode cannot see what the block does',

@@ -4,6 +4,7 @@
 import {
   absent,
   everywhere,
+  needsCapture,
   refused,
   refusedBySqlite,
   refusedTable,
@@ -13,8 +14,6 @@ import {
 } from './form.ts'
 
 const insertInto = (table: string): string => `INSERT INTO ${table} VALUES (5, 'five')`
-
-const changeOutsideRemedy = 'change the table outside of the global transaction'
 
 export const dependents: FormGroup = {
   title: 'Foreign keys and triggers',
@@ -54,11 +53,10 @@ export const dependents: FormGroup = {
     everywhere('a trigger that changes only its own row', 'UPDATE doubled SET n = 5'),
     {
       name: 'a trigger that writes another table',
-      postgres: refused(
+      postgres: needsCapture(
         insertInto('watched'),
         'a change to table "public.watched"',
-        'its trigger "copies" would also fire during the undo',
-        'move the logic of the trigger into the application',
+        'its trigger "copies" may write other rows',
       ),
       mysql: refused(
         insertInto('watched'),
@@ -79,11 +77,10 @@ export const dependents: FormGroup = {
     },
     {
       name: 'a rule',
-      postgres: refused(
+      postgres: needsCapture(
         'DELETE FROM ruled',
         'a change to table "public.ruled"',
-        'its rule "also" may change other tables',
-        'move the logic of the rule into the application',
+        'its rule "also" may write other rows',
       ),
       mysql: absent,
       sqlite: absent,
@@ -135,11 +132,11 @@ export const tables: FormGroup = {
     },
     {
       name: 'no primary key',
-      postgres: refused(
+      postgres: needsCapture(
         "UPDATE keyless SET note = 'two'",
         'a change to table "public.keyless"',
         'it has no primary key, which a rollback needs to find the rows',
-        'add a primary key',
+        'add a primary key or a unique key without nulls',
       ),
       mysql: refused(
         "UPDATE keyless SET note = 'two'",
@@ -154,10 +151,10 @@ export const tables: FormGroup = {
     },
     {
       name: 'a view',
-      postgres: refused(
+      postgres: needsCapture(
         'UPDATE seen SET money = 0 WHERE id = 1',
         'a change to table "public.seen"',
-        'it is a view or a foreign table',
+        'it is a view',
         'change the underlying tables',
       ),
       mysql: refused(
@@ -170,33 +167,22 @@ export const tables: FormGroup = {
     },
     {
       name: 'partitions',
-      postgres: refused(
-        insertInto('parted'),
-        'a change to table "public.parted"',
-        'it is partitioned or uses inheritance',
-        changeOutsideRemedy,
-      ),
+      postgres: undone(insertInto('parted')),
       mysql: undone(insertInto('parted')),
       sqlite: absent,
     },
     {
       name: 'one partition',
-      postgres: refused(
-        'DELETE FROM parted_1',
-        'a change to table "public.parted_1"',
-        'it is partitioned or uses inheritance',
-        changeOutsideRemedy,
-      ),
+      postgres: undone('DELETE FROM parted_1'),
       mysql: undone("UPDATE parted PARTITION (p1) SET note = 'new'"),
       sqlite: absent,
     },
     {
       name: 'inheritance',
-      postgres: refused(
+      postgres: needsCapture(
         "UPDATE ancestor SET note = 'x'",
         'a change to table "public.ancestor"',
-        'it is partitioned or uses inheritance',
-        changeOutsideRemedy,
+        'it uses inheritance',
       ),
       mysql: absent,
       sqlite: absent,

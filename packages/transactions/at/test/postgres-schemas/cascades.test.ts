@@ -52,6 +52,7 @@ for (const options of [
     await expectUndone('DELETE FROM person WHERE id = 2')
     await expectUndone('UPDATE team SET code = 11 WHERE id = 1')
     await expectUndone('UPDATE team SET id = 7 WHERE id = 1', 'DELETE FROM team WHERE id = 7')
+    await expectUndone('UPDATE "Slot" SET "No" = "No" + 5')
     await expectUndone('UPDATE person SET id = id + 100')
     await expectUndone(
       'INSERT INTO team VALUES (1, 5), (4, 6) ON CONFLICT (id) DO UPDATE SET code = excluded.code',

@@ -21,8 +21,7 @@ test('a row that others refer to is dirty', async () => {
   const fixture = await createFixture(server, schema)
   const { coordinator, pool } = fixture
   const { xid } = await coordinator.run(() => pool.query('INSERT INTO parent VALUES (1)'))
-  const other = await coordinator.run(() => pool.query('INSERT INTO child VALUES (1, 1)'))
-  await coordinator.commit(other.xid)
+  await fixture.plain.query('INSERT INTO child VALUES (1, 1)')
   const failed = [BranchStatus.PhaseTwo_RollbackFailed_Unretryable]
   assert.deepEqual(await coordinator.rollback(xid), failed)
   assert.equal(fixture.dirty[0]?.error.code, 'SETTEE_TX_DIRTY_DATA')

@@ -1,8 +1,11 @@
 /** The tables of the forms in PostgreSQL: under AT mode, and a twin without. */
+import { pipeline } from 'node:stream/promises'
 import { runWithContext } from '@settee/kit'
 import type pg from 'pg'
+import { from as copyFrom } from 'pg-copy-streams'
 import Cursor from 'pg-cursor'
 import { MemoryCoordinator } from '../support/coordinator.ts'
+import { buildCaptureSql } from '../../src/postgres/capture/migration.ts'
 import { createPostgresResource } from '../../src/postgres/postgres-resource.ts'
 import { startTestPostgres } from '@settee/test-support/postgres'
 import { postgresUndoLogDdl } from '../../src/postgres/undo-table.ts'
@@ -10,12 +13,13 @@ import type { Step, SendMethod } from '../../src/forms/form.ts'
 import { sortRows, type FormDatabase, type Side, type TableRows } from './form-database.ts'
 import { schema, seed } from '../../src/forms/postgres-tables.ts'
 
-export async function openPostgresDatabase(): Promise<FormDatabase> {
+export async function openPostgresDatabase(isCaptured = false): Promise<FormDatabase> {
   const server = await startTestPostgres({ args: ['-c', 'max_prepared_transactions=2'] })
   const plain = await server.createPool('forms')
   const twin = await server.createPool('twin')
   await plain.query(postgresUndoLogDdl())
   for (const pool of [plain, twin]) await pool.query(schema)
+  if (isCaptured) await plain.query(await buildCaptureSql(plain))
   const coordinator = new MemoryCoordinator()
   const { pool, resource } = createPostgresResource({
     pool: plain,
@@ -87,6 +91,7 @@ async function answer(target: pg.Pool | pg.PoolClient, step: Step): Promise<unkn
   const query = typeof step === 'string' ? { text: step } : step
   if ('batch' in query) throw new Error('pg has no batches')
   if ('way' in query) return answerWay(target, query.text, query.way)
+  if (query.text.endsWith('FROM STDIN')) return copyRow(target as pg.Pool, query.text)
   const values = 'values' in query ? [...query.values] : undefined
   const result: pg.QueryResult | pg.QueryResult[] = await target.query(query.text, values)
   return [result].flat().map(({ rows, rowCount, command, fields }) => ({
@@ -109,5 +114,16 @@ async function answerWay(
     return sortRows(await client.query(new Cursor(text)).read(100))
   } finally {
     if (client !== target) (client as pg.PoolClient).release(true)
+  }
+}
+
+async function copyRow(pool: pg.Pool, text: string): Promise<number> {
+  const client = await pool.connect()
+  try {
+    const stream = client.query(copyFrom(text))
+    await pipeline(['10\tten\t6\n'], stream)
+    return stream.rowCount
+  } finally {
+    client.release(true)
   }
 }

@@ -20,7 +20,7 @@ rollback can restore them. This page lists what happens to each form of SQL. It 
 list that a test runs against PostgreSQL 18, MySQL 8.4, MariaDB 10.11 and the SQLite of Node. For each
 form marked "undone", the test checks that the result equals that of the bare driver, and that a
 rollback restores every table byte for byte. Outside of global transactions nothing is refused for
-these reasons.
+these reasons. [Schemas in AT mode](at-schemas.md) has the rules for cascades, triggers and roles.
 
 ## How to read the tables
 
@@ -28,13 +28,15 @@ these reasons.
 - **waits for global locks**: the statement changes nothing, and waits until no other global
   transaction holds one of the rows that it locks.
 - **runs**: the statement changes nothing, and runs as it does without AT mode.
+- **undone with capture**: the statement is undone if the database has the
+  [capture triggers](at-schemas.md#capture-triggers).
 - **refused**: the statement fails. The cell has the reason and the remedy from the error message.
 - **runs, is not undone**: AT mode does not notice these writes, so **they stay after a rollback**.
 - **–**: the database has no such feature.
 
 PostgreSQL before 18 cannot return the rows as they were before a change. On those versions \`MERGE\`,
 \`UPDATE … WHERE CURRENT OF\` and \`RETURNING old.…\` are refused or not supported, and functions such as
-\`random()\` are refused in the condition of an \`UPDATE\`.
+\`random()\` are refused in the condition of an \`UPDATE\`. Capture triggers remove these refusals.
 
 AT mode also refuses the following, whatever the statement:
 
@@ -48,8 +50,7 @@ A refusal is an error with the code \`SETTEE_TX_UNSUPPORTED_SQL\`, and the state
 The message says what was refused, why, and what to do instead:
 
 \`\`\`text
-an UPDATE of key column "id" of table "account" was refused inside a global transaction: a \
-rollback cannot find the row once its primary key has changed; insert a new row and delete the old one
+TRUNCATE was refused inside a global transaction: AT mode cannot record the rows that it removes; use DELETE
 \`\`\`
 
 On SQLite the message has the reason and the statement:
@@ -60,7 +61,8 @@ refused before it ran: it is PRAGMA user_version, which may change the database 
 \`\`\`
 
 Nearly all refusals happen before the statement runs. The local transaction then stays open and can
-continue with other statements. Names such as \`purchase\` in the tables below are those of the test.
+continue with other statements. A write that shows only afterwards, such as that of a column's default,
+fails the local transaction. Names such as \`keyless\` in the tables below are those of the test.
 
 ## What to do instead
 
@@ -113,7 +115,7 @@ function describe(cell: Cell): string {
     case 'unnoticed':
       return '**runs, is not undone**'
     case 'refused':
-      return `refused: ${[cell.why, cell.instead].filter((part) => part !== undefined).join('; ')}`
+      return `${cell.needsCapture ? 'undone with capture; otherwise refused' : 'refused'}: ${[cell.why, cell.instead].filter((part) => part !== undefined).join('; ')}`
     case 'absent':
       return '–'
   }

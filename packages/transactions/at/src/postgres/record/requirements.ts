@@ -114,11 +114,13 @@ export function hasResistingTrigger({ triggers, primaryKey }: Table): boolean {
   return triggers.some(({ isSimple, mode }) => mode !== 'R' && !(isSimple && primaryKey.length > 0))
 }
 
-/** Whether the schema provides for changes of the key: to move a row, or with ON UPDATE. */
+/** Whether the schema provides for changes of the key: in partitions, join tables or ON UPDATE. */
 export function allowsNewKey(table: Table): boolean {
   const isKey = (name: string): boolean => table.primaryKey.some((column) => column.name === name)
   return (
     table.isPartitioned ||
+    table.primaryKey.length === table.columns.length ||
+    table.references.some(({ child }) => child.columns.some(isKey)) ||
     table.referencedBy.some((key) => key.onUpdate !== 'none' && key.parent.columns.some(isKey))
   )
 }
