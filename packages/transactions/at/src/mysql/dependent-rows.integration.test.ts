@@ -57,6 +57,7 @@ test('cascades are undone', async (t) => {
     "UPDATE org o JOIN ring r USING (id) SET o.code = CONCAT('x', o.id), r.up = NULL",
     'UPDATE org SET id = 7, n = 1 WHERE id = 1',
     "UPDATE org SET id = id + 1, code = CONCAT(code, 'x') ORDER BY id DESC",
+    "UPDATE `a tag` SET code = 'c' WHERE code = 'a'",
     'UPDATE line SET pos = pos + 5',
     "REPLACE INTO org VALUES (1, 'b', NULL, 5)",
     "INSERT INTO org (id, code) VALUES (1, 'y'), (8, 'z') ON DUPLICATE KEY UPDATE code = VALUES(code)",
@@ -234,4 +235,27 @@ test('an operator can end a cascade whose undo is prevented', async (t) => {
     assert.deepEqual(await db.dump(), { before, now }[choice])
     assert.equal(await db.undoCount(), 0)
   }
+})
+
+test('the key of a join table may change', async (t) => {
+  const db = await openSchemaCase(
+    t,
+    `${schema};
+    CREATE TABLE pair (a INT, b BINARY(2), PRIMARY KEY (a, b));
+    CREATE TABLE role (user INT, name ENUM('x', 'y'), n INT, PRIMARY KEY (user, name), FOREIGN KEY (user) REFERENCES user (id));
+    INSERT INTO pair VALUES (1, 'a'), (2, 'a'); INSERT INTO role VALUES (1, 'x', 0)`,
+  )
+  await db.assertUndone(
+    'UPDATE pair SET a = a',
+    'UPDATE pair SET a = a - 1',
+    "UPDATE pair SET b = 'b'",
+  )
+  await db.assertUndone("UPDATE role SET user = 2, name = 'y', n = 1")
+  const before = await db.dump()
+  const { xid } = await db.coordinator.run(() =>
+    db.pool.execute('UPDATE pair SET a = a + ?, b = ? WHERE a = ?', [5, Buffer.of(255, 1), 1]),
+  )
+  assert.deepEqual(await db.rows('SELECT HEX(b) FROM pair WHERE a = 6'), [['FF01']])
+  await db.rollBack(xid)
+  assert.deepEqual(await db.dump(), before)
 })

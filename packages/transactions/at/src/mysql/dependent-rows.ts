@@ -112,9 +112,9 @@ export class DependentRows {
     const { rows } = await this.#queryChildren(parents, reference, columns)
     if (rows.length === 0) return undefined
     if (refusal !== undefined) {
-      if (isOutside) return undefined
       environment.tables.forget(table)
-      throw refuseCascade(reference, refusal)
+      this.#refuse(refuseCascade(reference, refusal))
+      return undefined
     }
     try {
       await checkTable(this.#execution, table, true)
@@ -180,10 +180,15 @@ export class DependentRows {
         reason: 'this user may not read and lock them',
         remedy: `grant the user SELECT, INSERT and UPDATE on ${reference.child.sql}`,
       })
-      if (!isOutside) throw refusal
-      environment.outsideWrites.warnUnchecked(refusal)
+      this.#refuse(refusal)
       return { rows: [] }
     }
+  }
+
+  /** A write outside of global transactions runs nevertheless. */
+  #refuse(refusal: Error): void {
+    if (!this.#execution.isOutside) throw refusal
+    this.#execution.environment.outsideWrites.warnUnchecked(refusal)
   }
 
   #add(table: Table, before: ImageRow): DependentRow {

@@ -32,7 +32,7 @@ import { invalidateTables, rollBack } from './local-branch.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, Plan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
 import { buildRecords } from './record-change.ts'
-import { deletion, type Effect } from './row-effects.ts'
+import { deletion, insertion, refusalOfEffect, updateOf, type Effect } from './row-effects.ts'
 import { bindInternal, join, type Fragment } from './sql-fragment.ts'
 import { isChangePlan, runStep, stepsOf, type Step } from './steps.ts'
 import type { Table } from './table-meta.ts'
@@ -96,7 +96,9 @@ export class OutsideWrite {
     for (const use of plan.kind === 'INSERT' ? [plan.table] : plan.tables) {
       if (isSetteeTable(use.name)) continue
       const table = await this.#environment.tables.byName(this.#session, use.name, use.schema)
-      if (table === undefined || table.refusal !== undefined) continue
+      if (table?.refusal !== undefined && table.foreignKeys.length + table.references.length > 0)
+        this.#environment.outsideWrites.warnUnchecked(table.refusal)
+      if (table === undefined || !mayHaveLocks(table)) continue
       if (plan.kind !== 'INSERT' || !generatesAllKeys(plan, table)) tables.push([use, table])
     }
     return tables
@@ -257,6 +259,15 @@ export class OutsideWrite {
     }
     return rows
   }
+}
+
+function mayHaveLocks(table: Table): boolean {
+  if (table.refusal !== undefined) return false
+  if (table.triggers.length === 0 || table.foreignKeys.length + table.references.length > 0)
+    return true
+  return [insertion, updateOf(table, []), deletion].some(
+    (effect) => refusalOfEffect(table, effect) === undefined,
+  )
 }
 
 function locksOf(records: readonly RecordedStatement[]): readonly LockableRecords[] {

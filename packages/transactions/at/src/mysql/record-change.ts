@@ -63,9 +63,13 @@ export function buildRecords(
   })
 }
 
+/** Whether foreign keys may prevent undoing the changes one after the other. */
 function mayReferenceEachOther(changes: readonly TableChange[]): boolean {
-  const tables = changes.map(({ table }) => table)
+  const tables = changes
+    .filter(({ table, before, after }) => constraintLocksOf(table, before, after).length > 0)
+    .map(({ table }) => table)
   return (
+    tables.length > 1 &&
     !tables.some(({ mayHaveHiddenCascades }) => mayHaveHiddenCascades) &&
     tables.some(({ references }) =>
       references.some(({ child }) => tables.some(({ sql }) => sql === child.sql)),

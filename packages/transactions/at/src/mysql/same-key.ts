@@ -43,11 +43,14 @@ export function keyAssignmentOf(
 }
 
 /**
- * Whether the schema provides for changes of a key column: they cascade, or the column belongs to a
- * unique key that stands in for a primary key.
+ * Whether the schema provides for changes of a key column: they cascade, the table is a join table,
+ * or a unique key stands in for the primary key.
  */
 export function isChangeableKey(table: Table, column: Column): boolean {
+  const keyNames = table.primaryKey.map(({ name }) => name.toLowerCase())
   return (
+    keyNames.length === table.columns.length ||
+    table.foreignKeys.some(({ child }) => child.columns.some((name) => keyNames.includes(name))) ||
     table.keyName !== 'PRIMARY' ||
     cascadesOf(table, { event: 'UPDATE', columns: [column] }).length > 0
   )
