@@ -39,6 +39,7 @@ async function listen(t: TestContext, onSocket: (socket: Socket) => void): Promi
 const commands: Readonly<Record<string, (url: string) => readonly string[]>> = {
   dbproxy: (url) => ['--rules', rules, `--shards=a=${url}`, '--dbproxy.port=0', '--http.port=0'],
   'tx check': (url) => [url],
+  'tx check --tables': (url) => [url],
   'job import': (url) => [url, '--time-zone', 'UTC'],
 }
 

@@ -1,4 +1,4 @@
-/** `settee tx`. The command `tx check` comes from `@settee/xa`. */
+/** `settee tx`. The commands `tx check` and `tx capture` come from `@settee/server`. */
 import {
   formatErasure,
   paragraphs,

@@ -1,9 +1,7 @@
 /** Implements `settee tx check URL`, which tests whether AT and XA mode work on a given server. */
 import { randomBytes } from 'node:crypto'
-import { unescape } from 'node:querystring'
-import { parseDatabaseUrl } from '@settee/drivers/internal/url'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
-import { badOption } from '@settee/tx/internal/resource'
+import { connectionRemedy, parseAddress } from './database-address.ts'
 import { openMysqlScratch } from './mysql-scratch.ts'
 import { openPostgresScratch } from './postgres-scratch.ts'
 import type { Scratch } from './scratch.ts'
@@ -25,25 +23,11 @@ export interface CheckOptions extends Omit<SuiteOptions, 'report'> {
  * @throws SETTEE_TX_BAD_OPTION for an invalid URL, or if its driver is not installed.
  */
 export async function checkDatabase(address: string, options: CheckOptions): Promise<boolean> {
-  const parsed = parseDatabaseUrl(address)
-  const url = parsed?.urls.length === 1 ? parsed.urls[0] : undefined
-  // With an unescaped / ? or #, parts of the password would be parsed as the port and database.
-  if (
-    url === undefined ||
-    (url.username === '' && address.includes('@')) ||
-    /%(?![\da-f]{2})/i.test(address)
-  ) {
-    throw badOption('the URL must be postgres://… or mysql://…, its password percent-encoded')
-  }
-  const secrets = [url.password, unescape(url.password), ...url.searchParams.getAll('password')]
+  const { isPostgres, url, hidePassword } = parseAddress(address)
   const print = options.report ?? options.say
-  const report: SuiteOptions['report'] = (label, message) =>
-    print?.(
-      label,
-      secrets.filter(Boolean).reduce((text, secret) => text.replaceAll(secret, '***'), message),
-    )
+  const report: SuiteOptions['report'] = (label, message) => print?.(label, hidePassword(message))
   const name = `settee_check_${randomBytes(6).toString('hex')}`
-  const openScratch = parsed!.kind === 'postgres' ? openPostgresScratch : openMysqlScratch
+  const openScratch = isPostgres ? openPostgresScratch : openMysqlScratch
   const scratch = openScratch(url, name)
   const reportFailure = (message: string) => (error: unknown) => {
     report('FAIL', `${message}: ${messageOf(error)}`)
@@ -59,9 +43,7 @@ export async function checkDatabase(address: string, options: CheckOptions): Pro
 
 async function runChecks(scratch: Scratch, name: string, options: SuiteOptions): Promise<boolean> {
   const { modes, report } = options
-  const { server, values } = await scratch
-    .describe()
-    .catch(rethrowWithAdvice('check the host, port, user and TLS options in the URL'))
+  const { server, values } = await scratch.describe().catch(rethrowWithAdvice(connectionRemedy))
   const settings = scratch.settings.filter(([setting]) => values.has(setting))
   report(
     'server',

@@ -1,12 +1,37 @@
-/** `settee tx check URL`. It stands above `at` and `xa`, because it tests both modes. */
+/** `settee tx check` and `settee tx capture`. They stand above `at` and `xa`, and use both. */
 import {
+  booleanOption,
   lineWidth,
   onStopSignal,
   print,
+  printJson,
   usageError,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
-import { wrapText } from '@settee/kit/internal'
+import { parseConfig, wrapText, type Config, type ConfigSchema } from '@settee/kit/internal'
+import type { Mode } from './scratch.ts'
+
+const undoLogTable = {
+  type: 'string',
+  default: 'undo_log',
+  summary: 'The name of the undo table, as in the option undoLogTable of at().',
+} as const
+
+const checkOptions = {
+  mode: { type: 'string', default: '', summary: 'Test only this mode: at or xa.' },
+  tables: booleanOption('List your own tables with what AT mode can undo in each.'),
+  json: booleanOption('Print the list of --tables as JSON.'),
+  'undo-log-table': undoLogTable,
+} as const
+
+const captureOptions = {
+  remove: booleanOption('Print the SQL that removes the triggers.'),
+  'undo-log-table': undoLogTable,
+} as const
+
+const checkUsage =
+  'usage: settee tx check URL [--mode at|xa], or settee tx check URL --tables [--json] [--undo-log-table NAME]'
+const captureUsage = 'usage: settee tx capture URL [--remove] [--undo-log-table NAME]'
 
 export const cli: ModuleCli = {
   commands: [
@@ -18,25 +43,83 @@ export const cli: ModuleCli = {
 the user needs the right to create schemas.
 Exits with 1 if a mode does not work.
 
+With --tables, the command only reads the catalog. It lists each table with what
+AT mode can undo there, and the remedy for the rest. The list reflects the
+rights of the login, so prefer that of the application. A read-only login works
+too, but MySQL and MariaDB hide triggers and foreign keys from it unless it has
+the privileges TRIGGER and REFERENCES.
+Exits with 0 even if it lists refusals.
+
 URL is postgres://USER:PASSWORD@HOST:PORT/DATABASE or mysql://…, with the
 parameters of pg or mysql2. That driver must be installed.`,
-      loadOptions: async () => ({
-        mode: { type: 'string', default: '', summary: 'Test only this mode: at or xa.' },
-      }),
+      loadOptions: async () => checkOptions,
       main: runCheck,
+    },
+    {
+      words: 'tx capture',
+      arguments: 'URL',
+      summary: 'Print a PostgreSQL migration that lets AT mode undo more.',
+      details: `The migration adds triggers that record changes. With them, AT mode also undoes
+audit triggers, functions and procedures that write, updatable views, COPY,
+changes of a primary key, and tables without a key.
+
+The command only reads the catalog, and prints only SQL. The first lines name
+the rights that are needed. Apply it with your migration tool, and print it
+again after you have created tables:
+
+  settee tx capture postgres://owner@localhost/shop > capture.sql
+
+URL is postgres://USER:PASSWORD@HOST:PORT/DATABASE, with the parameters of pg.
+That driver must be installed, and the undo table must exist.`,
+      loadOptions: async () => captureOptions,
+      main: runCapture,
     },
   ],
 }
 
-async function runCheck([url, ...extraArguments]: readonly string[]): Promise<void> {
-  const modes = (['AT', 'XA'] as const).filter(
-    (mode) =>
-      extraArguments.length === 0 || extraArguments.join('=') === `--mode=${mode.toLowerCase()}`,
-  )
-  // No argument is echoed, because any of them may contain the password.
-  if (url === undefined || modes.length === 0) {
-    throw usageError('usage: settee tx check URL [--mode at|xa]')
+function parseArguments<Schema extends ConfigSchema>(
+  schema: Schema,
+  argv: readonly string[],
+  usage: string,
+): { url: string; options: Config<Schema> } {
+  try {
+    const { config, positional } = parseConfig(schema, { argv })
+    if (positional.length === 1) return { url: positional[0]!, options: config }
+  } catch {
+    // The parser's error echoes an argument, and any of them may contain the password.
   }
+  throw usageError(usage)
+}
+
+async function runCapture(argv: readonly string[]): Promise<void> {
+  const { url, options } = parseArguments(captureOptions, argv, captureUsage)
+  const { buildMigration } = await import('./read-catalog.ts')
+  const sql = await buildMigration(url, {
+    undoLogTable: options['undo-log-table'],
+    isRemoval: options.remove,
+  })
+  // A file needs the exact names of the tables, even if they contain control characters.
+  if (process.stdout.isTTY) print(sql.trimEnd())
+  else process.stdout.write(sql)
+}
+
+async function runCheck(argv: readonly string[]): Promise<void> {
+  const { url, options } = parseArguments(checkOptions, argv, checkUsage)
+  const modes = (['AT', 'XA'] as const).filter((mode) =>
+    ['', mode.toLowerCase()].includes(options.mode),
+  )
+  const hasListOption = options.json || options['undo-log-table'] !== undoLogTable.default
+  const isValid = options.tables ? modes.includes('AT') : modes.length > 0 && !hasListOption
+  if (!isValid) throw usageError(checkUsage)
+  if (!options.tables) return testModes(url, modes)
+  const { listTables } = await import('./read-catalog.ts')
+  const { renderTables } = await import('./render-tables.ts')
+  const tables = await listTables(url, options['undo-log-table'])
+  if (options.json) printJson({ tables })
+  else print(renderTables(tables, lineWidth))
+}
+
+async function testModes(url: string, modes: readonly Mode[]): Promise<void> {
   const { checkDatabase } = await import('./check-database.ts')
   const stopController = new AbortController()
   const stop = (): void => stopController.abort(new Error('the check was interrupted'))

@@ -1,0 +1,93 @@
+/** Reads the catalog of the user's database, for `tx check --tables` and `tx capture`. */
+import {
+  buildCaptureSql,
+  listMysqlTables,
+  listPostgresTables,
+  removeCaptureSql,
+  type TableSupport,
+} from '@settee/at/internal/catalog'
+import { callbackPoolOf, sourceBeside, type MysqlSession } from '@settee/drivers/internal/mysql'
+import { ignoreError, type Connection } from '@settee/drivers/internal/postgres'
+import { toMysql2Options, toPgOptions } from '@settee/drivers/internal/url'
+import { checkMysql2Tls } from '@settee/drivers/internal/versions'
+import { isSetteeError, messageOf } from '@settee/kit/internal'
+import { badOption } from '@settee/tx/internal/resource'
+import type mysql from 'mysql2/promise'
+import type pg from 'pg'
+import { connectionRemedy, parseAddress, type DatabaseAddress } from './database-address.ts'
+import { connectTimeoutMs, loadDriver, timeoutSeconds } from './scratch.ts'
+
+export function listTables(url: string, undoLogTable: string): Promise<readonly TableSupport[]> {
+  const address = parseAddress(url)
+  return address.isPostgres
+    ? readPostgres(address, (client) => listPostgresTables(client, undoLogTable))
+    : readMysql(address, (session) => listMysqlTables(session, undoLogTable))
+}
+
+/** Builds the SQL that adds the capture triggers, or the SQL that removes them. */
+export async function buildMigration(
+  url: string,
+  { undoLogTable, isRemoval }: { readonly undoLogTable: string; readonly isRemoval: boolean },
+): Promise<string> {
+  const address = parseAddress(url)
+  if (!address.isPostgres) {
+    throw badOption(
+      'capture triggers exist only for PostgreSQL; on MySQL and MariaDB, run ' +
+        '"settee tx check URL --tables" to see what AT mode undoes, and use XA mode for the rest',
+    )
+  }
+  if (isRemoval) return removeCaptureSql
+  return readPostgres(address, (client) => buildCaptureSql(client, { undoLogTable }))
+}
+
+async function readPostgres<Result>(
+  address: DatabaseAddress,
+  read: (client: Connection) => Promise<Result>,
+): Promise<Result> {
+  const { Client } = loadDriver('pg') as typeof pg
+  const client = new Client({
+    ...toPgOptions(address.url, { subject: 'the URL', badOption }),
+    connectionTimeoutMillis: connectTimeoutMs,
+    query_timeout: 1000 * timeoutSeconds,
+  }).on('error', ignoreError)
+  try {
+    await client.connect()
+    await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY')
+    return await read(client)
+  } catch (error) {
+    throw explainFailure(address, error)
+  } finally {
+    await client.end().catch(ignoreError)
+  }
+}
+
+async function readMysql<Result>(
+  address: DatabaseAddress,
+  read: (session: MysqlSession) => Promise<Result>,
+): Promise<Result> {
+  const driver = loadDriver('mysql2/promise') as typeof mysql
+  const options = toMysql2Options(address.url, { subject: 'the URL', badOption })
+  if (options.ssl !== undefined) checkMysql2Tls(driver)
+  const pool = driver.createPool({ ...options, connectTimeout: connectTimeoutMs })
+  let session
+  try {
+    session = await sourceBeside(callbackPoolOf(pool)!).connect()
+    if ((await session.state()).database === undefined) {
+      throw badOption('the URL names no database; add one, as in mysql://USER@HOST/DATABASE')
+    }
+    return await read(session)
+  } catch (error) {
+    throw explainFailure(address, error)
+  } finally {
+    session?.release()
+    await pool.end().catch(ignoreError)
+  }
+}
+
+/** The original error is not kept as the cause, because it may contain the password. */
+function explainFailure({ hidePassword }: DatabaseAddress, error: unknown): Error {
+  if (isSetteeError(error)) return error
+  return badOption(
+    `cannot read the catalog: ${hidePassword(messageOf(error))}; ${connectionRemedy}`,
+  )
+}
