@@ -25,7 +25,8 @@ await using database = await (dialect === 'postgres' ? openPostgres() : openMysq
 const counts = new Map<string, number>()
 const count = (event: string): void => void counts.set(event, (counts.get(event) ?? 0) + 1)
 let failed = 0
-for (const seed of seeds) {
+for (const [done, seed] of seeds.entries()) {
+  if (done > 0 && done % 100 === 0) console.log(`${done} of ${seeds.length} seeds have run\n`)
   const failure = await runSeed(database, seed, { count })
   if (failure === undefined) continue
   failed++

@@ -10,7 +10,7 @@ import type { Row } from './schema.ts'
 export async function openMysql(dialect: MysqlFlavour): Promise<Database> {
   const start = dialect === 'mysql' ? startMysql : startMariadb
   // Creating tables takes most of the time, and much less without a file for each.
-  const args = ['--innodb-file-per-table=OFF', '--innodb-stats-persistent=OFF']
+  const args = ['--innodb-file-per-table=OFF', '--innodb-stats-persistent=OFF', '--skip-log-bin']
   const server = await start({ args })
   const { host, port, user, password } = server
   const login = { host, port, user, password }

@@ -10,7 +10,7 @@ import type { Row, Schema } from './schema.ts'
 const types = { getTypeParser: () => String }
 
 export async function openPostgres(): Promise<Database> {
-  const settings = ['deadlock_timeout=20ms', 'autovacuum_naptime=10s']
+  const settings = ['deadlock_timeout=20ms', 'autovacuum_naptime=5s']
   const server = await startPostgres({ args: settings.flatMap((setting) => ['-c', setting]) })
   const { host, port, user, password } = server
   const login = { host, port, user, password, database: 'postgres', types }

@@ -122,6 +122,8 @@ const upsert: Generate = (source, table) => {
   const column = choices.pick(['amount', 'code'])
   const value = formatValue(table, column, pickValue(source, table, column))
   const isInexact = !isPostgres && table.uniques.some(({ kind }) => kind !== 'plain')
+  // A documented limit: outside of global transactions it runs unchecked, with a warning.
+  if (isInexact && writer === 'outside') return insert(source, table)
   return {
     kind: 'upsert',
     sql: `INSERT INTO ${table.name} ${formatRows(table, [row], writer)} ${clause} ${column} = ${value}`,
