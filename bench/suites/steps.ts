@@ -12,10 +12,16 @@ import type { BenchOptions, Figures, NodeProcess, Row } from '@settee/bench'
 import { addRounds, inCountedTurns } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
 
+/** Many turns can show a difference of a few per cent on a noisy machine. */
+const shortRounds = { roundCount: 21, durationMs: 800 }
 /** A purchase has long rounds, because each ends with a wait of 3 s for absent couriers. */
 const workloads = {
   purchase: { title: 'purchase', roundCount: 3, durationMs: 6000 },
   message: { title: 'message in a transaction', roundCount: 7, durationMs: 2000 },
+  postgres: { title: '3 statements on PostgreSQL', ...shortRounds },
+  'postgres-keys': { title: '3 statements with keys on PostgreSQL', ...shortRounds },
+  mysql: { title: '3 statements on MySQL', ...shortRounds },
+  'mysql-keys': { title: '3 statements with keys on MySQL', ...shortRounds },
 }
 const loadModule = new URL('steps/load-process.ts', import.meta.url)
 
@@ -31,7 +37,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     ...otherRoots.map((root) => ({ root: resolve(root), system: root, ours: false })),
   ]
   const report = createReport('steps', options)
-  for (const name of choose(Object.keys(workloads), Object.keys(workloads))) {
+  for (const name of choose(Object.keys(workloads), ['purchase', 'message'])) {
     const { title, roundCount, durationMs } = workloads[name as keyof typeof workloads]
     await using stack = new AsyncDisposableStack()
     const systems: { system: string; ours: boolean; load: NodeProcess }[] = []

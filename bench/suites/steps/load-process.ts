@@ -8,12 +8,7 @@ import type { BenchOptions, Workload } from '@settee/bench'
 import { until } from '@settee/test-support/until'
 import type * as Settee from 'settee'
 import type * as Example from '../shop/example.ts'
-
-interface Load extends Required<Pick<Workload, 'processes' | 'ownCpu' | 'settled'>> {
-  /** V8 optimises a function after thousands of calls, however long these take. */
-  readonly warmUpCount: number
-  readonly operate: () => Promise<unknown>
-}
+import { startStatements, type Load } from './statements.ts'
 
 const [root, workload] = process.argv.slice(2)
 const urlOf = (path: string): URL => pathToFileURL(join(root!, path))
@@ -54,7 +49,11 @@ async function startMessages(): Promise<Load> {
   }
 }
 
-const load = await (workload === 'purchase' ? startPurchases() : startMessages())
+const starters: Record<string, () => Promise<Load>> = {
+  purchase: startPurchases,
+  message: startMessages,
+}
+const load = await (starters[workload!]?.() ?? startStatements(stack, urlOf, workload!))
 
 reportReady(null, {
   /** Most code runs in the same way at any load, and the rest warms up with one in flight. */
