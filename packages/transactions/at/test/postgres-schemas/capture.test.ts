@@ -162,3 +162,16 @@ test('the migration can come and go while the application runs', async (t) => {
   await db.rollBack(xid)
   assert.deepEqual(await db.dump(), earlier)
 })
+
+test('a key that changes, also to an equal value, fires no audit trigger in the undo', async (t) => {
+  const keys = `CREATE TABLE word (id numeric PRIMARY KEY); CREATE TABLE audit (id serial PRIMARY KEY);
+    CREATE TABLE usage (word numeric PRIMARY KEY REFERENCES word ON UPDATE CASCADE);
+    INSERT INTO word VALUES (1.0), (5); INSERT INTO usage VALUES (1.0);
+    ${triggerSql('audit', 'AFTER UPDATE ON usage', 'INSERT INTO audit DEFAULT VALUES; RETURN NULL;')}`
+  const { expectUndone } = await openSchema(t, server, keys, { capture: true })
+  await expectUndone('UPDATE word SET id = 2 WHERE id = 1')
+  await expectUndone('UPDATE word SET id = 1.00 WHERE id = 1')
+  await expectUndone(
+    'DO $$ BEGIN DELETE FROM word WHERE id = 5; INSERT INTO word VALUES (5.0); END $$',
+  )
+})

@@ -145,7 +145,9 @@ async function runAttempt(
     if (!isRejection(error, tables)) throw error
     const isTaken = sqlState(error) === '23505'
     const reason = isTaken ? txMessageCatalog.format('at.uniqueValueTaken') : messageOf(error)
-    failures.push(dirtyStatement(currentStep!.record, reason))
+    const name = (error as { readonly table?: string }).table
+    const rejected = currentStep!.rows.find(({ table }) => table.label.endsWith(`.${name}`))
+    failures.push(dirtyStatement((rejected ?? currentStep!).record, reason))
   }
   return failures
 }

@@ -43,11 +43,15 @@ export async function compareRows(
   const { choice } = undo
   const rows = step.rows.filter((row) => isChanged(row) && !isSettled(row, settled))
   const afterIds = new Set(rows.flatMap((row) => (row.after ? [rowIdOf(row, row.after)] : [])))
-  const current = await findCurrentRows(undo.client, rows, (row) => {
-    if (row.after !== undefined) return row.after
-    // The key of a deleted row may belong to another row of the same step.
-    return row.key.length === 0 || afterIds.has(rowIdOf(row, row.before!)) ? undefined : row.before
-  })
+  const current = await findCurrentRows(
+    undo.client,
+    rows,
+    ({ key, before, after }) => after ?? (key.length > 0 ? before : undefined),
+  )
+  // The key of a deleted row may belong to another row of the same step.
+  for (const [row, now] of current) {
+    if (row.after === undefined && afterIds.has(rowIdOf(row, now))) current.delete(row)
+  }
   const writes: RowWrite[] = []
   const dirty: DirtyImages[] = []
   for (const row of rows) {

@@ -14,7 +14,7 @@ import {
 import { countWrites } from '../write-counts.ts'
 import { RestoreError, rowIdOf, type Attempt, type RowWrite } from './context.ts'
 import { findCurrentRows } from './current-rows.ts'
-import { firingTriggers } from './write-rows.ts'
+import { checkTriggers, firingTriggers } from './write-rows.ts'
 
 /** Whether the write may change one of the columns. The new value of a generated one is not known. */
 function changes({ table, from, to }: RowWrite, columns: readonly string[]): boolean {
@@ -47,6 +47,10 @@ export async function withoutForeignCascades(
   const tables = new Map(writes.map(({ table }) => [table.oid, table]))
   const triggers = [...tables.values()].flatMap((table) => firingTriggers(attempt, table))
   if (keys.size === 0 && triggers.every(({ isSimple }) => isSimple)) return restore()
+  // The counts cannot tell a trigger's rows from those of the undo, within the undo's own tables.
+  if (keys.size > 0 && tables.size > 1) {
+    for (const table of tables.values()) checkTriggers(attempt, table)
+  }
   const readWrites = await countWrites(attempt.client)
   for (const key of keys) {
     if (readWrites === undefined || tables.has(key.child.oid)) {

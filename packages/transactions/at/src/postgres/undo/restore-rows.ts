@@ -112,7 +112,8 @@ async function writeOneByOne(attempt: Attempt, writes: readonly RowWrite[]): Pro
 async function haveKeysReturned(attempt: Attempt, updates: readonly RowWrite[]): Promise<boolean> {
   const moved = updates.filter((one) => rowIdOf(one, one.from!) !== rowIdOf(one, one.to!))
   if (moved.length === 0 || moved[0]!.key.length === 0) return false
-  return (await findCurrentRows(attempt.client, moved, ({ to }) => to)).size === moved.length
+  const current = await findCurrentRows(attempt.client, moved, ({ to }) => to)
+  return moved.every((one) => rowIdOf(one, current.get(one) ?? []) === rowIdOf(one, one.to!))
 }
 
 /** @returns the batches that constraints still reject. */
@@ -159,7 +160,9 @@ async function verify(attempt: Attempt, writes: readonly RowWrite[]): Promise<vo
     const { key, from } = write
     return from && key.length > 0 && !restoredIds.has(rowIdOf(write, from)) ? from : undefined
   })
-  if (remaining.size > 0) throw new RestoreError(skippedReason)
+  // A collation can make the old key find the restored row.
+  if ([...remaining].some(([write, row]) => !restoredIds.has(rowIdOf(write, row))))
+    throw new RestoreError(skippedReason)
   const previous = new Map(restored.map((write) => [write, write.from]))
   for (let corrections = 0; ; corrections++) {
     const current = await findCurrentRows(client, restored, ({ to }) => to)

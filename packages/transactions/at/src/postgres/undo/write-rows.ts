@@ -39,7 +39,7 @@ export async function writeRows(attempt: Attempt, writes: readonly RowWrite[]): 
     const ofEvent = writes.filter((write) => eventOf(write) === event)
     return [...Map.groupBy(ofEvent, ({ table }) => table.oid).values()]
   })
-  for (const group of groups) checkTriggers(attempt, group[0]!)
+  for (const group of groups) checkTriggers(attempt, group[0]!.table, eventOf(group[0]!))
   const values: unknown[] = []
   const statements = groups.map((group) => statementOf(group, addressOf, values))
   // A trigger that stores the local time must not get it in the undo's time zone.
@@ -57,13 +57,16 @@ function mayStoreLocalTime(attempt: Attempt, table: Table): boolean {
   )
 }
 
-function checkTriggers(attempt: Attempt, write: RowWrite): void {
-  const event = eventOf(write)
+/**
+ * Fails if a trigger that writes would fire.
+ * @param event undefined if cascades may fire any trigger.
+ */
+export function checkTriggers(attempt: Attempt, table: Table, event?: RowEvent): void {
   // A row that moves to another partition fires the triggers of DELETE and INSERT.
-  const firesAll = event === 'UPDATE' && write.table.isPartitioned
-  const writer = firingTriggers(attempt, write.table).find(
+  const firesAll = event === undefined || (event === 'UPDATE' && table.isPartitioned)
+  const writer = firingTriggers(attempt, table).find(
     ({ effect, events, isOfChild }) =>
-      effect >= Effect.unknown && !isOfChild && (firesAll || events.includes(event)),
+      effect >= Effect.unknown && (firesAll || (!isOfChild && events.includes(event))),
   )
   if (writer === undefined) return
   throw new RestoreError(`the ${writer.kind} "${writer.name}" would write other rows`)
