@@ -20,7 +20,6 @@ import {
   BranchStatus,
   BranchType,
   type BranchPort,
-  type DatabaseResource,
   type Resource,
   type ResourceHost,
   type UndoLogKey,
@@ -202,25 +201,4 @@ export function createAtResource(
       await end?.()
     },
   })
-}
-
-/** Lets the resource manager check that a branch belongs to the resource's database. */
-export function withIdentity(
-  resource: Resource,
-  dialect: UndoDialect,
-  names: Pick<DatabaseResource, 'identity' | 'formerResourceId'>,
-): DatabaseResource {
-  async function holdsBranch(branch: BranchKey): Promise<boolean> {
-    let hasLog = false
-    await dialect.inTransaction(async (work) => {
-      // A rollback marker proves nothing, because earlier releases write one in any database.
-      hasLog = (await work.select(branch))?.isRollbackMarker === false
-    })
-    return hasLog
-  }
-  return {
-    ...resource,
-    ...names,
-    holdsBranch: (xid, branchId) => runOutside(() => holdsBranch({ xid, branchId })),
-  }
 }

@@ -27,6 +27,7 @@ import {
   type MysqlSession,
   type MysqlSource,
   type MysqlTarget,
+  type OwnConnections,
   type RotatingSource,
 } from '@settee/drivers/internal/mysql'
 import { createPlanner } from '@settee/drivers/internal/mysql-statements'
@@ -38,9 +39,9 @@ import {
   createAtResource,
   rollbackLockTimeoutOf,
   tableTtlOf,
-  withIdentity,
   type AtOptions,
 } from '../resource.ts'
+import { withIdentity } from '../database-resource.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
 import { analyzeMysql } from './analyze-sql.ts'
@@ -215,7 +216,26 @@ function openResource(
     `${database}.${table}`,
   )
   const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
-  return { environment, identity, resource: withIdentity(phaseTwo, dialect, { identity }) }
+  const resource = withIdentity(phaseTwo, {
+    ...options,
+    environment,
+    identity,
+    createDialect: (rethrow) =>
+      createUndoDialect(environment, catchAll(phaseTwoConnections, rethrow)),
+  })
+  return { environment, identity, resource }
+}
+
+function catchAll(connections: OwnConnections, rethrow: (error: unknown) => never): OwnConnections {
+  return {
+    ...connections,
+    async connect() {
+      const session = await connections.connect()
+      const run = session.run.bind(session)
+      session.run = (sql, values) => run(sql, values).catch(rethrow)
+      return session
+    },
+  }
 }
 
 interface EnvironmentInput {

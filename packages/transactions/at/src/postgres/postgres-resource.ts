@@ -29,6 +29,7 @@ import {
   openSeparate,
   openSeparateSql,
   resourceIdsOf,
+  withOwn,
   wrapModule,
   type AtPool,
   type Connection,
@@ -36,6 +37,7 @@ import {
   type PgClientLike,
   type PgModuleLike,
   type PgPool,
+  type PgQuery,
   type PgSingle,
   type PhaseTwoPool,
   type PostgresJsLike,
@@ -49,11 +51,11 @@ import {
   createAtResource,
   rollbackLockTimeoutOf,
   tableTtlOf,
-  withIdentity,
   type AtOptions,
 } from '../resource.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
 import { retryOnConflict } from '../global-lock.ts'
+import { withIdentity } from '../database-resource.ts'
 import { OutsideWriteMonitor } from '../outside-writes.ts'
 import { AtClient } from './at-client.ts'
 import { TableCache } from './catalog/table-cache.ts'
@@ -250,8 +252,23 @@ function openResource(
     return connections.end()
   }
   const phaseTwo = createAtResource(environment, dialect, undoRows, { ...options, end })
-  const { formerResourceId } = options
-  const resource = withIdentity(phaseTwo, dialect, { identity, formerResourceId })
+  const resource = withIdentity(phaseTwo, {
+    ...options,
+    environment,
+    identity,
+    createDialect: (rethrow) =>
+      createUndoDialect(environment, catchAll(pool, rethrow), lockTimeoutMs),
+  })
   options.register?.(resource)
   return { environment, resource }
+}
+
+function catchAll(pool: PgPool, rethrow: (error: unknown) => never): PgPool {
+  return {
+    ...pool,
+    async connect() {
+      const client = await pool.connect()
+      return withOwn(client, { query: (query: PgQuery) => client.query(query).catch(rethrow) })
+    },
+  }
 }

@@ -2,6 +2,7 @@
 import type { ApplicationSession, AtConnection, MysqlSource } from '@settee/drivers/internal/mysql'
 import { modeOf } from '@settee/drivers/internal/mysql-statements'
 import type { Resource } from '@settee/tx/internal/resource'
+import { withoutIdentity } from '../database-resource.ts'
 import { createAtConnection } from '../mysql/at-connection.ts'
 import { openMysqlDatabase, type MysqlOptions } from '../mysql/mysql-resource.ts'
 
@@ -20,7 +21,7 @@ export interface ProxiedMysql {
 export function openProxiedMysql(options: MysqlOptions, source: MysqlSource): ProxiedMysql {
   const { environment, resource } = openMysqlDatabase(options, source)
   return {
-    resource,
+    resource: withoutIdentity(resource),
     openConnection: (session) => createAtConnection(environment, session),
     async passesThrough(session, text) {
       const [plan] = environment.planOf(text, modeOf(await session.state()))

@@ -1,6 +1,7 @@
 /** AT mode for a proxy, which speaks PostgreSQL's protocol on connections of its own. */
 import type { ClientMode, PgClient, PgPool } from '@settee/drivers/internal/postgres'
 import type { Resource } from '@settee/tx/internal/resource'
+import { withoutIdentity } from '../database-resource.ts'
 import { AtClient } from '../postgres/at-client.ts'
 import { openPostgresDatabase, type PostgresOptions } from '../postgres/postgres-resource.ts'
 
@@ -16,6 +17,8 @@ export interface ProxiedPostgres {
 /** @param pool the model of the connections for phase two. */
 export function openProxiedPostgres(options: PostgresOptions, pool: PgPool): ProxiedPostgres {
   const { environment, resource } = openPostgresDatabase(options, pool)
-  // The proxy's ids name a shard, not an address, so its branches need no stamp.
-  return { resource, openConnection: (session) => new AtClient(environment, session) }
+  return {
+    resource: withoutIdentity(resource),
+    openConnection: (session) => new AtClient(environment, session),
+  }
 }

@@ -193,6 +193,8 @@ for (const [name, open] of Object.entries<Open>(drivers)) {
     const { tx, pool } = await start(database.address)
     const xid = await services.change(pool)
     await tx.close()
+    // This login gets as far as the undo of the table.
+    if (name !== 'pg.Client') await database.run(`GRANT ALL ON undo_log TO ${reader.user}`)
     await start(reader)
     const second = await start(reader)
     await services.manager.rollback(xid)

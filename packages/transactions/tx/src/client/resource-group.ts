@@ -28,6 +28,11 @@ export interface DatabaseResource extends Resource {
   }
   /** Whether the database has the branch's undo log, prepared transaction or proof row. */
   holdsBranch(xid: string, branchId: Long): Promise<boolean>
+  /**
+   * Like `rollbackBranch`, but rejects for a missing privilege instead of asking for an operator,
+   * because the login that wrote the branch may have it. Default: `rollbackBranch`.
+   */
+  rollBackAsOtherLogin?(xid: string, branchId: Long, choice?: RepairChoice): Promise<BranchStatus>
 }
 
 export function isDatabaseResource(resource: Resource): resource is DatabaseResource {
@@ -106,8 +111,11 @@ export class ResourceGroup implements Resource {
     data = '',
   ): Promise<BranchStatus> {
     const search = { xid, branchId, maxAgeMs: 0, failures: new Map() }
-    return this.#end(search, data, async (member, matchedStamp) => {
-      const status = await member.rollbackBranch(xid, branchId, choice, data)
+    return this.#end(search, data, async (member, matchedStamp, isSameLogin) => {
+      const status =
+        isSameLogin || member.rollBackAsOtherLogin === undefined
+          ? await member.rollbackBranch(xid, branchId, choice, data)
+          : await member.rollBackAsOtherLogin(xid, branchId, choice)
       // The rollback may have had to open a new connection, which can lead to another server.
       if (matchedStamp && (await member.identity.compare(matchedStamp, 0)) === 'unknown')
         throw this.#otherDatabaseError()
@@ -127,16 +135,16 @@ export class ResourceGroup implements Resource {
   async #end(
     search: Search,
     applicationData: string,
-    end: (member: DatabaseResource, matchedStamp?: string) => Promise<BranchStatus>,
+    end: (...candidate: Candidate) => Promise<BranchStatus>,
   ): Promise<BranchStatus> {
     const { stamp, isStrict = false } = readLocation(applicationData)
     const candidates =
       stamp === undefined
         ? this.#findWithoutStamp(search, isStrict)
         : this.#findByStamp(search, stamp, isStrict)
-    for await (const [member, matchedStamp] of candidates) {
+    for await (const [member, ...evidence] of candidates) {
       try {
-        return await end(member, matchedStamp)
+        return await end(member, ...evidence)
       } catch (error) {
         if (!member.identity.isDenied(error)) throw error
         search.failures.set(member, error)
@@ -157,7 +165,7 @@ export class ResourceGroup implements Resource {
     const otherLogins: Candidate[] = []
     for (const members of [writers, others]) {
       for await (const [member, match] of ask(search, members, compare)) {
-        if (match === 'sameLogin') yield [member, stamp]
+        if (match === 'sameLogin') yield [member, stamp, true]
         else if (match === 'same') otherLogins.push([member, stamp])
       }
     }
@@ -181,7 +189,7 @@ export class ResourceGroup implements Resource {
   }
 }
 
-type Candidate = readonly [member: DatabaseResource, matchedStamp?: string]
+type Candidate = readonly [member: DatabaseResource, matchedStamp?: string, isSameLogin?: true]
 
 async function* findHolders(
   search: Search,
