@@ -47,7 +47,7 @@ export const supportedEntries: Readonly<Record<string, string>> = {
   'settee/at/postgres': 'AT mode for PostgreSQL.',
   'settee/at/mysql': 'AT mode for MySQL and MariaDB.',
   'settee/at/sqlite': 'AT mode for SQLite.',
-  'settee/at/orm': "The definitions of Settee's tables for the migration tools of ORMs.",
+  'settee/at/orm': "Settee's tables for the migration tools of ORMs, and the wrapper for Prisma.",
   'settee/xa/postgres': 'XA mode for PostgreSQL.',
   'settee/xa/mysql': 'XA mode for MySQL and MariaDB.',
 
