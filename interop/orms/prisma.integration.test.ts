@@ -1,52 +1,16 @@
 // covers: interop drivers
-/**
- * Prisma 7 with its driver adapters. Its command line wants a schema engine, which it would
- * download; generating a client needs none, so that any program stands in for it.
- */
-import { execFile } from 'node:child_process'
-import { createRequire } from 'node:module'
-import { promisify } from 'node:util'
+/** Prisma 7 with its driver adapters. */
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { PrismaPg } from '@prisma/adapter-pg'
 import mariadb from 'mariadb'
 import { at as atMysql } from '@settee/at/mysql'
+import { atPrisma } from '@settee/at/orm'
 import type { BusyOrm } from './busy-row.ts'
+import { createPrisma, type GeneratedClient } from './prisma-client.ts'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
-/** What the tests use of a generated client. */
-interface GeneratedClient {
-  $transaction<Result>(work: (local: GeneratedClient) => Promise<Result>): Promise<Result>
-  $queryRawUnsafe(text: string): Promise<unknown>
-  $disconnect(): Promise<void>
-  readonly account: Record<
-    'create' | 'createMany' | 'update' | 'delete',
-    (call: object) => Promise<unknown>
-  >
-}
-
-const require = createRequire(import.meta.url)
-const generated = new Set<string>()
-
-async function generate(provider: string): Promise<void> {
-  await promisify(execFile)(
-    process.execPath,
-    [require.resolve('prisma/build/index.js'), 'generate', '--schema', `prisma/${provider}.prisma`],
-    {
-      cwd: import.meta.dirname,
-      env: { ...process.env, NODE_OPTIONS: '', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' },
-    },
-  )
-  generated.add(provider)
-}
-
 async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Promise<OpenOrm> {
-  if (!generated.has(provider)) await generate(provider)
-  const { PrismaClient } = require(`./generated/${provider}`) as {
-    PrismaClient: new (options: object) => GeneratedClient
-  }
-  // Its own limits of 2 and 5 s are too short for a busy machine.
-  const transactionOptions = { maxWait: 60_000, timeout: 60_000 }
-  const prisma = new PrismaClient({ adapter, transactionOptions })
+  const prisma = atPrisma(await createPrisma(provider, adapter))
   return {
     local: {
       dialect: provider === 'mysql' ? 'mysql' : 'postgres',

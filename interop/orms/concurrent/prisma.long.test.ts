@@ -1,0 +1,5 @@
+// covers: interop drivers at xa
+import { prismaClients } from './prisma.ts'
+import { testRequests } from './requests.ts'
+
+for (const library of prismaClients) testRequests(library, 'each form')
