@@ -16,6 +16,8 @@ export interface Application extends AsyncDisposable {
   /** What the client and the coordinator have logged or reported. */
   readonly warnings: ReadonlySet<string>
   openPool(lockWaitMs: number): Pool
+  /** Waits for the end of the rollback, which a slow machine reaches only after the response. */
+  rollBack(xid: string): Promise<void>
   /** Checks that all transactions end, and leave no lock, undo log or row without a parent. */
   checkEnd(): Promise<void>
 }
@@ -33,6 +35,7 @@ export async function startApplication(database: Database, schema: Schema): Prom
   })
   await coordinator.start()
   const tx = createTx({ applicationId: 'generated', address: coordinator.address, log })
+  const { state } = coordinator
   const pools: Pool[] = []
   let needsOperator = false
   return {
@@ -53,8 +56,13 @@ export async function startApplication(database: Database, schema: Schema): Prom
       pools.push(pool)
       return pool
     },
+    async rollBack(xid) {
+      const { status } = await tx.rollback(xid)
+      const isOver = (): boolean => status !== 'unfinished' || !state.transactions.has(xid)
+      await until(() => needsOperator || isOver(), { what: 'the end of a rollback' })
+      assert.ok(status !== 'failed' && !needsOperator, 'a rollback is stuck')
+    },
     async checkEnd() {
-      const { state } = coordinator
       const what = 'the end of all transactions'
       await until(() => needsOperator || state.transactions.size === 0, { what })
       assert.ok(!needsOperator, 'a rollback needs an operator')

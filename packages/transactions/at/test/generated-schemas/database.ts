@@ -45,7 +45,7 @@ export type Outcome =
 /** Runs a single statement as it is, and several between BEGIN and COMMIT. */
 export async function runLocally(pool: Pool, statements: readonly Statement[]): Promise<Outcome> {
   using session = await pool.connect()
-  if (statements.length === 1) return runStatements(session, statements)
+  if (statements.length === 1) return await runStatements(session, statements)
   await session.run('BEGIN')
   const outcome = await runStatements(session, statements, 'COMMIT')
   if (outcome.kind !== 'done') await session.run('ROLLBACK')

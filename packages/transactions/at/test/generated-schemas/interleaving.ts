@@ -15,7 +15,7 @@ import type { Choices } from './choices.ts'
 import { runLocally, runStatements, type Outcome, type Pool } from './database.ts'
 import { compareDumps, findRemainder, formatDifference, readDump } from './dump.ts'
 import type { Difference, Dump } from './dump.ts'
-import { listFeatures, type Schema } from './schema.ts'
+import { listFeatures, type Schema, type Table } from './schema.ts'
 import { generateStatements, type Statement } from './statements.ts'
 
 export interface Step {
@@ -132,8 +132,7 @@ export class Interleaving {
       await this.#application.tx.commit(xid)
       checkEmpty(await this.#readChanges(), 'a commit has changed rows')
     } else {
-      const { status } = await this.#application.tx.rollback(xid)
-      assert.ok(status === 'finished', `a rollback is stuck: ${status}`)
+      await this.#application.rollBack(xid)
       const changes = [...branches.map(({ difference }) => difference), await this.#readChanges()]
       checkEmpty(findRemainder(changes), 'a rollback has not restored the rows')
       for (const branch of branches) this.#countUndone(branch)
@@ -156,18 +155,26 @@ export class Interleaving {
     )
     if (changed.length === 0) return
     const features = new Set([login, ...changed.flatMap(listFeatures)])
-    const { kind, table } = statements[0]!
-    features.add(statements.length > 1 ? 'several statements' : kind)
-    const children = statements.length > 1 ? [] : changed.filter(({ name }) => name !== table)
-    for (const { foreignKeys } of children) {
-      if (foreignKeys.length > 1) continue
-      const { parent, onDelete, onUpdate } = foreignKeys[0]!
-      if (parent.name !== table) features.add('cascade over several levels')
-      else if (kind === 'delete') features.add(`ON DELETE ${onDelete}`)
-      else if (/^(?:update|renumbering)/.test(kind)) features.add(`ON UPDATE ${onUpdate}`)
-    }
+    features.add(statements.length > 1 ? 'several statements' : statements[0]!.kind)
+    for (const table of changed)
+      for (const name of findCascade(table, statements)) features.add(name)
     for (const feature of features) this.#count(`undone: ${feature}`)
   }
+}
+
+/** Names the action of a foreign key that has changed `child`, if only one can have done so. */
+function findCascade(child: Table, statements: readonly Statement[]): string[] {
+  if (statements.some(({ table }) => table === child.name)) return []
+  const actions = statements.flatMap(({ table, sql }) =>
+    child.foreignKeys
+      .filter(({ parent }) => parent.name === table)
+      .map((key) =>
+        /^(?:DELETE|CALL)/.test(sql) ? `ON DELETE ${key.onDelete}` : `ON UPDATE ${key.onUpdate}`,
+      ),
+  )
+  const causes = new Set(actions.filter((action) => /CASCADE|SET NULL/.test(action)))
+  if (causes.size === 0) return ['cascade over several levels']
+  return causes.size === 1 ? [...causes] : []
 }
 
 function formatOutcome(outcome: Outcome): string {
