@@ -8,7 +8,13 @@ import {
   usageError,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
-import { parseConfig, wrapText, type Config, type ConfigSchema } from '@settee/kit/internal'
+import {
+  parseConfig,
+  printable,
+  wrapText,
+  type Config,
+  type ConfigSchema,
+} from '@settee/kit/internal'
 import type { Mode } from './scratch.ts'
 
 const undoLogTable = {
@@ -99,8 +105,7 @@ async function runCapture(argv: readonly string[]): Promise<void> {
     isRemoval: options.remove,
   })
   // A file needs the exact names of the tables, even if they contain control characters.
-  if (process.stdout.isTTY) print(sql.trimEnd())
-  else process.stdout.write(sql)
+  process.stdout.write(process.stdout.isTTY ? printable(sql) : sql)
 }
 
 async function runCheck(argv: readonly string[]): Promise<void> {
