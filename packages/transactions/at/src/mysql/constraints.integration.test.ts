@@ -54,6 +54,7 @@ test('a freed unique value is locked in every form that the key finds equal', as
       await db.plain.query(`CREATE TABLE t${i} (id INT AUTO_INCREMENT PRIMARY KEY, v ${definition});
         INSERT INTO t${i} (id, v) VALUES (1, '${value}'), (2, NULL)`)
       await assert.rejects(db.plain.query(insert(equal)), { errno: 1062 })
+      const upsert = `${insert(equal)} ON DUPLICATE KEY UPDATE v = VALUES(v)`
       for (const free of [
         `DELETE FROM t${i} WHERE id = 1`,
         `UPDATE t${i} SET v = NULL WHERE id = 1`,
@@ -64,9 +65,14 @@ test('a freed unique value is locked in every form that the key finds equal', as
           await assert.rejects(db.begin(take), isConflict)
           await assert.rejects(db.pool.query(take), isConflict)
         }
+        await assert.rejects(db.pool.query(upsert), isConflict)
         if (other !== undefined) await db.rollBack(await db.begin(insert(other)))
         await db.rollBack(xid)
       }
+      // MySQL itself fails if an upsert conflicts on only some values of an array.
+      if (other === undefined) await assert.rejects(db.plain.query(upsert), { errno: 1032 })
+      else await db.pool.query(upsert)
+      assert.deepEqual(await db.rows(`SELECT COUNT(*) FROM t${i}`), [[2]])
     })
   }
 })

@@ -17,7 +17,8 @@ import {
   imageOf,
   keyCondition,
   keyOf,
-  readImage,
+  inChunks,
+  readRowsByKey,
   recordedColumns,
   rowIdOf,
   type ImageColumn,
@@ -53,9 +54,6 @@ interface DependentRow {
 
 /** The rows that the statement itself has changed, by id: their new state, if they were updated. */
 type OwnRows = ReadonlyMap<string, { readonly before: Row; readonly after: Row | undefined }>
-
-/** Maximum number of keys in one query. */
-const rowsPerQuery = 2000
 
 export class DependentRows {
   /** True if a trigger of one of the rows may make the undo fail. */
@@ -210,19 +208,8 @@ export class DependentRows {
     return [...columns, ...partsOf(table, table.columns)]
   }
 
-  async #readByKey(table: Table, keys: readonly Row[]): Promise<ReadonlyMap<string, ImageRow>> {
-    const rows = new Map<string, ImageRow>()
-    for (const chunk of inChunks(keys)) {
-      const condition = keyCondition(table, chunk)
-      const image = await readImage(
-        this.#execution.session,
-        table,
-        this.#columnsOf(table),
-        condition,
-      )
-      for (const row of image.rows) rows.set(keyOf(table, row), row)
-    }
-    return rows
+  #readByKey(table: Table, keys: readonly Row[]): Promise<ReadonlyMap<string, ImageRow>> {
+    return readRowsByKey(this.#execution.session, table, this.#columnsOf(table), keys)
   }
 
   /** Reads what the statement has changed besides `ownChanges`. */
@@ -317,8 +304,4 @@ function refuseLostRow({ name }: Table): Error {
     'AT mode cannot find a row whose primary key follows a foreign key',
     'make the change outside of the global transaction',
   )
-}
-
-function* inChunks(rows: readonly Row[]): Generator<readonly Row[]> {
-  for (let i = 0; i < rows.length; i += rowsPerQuery) yield rows.slice(i, i + rowsPerQuery)
 }

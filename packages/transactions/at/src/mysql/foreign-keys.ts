@@ -77,18 +77,64 @@ export async function readReferences(
 ): Promise<readonly Reference[]> {
   const references: Reference[] = []
   for (const [childSchema] of await queryCatalog(session, schemaSql, [schema, name])) {
-    const { rows } = await session.run(buildReferenceQuery(textOf(childSchema!)!, schema, name))
-    references.push(...parseReferences(rows))
+    const names = [String(childSchema), String(childSchema), schema, name]
+    references.push(...parseReferences(await queryCatalog(session, referenceSql, names)))
   }
   return references
 }
 
-/** The query for the foreign keys of one schema that reference the table, which is fast. */
-export function buildReferenceQuery(childSchema: string, schema: string, name: string): string {
-  return bindNames(referenceSql, [childSchema, childSchema, schema, name])
+const ruleSql = `SELECT DELETE_RULE, UPDATE_RULE FROM information_schema.REFERENTIAL_CONSTRAINTS
+WHERE CONSTRAINT_SCHEMA = ? AND UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?`
+
+export interface ReferenceComparison {
+  readonly sql: string
+  /** Which kind of foreign keys has changed, according to the result of `sql`. */
+  readonly findChange: (rows: CatalogRows) => 'none' | 'withoutActions' | 'withActions'
 }
 
-export function parseReferences(rows: CatalogRows): readonly Reference[] {
+/** Compares the known references with the catalog. To be fast, it reads only the table's schema. */
+export function compareReferences(
+  references: readonly Reference[],
+  schema: string,
+  name: string,
+): ReferenceComparison {
+  const known = references.filter(({ child }) => child.schema === schema)
+  const knownActions = describeActions(known)
+  // Unless a key has an action, a cheaper query is enough.
+  const hasActions = known.some(hasAction)
+  return {
+    sql: hasActions
+      ? bindNames(referenceSql, [schema, schema, schema, name])
+      : bindNames(ruleSql, [schema, schema, name]),
+    findChange(rows) {
+      const keys = hasActions
+        ? parseReferences(rows)
+        : rows.map((row) => parseActions(row.map(textOf)))
+      if (describeActions(keys) !== knownActions) return 'withActions'
+      return keys.length === known.length ? 'none' : 'withoutActions'
+    },
+  }
+}
+
+type Actions = Pick<Reference, 'onDelete' | 'onUpdate'>
+
+function hasAction({ onDelete, onUpdate }: Actions): boolean {
+  return onDelete !== undefined || onUpdate !== undefined
+}
+
+function describeActions(keys: readonly Actions[]): string {
+  return JSON.stringify(keys.filter(hasAction))
+}
+
+/** InnoDB treats SET DEFAULT like RESTRICT. */
+function parseActions(rules: readonly (string | undefined)[]): Actions {
+  const [onDelete, onUpdate] = rules.map((rule) =>
+    rule === 'CASCADE' || rule === 'SET NULL' ? rule : undefined,
+  )
+  return { onDelete, onUpdate }
+}
+
+function parseReferences(rows: CatalogRows): readonly Reference[] {
   const texts = rows.map((row) => row.map(textOf))
   const rowsByKey = Map.groupBy(texts, (row) => JSON.stringify(row.slice(0, 3)))
   return Array.from(rowsByKey.values(), (keyRows) => {
@@ -98,11 +144,7 @@ export function parseReferences(rows: CatalogRows): readonly Reference[] {
       return { schema, table, sql: `${quoteName(schema)}.${quoteName(table)}`, columns }
     }
     const [index, ...rules] = keyRows[0]!.slice(7)
-    // InnoDB treats SET DEFAULT like RESTRICT.
-    const [onDelete, onUpdate] = rules.map((rule) =>
-      rule === 'CASCADE' || rule === 'SET NULL' ? rule : undefined,
-    )
-    return { child: endAt(1), parent: endAt(4), index, onDelete, onUpdate }
+    return { child: endAt(1), parent: endAt(4), index, ...parseActions(rules) }
   })
 }
 

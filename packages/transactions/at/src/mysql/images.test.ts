@@ -33,3 +33,17 @@ test('a TIMESTAMP in a key is found in any time zone, that of zeros too', () => 
     )
   }
 })
+
+test('composite keys that differ in one column share an IN list', () => {
+  assert.equal(
+    conditionOf(
+      ['int', 'bigint'],
+      [
+        ['1', '7'],
+        ['2', '7'],
+        ['3', '8'],
+      ],
+    ).replaceAll(/`t`\.|`/g, ''),
+    '((bigint = 7 AND (int IN (1, 2))) OR (bigint = 8 AND (int IN (3))))',
+  )
+})

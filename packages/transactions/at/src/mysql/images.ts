@@ -135,14 +135,48 @@ const maxInValues = 900
 export function keyCondition(table: Table, rows: readonly Row[], alias?: string): string {
   if (rows.length === 0) return 'FALSE'
   const prefix = alias === undefined ? '' : `${quoteName(alias)}.`
-  const firstKeyColumn = table.primaryKey[0]
-  if (table.primaryKey.length > 1) {
-    const rowCondition = (row: Row): string =>
-      table.primaryKey.map((column) => equalitySql(column, prefix, row)).join(' AND ')
-    return `(${rows.map((row) => `(${rowCondition(row)})`).join(' OR ')})`
-  }
-  const literals = rows.map((row) => literalOf(firstKeyColumn!, row))
-  return inCondition(prefix + quoteName(firstKeyColumn!.name), literals)
+  const { primaryKey } = table
+  return valuesCondition(
+    primaryKey,
+    rows,
+    primaryKey.map(({ name }) => prefix + quoteName(name)),
+  )
+}
+
+/**
+ * The condition that `targets` have the values that one of `rows` has in `columns`. The server
+ * tests each row against every alternative, so the most varied column becomes an IN list.
+ * @param targets a column as SQL for each of `columns`.
+ */
+export function valuesCondition(
+  columns: readonly Column[],
+  rows: readonly Row[],
+  targets: readonly string[],
+): string {
+  const listOf = (i: number, someRows: readonly Row[]): string =>
+    inCondition(
+      targets[i]!,
+      someRows.map((row) => literalOf(columns[i]!, row)),
+    )
+  if (columns.length === 1) return listOf(0, rows)
+  const counts = columns.map(({ name, type }) =>
+    type.kind === 'timestamp' ? 0 : new Set(rows.map((row) => valueIn(row, name)?.text)).size,
+  )
+  const listed = counts.indexOf(Math.max(2, ...counts))
+  const groups = Map.groupBy(rows, (row) =>
+    columns
+      .flatMap((column, i) => (i === listed ? [] : equalitySql(column, targets[i]!, row)))
+      .join(' AND '),
+  )
+  const alternatives = Array.from(groups, ([equalities, group]) =>
+    listed === -1 ? `(${equalities})` : `(${equalities} AND ${listOf(listed, group)})`,
+  )
+  return `(${alternatives.join(' OR ')})`
+}
+
+/** Splits keys over several queries, because the cost of a long condition can be quadratic. */
+export function* inChunks(rows: readonly Row[]): Generator<readonly Row[]> {
+  for (let i = 0; i < rows.length; i += maxInValues) yield rows.slice(i, i + maxInValues)
 }
 
 /** The SQL condition that a column has one of the values. `literals` must not be empty. */
@@ -154,8 +188,7 @@ export function inCondition(columnSql: string, literals: readonly string[]): str
   return `(${lists.join(' OR ')})`
 }
 
-function equalitySql(column: Column, prefix: string, row: Row): string {
-  const sql = prefix + quoteName(column.name)
+function equalitySql(column: Column, sql: string, row: Row): string {
   if (column.type.kind !== 'timestamp') return `${sql} = ${literalOf(column, row)}`
   const { ms, nanos } = epochMs(valueIn(row, column.name)!.text)!
   // The zero date, whose UNIX_TIMESTAMP is 0.
@@ -182,4 +215,19 @@ export async function readImage(
     `SELECT ${list} FROM ${table.sql} AS t WHERE ${condition} FOR UPDATE`,
   )
   return imageOf(table, columns, rows)
+}
+
+/** Reads and locks the rows that have the keys of `keys`. The result is indexed by {@link keyOf}. */
+export async function readRowsByKey(
+  session: MysqlSession,
+  table: Table,
+  columns: readonly ImageColumn[],
+  keys: readonly Row[],
+): Promise<Map<string, ImageRow>> {
+  const rows = new Map<string, ImageRow>()
+  for (const chunk of inChunks(keys)) {
+    const image = await readImage(session, table, columns, keyCondition(table, chunk))
+    for (const row of image.rows) rows.set(keyOf(table, row), row)
+  }
+  return rows
 }

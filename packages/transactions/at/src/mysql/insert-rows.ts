@@ -76,9 +76,9 @@ export async function runInsert(
   table: Table,
 ): Promise<Change> {
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
-  const keys = isUpsert
-    ? table.uniqueKeys
-    : table.uniqueKeys.filter(({ name }) => name === table.keyName)
+  const keys = table.uniqueKeys.filter(({ name, isPartial }) =>
+    isUpsert ? !isPartial : name === table.keyName,
+  )
   const { rows, text } = await readRows(execution, plan, table, keys)
   checkRowCount(execution, rows.length)
   const matches = rows.map((row) => matchOf(table, keys, row, isUpsert))
@@ -267,7 +267,10 @@ async function readAutoIncrementRows(insert: Insert, result: StatementResult): P
       first: firstId,
       count,
     })
-    if (generatedIds === undefined) throw concurrentChangeError(table)
+    if (generatedIds === undefined)
+      throw insert.plan.isReplace || insert.plan.onDuplicate
+        ? unseenRowError(table)
+        : concurrentChangeError(table)
     return readWhere(execution, table, [
       inCondition(quoteName(autoIncrementColumn.name), generatedIds),
     ])
@@ -324,7 +327,7 @@ function buildUpsertChange(
   const maxAffectedRows = rows.length + changedRows.length
   const hasAllRows = insertedRows.length + updatedRows.length >= rows.length
   if (affectedRows !== -1 && hasAllRows && affectedRows > maxAffectedRows)
-    throw concurrentChangeError(table)
+    throw unseenRowError(table)
   return [
     { table, before: before.rows, after: updatedRows },
     { table, before: [], after: insertedRows },
@@ -340,7 +343,7 @@ function buildReplaceChange(
   if (affectedRows > 0 && after.rows.length === 0) throw rowsNotFoundError(table)
   const hasAllRows = after.rows.length >= rows.length
   if (affectedRows !== -1 && hasAllRows && affectedRows > before.rows.length + rows.length) {
-    throw concurrentChangeError(table)
+    throw unseenRowError(table)
   }
   return [
     { table, before: before.rows, after: [] },
@@ -359,6 +362,16 @@ function rowsNotFoundError(table: Table): Error {
     `an INSERT into table ${inQuotes(table.name)}`,
     'AT mode cannot find all of its rows, because the server converted their keys when it stored them',
     'pass the keys in the exact type and format of their columns',
+  )
+}
+
+/** The error for an upsert that has changed a row without an image. */
+function unseenRowError(table: Table): Error {
+  if (!table.uniqueKeys.some(({ isPartial }) => isPartial)) return concurrentChangeError(table)
+  return refuse(
+    `an upsert into table ${inQuotes(table.name)}`,
+    'it conflicted on a column prefix or an expression',
+    'read the row with SELECT … FOR UPDATE and choose between INSERT and UPDATE',
   )
 }
 

@@ -15,7 +15,7 @@ import {
   imageOf,
   keyCondition,
   keyOf,
-  readImage,
+  readRowsByKey,
   recordedColumns,
 } from './images.ts'
 import type { UpdatePlan } from './plan.ts'
@@ -142,8 +142,7 @@ async function readChange(
   predictions: readonly Prediction[],
 ): Promise<TableChange> {
   const keys = predictions.flatMap(({ before, expected }) => [before, expected])
-  const image = await readImage(session, table, recordedColumns(table), keyCondition(table, keys))
-  const remainingRows = new Map(image.rows.map((row) => [keyOf(table, row), row]))
+  const remainingRows = await readRowsByKey(session, table, recordedColumns(table), keys)
   const after = predictions.map(({ before, expected, columns }) => {
     const row = remainingRows.get(keyOf(table, expected))
     remainingRows.delete(keyOf(table, expected))

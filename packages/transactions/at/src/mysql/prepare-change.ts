@@ -45,7 +45,7 @@ export async function prepareChange(
       const [first] = tables
       if (first === undefined) return () => runOnMissingTable(execution, plan)
       for (const effect of effectsOf(plan, first[1])) checkEffect(execution, first[1], effect)
-      checkUpsert(plan, first[1])
+      checkUpsert(execution, plan, first[1])
       return () => runInsert(execution, plan, first[1])
     }
     case 'UPDATE': {
@@ -113,12 +113,13 @@ function checkLock(table: Table): void {
   }
 }
 
-function checkUpsert(plan: InsertPlan, table: Table): void {
+function checkUpsert({ isOutside }: Execution, plan: InsertPlan, table: Table): void {
   const isUpsert = plan.isReplace || plan.onDuplicate !== undefined
   if (!isUpsert) return
   const kind = plan.isReplace ? 'REPLACE' : 'ON DUPLICATE KEY UPDATE'
   const partialKey = table.uniqueKeys.find(({ isPartial }) => isPartial)
-  if (partialKey !== undefined) {
+  // A write outside of global transactions still checks the rows that the other keys find.
+  if (partialKey !== undefined && !isOutside) {
     throw refuseUpsert(
       kind,
       table,

@@ -21,8 +21,7 @@ import { columnTypeOf, quoteName, type ColumnType } from './column-types.ts'
 import type { InternalStatement } from './compound-statement.ts'
 import { describeConstraints, type Constraint } from './constraints.ts'
 import {
-  buildReferenceQuery,
-  parseReferences,
+  compareReferences,
   readForeignKeys,
   readReferences,
   type ForeignKey,
@@ -177,20 +176,18 @@ export function createTableCache(options: TableCacheOptions): TableCache {
     },
     checkOf(table, mayCascade) {
       const [schema, name] = [table.schema, bareNameOf(table)]
+      const references = mayCascade ? compareReferences(table.references, schema, name) : undefined
       const statements = [
         { sql: `SHOW CREATE TABLE ${table.sql}` },
         { sql: buildTriggerQuery(schema, name, table.triggers.length > 0) },
         // SHOW CREATE TABLE does not list the foreign keys of other tables.
-        ...(mayCascade ? [{ sql: buildReferenceQuery(schema, schema, name) }] : []),
+        ...(references === undefined ? [] : [{ sql: references.sql }]),
       ]
       const verify: TableCheck['verify'] = ([createTableRows, triggers, referenceRows]) => {
         const definition = extractDefinition(createTableRows!)
         const isSame =
           definition === table.definition && triggerVersionOf(triggers!) === table.triggerVersion
-        const change =
-          referenceRows === undefined
-            ? 'none'
-            : compareReferences(table, parseReferences(referenceRows))
+        const change = references?.findChange(referenceRows!) ?? 'none'
         if (isSame && change === 'none') return
         tables.clear()
         if (isSame && change === 'withoutActions') return
@@ -210,19 +207,6 @@ export function createTableCache(options: TableCacheOptions): TableCache {
     },
     clear: () => tables.clear(),
   }
-}
-
-/** Which foreign keys of the table's own schema differ from the cached ones. */
-function compareReferences(
-  { references, schema }: Table,
-  current: readonly Reference[],
-): 'none' | 'withoutActions' | 'withActions' {
-  const known = references.filter(({ child }) => child.schema === schema)
-  if (JSON.stringify(known) === JSON.stringify(current)) return 'none'
-  const [before, now] = [known, current].map((keys) =>
-    JSON.stringify(keys.filter(({ onDelete, onUpdate }) => onDelete ?? onUpdate)),
-  )
-  return before === now ? 'withoutActions' : 'withActions'
 }
 
 /** Loads the metadata of a table, whatever letter case the server stores its name in. */

@@ -2,10 +2,10 @@
 import type { MysqlSession } from '@settee/drivers/internal/mysql'
 import { txMessageCatalog } from '@settee/tx/internal/resource'
 import type { Row } from '../undo/undo-log.ts'
-import { quoteName, writeLiteral } from './column-types.ts'
+import { quoteName } from './column-types.ts'
 import { columnsNamed } from './constraints.ts'
 import { joinChildren, referenceCondition, type ForeignKey } from './foreign-keys.ts'
-import { changedColumns, keyCondition, readImage, valueIn } from './images.ts'
+import { changedColumns, inChunks, keyCondition, readRowsByKey, valuesCondition } from './images.ts'
 import { affects } from './row-effects.ts'
 import type { Table } from './table-meta.ts'
 import { triggerColumns } from './triggers.ts'
@@ -61,31 +61,22 @@ export async function buildOrphanChecks(
   const checks: ReferenceCheck[] = []
   for (const key of table.foreignKeys) {
     const rows = rowsThatChange(table, changes, key.child.columns, 'to')
-    if (rows.length === 0) continue
     const reason = txMessageCatalog.format('at.parentMissing', { table: key.parent.sql })
-    checks.push({ sql: buildOrphanQuery(key, keyCondition(table, rows, 'c')), reason })
+    for (const chunk of inChunks(rows))
+      checks.push({ sql: buildOrphanQuery(key, keyCondition(table, chunk, 'c')), reason })
   }
   for (const key of table.references) {
     const rows = rowsThatChange(table, changes, key.parent.columns, 'from')
-    if (rows.length === 0) continue
     // An image lacks generated columns, and may lack the unchanged columns of the key.
     const columns = columnsNamed(key.parent.columns, table.columns)
-    const image = await readImage(
-      session,
-      table,
-      [...table.primaryKey, ...columns],
-      keyCondition(table, rows),
+    const parents = await readRowsByKey(session, table, [...table.primaryKey, ...columns], rows)
+    const values = [...parents.values()].filter(({ fields }) =>
+      fields.every(({ value }) => value !== null),
     )
-    const conditions = image.rows.map((row) =>
-      columns
-        .map(
-          ({ name, type }, i) =>
-            `c.${quoteName(key.child.columns[i]!)} = ${writeLiteral(type, valueIn(row, name))}`,
-        )
-        .join(' AND '),
-    )
+    const targets = key.child.columns.map((name) => `c.${quoteName(name)}`)
     const reason = txMessageCatalog.format('at.rowsReferenced', { table: key.child.sql })
-    checks.push({ sql: buildOrphanQuery(key, `(${conditions.join(' OR ')})`), reason })
+    for (const chunk of inChunks(values))
+      checks.push({ sql: buildOrphanQuery(key, valuesCondition(columns, chunk, targets)), reason })
   }
   return checks
 }

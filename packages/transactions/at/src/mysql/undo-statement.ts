@@ -14,7 +14,7 @@ import type { DirtyStatement, Repair } from '../undo-branch.ts'
 import type { Row, StatementUndoLog } from '../undo/undo-log.ts'
 import { isSameValue, isStoredForm } from './column-types.ts'
 import { runInOneRoundTrip } from './compound-statement.ts'
-import { fieldOf, keyCondition, keyOf, readImage, rowIdOf, storedColumns } from './images.ts'
+import { fieldOf, keyOf, readRowsByKey, rowIdOf, storedColumns } from './images.ts'
 import { isRefusal } from '../outside-writes.ts'
 import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effects.ts'
 import type { Column, Table, TableCache } from './table-meta.ts'
@@ -244,13 +244,12 @@ async function correctTriggers(
 ): Promise<readonly RowChange[]> {
   const written = changes.flatMap(({ to }) => to ?? [])
   const readRemaining = async (): Promise<readonly RowChange[]> => {
-    const image = await readImage(session, table, columns, keyCondition(table, written))
-    const stored = byKey(table, image.rows)
+    const stored = await readRowsByKey(session, table, columns, written)
     return written
       .map((to) => ({ from: stored.get(keyOf(table, to)), to }))
       .filter(({ from, to }) => !matchesImage(table, from, to))
   }
-  const remaining = written.length === 0 ? [] : await readRemaining()
+  const remaining = await readRemaining()
   const isCorrectable =
     remaining.length > 0 &&
     remaining.every(({ from }) => from !== undefined) &&
@@ -361,12 +360,12 @@ async function readStates(
   const before = byKey(table, beforeImage.rows)
   const after = byKey(table, afterImage.rows)
   const rows = [...new Map([...before, ...after]).entries()]
-  const condition = keyCondition(
+  const now = await readRowsByKey(
+    session,
     table,
+    columns,
     rows.map(([, row]) => row),
   )
-  const image = await readImage(session, table, columns, condition)
-  const now = byKey(table, image.rows)
   if (extensionOf(statement).changesKey === true) {
     return afterImage.rows.map((row, i) => {
       const oldKey = keyOf(table, beforeImage.rows[i]!)
