@@ -147,3 +147,17 @@ test('workers that take parents off a queue each get one', async (t) => {
   await Promise.all(xids.map(db.rollBack))
   assert.deepEqual(await db.dump(), earlier)
 })
+
+test('a cascade from other parents in each run fails only inside a global transaction', async (t) => {
+  const db = await openSchema(
+    t,
+    server,
+    `CREATE SEQUENCE turn; CREATE TABLE job (id int PRIMARY KEY);
+     CREATE TABLE part (id int PRIMARY KEY REFERENCES job ON DELETE CASCADE);
+     INSERT INTO job SELECT generate_series(1, 100); INSERT INTO part TABLE job`,
+  )
+  const remove = "DELETE FROM job WHERE id = (SELECT nextval('turn'))"
+  await assert.rejects(db.run(remove), { code: 'SETTEE_TX_LOCK_CONFLICT' })
+  await db.pool.query(remove)
+  assert.deepEqual(await db.admin('SELECT count(*) FROM part'), [['99']])
+})

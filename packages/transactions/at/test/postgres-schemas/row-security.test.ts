@@ -118,3 +118,13 @@ test('a cascade into hidden rows needs capture triggers', async (t) => {
   const db = await openSchema(t, server, schema + hidden, { capture: true })
   await db.expectUndone(`${withRole('green')} UPDATE doc SET body = 'x'`, remove)
 })
+
+test('a unique index may call a function that the role cannot name', async (t) => {
+  const hidden = `CREATE SCHEMA hidden; CREATE FUNCTION hidden.fold(text) RETURNS text IMMUTABLE RETURN lower($1);
+    CREATE TABLE tag (id int PRIMARY KEY, name text); CREATE UNIQUE INDEX ON tag (hidden.fold(name));
+    INSERT INTO tag VALUES (1, 'a')`
+  const db = await openSchema(t, server, hidden, { login: 'writer' })
+  const xid = await db.run('DELETE FROM tag')
+  await db.expectBlocked("INSERT INTO tag VALUES (2, 'A')")
+  await db.rollBack(xid)
+})

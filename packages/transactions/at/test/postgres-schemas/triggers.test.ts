@@ -61,10 +61,37 @@ test('a version counter keeps counting, and a time of creation comes back', asyn
     triggerSql('bump', 'BEFORE UPDATE ON account', 'NEW.version := OLD.version + 1; RETURN NEW;'),
   )
   await db.rollBack(await db.run(pay, pay))
-  assert.deepEqual(await db.admin('SELECT DISTINCT money, version FROM account'), [[100, 4]])
+  assert.deepEqual(await db.admin('SELECT DISTINCT money, version FROM account'), [[100, 6]])
+})
+
+test('a time that a trigger sets on an event, or keeps, is not taken for updated_at', async (t) => {
+  const onPayment = 'IF NEW.money <> OLD.money THEN NEW.created_at := now(); END IF; RETURN NEW;'
+  const first = await openSchema(
+    t,
+    server,
+    tables + triggerSql('paid', 'BEFORE UPDATE ON account', onPayment),
+    { login: 'writer' },
+  )
+  await first.expectUndone(pay)
+  const keep =
+    "NEW.created_at := CASE TG_OP WHEN 'INSERT' THEN now() ELSE OLD.created_at END; RETURN NEW;"
+  const second = await openSchema(
+    t,
+    server,
+    tables + triggerSql('keep', 'BEFORE INSERT OR UPDATE ON account', keep),
+  )
+  await second.expectUndone('DELETE FROM account')
 })
 
 const resisting = {
+  'keeps the larger value': [
+    triggerSql(
+      'grow',
+      'BEFORE UPDATE ON account',
+      'NEW.money := greatest(OLD.money, NEW.money); RETURN NEW;',
+    ),
+    'UPDATE account SET money = 200',
+  ],
   raises: [
     triggerSql(
       'guard',

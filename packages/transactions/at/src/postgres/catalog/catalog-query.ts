@@ -30,8 +30,8 @@ export interface IndexEntry {
   readonly isDeferrable: boolean
   readonly areNullsEqual: boolean
   readonly predicate: string | null
-  /** Whether its expressions or its predicate use the row as a whole. */
-  readonly usesWholeRow: boolean
+  /** Whether its expressions use the whole row, or a function that not every role can name. */
+  readonly isOpaque: boolean
   readonly parts: readonly {
     readonly column: string | null
     readonly sql: string
@@ -134,7 +134,11 @@ const indexesSql = `SELECT pg_catalog.json_build_object(
   'isPrimary', i.indisprimary, 'isDeferrable', NOT i.indimmediate,
   'areNullsEqual', (pg_catalog.to_json(i) ->> 'indnullsnotdistinct' = 'true') IS TRUE,
   'predicate', pg_catalog.pg_get_expr(i.indpred, i.indrelid),
-  'usesWholeRow', pg_catalog.concat(i.indexprs, i.indpred) LIKE '%:varattno 0 %',
+  'isOpaque', pg_catalog.concat(i.indexprs, i.indpred) LIKE '%:varattno 0 %' OR EXISTS (
+    SELECT FROM pg_catalog.pg_proc WHERE oid = ANY (ARRAY(SELECT refobjid FROM pg_catalog.pg_depend
+      WHERE classid = 'pg_catalog.pg_class'::regclass AND objid = i.indexrelid))
+    AND pronamespace <> c.relnamespace
+    AND NOT pg_catalog.has_schema_privilege('public', pronamespace, 'USAGE')),
   'parts', ARRAY(SELECT pg_catalog.json_build_object(
       'column', (SELECT attname FROM pg_catalog.pg_attribute
         WHERE attrelid = i.indrelid AND attnum = i.indkey[a.attnum - 1]),

@@ -163,7 +163,7 @@ function describeTrigger(
   { effect, sources }: Reach,
   keyNames: readonly string[],
 ): Trigger {
-  const { assignedFields, transformedFields, mayFail, maySkipRow } = sources[0]!
+  const { assignedFields, transformedFields, carriedFields, mayFail, maySkipRow } = sources[0]!
   const isBeforeRow = (type & typeBits.beforeRow) === typeBits.beforeRow
   const assignedColumns = isBeforeRow ? assignedFields : []
   const mayLoseRow =
@@ -171,7 +171,8 @@ function describeTrigger(
     (maySkipRow ||
       (type & typeBits.DELETE) !== 0 ||
       assignedColumns.some((name) => keyNames.includes(name)))
-  const callsOtherSource = sources.slice(1).some(({ names }) => names.size > 0)
+  // The name of such a function may resolve only with the session's search_path.
+  const callsOtherSource = sources.length > 1
   return {
     ...trigger,
     kind: 'trigger',
@@ -180,6 +181,7 @@ function describeTrigger(
     effect,
     assignedColumns,
     transformedColumns: transformedFields,
+    carriedColumns: carriedFields,
     isSimple:
       effect === Effect.none &&
       !mayFail &&
@@ -202,6 +204,7 @@ function describeRule(entry: CatalogEntry, rule: CatalogEntry['rules'][number]):
     effect: Effect.writes,
     assignedColumns: [],
     transformedColumns: [],
+    carriedColumns: [],
     isSimple: false,
   }
 }

@@ -27,8 +27,10 @@ export interface SourceFacts {
   readonly calledNames: ReadonlySet<string>
   /** The fields of records that it assigns, as in `NEW.updated_at := now()`. */
   readonly assignedFields: readonly string[]
-  /** Those of them that change again if it runs on its own result, such as a hashed password. */
+  /** Those of them to which it may not let an earlier value return, such as a hashed password. */
   readonly transformedFields: readonly string[]
+  /** Those of them that it derives from their value in the old row. */
+  readonly carriedFields: readonly string[]
   readonly locksRows: boolean
   /** The strings that may be names of custom settings. */
   readonly settings: readonly string[]
@@ -46,9 +48,12 @@ const unknownWords =
   /(?<!\. )\b(?:execute|do|create|alter|drop|refresh|copy|grant|revoke|comment on)\b/
 const failingWords =
   /\b(?:raise(?! (?:debug|log|info|notice|warning))|assert|current_setting|(?<!distinct )from)\b/
-/** An operator, except that of a counter, or a call of a function that is not idempotent. */
+/** A counter or a clock. */
+const bookkeepingWords =
+  /\+ 1$|\b(?:now|localtimestamp|(?:current|clock|statement|transaction)_timestamp)\b/
+/** An operator, or a call of a function that is not idempotent. */
 const changingWords =
-  /[-*/|]|\+ (?!1$)|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least|now) )\w+ \(/
+  /[-+*/|]|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least) )\w+ \(/
 const settingName = /^'[a-z_]\w*(?:\.[a-z_]\w*)+'$/i
 const statementStarts = new Set([';', 'begin', 'then', 'else', 'loop'])
 
@@ -62,10 +67,17 @@ export function readSource(source: string): SourceFacts {
     words[i - 1] === '.' &&
     (words[i - 3] === 'into' ||
       (statementStarts.has(words[i - 3] ?? '') && /^:?=$/.test(words[i + 1] ?? '')))
+  const isSelected = (i: number): boolean => words[i - 3] === 'into'
+  const startOf = (i: number): number =>
+    isSelected(i) ? words.lastIndexOf('select', i) + 1 : i + 2
+  const valueOf = (i: number): string[] =>
+    words.slice(startOf(i), isSelected(i) ? i - 3 : words.indexOf(';', i))
+  const readsItself = (i: number, row: string): boolean =>
+    valueOf(i).some((word, j) => word === row && names[startOf(i) + j + 2] === names[i])
   const isTransformed = (i: number): boolean => {
-    const value = words.slice(i + 2, words.indexOf(';', i))
-    const usesItself = value.some((word, j) => word === 'new' && names[i + j + 4] === names[i])
-    return usesItself && changingWords.test(value.join(' '))
+    const value = valueOf(i).join(' ')
+    if (bookkeepingWords.test(value)) return false
+    return readsItself(i, 'old') || (readsItself(i, 'new') && changingWords.test(value))
   }
   const select = (test: (i: number) => boolean): string[] =>
     names.flatMap((name, i) => (name !== undefined && test(i) ? [name] : []))
@@ -79,6 +91,7 @@ export function readSource(source: string): SourceFacts {
     calledNames: new Set(select((i) => words[i + 1] === '(')),
     assignedFields: select(isAssigned),
     transformedFields: select((i) => isAssigned(i) && isTransformed(i)),
+    carriedFields: select((i) => isAssigned(i) && readsItself(i, 'old')),
     locksRows: /\bfor (?:no )?(?:key )?(?:update|share)\b/.test(code),
     // The name of a sequence in nextval('public.t_id_seq'::regclass) looks the same.
     settings: tokens.flatMap((token, i) =>

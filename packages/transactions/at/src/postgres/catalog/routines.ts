@@ -130,7 +130,7 @@ export class RoutineCache {
       for (const routine of await this.#lookUp(client, names)) {
         if (routine.language !== undefined && !calledNames.has(routine.name)) continue
         effects.push(callEffectOf(routine))
-        if (seen.has(routine.source)) continue
+        if (routine.schema === 'pg_catalog' || seen.has(routine.source)) continue
         seen.add(routine.source)
         sources.push(factsOf(routine))
       }

@@ -91,6 +91,8 @@ export interface Trigger {
   readonly assignedColumns: readonly string[]
   /** Those of them whose restored value it would change, as by hashing it again. */
   readonly transformedColumns: readonly string[]
+  /** Those of them that it derives from their old value, as it does to keep a time of creation. */
+  readonly carriedColumns: readonly string[]
   /** True if it only computes columns of its row, so that it cannot make an undo fail. */
   readonly isSimple: boolean
 }

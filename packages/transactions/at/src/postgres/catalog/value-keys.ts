@@ -63,13 +63,13 @@ export function valueKeysOf(
 }
 
 function uniqueKeyOf(entry: CatalogEntry, columns: readonly Column[], index: IndexEntry): ValueKey {
-  const { areNullsEqual, usesWholeRow } = index
+  const { areNullsEqual, isOpaque } = index
   const list = index.parts.map(({ sql }) => sql).join(' ')
   const { names } = readSource(`${list} ${index.predicate ?? ''}`)
   // Of an exclusion constraint, only the parts that are compared for equality narrow the lock.
   const parts = index.parts
     .filter(({ operator }) => operator === null || operator[1] === '=')
-    .filter(({ column }) => column !== null || !usesWholeRow)
+    .filter(({ column }) => column !== null || !isOpaque)
     .map(({ column, sql, typeName, collation }) => {
       const i = columns.findIndex(({ name }) => name === column)
       return partOf(i === -1 ? sql : i, sql, columns[i]?.typeName ?? typeName, collation)
@@ -78,9 +78,9 @@ function uniqueKeyOf(entry: CatalogEntry, columns: readonly Column[], index: Ind
   return {
     kind: 'unique',
     name: `${entry.qualifiedName}(${label})`,
-    columns: columns.flatMap(({ name }, i) => (usesWholeRow || names.has(name) ? [i] : [])),
+    columns: columns.flatMap(({ name }, i) => (isOpaque || names.has(name) ? [i] : [])),
     parts,
-    predicate: usesWholeRow ? undefined : (index.predicate ?? undefined),
+    predicate: isOpaque ? undefined : (index.predicate ?? undefined),
     areNullsEqual,
   }
 }

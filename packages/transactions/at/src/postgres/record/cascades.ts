@@ -47,7 +47,8 @@ export async function runWithCascades(
       if (missed === undefined) return fullRun
     }
     const hasParents = parents.some(({ rows }) => rows.length > 0)
-    if (isCovered || !(hasParents || (runs < 3 && mayHaveRaced(ownRun, missed)))) {
+    const isLastRun = isCovered || (runs === maxRuns && recording.isOutside === true)
+    if (isLastRun || !(hasParents || (runs < 3 && mayHaveRaced(ownRun, missed)))) {
       reportUnrecorded(recording, missed)
       return fullRun
     }

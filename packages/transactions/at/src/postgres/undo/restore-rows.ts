@@ -8,20 +8,18 @@
  */
 import { sqlState } from '@settee/drivers/internal/postgres'
 import { savepointSql } from '../internal-query.ts'
-import type { Cells } from '../matching-rows.ts'
 import { withoutForeignCascades, cascadingKeysOf } from './constraints.ts'
 import {
   completeCells,
-  differences,
   isPermanentFailure,
   RestoreError,
   rowIdOf,
   storedCells,
-  triggerValueOf,
   type Attempt,
   type RowWrite,
 } from './context.ts'
 import { findCurrentRows } from './current-rows.ts'
+import { skippedReason, verifyRows } from './verify-rows.ts'
 import { eventOf, firingTriggers, writeRows, writtenColumns } from './write-rows.ts'
 
 /** @throws RestoreError, and errors of the server. */
@@ -36,7 +34,7 @@ export async function restoreRows(attempt: Attempt, allWrites: readonly RowWrite
     const mayCascade =
       writes.some(({ to }) => to) && writes.some((write) => cascadingKeysOf(write).length > 0)
     const hasTriggers = writes.some(({ table }) => firingTriggers(attempt, table).length > 0)
-    if (mayCascade || hasTriggers) await verify(attempt, writes)
+    if (mayCascade || hasTriggers) await verifyRows(attempt, writes)
   })
 }
 
@@ -77,7 +75,7 @@ async function tryMethods(attempt: Attempt, writes: readonly RowWrite[]): Promis
   for (const method of [writeAll, writeOneByOne, deleteAndInsert]) {
     try {
       await method(attempt, writes)
-      await verify(attempt, writes)
+      await verifyRows(attempt, writes)
       await client.query({ text: methodSavepoint.release })
       return
     } catch (error) {
@@ -88,8 +86,6 @@ async function tryMethods(attempt: Attempt, writes: readonly RowWrite[]): Promis
   }
   throw firstError
 }
-
-const skippedReason = 'a trigger, policy or cascade keeps a row from getting its earlier state'
 
 async function writeAll(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
   if ((await writeRows(attempt, writes)) !== writes.length) throw new RestoreError(skippedReason)
@@ -147,75 +143,4 @@ function deleteAndInsert(attempt: Attempt, writes: readonly RowWrite[]): Promise
     return isSplit ? [deletion, { ...write, from: undefined }] : [write]
   })
   return writeAll(attempt, split)
-}
-
-/** How often rows are written again after cascades or triggers have changed them. */
-const maxCorrections = 3
-
-async function verify(attempt: Attempt, writes: readonly RowWrite[]): Promise<void> {
-  const { client, triggerValues } = attempt
-  const restored = writes.filter(({ to }) => to !== undefined)
-  const restoredIds = new Set(restored.map((write) => rowIdOf(write, write.to!)))
-  const remaining = await findCurrentRows(client, writes, (write) => {
-    const { key, from } = write
-    return from && key.length > 0 && !restoredIds.has(rowIdOf(write, from)) ? from : undefined
-  })
-  // A collation can make the old key find the restored row.
-  if ([...remaining].some(([write, row]) => !restoredIds.has(rowIdOf(write, row))))
-    throw new RestoreError(skippedReason)
-  const previous = new Map(restored.map((write) => [write, write.from]))
-  for (let corrections = 0; ; corrections++) {
-    const current = await findCurrentRows(client, restored, ({ to }) => to)
-    if (current.size < restored.length) throw new RestoreError(skippedReason)
-    const wrong = [...current].filter(([write, now]) => {
-      const update = { ...write, from: previous.get(write) }
-      return !differences(now, write.to!).every((i) => isBookkeeping(attempt, update, now, i))
-    })
-    if (wrong.every(([write, now]) => corrections > 0 && isAcceptable(attempt, write, now))) {
-      for (const [{ table, to }, now] of current) {
-        for (const i of differences(now, to!)) triggerValues.add(triggerValueOf(table, i, now[i]))
-      }
-      return
-    }
-    if (corrections === maxCorrections) throw new RestoreError(skippedReason)
-    for (const [write, now] of wrong) previous.set(write, now)
-    await writeRows(
-      attempt,
-      wrong.map(([write, now]) => ({ ...write, from: now })),
-    )
-  }
-}
-
-/** Whether an UPDATE's trigger has stored a time in the column, or has counted it up by one. */
-function isBookkeeping(
-  attempt: Attempt,
-  { table, from }: RowWrite,
-  now: Cells,
-  i: number,
-): boolean {
-  const triggers = firingTriggers(attempt, table)
-  const [earlier, value] = [from?.[i], now[i]]
-  if (triggers.length === 0 || earlier === undefined || typeof value !== 'string') return false
-  const { name, typeName } = table.columns[i]!
-  if (/^int[248]$/.test(typeName)) return earlier !== null && BigInt(value) === BigInt(earlier) + 1n
-  if (!typeName.startsWith('timestamp')) return false
-  // now() has the same value throughout a transaction.
-  return (
-    value !== earlier ||
-    triggers.some(({ assignedColumns }) => assignedColumns.includes(name)) ||
-    attempt.triggerValues.has(triggerValueOf(table, i, value))
-  )
-}
-
-/** Whether the row may keep the values that triggers have computed, since they cannot be turned off. */
-function isAcceptable(attempt: Attempt, { table, to }: RowWrite, now: Cells): boolean {
-  const triggers = firingTriggers(attempt, table)
-  if (!attempt.acceptsTriggerValues || triggers.length === 0) return false
-  const transformed = triggers.flatMap((trigger) => trigger.transformedColumns)
-  const assigned = triggers.flatMap((trigger) => trigger.assignedColumns)
-  // A trigger that is not simple may also have returned the old row.
-  const isComputed = (name: string): boolean =>
-    !transformed.includes(name) &&
-    (assigned.includes(name) || triggers.every(({ isSimple }) => isSimple))
-  return differences(now, to!).every((i) => isComputed(table.columns[i]!.name))
 }
