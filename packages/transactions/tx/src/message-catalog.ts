@@ -113,6 +113,7 @@ const definitions = {
     former: ['rows of {table} point at its rows by now'],
   },
   'at.parentMissing': { text: 'its rows reference rows of {table} that no longer exist' },
+  'at.valueAssigned': { text: 'a trigger overwrites the restored value of {column}' },
   'at.keyAssigned': { text: 'a trigger changes the key of a restored row' },
   'at.uniqueValueTaken': { text: 'another row has taken its unique value' },
 

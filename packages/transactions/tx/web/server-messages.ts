@@ -96,6 +96,7 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'at.tableChanged': '表已被删除或修改',
   'at.rowsReferenced': '{table} 中已有行引用这些行',
   'at.parentMissing': '这些行所引用的 {table} 中的行已不存在',
+  'at.valueAssigned': '触发器覆盖了 {column} 恢复后的值',
   'at.keyAssigned': '触发器更改了被恢复行的键',
   'at.uniqueValueTaken': '另一行已占用其唯一值',
   'xa.committedOutside':

@@ -36,7 +36,7 @@ import {
   type KeyAssignment,
 } from './same-key.ts'
 import { join, type Fragment } from './sql-fragment.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
 import { findByAlias } from './table-references.ts'
 
 /** A table that a statement writes, under one of its aliases. */

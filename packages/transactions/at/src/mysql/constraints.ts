@@ -9,23 +9,7 @@ import { ConstraintLocks, type KeyValue } from '../constraint-locks.ts'
 import type { LockableRecords, LockableRow } from '../lock-keys.ts'
 import { quoteName, readExpression } from './column-types.ts'
 import type { KeyColumns } from './foreign-keys.ts'
-import type { Column, IndexPart, Table } from './table-meta.ts'
-
-/** An extra column of an image query. It is not stored in the undo log. */
-export interface KeyPart {
-  /** @param prefix the table's alias and a dot. */
-  readonly read: (prefix: string) => string
-  /** Set for numbers and times, whose padding with zeros can differ between parent and child. */
-  readonly isPadded?: boolean
-}
-
-export interface Constraint {
-  readonly method: 'changeUniqueValue' | 'changeParentKey' | 'changeReference'
-  readonly key: string
-  readonly parts: readonly KeyPart[]
-  /** The stored columns from which the parts are computed. */
-  readonly sources: readonly Column[]
-}
+import type { Column, Constraint, IndexPart, KeyPart, Table } from './table.ts'
 
 export interface ImageRow extends LockableRow {
   readonly parts?: ReadonlyMap<KeyPart, RawValue> | undefined

@@ -183,6 +183,10 @@ test('a child table that cannot be undone prevents only the changes that reach i
   )
   await db.assertRefused('DELETE FROM org WHERE id = 1', /\.keyless", but it has no primary key/)
   await db.assertUndone('DELETE FROM org WHERE id = 2')
+  await db.plain.query(
+    'SET foreign_key_checks = 0; UPDATE note SET author = 99; SET foreign_key_checks = 1',
+  )
+  await db.assertRefused('DELETE FROM org WHERE id = 2', /references a row that does not exist/)
 })
 
 test('a unique key without nulls identifies rows, also across partitions', async (t) => {

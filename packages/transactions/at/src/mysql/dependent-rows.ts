@@ -4,7 +4,7 @@
  * afterwards, and records the difference.
  */
 import { refuse } from '@settee/drivers/internal'
-import { errnoOf, type RawResult } from '@settee/drivers/internal/mysql'
+import { errnoOf, withSession, type RawResult } from '@settee/drivers/internal/mysql'
 import { inQuotes } from '../in-quotes.ts'
 import { isRefusal } from '../outside-writes.ts'
 import type { Row, UndoValue } from '../undo/undo-log.ts'
@@ -32,7 +32,8 @@ import {
   refuseCascade,
   type Effect,
 } from './row-effects.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
+import { buildOrphanQuery } from './undo-references.ts'
 
 /** Locked rows, and what the statement may do to them. */
 export interface AffectedRows {
@@ -69,6 +70,11 @@ export class DependentRows {
     this.#execution = execution
   }
 
+  /** The tables of the statement, and those that its cascades may reach. */
+  get tables(): readonly Table[] {
+    return [...this.#tables.values()]
+  }
+
   get isEmpty(): boolean {
     return this.#rows.size === 0
   }
@@ -84,7 +90,9 @@ export class DependentRows {
       for (const reference of cascadesOf(parents.table, parents.effect)) {
         for (const rows of inChunks(parents.rows)) {
           const children = await this.#readChildren({ ...parents, rows }, reference)
-          if (children !== undefined) queue.push(children)
+          if (children === undefined) continue
+          await this.#refuseOrphans(children, reference)
+          queue.push(children)
         }
       }
     }
@@ -146,6 +154,27 @@ export class DependentRows {
       )
     }
     return { table, effect, rows: newRows }
+  }
+
+  /**
+   * A row that already violates another foreign key could not be inserted again. A second
+   * connection looks for such rows, so that it neither locks parents nor starts a snapshot.
+   */
+  async #refuseOrphans({ table, effect, rows }: AffectedRows, reference: Reference): Promise<void> {
+    const { environment, isOutside } = this.#execution
+    if (isOutside || effect.event !== 'DELETE' || table.foreignKeys.length < 2) return
+    for (const chunk of inChunks(rows)) {
+      const condition = keyCondition(table, chunk, 'c')
+      const sql = table.foreignKeys
+        .map((key) => `(${buildOrphanQuery(key, condition, '')})`)
+        .join(' UNION ALL ')
+      const orphans = await withSession(environment.lookAhead!, (session) => session.run(sql))
+      if (orphans.rows.length === 0) continue
+      throw refuseCascade(reference, {
+        reason: 'one of them references a row that does not exist',
+        remedy: 'correct or delete that row outside of the global transaction',
+      })
+    }
   }
 
   /** Undefined if the table has been dropped. */
@@ -236,7 +265,8 @@ export class DependentRows {
           after.push(now)
         }
       }
-      changes.push({ table, before: deleted, after: [] }, describeUpdate(table, before, after))
+      // The undo restores parents first, because a child's trigger may read them.
+      changes.unshift({ table, before: deleted, after: [] }, describeUpdate(table, before, after))
     }
     return changes
   }

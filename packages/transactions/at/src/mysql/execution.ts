@@ -12,7 +12,8 @@ import { runInOneRoundTrip, type InternalStatement } from './compound-statement.
 import { bindInternal, type Fragment } from './sql-fragment.ts'
 import type { RecordedStatement } from '../branch.ts'
 import type { ImageRow } from './constraints.ts'
-import type { Table, TableCheck } from './table-meta.ts'
+import type { TableCheck } from './table-meta.ts'
+import type { Table } from './table.ts'
 
 export interface Execution {
   readonly environment: AtEnvironment

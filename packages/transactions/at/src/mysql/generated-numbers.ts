@@ -10,7 +10,7 @@
 import { withSession } from '@settee/drivers/internal/mysql'
 import { quoteName } from './column-types.ts'
 import type { Execution } from './execution.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 export async function mayInterleave({ session }: Execution): Promise<boolean> {
   const { rows } = await session.run('SELECT @@innodb_autoinc_lock_mode')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { columnTypeOf } from './column-types.ts'
 import { imageOf, keyCondition } from './images.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 /** The condition for rows of a table whose key columns are named after their types. */
 function conditionOf(types: readonly string[], rows: readonly (string | null)[][]): string {

@@ -15,9 +15,9 @@ import {
   toUndoValue,
   writeLiteral,
 } from './column-types.ts'
-import { partsOf, type ImageRow, type KeyPart } from './constraints.ts'
+import { partsOf, type ImageRow } from './constraints.ts'
 import { lockTextsOf } from './lock-keys.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, KeyPart, Table } from './table.ts'
 
 /** Rows of a table, with their global lock keys. */
 export interface Image extends TableRecords {

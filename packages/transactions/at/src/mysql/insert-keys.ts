@@ -11,7 +11,7 @@ import { runInternal, type Execution } from './execution.ts'
 import type { InsertPlan, InsertValue } from './plan.ts'
 import { join, type Fragment } from './sql-fragment.ts'
 import { storedKey } from './stored-key.ts'
-import type { Column, Table, UniqueKey } from './table-meta.ts'
+import type { Column, Table, UniqueKey } from './table.ts'
 import { normalizersOf } from './triggers.ts'
 
 /** A key value: SQL, the next AUTO_INCREMENT value, NULL, or unknown. */

@@ -51,7 +51,7 @@ import { deletion, insertion, updateOf, type Effect } from './row-effects.ts'
 import { keyColumnOf, refuseNewKey } from './same-key.ts'
 import type { Fragment } from './sql-fragment.ts'
 import { isUnpredictable } from './stored-key.ts'
-import type { Column, Table, UniqueKey } from './table-meta.ts'
+import type { Column, Table, UniqueKey } from './table.ts'
 import { triggerColumns } from './triggers.ts'
 
 interface Insert {

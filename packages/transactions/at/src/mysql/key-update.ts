@@ -23,7 +23,7 @@ import { recordChange } from './record-change.ts'
 import { cascadesOf, refusalOfEffect } from './row-effects.ts'
 import { join, type Fragment } from './sql-fragment.ts'
 import { storedKey } from './stored-key.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 import { triggerColumns } from './triggers.ts'
 
 interface Prediction {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { columnTypeOf, toUndoValue } from './column-types.ts'
 import { lockTextsOf } from './lock-keys.ts'
-import type { Column } from './table-meta.ts'
+import type { Column } from './table.ts'
 
 const keys: readonly [
   type: string,

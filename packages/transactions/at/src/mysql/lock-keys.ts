@@ -7,7 +7,7 @@
  * thereby blocks the insertion of `ANNA`, which would otherwise prevent its rollback.
  */
 import type { Field, UndoValue } from '../undo/undo-log.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 export function lockTextsOf(
   { primaryKey }: Pick<Table, 'primaryKey'>,

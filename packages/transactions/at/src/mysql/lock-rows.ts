@@ -6,7 +6,7 @@
 import { runInternal, type Change, type Execution } from './execution.ts'
 import { imageColumns, imageOf, type Image } from './images.ts'
 import type { LockPlan, NamedTableUse } from './plan.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
 
 export async function runLock(
   execution: Execution,

@@ -35,7 +35,7 @@ import { buildRecords } from './record-change.ts'
 import { deletion, insertion, refusalOfEffect, updateOf, type Effect } from './row-effects.ts'
 import { bindInternal, join, type Fragment } from './sql-fragment.ts'
 import { isChangePlan, runStep, stepsOf, type Step } from './steps.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
 
 type Tables = readonly (readonly [NamedTableUse, Table])[]
 

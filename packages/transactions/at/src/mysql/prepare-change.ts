@@ -14,7 +14,7 @@ import { runLock } from './lock-rows.ts'
 import type { ChangePlan, InsertPlan, NamedTableUse, UpdatePlan } from './plan.ts'
 import { refusalOfEffect, type Effect } from './row-effects.ts'
 import { keyColumnOf, refuseNewKey } from './same-key.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
 import { normalizersOf } from './triggers.ts'
 
 /** Runs a change that has passed the checks. So far only information_schema has been queried. */

@@ -35,8 +35,12 @@ export async function recordChange(
       !dependents.isEmpty,
     )
   }
-  const isTried = !execution.isOutside && (needsTrial || dependents.needsTrialUndo)
-  return { undo: await (isTried ? recordWithTrialUndo(execution, record) : record()) }
+  if (execution.isOutside || !(needsTrial || dependents.needsTrialUndo))
+    return { undo: await record() }
+  const variables = dependents.tables.flatMap(({ triggers }) =>
+    triggers.flatMap((one) => one.variables),
+  )
+  return { undo: await recordWithTrialUndo(execution, [...new Set(variables)], record) }
 }
 
 export function buildRecords(
@@ -83,6 +87,7 @@ function mayReferenceEachOther(changes: readonly TableChange[]): boolean {
  */
 async function recordWithTrialUndo(
   execution: Execution,
+  variables: readonly string[],
   record: () => Promise<readonly RecordedStatement[]>,
 ): Promise<readonly RecordedStatement[]> {
   const { session, pendingStatements } = execution
@@ -93,7 +98,7 @@ async function recordWithTrialUndo(
   ])
   try {
     const records = await record()
-    if (records.length > 0) await tryUndo(execution, records)
+    if (records.length > 0) await tryUndo(execution, records, variables)
     return records
   } catch (error) {
     if (!isRefusal(error)) throw error
@@ -104,16 +109,23 @@ async function recordWithTrialUndo(
 }
 
 /** The session variables that an undo depends on or changes. */
-const settings = ['sql_mode', 'time_zone', 'foreign_key_checks']
+const settings = ['@@sql_mode', '@@time_zone', '@@foreign_key_checks']
 
+/** @param variables the user variables of the triggers, which are not set in a rollback. */
 async function tryUndo(
   { environment, session }: Execution,
   records: readonly RecordedStatement[],
+  variables: readonly string[],
 ): Promise<void> {
+  const saved = [...settings, ...variables]
   await session.run('SAVEPOINT settee_trial')
-  await session.run(`SET ${settings.map((name) => `@settee_${name} = @@${name}`).join(', ')}`)
+  await session.run(`SET ${saved.map((name, i) => `@settee_saved_${i} = ${name}`).join(', ')}`)
   try {
-    await session.run(`${strictModeSql}, time_zone = '+00:00'`)
+    await session.run(
+      [strictModeSql, "time_zone = '+00:00'", ...variables.map((name) => `${name} = NULL`)].join(
+        ', ',
+      ),
+    )
     const triggerValues = new TriggerValues()
     const undo = createRecordUndoer({
       session,
@@ -134,7 +146,7 @@ async function tryUndo(
   } finally {
     // The application must not continue with other settings than its own.
     await session
-      .run(`SET ${settings.map((name) => `${name} = @settee_${name}`).join(', ')}`)
+      .run(`SET ${saved.map((name, i) => `${name} = @settee_saved_${i}`).join(', ')}`)
       .catch(() => session.destroy())
   }
 }

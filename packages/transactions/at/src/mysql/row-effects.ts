@@ -3,9 +3,15 @@ import { inQuotes } from '../in-quotes.ts'
 import { quoteName } from './column-types.ts'
 import { columnsNamed, sourcesOf } from './constraints.ts'
 import type { Reference } from './foreign-keys.ts'
-import type { Column, Table } from './table-meta.ts'
-import { createRefusal, type Refusal } from './table-refusals.ts'
-import { moveTriggerRemedy, triggerColumns, triggersOn, type RowEvent } from './triggers.ts'
+import type { Column, Refusal, Table } from './table.ts'
+import { createRefusal } from './table-refusals.ts'
+import {
+  isRecomputed,
+  moveTriggerRemedy,
+  triggerColumns,
+  triggersOn,
+  type RowEvent,
+} from './triggers.ts'
 
 export interface Effect {
   readonly event: RowEvent
@@ -102,16 +108,19 @@ export function refuseCascade(
 
 /**
  * Whether only a trial can show that the undo works: a trigger may reject it, or may assign a
- * column of a key.
+ * column that must get its earlier value.
  */
 export function needsTrialUndo(table: Table, { event }: Effect): boolean {
   if (table.triggers.length === 0) return false
-  const isInKey = (column: Column): boolean =>
-    column.isPrimaryKey || table.constraints.some(({ sources }) => sources.includes(column))
+  const mustBeRestored = (column: Column): boolean =>
+    !isRecomputed(table, column) ||
+    column.isPrimaryKey ||
+    table.constraints.some(({ sources }) => sources.includes(column))
   return (
     triggerColumns(table, event).some(({ isPrimaryKey }) => isPrimaryKey) ||
     triggersOn(table, undoEvents[event]).some(
-      ({ signals, columns }) => signals !== 'never' || columns.some(isInKey),
+      ({ signals, columns, variables }) =>
+        signals !== 'never' || variables.length > 0 || columns.some(mustBeRestored),
     )
   )
 }

@@ -10,7 +10,7 @@ import { quoteName } from './column-types.ts'
 import type { NamedTableUse } from './plan.ts'
 import { cascadesOf } from './row-effects.ts'
 import type { Fragment } from './sql-fragment.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 /** An assignment to a column of a primary key. */
 export interface KeyAssignment {

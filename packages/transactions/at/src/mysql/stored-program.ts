@@ -14,6 +14,11 @@ export interface Assignment {
   readonly name: string
   /** For `NEW.a = LOWER(TRIM(NEW.a))` and the like: the functions, the outermost first. */
   readonly normalizers: readonly string[] | undefined
+  /**
+   * True if running it again loses no data: it stores the time, counts, normalises the text, or
+   * always derives the value from other columns of the new row.
+   */
+  readonly isRepeatable: boolean
 }
 
 export interface StoredProgram {
@@ -21,12 +26,14 @@ export interface StoredProgram {
   readonly assigns: readonly Assignment[]
   /** Whether it raises an error with SIGNAL. */
   readonly signals: 'never' | 'sometimes' | 'always'
+  /** The user variables that it names, as SQL. */
+  readonly variables: readonly string[]
   /** Includes calls of built-in functions. */
   readonly calls: readonly RoutineCall[]
 }
 
 interface Token {
-  /** A keyword in upper case, or a sign. */
+  /** A keyword in upper case, a sign, an integer or a user variable. */
   readonly word: string
   /** Undefined if the token cannot be an identifier. */
   readonly name: string | undefined
@@ -50,6 +57,7 @@ export function analyzeProgram(definition: string, sqlMode: string): StoredProgr
     writesTables,
     assigns: findAssignments(tokens),
     signals: isUnconditional ? 'always' : maySignal ? 'sometimes' : 'never',
+    variables: words.filter((word) => /^@[^@]/.test(word)),
     calls: tokens.flatMap((_, i) => callAt(tokens, i) ?? []),
   }
 }
@@ -60,6 +68,8 @@ function readTokens(text: string, sqlMode: string): readonly Token[] {
   return Array.from({ length: tokens.count }, (_, i) => {
     const source = text.slice(tokens.starts[i], tokens.ends[i])
     const kind = tokens.kinds[i]
+    if (kind === tokenKind.userVariable || kind === tokenKind.integer)
+      return { word: source, name: undefined }
     if (kind !== tokenKind.quotedIdentifier)
       return { word: tokens.words[i]!, name: kind === tokenKind.word ? source : undefined }
     const quote = source[0]!
@@ -75,6 +85,9 @@ function bodyOf(tokens: readonly Token[]): readonly Token[] {
 
 function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
   const assignments: Assignment[] = []
+  const hasLogic = tokens.some(({ word, name }) =>
+    /^(?:THEN|DECLARE|WHILE|LEAVE)$/i.test(name ?? word),
+  )
   let isOutput = false
   let depth = 0
   for (const [i, { word, name }] of tokens.entries()) {
@@ -85,7 +98,8 @@ function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
     if (word === ';' || (word === 'FROM' && depth === 0)) isOutput = false
     if (name?.toUpperCase() !== 'NEW' || tokens[i + 1]?.word !== '.') continue
     const isTarget = /^(?:SET|,) :?=$/.test(`${tokens[i - 1]?.word} ${tokens[i + 3]?.word}`)
-    if (isOutput || (isTarget && depth === 0)) assignments.push(readAssignment(tokens.slice(i + 2)))
+    if (isOutput || (isTarget && depth === 0))
+      assignments.push(readAssignment(tokens.slice(i + 2), hasLogic || isOutput))
   }
   return assignments
 }
@@ -93,12 +107,32 @@ function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
 const normalization =
   /^(\S+) :?= ((?:(?:LOWER|UPPER|[LU]CASE|[LR]?TRIM) \( )+)NEW \. \1(?: \))+ +[,;]/i
 
-/** @param tokens begin with the name of the column. */
-function readAssignment(tokens: readonly Token[]): Assignment {
-  const texts = tokens.map(({ name, word }) => name ?? word)
+const counter = /^(\S+) :?= (?:OLD|NEW) \. \1 \+ 1 +;/i
+const clock =
+  / (?<!\. )(?:NOW|SYSDATE|CUR(?:DATE|TIME)|(?:CURRENT_|UTC_|LOCAL|UNIX_)(?:DATE|TIME|TIMESTAMP)) /i
+
+/**
+ * @param tokens begin with the name of the column.
+ * @param hasLogic whether the value may depend on more than the assignment shows.
+ */
+function readAssignment(tokens: readonly Token[], hasLogic: boolean): Assignment {
+  const texts: string[] = []
+  let depth = 0
+  for (const { name, word } of tokens) {
+    if (word === '(') depth++
+    if (word === ')') depth--
+    if (depth <= 0 && (word === ',' || word === ';')) break
+    texts.push(name ?? word)
+  }
+  const [name, text] = [texts[0]!, `${texts.join(' ')} ;`]
+  const normalizers = normalization.exec(text)?.[2]!.match(/\w+/g) ?? undefined
+  const readsItself = text.toLowerCase().includes(` . ${name.toLowerCase()} `)
+  const isTime = clock.test(text) && !(readsItself && / (?:COALESCE|IFNULL) /i.test(text))
+  const isDerived = !hasLogic && !readsItself && !/ (?:OLD |SELECT |@)/i.test(text)
   return {
-    name: texts[0]!,
-    normalizers: normalization.exec(`${texts.join(' ')} ;`)?.[2]!.match(/\w+/g) ?? undefined,
+    name,
+    normalizers,
+    isRepeatable: normalizers !== undefined || counter.test(text) || isTime || isDerived,
   }
 }
 

@@ -19,14 +19,8 @@ import { remember, type Clock } from '@settee/kit/internal'
 import { inQuotes } from '../in-quotes.ts'
 import { columnTypeOf, quoteName, type ColumnType } from './column-types.ts'
 import type { InternalStatement } from './compound-statement.ts'
-import { describeConstraints, type Constraint } from './constraints.ts'
-import {
-  compareReferences,
-  readForeignKeys,
-  readReferences,
-  type ForeignKey,
-  type Reference,
-} from './foreign-keys.ts'
+import { describeConstraints } from './constraints.ts'
+import { compareReferences, readForeignKeys, readReferences } from './foreign-keys.ts'
 import { readVisibility } from './privileges.ts'
 import {
   isTemporary,
@@ -37,76 +31,10 @@ import {
   refusalOfKind,
   refusalOfUndoLog,
   refuseTemporary,
-  type Refusal,
 } from './table-refusals.ts'
-import { buildTriggerQuery, readTriggers, triggerVersionOf, type Trigger } from './triggers.ts'
+import type { Column, IndexPart, Table, UniqueKey } from './table.ts'
+import { buildTriggerQuery, readTriggers, triggerVersionOf } from './triggers.ts'
 import type { UndoTable } from './undo-table.ts'
-
-export interface Column {
-  readonly name: string
-  readonly type: ColumnType
-  readonly isPrimaryKey: boolean
-  readonly isAutoIncrement: boolean
-  /** A generated column cannot be written and is not part of any image. */
-  readonly isGenerated: boolean
-  /** The expression of a generated column; otherwise empty. */
-  readonly expression: string
-  /** Empty if the type has none. */
-  readonly collation: string
-  readonly isInvisible: boolean
-  /** True for ON UPDATE CURRENT_TIMESTAMP. */
-  readonly isOnUpdate: boolean
-  readonly isNullable: boolean
-  /** The kind of the column's default value. */
-  readonly defaultKind: 'constant' | 'null' | 'expression'
-  /** True if the collation ignores case or accents, so that different texts can be the same key. */
-  readonly hasInsensitiveCollation: boolean
-}
-
-/** A column, a prefix of a column, or an expression. */
-export interface IndexPart {
-  readonly column: Column | undefined
-  readonly length?: number | undefined
-  readonly expression?: string | undefined
-}
-
-/** A unique index, the primary key included. */
-export interface UniqueKey {
-  readonly name: string
-  readonly columns: readonly Column[]
-  readonly parts: readonly IndexPart[]
-  /** True for an index on a column prefix or an expression, which plain values cannot match. */
-  readonly isPartial: boolean
-}
-
-export interface Table {
-  readonly schema: string
-  /** The qualified table name as SQL, for internal statements. */
-  readonly sql: string
-  /**
-   * The table's name in undo logs and lock keys. It is qualified unless the table is in the
-   * resource's database.
-   */
-  readonly name: string
-  readonly columns: readonly Column[]
-  /** The index that identifies rows: `PRIMARY`, or else a unique key without nulls. */
-  readonly keyName: string
-  /** The columns of that index, in its order. */
-  readonly primaryKey: readonly Column[]
-  readonly uniqueKeys: readonly UniqueKey[]
-  readonly foreignKeys: readonly ForeignKey[]
-  /** The foreign keys that reference this table. */
-  readonly references: readonly Reference[]
-  readonly constraints: readonly Constraint[]
-  readonly triggers: readonly Trigger[]
-  readonly triggerVersion: string
-  /** True if tables that the user cannot see may have further cascades. */
-  readonly mayHaveHiddenCascades: boolean
-  /** If set, every change to the table is refused with this error. */
-  readonly refusal: Refusal | undefined
-  /** The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter. */
-  readonly definition: string
-}
 
 export interface TableCache {
   /** The resource's own database. Names of its tables are not qualified. */

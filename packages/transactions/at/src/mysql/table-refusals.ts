@@ -4,13 +4,8 @@ import { textOf, type MysqlSession, type RawValue } from '@settee/drivers/intern
 import { inQuotes } from '../in-quotes.ts'
 import { quoteName } from './column-types.ts'
 import type { Visibility } from './privileges.ts'
-import type { UniqueKey } from './table-meta.ts'
+import type { Refusal, UniqueKey } from './table.ts'
 import { mysqlUndoLogDdl, type UndoTable } from './undo-table.ts'
-
-export interface Refusal extends Error {
-  readonly reason: string
-  readonly remedy: string
-}
 
 export function createRefusal(subject: string, reason: string, remedy: string): Refusal {
   return Object.assign(refuse(subject, reason, remedy), { reason, remedy })

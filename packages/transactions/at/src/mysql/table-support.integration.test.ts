@@ -31,7 +31,12 @@ test('the list of tables says what AT mode then does', async (t) => {
     [
       ['audited'],
       ['keyless'],
-      ['parent', `${cascade}.keyless"`, 'the trigger "keep" may set "n" again in a rollback'],
+      [
+        'parent',
+        `${cascade}.keyless"`,
+        'the trigger "keep" may set "n" again in a rollback',
+        'UPDATE is refused for rows whose undo a trigger would make fail',
+      ],
       ['tree', 'the unique key "id" identifies its rows', `${cascade}.tree"`],
     ],
   )

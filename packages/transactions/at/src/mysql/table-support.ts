@@ -15,8 +15,8 @@ import {
   refuseCascade,
   type Effect,
 } from './row-effects.ts'
-import { createTableCache, type Table } from './table-meta.ts'
-import type { Refusal } from './table-refusals.ts'
+import { createTableCache } from './table-meta.ts'
+import type { Refusal, Table } from './table.ts'
 import { createUndoTable } from './undo-table.ts'
 
 type FindTable = (name: string, schema: string) => Promise<Table | undefined>

@@ -7,7 +7,7 @@
 import type { Row, StatementUndoLog } from '../undo/undo-log.ts'
 import { isSameValue } from './column-types.ts'
 import { changedColumns, keyOf, valueIn } from './images.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 interface Difference {
   readonly column: Column

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { startTestMysql } from '@settee/test-support/mysql'
 import { openSchemaCase } from '../../test/support/mysql/schema-case.ts'
 
 const account = `
@@ -183,4 +184,42 @@ test('a trigger may normalise a unique column that is referenced', async (t) => 
   await db.assertUndone("REPLACE INTO user VALUES (7, 'Ann', 1)")
   await db.assertUndone("UPDATE user SET mail = 'Eve' WHERE id = 1")
   await db.assertRefused('UPDATE user SET n = 1 WHERE id = 2', /a trigger would make its undo fail/)
+})
+
+test('a statement is refused if a trigger would overwrite a restored value', async (t) => {
+  const db = await openSchemaCase(t, account, { tableTtlMs: 0 })
+  await db.begin('SET @amount = 100')
+  await db.plain.query(trigger('BEFORE INSERT', 'SET NEW.money = 0'))
+  for (const [body, sql] of [
+    ['SET NEW.money = OLD.money + NEW.money', pay],
+    ['SET NEW.money = LEAST(OLD.money, NEW.money)', pay],
+    ['IF NEW.money > OLD.money THEN SET NEW.money = 0; END IF', pay],
+    ['SET NEW.money = @amount, NEW.version = OLD.version + 1', pay],
+    ['SET NEW.money = OLD.money', 'DELETE FROM account'],
+    ['DELETE FROM audit', 'DELETE FROM account'],
+  ] as const) {
+    await db.plain.query(trigger('BEFORE UPDATE', body))
+    await db.assertRefused(sql, /overwrites the restored value of money/)
+    await db.plain.query('DROP TRIGGER account_BEFORE_UPDATE')
+  }
+  await db.assertUndone('DELETE FROM account')
+  await db.begin('INSERT INTO audit VALUES (1, @amount)')
+  assert.deepEqual(await db.rows('SELECT note FROM audit'), [['100']])
+})
+
+test("in a rollback, a trigger has the server's time zone and finds the parent row", async (t) => {
+  const derive =
+    'SET NEW.hour = HOUR(NEW.at), NEW.owner = (SELECT owner FROM card WHERE id = NEW.id)'
+  const db = await openSchemaCase(
+    t,
+    `${account};
+    CREATE TABLE card (id INT PRIMARY KEY, owner INT, FOREIGN KEY (owner) REFERENCES account (id) ON DELETE CASCADE);
+    CREATE TABLE charge (id INT PRIMARY KEY, at TIMESTAMP(6) NULL, hour INT, owner INT NOT NULL DEFAULT 0,
+      FOREIGN KEY (id) REFERENCES card (id) ON DELETE CASCADE);
+    ${trigger('BEFORE INSERT', derive, 'charge')}; ${trigger('BEFORE UPDATE', derive, 'charge')};
+    INSERT INTO card VALUES (1, 1); INSERT INTO charge (id, at) VALUES (1, '2020-01-01 01:02:03.000004')`,
+    {},
+    () => startTestMysql({ args: ['--default-time-zone=-03:30'] }),
+  )
+  await db.assertUndone('UPDATE charge SET at = at + INTERVAL 1 HOUR', 'DELETE FROM account')
 })

@@ -12,25 +12,9 @@ import type { StatementUndoLog } from '../undo/undo-log.ts'
 import { quoteName } from './column-types.ts'
 import { columnsNamed } from './constraints.ts'
 import { analyzeProgram, type RoutineCall, type StoredProgram } from './stored-program.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table, Trigger } from './table.ts'
 
 export type RowEvent = StatementUndoLog['sqlType']
-
-/** Why AT mode cannot let a trigger fire. `reason` continues a sentence about the trigger. */
-interface Obstacle {
-  readonly reason: string
-  readonly remedy: string
-}
-
-export interface Trigger {
-  readonly name: string
-  readonly events: readonly string[]
-  /** The columns of its own row that it may assign. */
-  readonly columns: readonly Column[]
-  readonly assigns: StoredProgram['assigns']
-  readonly signals: StoredProgram['signals']
-  readonly obstacle: Obstacle | undefined
-}
 
 /** @param hasTriggers false for a cheaper query, which is enough to notice the first trigger. */
 export function buildTriggerQuery(schema: string, table: string, hasTriggers: boolean): string {
@@ -61,13 +45,23 @@ export function triggerColumns(table: Table, event: RowEvent): readonly Column[]
  * assign it a value that cannot be predicted.
  */
 export function normalizersOf(table: Table, column: Column): readonly string[] | undefined {
-  const assigns = triggersOn(table, 'INSERT')
-    .flatMap((trigger) => trigger.assigns)
-    .filter(({ name }) => name.toLowerCase() === column.name.toLowerCase())
+  const assigns = assignmentsTo(table, 'INSERT', column)
   if (assigns.length === 0) return []
   return assigns.length === 1 && column.type.charset !== undefined
     ? assigns[0]!.normalizers
     : undefined
+}
+
+/** Whether any UPDATE may compute the column anew, so that a rollback need not restore it. */
+export function isRecomputed(table: Table, column: Column): boolean {
+  const assigns = assignmentsTo(table, 'UPDATE', column)
+  return assigns.length > 0 && assigns.every(({ isRepeatable }) => isRepeatable)
+}
+
+function assignmentsTo(table: Table, event: RowEvent, column: Column): Trigger['assigns'] {
+  return triggersOn(table, event)
+    .flatMap(({ assigns }) => assigns)
+    .filter(({ name }) => name.toLowerCase() === column.name.toLowerCase())
 }
 
 /** @param rows the result of {@link buildTriggerQuery}. */
@@ -95,6 +89,7 @@ export async function readTriggers(
         columns,
       ),
       assigns,
+      variables: [],
       ...effects,
     })
   }
@@ -107,7 +102,7 @@ async function followCalls(
   session: MysqlSession,
   triggerSchema: string,
   trigger: StoredProgram,
-): Promise<Pick<Trigger, 'signals' | 'obstacle'>> {
+): Promise<Pick<Trigger, 'signals' | 'obstacle'> & { variables?: readonly string[] }> {
   let { signals } = trigger
   const programs = [{ program: trigger, defaultSchema: triggerSchema }]
   const seenCalls = new Set<string>()
@@ -130,13 +125,23 @@ async function followCalls(
       programs.push({ program: routine, defaultSchema: schema })
     }
   }
-  return { signals, obstacle: undefined }
+  return {
+    signals,
+    obstacle: undefined,
+    variables: programs.flatMap(({ program }) => program.variables),
+  }
 }
 
 const routineSql = `SELECT SQL_DATA_ACCESS FROM information_schema.ROUTINES
 WHERE ROUTINE_TYPE = ? AND ROUTINE_SCHEMA = ? AND ROUTINE_NAME = ?`
 
-const builtIn: StoredProgram = { writesTables: false, assigns: [], signals: 'never', calls: [] }
+const builtIn: StoredProgram = {
+  writesTables: false,
+  assigns: [],
+  variables: [],
+  signals: 'never',
+  calls: [],
+}
 
 /** If the user cannot read the routine's body, its declaration is trusted, as in routines.ts. */
 async function readRoutine(

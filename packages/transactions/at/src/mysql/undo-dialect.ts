@@ -17,7 +17,8 @@ import { jsonLiteral, quoteName } from './column-types.ts'
 import type { AtEnvironment } from './environment.ts'
 import { duplicateEntryErrno, invalidateTables, rollBack } from './local-branch.ts'
 import { TriggerValues } from './trigger-values.ts'
-import { createRecordUndoer, isPermanentFailure } from './undo-statement.ts'
+import { isPermanentFailure } from './undo-rows.ts'
+import { createRecordUndoer } from './undo-statement.ts'
 
 export function createUndoDialect(environment: AtEnvironment, source: OwnConnections): UndoDialect {
   return {

@@ -7,7 +7,7 @@ import { columnsNamed } from './constraints.ts'
 import { joinChildren, referenceCondition, type ForeignKey } from './foreign-keys.ts'
 import { changedColumns, inChunks, keyCondition, readRowsByKey, valuesCondition } from './images.ts'
 import { affects } from './row-effects.ts'
-import type { Table } from './table-meta.ts'
+import type { Table } from './table.ts'
 import { triggerColumns } from './triggers.ts'
 import type { RowChange } from './undo-rows.ts'
 
@@ -81,13 +81,18 @@ export async function buildOrphanChecks(
   return checks
 }
 
-function buildOrphanQuery(key: ForeignKey, condition: string): string {
+/** Finds a row `c` that meets the condition and lacks its parent. */
+export function buildOrphanQuery(
+  key: ForeignKey,
+  condition: string,
+  lock = 'LOCK IN SHARE MODE',
+): string {
   const { child, parent } = key
   const hasValue = child.columns.map((name) => `c.${quoteName(name)} IS NOT NULL`).join(' AND ')
   return (
     `SELECT 1 FROM ${child.sql} AS c LEFT JOIN ${parent.sql} AS p ON ${referenceCondition(key)} ` +
     `WHERE ${condition} AND ${hasValue} AND p.${quoteName(parent.columns[0]!)} IS NULL ` +
-    'LIMIT 1 LOCK IN SHARE MODE'
+    `LIMIT 1 ${lock}`
   )
 }
 

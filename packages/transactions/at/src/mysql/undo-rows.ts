@@ -12,7 +12,7 @@ import {
 import type { Row } from '../undo/undo-log.ts'
 import { isForbidden, quoteName, writeLiteral } from './column-types.ts'
 import { keyCondition, keyOf, valueIn } from './images.ts'
-import type { Column, Table } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 
 /** A change of one row. `from` is undefined for an insertion, and `to` for a deletion. */
 export interface RowChange {
@@ -31,6 +31,27 @@ const orderErrors: ReadonlySet<number> = new Set([1062, 1451, 1452])
 
 /** @throws the server's error for a row that cannot be restored in any order. */
 export async function changeRows(
+  session: MysqlSession,
+  table: Table,
+  columns: readonly Column[],
+  changes: readonly RowChange[],
+): Promise<void> {
+  if (table.triggers.length === 0) return changeInAnyOrder(session, table, columns, changes)
+  // Triggers expect the server's time zone. Unlike the zone, its offset has no ambiguous times.
+  await session.run(
+    `SET time_zone = REPLACE(CONCAT('+', TIME_FORMAT(${serverOffsetSql}, '%H:%i')), '+-', '-')`,
+  )
+  try {
+    await changeInAnyOrder(session, table, columns, changes)
+  } finally {
+    await session.run("SET time_zone = '+00:00'").catch(() => session.destroy())
+  }
+}
+
+const serverOffsetSql =
+  "TIMEDIFF(CONVERT_TZ(UTC_TIMESTAMP(), '+00:00', @@GLOBAL.time_zone), UTC_TIMESTAMP())"
+
+async function changeInAnyOrder(
   session: MysqlSession,
   table: Table,
   columns: readonly Column[],
@@ -128,7 +149,9 @@ function* statementsOf(
         ? columns.filter(({ isPrimaryKey }) => !isPrimaryKey)
         : columns
     if (setColumns.length === 0) continue
-    const list = setColumns.map((column) => `${quoteName(column.name)} = ${literal(column, to)}`)
+    const list = setColumns.map(
+      (column) => `${quoteName(column.name)} = ${literal(table, column, to)}`,
+    )
     yield {
       sql: `UPDATE ${table.sql} SET ${list.join(', ')} WHERE ${keyCondition(table, [from])}`,
       isNonStrict: needsNonStrictMode(columns, to),
@@ -146,7 +169,7 @@ function* insertsOf(
   let length = 0
   let isNonStrict = false
   for (const row of rows) {
-    const text = `(${columns.map((column) => literal(column, row)).join(', ')})`
+    const text = `(${columns.map((column) => literal(table, column, row)).join(', ')})`
     if (values.length > 0 && length + text.length > maxInsertLength) {
       yield { sql: `INSERT INTO ${table.sql} (${names}) VALUES ${values.join(', ')}`, isNonStrict }
       values = []
@@ -161,10 +184,49 @@ function* insertsOf(
   yield { sql: `INSERT INTO ${table.sql} (${names}) VALUES ${values.join(', ')}`, isNonStrict }
 }
 
-function literal({ name, type }: Column, row: Row): string {
-  return writeLiteral(type, valueIn(row, name))
+function literal({ triggers }: Table, { name, type }: Column, row: Row): string {
+  const value = valueIn(row, name)
+  const sql = writeLiteral(type, value)
+  const isInstant = type.kind === 'timestamp' && value?.javaType === 'java.sql.Timestamp'
+  return isInstant && triggers.length > 0 ? `CONVERT_TZ(${sql}, '+00:00', @@time_zone)` : sql
 }
 
 function needsNonStrictMode(columns: readonly Column[], row: Row): boolean {
   return columns.some(({ name, type }) => isForbidden(type, valueIn(row, name)))
 }
+
+/**
+ * Whether a retry cannot succeed: a constraint or a trigger rejects the rows, a value no longer
+ * fits its column, or a privilege was revoked.
+ */
+export function isPermanentFailure(error: unknown): boolean {
+  // SIGNAL can choose any error number.
+  const isSignal =
+    error instanceof Error && 'sqlState' in error && String(error.sqlState).startsWith('45')
+  return isSignal || permanentErrors.has(errnoOf(error) ?? 0)
+}
+
+const permanentErrors: ReadonlySet<number> = new Set([
+  1048, // NULL in a NOT NULL column
+  1062, // duplicate key
+  1142, // no privilege on the table
+  1143, // no privilege on a column
+  1264, // out of range
+  1265, // truncated
+  1292, // invalid date or number
+  1364, // no default
+  1366, // invalid string or number
+  1406, // too long
+  1416, // invalid geometry
+  1451, // a child row exists
+  1452, // the parent row is missing
+  1643, // SIGNAL of the class "not found"
+  1644, // SIGNAL
+  1906, // a generated column
+  3105, // a generated column
+  3140, // invalid JSON
+  3141, // invalid JSON
+  3643, // wrong spatial reference system
+  3819, // a CHECK constraint fails
+  4025, // a CHECK constraint fails
+])

@@ -14,18 +14,20 @@ import type { DirtyStatement, Repair } from '../undo-branch.ts'
 import type { Row, StatementUndoLog } from '../undo/undo-log.ts'
 import { isSameValue, isStoredForm } from './column-types.ts'
 import { runInOneRoundTrip } from './compound-statement.ts'
-import { fieldOf, keyOf, readRowsByKey, rowIdOf, storedColumns } from './images.ts'
+import { changedColumns, fieldOf, keyOf, readRowsByKey, rowIdOf, storedColumns } from './images.ts'
 import { isRefusal } from '../outside-writes.ts'
 import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effects.ts'
-import type { Column, Table, TableCache } from './table-meta.ts'
+import type { TableCache } from './table-meta.ts'
+import type { Column, Table } from './table.ts'
 import type { TriggerValues } from './trigger-values.ts'
+import { isRecomputed } from './triggers.ts'
 import {
   buildCascadeChecks,
   buildOrphanChecks,
   runChecks,
   type ReferenceCheck,
 } from './undo-references.ts'
-import { changeRows, type RowChange } from './undo-rows.ts'
+import { changeRows, isPermanentFailure, type RowChange } from './undo-rows.ts'
 
 interface RowStates {
   readonly before: Row | undefined
@@ -217,6 +219,13 @@ async function applyChanges(
     )) {
       if (stored === undefined)
         return rejection(statement, txMessageCatalog.format('at.keyAssigned'))
+      const column = findLostColumn(table, { from: stored, to: written })
+      if (column !== undefined && undo.repair?.choice !== 'before')
+        return rejection(
+          statement,
+          txMessageCatalog.format('at.valueAssigned', { column: column.name }),
+          [imagesOf(table, statement, stored, written)],
+        )
       triggerValues.add(table, written!, stored)
     }
     return undefined
@@ -260,12 +269,21 @@ async function correctTriggers(
   try {
     await changeRows(session, table, columns, remaining)
     const corrected = await readRemaining()
-    if (corrected.every(({ from }) => from !== undefined)) return corrected
+    if (corrected.every((row) => row.from !== undefined && !findLostColumn(table, row)))
+      return corrected
   } catch (error) {
     if (!isPermanentFailure(error)) throw error
   }
   await session.run('ROLLBACK TO SAVEPOINT settee_correction')
   return remaining
+}
+
+/** A column that must get its earlier value, but has another one. */
+function findLostColumn(table: Table, { from, to }: RowChange): Column | undefined {
+  const assigned = table.triggers.flatMap(({ columns }) => columns)
+  return changedColumns(table, from!, to!).find(
+    (one) => assigned.includes(one) && !isRecomputed(table, one),
+  )
 }
 
 function imagesOf(
@@ -292,42 +310,6 @@ function changeOf(
   repair.settled.add(name)
   return repair.choice === 'after' ? { from: now, to: after } : undefined
 }
-
-/**
- * Whether a retry cannot succeed: a constraint or a trigger rejects the rows, a value no longer
- * fits its column, or a privilege was revoked.
- */
-export function isPermanentFailure(error: unknown): boolean {
-  // SIGNAL can choose any error number.
-  const isSignal =
-    error instanceof Error && 'sqlState' in error && String(error.sqlState).startsWith('45')
-  return isSignal || permanentErrors.has(errnoOf(error) ?? 0)
-}
-
-const permanentErrors: ReadonlySet<number> = new Set([
-  1048, // NULL in a NOT NULL column
-  1062, // duplicate key
-  1142, // no privilege on the table
-  1143, // no privilege on a column
-  1264, // out of range
-  1265, // truncated
-  1292, // invalid date or number
-  1364, // no default
-  1366, // invalid string or number
-  1406, // too long
-  1416, // invalid geometry
-  1451, // a child row exists
-  1452, // the parent row is missing
-  1643, // SIGNAL of the class "not found"
-  1644, // SIGNAL
-  1906, // a generated column
-  3105, // a generated column
-  3140, // invalid JSON
-  3141, // invalid JSON
-  3643, // wrong spatial reference system
-  3819, // a CHECK constraint fails
-  4025, // a CHECK constraint fails
-])
 
 /** Finds a table by its name in the undo log, which omits the resource's own database. */
 function findTable(

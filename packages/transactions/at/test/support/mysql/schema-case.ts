@@ -24,9 +24,9 @@ export async function openSchemaCase(
   t: TestContext,
   schema: string,
   options: Parameters<typeof createFixture>[2] = {},
+  startServer: typeof shareTestMysql = shareTestMysql,
 ): Promise<SchemaCase> {
-  const server = await shareTestMysql()
-  t.after(() => server.stop())
+  const server = await startServer()
   const fixture = await createFixture(server, schema, {
     lockWaitMs: 0,
     lockWaitWithRowLocksMs: 0,
@@ -35,7 +35,7 @@ export async function openSchemaCase(
   })
   const { coordinator, dirty, plain, pool } = fixture
   const [client, bare] = [await pool.getConnection(), await plain.getConnection()]
-  t.after(() => fixture.close())
+  t.after(() => fixture.close().finally(() => server.stop()))
   const db: SchemaCase = {
     ...fixture,
     dump: () => dumpTables(bare),
