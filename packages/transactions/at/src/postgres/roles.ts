@@ -26,6 +26,10 @@ export interface UndoRights {
   readonly mayDisableTriggers: boolean
   /** Whether it may set session_replication_role. */
   readonly mayActAsReplica: boolean
+  /** Whether it may write undo logs, which a login for reports may not. */
+  readonly mayWrite: boolean
+  /** Which of SELECT, INSERT, UPDATE and DELETE it lacks on any of them. */
+  readonly missingPrivileges: readonly string[]
   readonly currentRole: string
   /** A role to which the undo table would show rows that row-level security hides from it. */
   readonly exposedRole: string | null
@@ -114,6 +118,10 @@ export class Roles {
       'mayDisableTriggers', NOT EXISTS (SELECT FROM pg_catalog.pg_class
         WHERE oid = ANY ($3::text[]::oid[]) AND NOT pg_catalog.pg_has_role(u.oid, relowner, 'USAGE')),
       'mayActAsReplica', ${replicaSql}, 'currentRole', current_user,
+      'mayWrite', pg_catalog.has_table_privilege(u.oid, ${undoOid}, 'INSERT') IS TRUE,
+      'missingPrivileges', ARRAY(SELECT DISTINCT p FROM pg_catalog.unnest($1::text[]::oid[]) AS t,
+        pg_catalog.unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p
+        WHERE NOT pg_catalog.has_table_privilege(u.oid, t, p) ORDER BY p),
       'exposedRole', ${exposedRoleSql(undoOid)})::text
     FROM pg_catalog.pg_roles u WHERE u.rolname = ${undoRoleSql(undoOid)}`
     const keys = tables.flatMap(({ references, referencedBy }) => [...references, ...referencedBy])

@@ -8,13 +8,13 @@ import { Effect } from './catalog/routine-source.ts'
 import type { Obstacle, RowEvent, Table } from './catalog/table.ts'
 import { TableCache } from './catalog/table-cache.ts'
 import { hasResistingTrigger, imageObstacleOf } from './record/requirements.ts'
-import { maySuppressTriggers, suppressionRemedy } from './record/undo-check.ts'
+import { suppressionRemedy } from './record/undo-check.ts'
 import { Roles, type UndoRights } from './roles.ts'
 import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
 
 type Tables = ReadonlyMap<number, Table>
 
-/** The verdicts depend on the schema. The notes also cover the rights of the connected login. */
+/** The verdicts depend on the schema, and on the rights of the connected login if it may write. */
 export async function listPostgresTables(
   client: Connection,
   undoLogTable: string,
@@ -41,10 +41,12 @@ export async function listPostgresTables(
     const cascadeObstacle = findCascadeObstacle(tables, table, 'UPDATE')
     list.push({
       table: table.label,
-      insert: verdictOf(ownObstacle(table, 'INSERT')),
-      update: verdictOf(ownObstacle(table, 'UPDATE')),
+      insert: verdictOf(ownObstacle(table, 'INSERT') ?? rightsObstacle(table, 'INSERT', rights)),
+      update: verdictOf(ownObstacle(table, 'UPDATE') ?? rightsObstacle(table, 'UPDATE', rights)),
       delete: verdictOf(
-        ownObstacle(table, 'DELETE') ?? findCascadeObstacle(tables, table, 'DELETE'),
+        ownObstacle(table, 'DELETE') ??
+          rightsObstacle(table, 'DELETE', rights) ??
+          findCascadeObstacle(tables, table, 'DELETE'),
       ),
       notes: [
         cascadeObstacle &&
@@ -72,6 +74,31 @@ function ownObstacle(table: Table, event: RowEvent): Obstacle | undefined {
   }
   const names = table.columns.map(({ name }) => name)
   return imageObstacleOf(table, [event], names)
+}
+
+const undoEvents = { INSERT: 'DELETE', UPDATE: 'UPDATE', DELETE: 'INSERT' } as const
+
+function rightsObstacle(table: Table, event: RowEvent, rights: UndoRights): Obstacle | undefined {
+  if (!rights.mayWrite) return undefined
+  // The rollback needs UPDATE to lock rows.
+  const missing = rights.missingPrivileges.filter((one) =>
+    ['SELECT', 'UPDATE', undoEvents[event]].includes(one),
+  )
+  if (missing.length > 0 && !rights.missingPrivileges.includes(event)) {
+    const reason = 'this login may make the change, but not its reverse, so a rollback would fail'
+    return { reason, remedy: `grant it ${missing.join(' and ')} on the table` }
+  }
+  if (rights.mayActAsReplica || rights.mayDisableTriggers) return undefined
+  const writer = table.triggers.find(
+    ({ isActive, effect, events }) =>
+      isActive && effect >= Effect.unknown && events.includes(undoEvents[event]),
+  )
+  return (
+    writer && {
+      reason: `its ${writer.kind} "${writer.name}" would write again in a rollback`,
+      remedy: suppressionRemedy,
+    }
+  )
 }
 
 function findCascadeObstacle(tables: Tables, start: Table, first: RowEvent): Obstacle | undefined {
@@ -119,8 +146,9 @@ function rightsNotesOf(table: Table, rights: UndoRights): readonly (string | fal
         ? 'with this login, a change is refused unless the policies also allow the reverse change'
         : 'this login lacks one of SELECT, INSERT, UPDATE and DELETE, which a rollback needs'),
     resists &&
-      !maySuppressTriggers([table], rights) &&
-      `with this login, a change is refused if a trigger would write or fail in its rollback; ${suppressionRemedy}`,
+      !rights.mayActAsReplica &&
+      !rights.mayDisableTriggers &&
+      `with this login, a change is refused if a trigger would write or fail in its rollback, also after a cascade from another table; ${suppressionRemedy}`,
     resists &&
       rights.mayDisableTriggers &&
       !rights.mayActAsReplica &&

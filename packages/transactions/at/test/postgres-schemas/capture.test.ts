@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { buildCaptureSql, removeCaptureSql } from '../../src/postgres/capture/migration.ts'
+import { listPostgresTables } from '../../src/postgres/table-support.ts'
 import { openSchema, triggerSql } from '../support/postgres/schemas.ts'
 
 let server: TestPostgres
@@ -125,6 +126,8 @@ test('functions, procedures and views wait for global locks, and return their re
 test('a login that cannot turn an audit trigger off is told which right it needs', async (t) => {
   const db = await openSchema(t, server, schema, { login: 'writer', capture: true })
   await db.expectRefused('SELECT pay(1)', /trigger "audit" would write.*GRANT SET ON PARAMETER/)
+  const list = await listPostgresTables(db.pool, 'undo_log')
+  assert.equal(list.find(({ table }) => table === 'public.account')!.update.isUndone, false)
 })
 
 test('a table that was created after the migration is noticed', async (t) => {

@@ -161,3 +161,10 @@ test('a cascade from other parents in each run fails only inside a global transa
   await db.pool.query(remove)
   assert.deepEqual(await db.admin('SELECT count(*) FROM part'), [['99']])
 })
+
+test('a row in a partition that was detached meanwhile is not taken for deleted', async (t) => {
+  const db = await openSchema(t, server, `${partitions} DROP TABLE line`)
+  const xid = await db.run("INSERT INTO sale VALUES (9, 'west', 1)")
+  await db.admin('ALTER TABLE sale DETACH PARTITION sale_west')
+  await db.expectStuck(xid, /its rows were changed since/)
+})

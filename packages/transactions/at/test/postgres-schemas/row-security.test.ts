@@ -128,3 +128,13 @@ test('a unique index may call a function that the role cannot name', async (t) =
   await db.expectBlocked("INSERT INTO tag VALUES (2, 'A')")
   await db.rollBack(xid)
 })
+
+test('an undo copes with a type that the role cannot name, and with a widened decimal', async (t) => {
+  const types = `CREATE SCHEMA hidden; CREATE TYPE hidden.kind AS ENUM ('a');
+    CREATE TABLE fee (id int PRIMARY KEY, kind hidden.kind, amount numeric(8, 2))`
+  const db = await openSchema(t, server, types, { login: 'writer' })
+  const xid = await db.run("INSERT INTO fee VALUES (1, 'a', 1.5)", 'UPDATE fee SET amount = 2')
+  await db.admin('ALTER TABLE fee ALTER amount TYPE numeric(12, 4)')
+  await db.rollBack(xid)
+  assert.deepEqual(await db.dump(), [])
+})

@@ -196,3 +196,15 @@ test('a row that violates a NOT VALID constraint is not changed', async (t) => {
   await db.expectRefused('DELETE FROM account WHERE id = 1', /NOT VALID/)
   await db.expectUndone('DELETE FROM account WHERE id = 2')
 })
+
+test('the list of tables names a right that only the rollback needs', async (t) => {
+  const db = await openSchema(t, server, `${tables} REVOKE DELETE ON log FROM @login`, {
+    login: 'writer',
+  })
+  const [account, log] = await listPostgresTables(db.pool, 'undo_log')
+  assert.equal(account!.insert.isUndone, true)
+  assert.partialDeepStrictEqual(log!.insert, {
+    isUndone: false,
+    remedy: 'grant it DELETE on the table',
+  })
+})

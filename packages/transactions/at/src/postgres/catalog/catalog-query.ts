@@ -13,6 +13,8 @@ export interface ColumnEntry {
   readonly typeSql: string
   readonly typeName: string
   readonly typeKind: string
+  /** The type of a domain or else of the column, with its length or scale. */
+  readonly declaredTypeSql: string
   readonly collation: string | null
   readonly isDeterministic: boolean
   readonly isNotNull: boolean
@@ -116,6 +118,8 @@ const columnsSql = `SELECT pg_catalog.json_build_object(
   'table', a.attrelid::int8, 'name', a.attname, 'oid', a.atttypid::int8,
   'typeSql', pg_catalog.format('%s.%I', t.typnamespace::regnamespace, t.typname),
   'typeName', COALESCE((SELECT typname FROM pg_catalog.pg_type WHERE oid = t.typbasetype), t.typname),
+  'declaredTypeSql', pg_catalog.format_type(COALESCE(NULLIF(t.typbasetype, 0), t.oid),
+    GREATEST(a.atttypmod, t.typtypmod)),
   'typeKind', CASE WHEN t.typcategory = 'A' AND t.typtype <> 'd' THEN 'A' ELSE t.typtype END,
   'collation', (SELECT pg_catalog.format('%s.%I', collnamespace::regnamespace, collname)
     FROM pg_catalog.pg_collation WHERE oid = a.attcollation AND collname <> 'default'),

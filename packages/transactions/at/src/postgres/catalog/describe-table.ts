@@ -97,12 +97,21 @@ function quoteIfNeeded(name: string): string {
   return /^[a-z_][a-z\d_$]*$/.test(name) ? name : quoteIdentifier(name)
 }
 
+/** Types whose text is the same for every client and session. */
+const unchangedTypes = /^(?:kind e|citext|ltree|text|varchar|bpchar|varbit)$/
+
 function describeColumn(column: ColumnEntry, keyNames: readonly string[]): Column {
   const typeName = typeNameOf(column)
   return {
     name: column.name,
     typeOid: column.typeKind === 'd' ? 0 : column.oid,
     typeSql: column.typeSql,
+    // A cast to a type with a length would truncate a value silently.
+    printTypeSql: unchangedTypes.test(typeName)
+      ? 'pg_catalog.text'
+      : /^_|^bit$/.test(typeName)
+        ? column.typeSql
+        : column.declaredTypeSql,
     typeName,
     collateSql: column.collation === null ? '' : ` COLLATE ${column.collation}`,
     jdbcType: jdbcTypeOf(typeName),

@@ -10,6 +10,8 @@ export interface Column {
   readonly typeOid: number
   /** The type as SQL, with its schema and without a length. */
   readonly typeSql: string
+  /** A type that prints a recorded value as the column would. If possible, a built-in one. */
+  readonly printTypeSql: string
   /** The name of the base type if it is built in; otherwise `kind` and its letter in pg_type. */
   readonly typeName: string
   /** The column's COLLATE clause; empty for the default collation. */

@@ -69,7 +69,7 @@ function isUndoCertain(tables: readonly Table[], rights: UndoRights): boolean {
   return !tables.some(hasResistingTrigger) || maySuppressTriggers(tables, rights)
 }
 
-export function maySuppressTriggers(tables: readonly Table[], rights: UndoRights): boolean {
+function maySuppressTriggers(tables: readonly Table[], rights: UndoRights): boolean {
   const firesOnReplica = tables.some(({ triggers }) => triggers.some(({ mode }) => mode !== 'O'))
   return (
     rights.mayDisableTriggers ||
@@ -124,12 +124,14 @@ async function tryUndo(
 function remedyOf(tables: readonly Table[], rights: UndoRights): Obstacle['remedy'] {
   const names = tables.map(({ label }) => `"${label}"`).join(', ')
   const remedies = [
+    tables.some(hasResistingTrigger) && !rights.mayActAsReplica && suppressionRemedy,
+    rights.missingPrivileges.length > 0 &&
+      `grant the login ${rights.missingPrivileges.join(', ')} on ${names}`,
     !rights.hasAccess &&
-      `give the login SELECT, INSERT, UPDATE and DELETE on all rows of ${names}, or add policies that allow the reverse change`,
-    tables.some(hasResistingTrigger) &&
-      (rights.mayActAsReplica ? 'let the login own the tables' : suppressionRemedy),
+      tables.some(({ hasRowSecurity }) => hasRowSecurity) &&
+      'make sure that the policies allow the reverse change',
     tables.some(({ hasUnvalidated }) => hasUnvalidated) &&
       'correct rows that violate a NOT VALID constraint outside of the global transaction',
   ]
-  return remedies.filter((remedy) => remedy !== false).join('; ')
+  return remedies.filter((remedy) => remedy !== false).join('; ') || 'let the login own the tables'
 }

@@ -56,10 +56,8 @@ export async function compareRows(
   const dirty: DirtyImages[] = []
   for (const row of rows) {
     const now = current.get(row)
-    // A row that is not found may only be hidden by a policy, or have other values and no key.
-    const mayBeHidden = row.key.length === 0 || (row.table.hasRowSecurity && step.session?.role)
     if (hasState(undo, row, now, row.after)) writes.push(writeOf(row, now, row.before))
-    else if (hasState(undo, row, now, row.before) && (now || !mayBeHidden)) continue
+    else if (hasState(undo, row, now, row.before) && (now || !mayBeHidden(row, step))) continue
     else if (choice === undefined) dirty.push(describeRow(row, now))
     else {
       if (choice !== 'before') settle(row, settled)
@@ -67,6 +65,13 @@ export async function compareRows(
     }
   }
   return { writes, dirty }
+}
+
+/** Whether a row that is not found may exist: with other values, in a detached partition, or behind a policy. */
+function mayBeHidden({ table, key }: RowChange, { session }: Step): boolean {
+  return (
+    key.length === 0 || table.isPartitioned || (table.hasRowSecurity && session?.role !== undefined)
+  )
 }
 
 export function settle(row: RowChange, settled: Set<string>): void {

@@ -74,9 +74,10 @@ async function readRecord(
   if (indexes.includes(-1)) return undefined
   const textsOf = (row: Row): Cells =>
     names.map((name) => toSqlText(row.fields.find((one) => one.name === name)?.value ?? null))
+  const types = pick(table.columns, indexes).map(({ printTypeSql }) => ({ typeSql: printTypeSql }))
   const parameters: unknown[] = []
   const text =
-    `SELECT ${castsSql(pick(table.columns, indexes)).join(', ')}, CASE v.n WHEN 1 THEN ` +
+    `SELECT ${castsSql(types).join(', ')}, CASE v.n WHEN 1 THEN ` +
     `${fingerprintSql(String(table.oid))} END FROM ${unnestSql(images.map(textsOf), parameters)} ORDER BY v.n`
   const printed = await queryRows(undo.client, text, parameters)
   if (!isReloaded && printed[0]!.at(-1) !== table.fingerprint) return undefined
