@@ -20,8 +20,9 @@ for (const [effect, source] of effects) {
 test('assignments are told from comparisons, and repeatable ones from the others', () => {
   const facts = readSource(`BEGIN IF NEW.a = 1 THEN NEW."updatedAt" = now(); END IF;
     NEW.Email := lower(NEW.email); NEW.version := NEW.version + 1;
-    NEW.cents := NEW.cents * 100; SELECT crypt(NEW.pass, 'x') INTO NEW.pass; RETURN NEW; END`)
-  assert.deepEqual(facts.assignedFields, ['updatedAt', 'email', 'version', 'cents', 'pass'])
-  assert.deepEqual(facts.transformedFields, ['cents', 'pass'])
+    NEW.cents := NEW.cents * 100; SELECT crypt(NEW.pass, 'x') INTO NEW.pass;
+    NEW.due := now() + interval '30 days'; RETURN NEW; END`)
+  assert.deepEqual(facts.assignedFields, ['updatedAt', 'email', 'version', 'cents', 'pass', 'due'])
+  assert.deepEqual(facts.transformedFields, ['cents', 'pass', 'due'])
   assert.deepEqual([facts.mayFail, facts.maySkipRow], [false, false])
 })

@@ -51,6 +51,8 @@ const failingWords =
 /** A counter or a clock. */
 const bookkeepingWords =
   /\+ 1$|\b(?:now|localtimestamp|(?:current|clock|statement|transaction)_timestamp)\b/
+/** A time in the future, which a rollback must not extend. */
+const deadlineWords = /^(?:now \( \)|\w+timestamp(?: \( \))?) \+/
 /** An operator, or a call of a function that is not idempotent. */
 const changingWords =
   /[-+*/|]|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least) )\w+ \(/
@@ -76,7 +78,7 @@ export function readSource(source: string): SourceFacts {
     valueOf(i).some((word, j) => word === row && names[startOf(i) + j + 2] === names[i])
   const isTransformed = (i: number): boolean => {
     const value = valueOf(i).join(' ')
-    if (bookkeepingWords.test(value)) return false
+    if (bookkeepingWords.test(value)) return deadlineWords.test(value)
     return readsItself(i, 'old') || (readsItself(i, 'new') && changingWords.test(value))
   }
   const select = (test: (i: number) => boolean): string[] =>
