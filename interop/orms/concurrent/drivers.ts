@@ -1,6 +1,6 @@
 /** The ways to write of each driver, without an ORM. */
 import { DatabaseSync } from 'node:sqlite'
-import type mariadb from 'mariadb'
+import type * as mariadb from 'mariadb'
 import mariadbCallback from 'mariadb/callback'
 import type mysql from 'mysql2/promise'
 import type pg from 'pg'

@@ -41,7 +41,8 @@ function instrument(): string[] {
       return run()
     },
   }
-  for (const key of tracingKeys) Reflect.set(globalThis, key, { helper: tracer })
+  for (const key of tracingKeys)
+    Reflect.set(globalThis, key, Object.fromEntries([['helper', tracer]]))
   return names
 }
 

@@ -24,7 +24,8 @@ export function withOwnTracer(prisma: GeneratedClient): GeneratedClient {
     getActiveContext: () => undefined,
     runInChildSpan: (_: unknown, run: () => unknown) => run(),
   }
-  return Object.assign(prisma, { _tracingHelper: tracer })
+  Reflect.set(prisma, '_tracingHelper', tracer)
+  return prisma
 }
 
 const create = (db: GeneratedClient, id: number) => db.entry.create({ data: { id } })

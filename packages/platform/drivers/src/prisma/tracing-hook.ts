@@ -19,7 +19,9 @@ interface TracingHook {
   runInChildSpan(span: string | { readonly name: string }, run: () => unknown): unknown
 }
 
-type Registration = Partial<Record<'helper', TracingHook>> | undefined
+/** Prisma's name for the hook. */
+const hookKey = 'helper'
+type Registration = Partial<Record<typeof hookKey, TracingHook>> | undefined
 
 /** Prisma prefers the versioned global. An instrumentation sets and deletes both. */
 const versionedKey = 'V7_PRISMA_INSTRUMENTATION'
@@ -44,15 +46,15 @@ export function installPrismaHook(): void {
   const hook = createHook(() => {
     const general = globals[generalKey]
     if (general === undefined) versioned = undefined
-    return versioned?.helper ?? general?.helper ?? noTracing
+    return versioned?.[hookKey] ?? general?.[hookKey] ?? noTracing
   })
-  const registration: Registration = { helper: hook }
+  const registration: Registration = { [hookKey]: hook }
   Reflect.deleteProperty(globals, versionedKey)
   Object.defineProperty(inherited, versionedKey, {
     configurable: true,
     get: () => registration,
     set(value: Registration) {
-      versioned = value?.helper === hook ? undefined : value
+      versioned = value?.[hookKey] === hook ? undefined : value
     },
   })
 }
