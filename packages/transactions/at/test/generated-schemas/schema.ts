@@ -47,6 +47,8 @@ export interface Table {
 export interface Schema {
   readonly dialect: Dialect
   readonly hasCapture: boolean
+  /** Each table references the previous one, and no foreign key stops a cascade. */
+  readonly isChain: boolean
   readonly login: (typeof logins)[number]
   readonly tables: readonly Table[]
 }
@@ -69,19 +71,32 @@ export const valuesByType = {
 export function generateSchema(choices: Choices, dialect: Dialect): Schema {
   const tables: Table[] = []
   const hasCapture = dialect === 'postgres' && choices.chance(0.4)
-  const schema = { dialect, hasCapture, login: choices.pick(logins), tables }
-  for (let left = choices.between(2, 4); left > 0; left--)
+  const isChain = choices.chance(0.4)
+  const schema = { dialect, hasCapture, isChain, login: choices.pick(logins), tables }
+  for (let left = choices.between(isChain ? 3 : 2, 4); left > 0; left--)
     tables.push(generateTable(choices, schema))
   for (const [index, table] of tables.entries()) {
+    const parents = tables.slice(isChain ? index - 1 : 0, index)
     if (index > 0 && table.foreignKeys.length === 0)
-      addForeignKey(choices, dialect, table, choices.pick(tables.slice(0, index)), false)
+      addForeignKey(choices, schema, table, choices.pick(parents), false)
     // Any parent, which gives self-references, cycles and several paths to one table.
-    if (choices.chance(0.4)) addForeignKey(choices, dialect, table, choices.pick(tables), false)
+    if (choices.chance(0.4)) addForeignKey(choices, schema, table, choices.pick(tables), false)
+    if (dialect === 'mysql') avoidServerCrash(table)
   }
   return schema
 }
 
-function generateTable(choices: Choices, { dialect, hasCapture, tables }: Schema): Table {
+/** MySQL 8.4 can crash when a cascade updates a table that has an index on an expression. */
+function avoidServerCrash({ foreignKeys, uniques }: Table): void {
+  const isUpdated = foreignKeys.some(
+    ({ onDelete, onUpdate }) => onDelete === 'SET NULL' || /CASCADE|SET NULL/.test(onUpdate),
+  )
+  const place = uniques.findIndex(({ kind }) => kind === 'expression')
+  if (isUpdated && place >= 0) uniques[place] = { ...uniques[place]!, kind: 'prefix' }
+}
+
+function generateTable(choices: Choices, schema: Schema): Table {
+  const { dialect, hasCapture, tables } = schema
   const { chance, pick } = choices
   const isKeyless = hasCapture && chance(0.2)
   const triggers: Table['triggers'] = ['revision', 'lower', 'audit', 'counter']
@@ -111,7 +126,7 @@ function generateTable(choices: Choices, { dialect, hasCapture, tables }: Schema
   add('amount', 'decimal')
   if (!isKeyless) {
     const isDependent = tables.length > 0 && chance(0.25)
-    if (isDependent) addForeignKey(choices, dialect, table, pick(tables), true)
+    if (isDependent) addForeignKey(choices, schema, table, pick(tables), true)
     const key = new Set(table.foreignKeys[0]?.columns)
     const needsId = key.size === 0 || chance(0.6)
     if (table.isPartitioned || chance(0.2)) key.add('zone')
@@ -142,8 +157,9 @@ function pickTiming({ chance, pick }: Choices, dialect: Dialect): Timing {
   return pick(['DEFERRABLE', 'DEFERRABLE INITIALLY DEFERRED'])
 }
 
-function pickAction({ pick }: Choices, maySetNull: boolean): Action {
-  const actions: Action[] = ['CASCADE', 'CASCADE', 'CASCADE', 'RESTRICT', 'NO ACTION']
+function pickAction({ pick }: Choices, maySetNull: boolean, isChain: boolean): Action {
+  const actions: Action[] = ['CASCADE', 'CASCADE', 'CASCADE']
+  if (!isChain) actions.push('RESTRICT', 'NO ACTION')
   return pick(maySetNull ? [...actions, 'SET NULL', 'SET NULL', 'SET NULL'] : actions)
 }
 
@@ -158,7 +174,7 @@ function listTargets(dialect: Dialect, table: Table, parent: Table): (readonly s
 
 function addForeignKey(
   choices: Choices,
-  dialect: Dialect,
+  { dialect, isChain }: Schema,
   table: Table,
   parent: Table,
   isInKey: boolean,
@@ -185,7 +201,8 @@ function addForeignKey(
     columns.forEach((name, place) => (row[name] ??= isNull ? null : target[parentColumns[place]!]!))
   }
   const maySetNull = isNullable && !sharesZone
-  const [onDelete, action] = [pickAction(choices, maySetNull), pickAction(choices, maySetNull)]
+  const onDelete = pickAction(choices, maySetNull, isChain)
+  const action = pickAction(choices, maySetNull, isChain)
   const timing = pickTiming(choices, dialect)
   // MariaDB rejects a key that could copy NULL into a column that is NOT NULL.
   const copiesNull = !isNullable && parentColumns.some((name) => columnOf(parent, name).isNullable)

@@ -1,0 +1,93 @@
+/** The tests that run seeds on a database, and those that show that the checks find faults. */
+import assert from 'node:assert/strict'
+import { after, before, describe, test } from 'node:test'
+import { removeConstraintLocks } from '@settee/tx/internal/resource'
+import type { Application } from './application.ts'
+import type { Database } from './database.ts'
+import { openMysql } from './mysql-database.ts'
+import { openPostgres } from './postgres-database.ts'
+import type { Dialect } from './schema.ts'
+import { formatFailure, runSeed } from './seed.ts'
+
+const seedsPerTest = 50
+
+const events = [
+  ['branch: done', 'branch: violation', 'branch: lock conflict', 'race: done'],
+  ['outside: done', 'outside: lock conflict'],
+  ['commit of several branches', 'rollback of several branches'],
+].flat()
+
+const undoneEverywhere = [
+  ['superuser', 'owner', 'writer', 'several statements', 'insert', 'update', 'delete', 'upsert'],
+  ['primary key', 'unique key', 'composite key', 'foreign key in the key', 'partitions'],
+  ['cycle', 'self-reference', 'cascade over several levels', 'update of a reference'],
+  ['ON DELETE CASCADE', 'ON DELETE SET NULL', 'ON UPDATE CASCADE', 'ON UPDATE SET NULL'],
+  ['plain index', 'collation', 'renumbering', 'revision trigger', 'lower trigger'],
+].flat()
+
+const undoneOn: Record<Dialect, readonly string[]> = {
+  postgres: [
+    ['partial index', 'expression index', 'equal nulls index', 'exclusion index'],
+    ['deferred constraint', 'audit trigger', 'counter trigger', 'no key', 'update of a key'],
+    ['view', 'function', 'procedure'],
+  ].flat(),
+  mysql: ['prefix index', 'expression index'],
+  mariadb: ['prefix index'],
+}
+
+const plantedFaults = [
+  ['branches without constraint locks', dropConstraintLocks, /^a rollback (?:is stuck|has not)/],
+  ['writers that ignore global locks', ignoreLocks, /^a rollback (?:is stuck|has not)/],
+  ['a rollback that undoes nothing', keepChanges, /^a rollback has not restored/],
+] as const
+
+export function testGeneratedSchemas(dialect: Dialect, seedCount: number): void {
+  describe(`generated schemas on ${dialect}`, () => {
+    let database: Database
+    const seen = new Set<string>()
+    before(async () => {
+      database = await (dialect === 'postgres' ? openPostgres() : openMysql(dialect))
+    })
+    after(() => database?.[Symbol.asyncDispose]())
+
+    for (let first = 1; first <= seedCount; first += seedsPerTest) {
+      const last = Math.min(first + seedsPerTest - 1, seedCount)
+      test(`seeds ${first} to ${last} commit as without Settee, and roll back completely`, async () => {
+        for (let seed = first; seed <= last; seed++) {
+          const failure = await runSeed(database, seed, { count: (event) => seen.add(event) })
+          if (failure !== undefined) assert.fail(formatFailure(failure))
+        }
+      })
+    }
+
+    test('the seeds have met conflicts, and have undone changes with each feature', () => {
+      const undone = [...undoneEverywhere, ...undoneOn[dialect]].map((name) => `undone: ${name}`)
+      assert.deepEqual([...new Set([...events, ...undone]).difference(seen)], [])
+    })
+
+    for (const [name, plantFault, problem] of plantedFaults) {
+      test(`the checks notice ${name}`, async () => {
+        for (let seed = 1; seed <= seedCount; seed++) {
+          const failure = await runSeed(database, seed, { plantFault })
+          if (failure !== undefined && problem.test(failure.problem)) return
+        }
+        assert.fail('no seed has noticed the fault')
+      })
+    }
+  })
+}
+
+function dropConstraintLocks({ tx }: Application): void {
+  const { port } = tx.resources
+  const register = port.registerBranch.bind(port)
+  port.registerBranch = (branch) =>
+    register({ ...branch, lockKeys: removeConstraintLocks(branch.lockKeys) })
+}
+
+function ignoreLocks({ tx }: Application): void {
+  tx.resources.port.isLockable = () => Promise.resolve(true)
+}
+
+function keepChanges({ tx }: Application): void {
+  tx.rollback = (xid) => tx.commit(xid).then(() => ({ xid, status: 'finished' }))
+}

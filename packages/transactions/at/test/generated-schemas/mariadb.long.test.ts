@@ -1,0 +1,3 @@
+import { testGeneratedSchemas } from './cases.ts'
+
+testGeneratedSchemas('mariadb', 2000)

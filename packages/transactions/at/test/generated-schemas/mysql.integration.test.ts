@@ -1,0 +1,4 @@
+import { mysqlFlavour } from '@settee/databases/mysql-flavour'
+import { testGeneratedSchemas } from './cases.ts'
+
+testGeneratedSchemas(mysqlFlavour(), 30)

@@ -1,0 +1,3 @@
+import { testGeneratedSchemas } from './cases.ts'
+
+testGeneratedSchemas('mysql', 2000)

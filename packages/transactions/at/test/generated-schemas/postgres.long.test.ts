@@ -1,0 +1,3 @@
+import { testGeneratedSchemas } from './cases.ts'
+
+testGeneratedSchemas('postgres', 2000)
