@@ -8,7 +8,7 @@ import {
   writeLiteral,
   type ColumnType,
 } from './column-types.ts'
-import { sqlWriter } from './undo-statement.ts'
+import { sqlWriter } from './undo-dialect.ts'
 
 const typeOf = (sql: string): ColumnType => columnTypeOf(/\w+/.exec(sql)![0], sql, 'utf8mb4')!
 const shapes =

@@ -98,7 +98,7 @@ async function inTransaction(session: MysqlSession, work: () => Promise<void>): 
 }
 
 /** Formats names and values for the SQL that the operator sees. */
-const sqlWriter: SqlWriter = { name: quoteName, literal: literalOf }
+export const sqlWriter: SqlWriter = { name: quoteName, literal: literalOf }
 
 function literalOf({ value }: Field): string {
   if (value === null) return 'NULL'

@@ -17,7 +17,7 @@ CREATE TABLE base (id int PRIMARY KEY);
 CREATE TABLE derived (PRIMARY KEY (id)) INHERITS (base);
 CREATE TABLE parent (id int PRIMARY KEY, code int UNIQUE);
 CREATE TABLE child (parent int REFERENCES parent ON DELETE SET NULL,
-  code int REFERENCES parent (code) ON UPDATE CASCADE);
+  code int REFERENCES parent (code) ON UPDATE CASCADE ON DELETE SET NULL);
 INSERT INTO parent VALUES (1, 1);
 INSERT INTO child VALUES (1, 1);
 CREATE VIEW seen AS SELECT * FROM t;
