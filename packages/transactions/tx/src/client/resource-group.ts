@@ -138,17 +138,27 @@ export class ResourceGroup implements Resource {
     end: (...candidate: Candidate) => Promise<BranchStatus>,
   ): Promise<BranchStatus> {
     const { stamp, isStrict = false } = readLocation(applicationData)
+    const tryEnd = (candidate: Candidate): Promise<BranchStatus | undefined> =>
+      end(...candidate).catch((error: unknown) => {
+        if (!candidate[0].identity.isDenied(error)) throw error
+        return void search.failures.set(candidate[0], error)
+      })
+    // Nearly every branch is ended by the pool that wrote it, which needs no search.
+    const writer = this.#members.find(({ identity }) => identity.hasIssued(stamp ?? ''))
+    const match = await writer?.identity
+      .compare(stamp!, search.maxAgeMs)
+      .catch((error: unknown) => void search.failures.set(writer, error))
+    if (match === 'sameLogin') {
+      const status = await tryEnd([writer!, stamp!, true])
+      if (status !== undefined) return status
+    }
     const candidates =
       stamp === undefined
         ? this.#findWithoutStamp(search, isStrict)
         : this.#findByStamp(search, stamp, isStrict)
-    for await (const [member, ...evidence] of candidates) {
-      try {
-        return await end(member, ...evidence)
-      } catch (error) {
-        if (!member.identity.isDenied(error)) throw error
-        search.failures.set(member, error)
-      }
+    for await (const candidate of candidates) {
+      const status = await tryEnd(candidate)
+      if (status !== undefined) return status
     }
     const [cause] = search.failures.values()
     if (cause === undefined) throw this.#otherDatabaseError()
@@ -157,20 +167,16 @@ export class ResourceGroup implements Resource {
     throw txError('SETTEE_TX_DATABASE_UNAVAILABLE', message, { cause })
   }
 
-  /** Prefers the pool that wrote the branch, and then its login, which has the rights to its tables. */
+  /** Prefers the login that wrote the branch, which has the rights to its tables. */
   async *#findByStamp(search: Search, stamp: string, isStrict: boolean): AsyncIterable<Candidate> {
     const compare = ({ identity }: DatabaseResource) => identity.compare(stamp, search.maxAgeMs)
-    const writers = this.#members.filter(({ identity }) => identity.hasIssued(stamp))
-    const others = this.#members.filter((one) => !writers.includes(one))
     const otherLogins: Candidate[] = []
-    for (const members of [writers, others]) {
-      for await (const [member, match] of ask(search, members, compare)) {
-        if (match === 'sameLogin') yield [member, stamp, true]
-        else if (match === 'same') otherLogins.push([member, stamp])
-      }
+    for await (const [member, match] of ask(search, this.#members, compare)) {
+      if (match === 'sameLogin') yield [member, stamp, true]
+      else if (match === 'same') otherLogins.push([member, stamp])
     }
     yield* otherLogins
-    if (!isStrict) yield* findHolders(search, [...writers, ...others])
+    if (!isStrict) yield* findHolders(search, this.#members)
   }
 
   async *#findWithoutStamp(search: Search, isStrict: boolean): AsyncIterable<Candidate> {
