@@ -25,7 +25,7 @@ import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { Effect } from './catalog/routine-source.ts'
 import type { Table } from './catalog/table.ts'
 import type { AtEnvironment } from './environment.ts'
-import { invalidateTables } from './local-branch.ts'
+import { deferredTriggersPlan, invalidateTables } from './local-branch.ts'
 import {
   isChangePlan,
   isTransactionPlan,
@@ -197,15 +197,19 @@ async function attempt(
   const results: PgResult[] = []
   const cache = scope === savepointScope ? await checkedRowsOf(session) : undefined
   const locked: LockableRecords[] = []
+  const deferred = new Set<Change['deferred']>()
   await session.query({ text: scope.begin })
   try {
     for (const statement of statements) {
       const { query } = statement
       const change = await runChange(environment, session, statement)
       results.push(change.result)
+      deferred.add(change.deferred)
+      const commitsNext = cache === undefined && statement === statements.at(-1)
+      const late = commitsNext ? await runDeferred(environment, session, deferred, locked) : []
       const conflict = await findHeldRows(
         environment,
-        cache?.rows.without(change.locked) ?? change.locked,
+        cache?.rows.without(change.locked) ?? [...change.locked, ...late],
       )
       // Do not remember rows of FOR KEY SHARE as checked, because that lock does not keep a branch
       // from changing the row.
@@ -234,6 +238,23 @@ async function attempt(
     cache.rows.add(locked)
   }
   return { result: results }
+}
+
+/**
+ * Runs what the server has left for the commit, because a constraint lock only protects a value that
+ * the server has already checked.
+ * @returns the locks that must be checked after that.
+ */
+async function runDeferred(
+  environment: AtEnvironment,
+  session: PgClient,
+  deferred: ReadonlySet<Change['deferred']>,
+  earlierLocks: readonly LockableRecords[],
+): Promise<readonly LockableRecords[]> {
+  if (!deferred.has('triggers') && !deferred.has('constraints')) return []
+  const plan = deferred.has('triggers') ? deferredTriggersPlan : unchanged
+  const query = { text: 'SET CONSTRAINTS ALL IMMEDIATE' }
+  return [...earlierLocks, ...(await runChange(environment, session, { plan, query })).locked]
 }
 
 /** Sends the statements as one string, which the server treats as the application's own. */
@@ -276,7 +297,7 @@ async function runChange(
   environment: AtEnvironment,
   client: PgClient,
   { plan, query, send }: Statement,
-): Promise<Pick<Change, 'result' | 'locked'>> {
+): Promise<Pick<Change, 'result' | 'locked' | 'deferred'>> {
   if (!isChangePlan(plan)) return { result: await client.query(query), locked: [] }
   const recording = {
     environment: withoutRowLimit(environment),

@@ -26,7 +26,12 @@ export async function runRace(
 
   async function runWriter(writer: string): Promise<void> {
     const source = { choices, schema, dump, writer }
-    const actions = Array.from({ length: 4 }, () => generateStatements(source))
+    // The manual lists this limit: an explicit transaction outside is not checked again at its commit.
+    const isDeferred = schema.tables.some(({ uniques, foreignKeys }) =>
+      [...uniques, ...foreignKeys].some(({ timing }) => timing.endsWith('DEFERRED')),
+    )
+    const maxLength = writer === 'outside' && isDeferred ? 1 : Infinity
+    const actions = Array.from({ length: 4 }, () => generateStatements(source).slice(0, maxLength))
     const work = async (): Promise<void> => {
       for (const action of actions) {
         const outcome = await runLocally(pool, action)

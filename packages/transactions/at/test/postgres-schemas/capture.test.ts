@@ -178,3 +178,15 @@ test('a key that changes, also to an equal value, fires no audit trigger in the 
     'DO $$ BEGIN DELETE FROM word WHERE id = 5; INSERT INTO word VALUES (5.0); END $$',
   )
 })
+
+test('the writes of a deferred trigger wait for global locks', async (t) => {
+  const reset = triggerSql(
+    'reset_total',
+    'AFTER INSERT ON late INITIALLY DEFERRED',
+    'UPDATE owner SET total = 7; RETURN NULL;',
+  )
+  const db = await openSchema(t, server, schema + reset, { capture: true })
+  const xid = await db.run('UPDATE owner SET total = 1')
+  await db.expectBlocked('INSERT INTO late VALUES (1)')
+  await db.rollBack(xid)
+})

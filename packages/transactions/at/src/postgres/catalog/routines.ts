@@ -105,7 +105,8 @@ export class RoutineCache {
       for (const routine of routines.filter((one) => isCalledBy(call, one))) {
         const reach = await this.follow(client, factsOf(routine))
         const effect = maxEffect([reach.effect, callEffectOf(routine)])
-        effects.push(effect)
+        // Policies often call a function that is volatile only by default. Such a read stays plain.
+        if (routine.isVolatile === true || effect > Effect.reads) effects.push(effect)
         if (routine.isVolatile !== true) continue
         if (effect >= Effect.unknown && isCompiled(routine)) {
           return { effect, refusal: () => refuseCall(routine), isFinal: true }

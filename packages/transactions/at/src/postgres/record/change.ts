@@ -217,12 +217,13 @@ async function finish(recording: Recording, run: Run): Promise<Change> {
   const locks = touched.some(hasConstraintLocks)
     ? await constraintLocksOf(recording.client, touched)
     : noLocks
+  const deferred = deferredWorkOf(run, locks)
   if (recording.isOutside === true) {
     const changed = touched.map(({ table, rows }) => recordsOf(table, statesOf(rows), []))
-    return { result, undo: [], locked: [...locked, ...changed, ...locks] }
+    return { result, undo: [], locked: [...locked, ...changed, ...locks], deferred }
   }
   const undo = undoRecordsOf(run, locks)
-  const change = { result, undo, locked, deferred: deferredWorkOf(run, locks) }
+  const change = { result, undo, locked, deferred }
   return needsUndoCheck(run) ? { ...change, ...(await checkUndo(recording, run, undo)) } : change
 }
 
