@@ -99,7 +99,7 @@ describe('wrong usage prints one message with a remedy, and exits with code 2', 
     [['dev', 'now'], /"now" is not an option; options begin with --/],
     [
       ['tx'],
-      /^settee: "tx" needs a command, one of: list, show, overview, .*, settle-orphan, check$/m,
+      /^settee: "tx" needs a command, one of: list, show, overview, .*, settle-orphan, check, capture$/m,
     ],
     [
       ['tx', 'transactoins'],
