@@ -10,8 +10,8 @@
  * ```
  * INSERT, ON CONFLICT DO NOTHING, DELETE, DELETE … USING     RETURNING t.*
  * UPDATE, UPDATE … FROM                from PostgreSQL 18 on  RETURNING old.*, new.*
- *                                      before                 SELECT … FOR NO KEY UPDATE, then the
- *                                                             UPDATE of those rows RETURNING t.*
+ *                                      before, or with a      SELECT … FOR NO KEY UPDATE, then the
+ *                                      BEFORE UPDATE trigger  UPDATE of those rows RETURNING t.*
  * INSERT … ON CONFLICT DO UPDATE       from 18 on             RETURNING old.*, new.*
  *                                      before                 a dry run first: dry-run.ts
  * MERGE                                from 18 on             RETURNING old.*, new.*
@@ -34,7 +34,15 @@ import {
 } from '@settee/sql/internal/postgres'
 import { captureRefusalOf, refuseUnlessCaptured } from './capture/refusal.ts'
 import { planPinnedUpdate } from './pinned-update.ts'
-import type { PassPlan, Plan, SinglePlan, WritePlan } from './plan.ts'
+import {
+  readsOldOfUpdate,
+  targetsOf,
+  type ChangePlan,
+  type PassPlan,
+  type Plan,
+  type SinglePlan,
+  type WritePlan,
+} from './plan.ts'
 import { imageColumns, joinReturning, splitReturning } from './returning.ts'
 import { planLock } from './row-locks.ts'
 import { expectAllowed, refuseNested } from './statement-kinds.ts'
@@ -63,12 +71,22 @@ export function analyzeSql(analysis: Analysis, text: string): Plan {
 function analyzeOne(analysis: Analysis, sql: SqlText): SinglePlan {
   const statement = expectAllowed(analysis.grammar, sql.text)
   try {
-    return planStatement(analysis, sql, statement)
+    return addFallback(analysis, sql.text, planStatement(analysis, sql, statement))
   } catch (error) {
     const refusal = captureRefusalOf(error)
     if (refusal === undefined) throw error
     return { kind: 'OPAQUE', calls: callsOf(statement.node), refusal }
   }
+}
+
+/** Few tables need the fallback, so it is analysed on its first use. */
+function addFallback({ grammar }: Analysis, text: string, plan: SinglePlan): SinglePlan {
+  if (plan.kind !== 'WRITE' && plan.kind !== 'WITH') return plan
+  if (!targetsOf(plan).some(readsOldOfUpdate)) return plan
+  const analysis = { grammar, features: { hasReturningOld: false } }
+  let fallback: SinglePlan | undefined
+  const withoutOld = () => (fallback ??= analyzeOne(analysis, grammar.scan(text))) as ChangePlan
+  return { ...plan, withoutOld }
 }
 
 const oneByOne = 'send its statements one by one'

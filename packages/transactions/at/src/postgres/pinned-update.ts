@@ -1,7 +1,7 @@
 /**
- * UPDATE before PostgreSQL 18, whose RETURNING cannot return the old rows. They are read and locked
- * first. The UPDATE is then pinned (restricted) to them, which excludes rows that start to match in
- * between.
+ * UPDATE where RETURNING cannot return the old rows: before PostgreSQL 18, and on a table that
+ * `mayReturnStaleOld`. They are read and locked first. The UPDATE is then pinned (restricted) to
+ * them, which excludes rows that start to match in between.
  *
  * ```
  * UPDATE t SET … [FROM f] WHERE c RETURNING r

@@ -54,8 +54,18 @@ export interface Target {
  */
 export type ImageForm = 'after' | 'before' | 'both' | 'touched'
 
+/** Whether the before image is the `old` of an UPDATE, which `Table.mayReturnStaleOld` rules out. */
+export function readsOldOfUpdate({ verb, image }: Target): boolean {
+  return verb === 'UPDATE' && image === 'both'
+}
+
+interface HasFallback {
+  /** The plan for servers whose RETURNING has no `old`. Set if a target {@link readsOldOfUpdate}. */
+  readonly withoutOld?: () => ChangePlan
+}
+
 /** A statement that changes one table, spliced so that it returns the image too. */
-export interface WritePlan extends Target {
+export interface WritePlan extends Target, HasFallback {
   readonly kind: 'WRITE'
   readonly calls: readonly FunctionCall[]
   readonly text: string
@@ -77,7 +87,7 @@ export interface BeforeImagePlan {
 }
 
 /** A statement with WITH clauses that write. */
-export interface WithPlan {
+export interface WithPlan extends HasFallback {
   readonly kind: 'WITH'
   readonly calls: readonly FunctionCall[]
   /** In the order of the SQL text. The main statement is last, if it writes. */

@@ -39,6 +39,10 @@ export function returningOf({ node }: WriteNode, image: ImageForm): Returning {
   }
 }
 
+const withReturningOld =
+  'in PostgreSQL 18 and later, and not while the statement updates a table with partitions or a ' +
+  'BEFORE UPDATE trigger'
+
 const noAssignments = { columns: [], possiblyUnchanged: [] } as const
 
 /** What the statement does to the rows of its table. */
@@ -79,7 +83,7 @@ export function targetOf(statement: WriteNode, features: ServerFeatures): Target
       if (!features.hasReturningOld) {
         throw refuseUnlessCaptured(
           'MERGE',
-          'the previous rows are available only in PostgreSQL 18 and later',
+          `the previous rows are available only ${withReturningOld}`,
           'use INSERT … ON CONFLICT, UPDATE and DELETE',
         )
       }
@@ -125,7 +129,7 @@ function refuseCurrentOf(condition: Node | undefined, hasReturningOld: boolean):
   if (hasReturningOld || condition === undefined || !('CurrentOfExpr' in condition)) return
   throw refuseUnlessCaptured(
     'UPDATE … WHERE CURRENT OF',
-    'the previous row is available only in PostgreSQL 18 and later',
+    `the previous row is available only ${withReturningOld}`,
     'use the primary key',
   )
 }

@@ -80,6 +80,8 @@ export interface CatalogEntry {
   readonly fingerprint: string
   readonly mayHaveTriggers: boolean
   readonly hasOwnTriggers: boolean
+  /** Whether it has a BEFORE UPDATE trigger for each row, even a disabled one. */
+  readonly hasUpdateTrigger: boolean
   readonly isReplicaSession: boolean
   readonly hasRowSecurity: boolean
   readonly hasForeignTable: boolean
@@ -199,6 +201,8 @@ const entrySql = `pg_catalog.json_build_object(
   'mayHaveTriggers', c.relhastriggers,
   'hasOwnTriggers', EXISTS (SELECT FROM pg_catalog.pg_trigger
     WHERE tgrelid = c.oid AND NOT tgisinternal),
+  'hasUpdateTrigger', EXISTS (SELECT FROM pg_catalog.pg_trigger
+    WHERE tgrelid = c.oid AND tgtype & 19 = 19),
   'isReplicaSession', pg_catalog.current_setting('session_replication_role') = 'replica',
   'hasRowSecurity', EXISTS (SELECT FROM pg_catalog.pg_class
     WHERE oid = ANY (c.family) AND relrowsecurity),

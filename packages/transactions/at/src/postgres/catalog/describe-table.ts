@@ -74,6 +74,8 @@ export function describeTable(entry: CatalogEntry, context: TableContext): Table
     ),
     settings: [...new Set(sources.flatMap(({ settings }) => settings))],
     triggers,
+    // The version of a partitioned table does not cover the triggers of its partitions.
+    mayReturnStaleOld: entry.hasUpdateTrigger || entry.kind === 'p',
     expressionEffect: context.expressions.effect,
     isCaptured: entry.isCaptured,
     isPortable: isOrdinary && !triggers.some(({ isActive }) => isActive),

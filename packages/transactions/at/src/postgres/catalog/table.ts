@@ -138,6 +138,12 @@ export interface Table {
   /** The names of the settings that its policies and triggers read. */
   readonly settings: readonly string[]
   readonly triggers: readonly Trigger[]
+  /**
+   * Whether `old` in the RETURNING of an UPDATE can be wrong. If a table has a BEFORE UPDATE trigger
+   * and the UPDATE waits for another writer, PostgreSQL 18.4 returns the row as it was before that
+   * writer's change. A rollback to that image would undo both changes.
+   */
+  readonly mayReturnStaleOld: boolean
   /** The effect of the functions in its defaults, checks and policies. */
   readonly expressionEffect: Effect
   /** Whether it has the capture trigger. For a view: whether the database has such triggers. */

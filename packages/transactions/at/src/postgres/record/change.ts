@@ -17,7 +17,15 @@ import { refuseUnlessCaptured } from '../capture/refusal.ts'
 import { Effect } from '../catalog/routine-source.ts'
 import type { Table } from '../catalog/table.ts'
 import { savepointSql } from '../internal-query.ts'
-import { referenceOf, relationsOf, targetsOf, type ChangePlan, type Relation } from '../plan.ts'
+import {
+  referenceOf,
+  relationsOf,
+  targetsOf,
+  type ChangePlan,
+  type Relation,
+  type WithPlan,
+  type WritePlan,
+} from '../plan.ts'
 import { countWrites } from '../write-counts.ts'
 import { runWithCascades } from './cascades.ts'
 import { cascadingRowsOf } from './dependent-rows.ts'
@@ -65,6 +73,7 @@ export async function prepareChange(
 ): Promise<PreparedChange> {
   const method = await chooseMethod(recording, plan)
   if ('missing' in method) return () => runOnMissingTable(recording, method.missing)
+  if ('fallback' in method) return prepareChange(recording, method.fallback, isReloaded)
   if (method.refusal !== undefined && !method.isCaptured) {
     if (recording.isOutside !== true) {
       if (isReloaded) throw method.refusal()
@@ -89,7 +98,7 @@ const cachedReferenceOf = memoize(referenceOf)
 async function chooseMethod(
   { environment, client }: Recording,
   plan: ChangePlan,
-): Promise<Method | { readonly missing: Relation }> {
+): Promise<Method | { readonly missing: Relation } | { readonly fallback: ChangePlan }> {
   const tables: Table[] = []
   for (const relation of relationsOf(plan)) {
     const table = await environment.tables.byName(client, cachedReferenceOf(relation))
@@ -104,6 +113,7 @@ async function chooseMethod(
   let prefersCapture = writesMore || refusal !== undefined
   for (const [i, target] of targetsOf(plan).entries()) {
     const required = requirementsOf(tables[i]!, target)
+    if (required.needsFallback) return { fallback: (plan as WritePlan | WithPlan).withoutOld!() }
     if (required.refusal && !required.prefersCapture) {
       return { ...required, tables, isCaptured: false }
     }
@@ -196,7 +206,8 @@ async function runCounted({ client }: Recording, run: () => Promise<Run>): Promi
 function checkCurrent({ isOutside }: Recording, method: Method, run: Run): Run {
   for (const touched of run.touched) {
     const { table, target } = touched
-    const { refusal, precaution } = requirementsOf(table, target!)
+    const { refusal, precaution, needsFallback } = requirementsOf(table, target!)
+    if (needsFallback) throw refuseAltered(table)
     if (refusal !== undefined && isOutside !== true) {
       throw table.isCaptured ? refuseAltered(table) : refusal()
     }

@@ -4,7 +4,7 @@ import { inQuotes } from '../../in-quotes.ts'
 import { captureRemedy } from '../capture/names.ts'
 import { Effect } from '../catalog/routine-source.ts'
 import type { Obstacle, RowEvent, Table, Trigger } from '../catalog/table.ts'
-import type { Target } from '../plan.ts'
+import { readsOldOfUpdate, type Target } from '../plan.ts'
 import { refuseNewKey, refuseTable } from './refusals.ts'
 
 /** The precautions around a statement. A larger number includes the smaller ones. */
@@ -19,6 +19,8 @@ export type Precaution = (typeof Precaution)[keyof typeof Precaution]
 
 export interface Requirements {
   readonly precaution: Precaution
+  /** Whether the statement must use its plan `withoutOld`. */
+  readonly needsFallback: boolean
   /** Whether capture triggers should record the statement, if they exist. */
   readonly prefersCapture: boolean
   /** Creates the error for a statement that cannot run without them. */
@@ -56,6 +58,7 @@ function deriveRequirements(table: Table, target: Target): Requirements {
   return {
     // The version of a partitioned table does not cover the triggers of its partitions.
     precaution: writesMore || table.isPartitioned ? Precaution.counts : lowerPrecaution,
+    needsFallback: table.mayReturnStaleOld && readsOldOfUpdate(target),
     prefersCapture:
       finalRefusal === undefined && (writesMore || assignsKey || refusal !== undefined),
     refusal,
