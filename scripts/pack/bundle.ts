@@ -20,7 +20,7 @@ const compiled = /^dist\/(?!site\/).*\.(js|d\.ts)$/
 /** The demo stays as it is, because it starts its own files as processes. */
 const merged = /^[^/]+\/dist\/(?!site\/|demo\/).*\.js$/
 
-/** What every process loads, what every application loads, and what one with a database loads. */
+/** What every process loads, then every application, one with a database, and one with PostgreSQL. */
 const chunks = {
   base: ['kit/dist/internal.js', 'wire/dist/internal.js'],
   application: ['settee/dist/index.js'],
@@ -28,9 +28,15 @@ const chunks = {
     'drivers/dist/internal.js',
     'sql/dist/text/index.js',
     'at/dist/internal.js',
+    'at/dist/resource.js',
+    'at/dist/branch.js',
+    'at/dist/in-quotes.js',
+    'at/dist/local-transaction.js',
+    'drivers/dist/prisma/tracing-hook.js',
     'drivers/dist/versions.js',
     'tx/dist/resource.js',
   ],
+  'postgres-drivers': ['drivers/dist/postgres/index.js'],
 }
 /** Every application loads these, and uses a small part of them. Both have the MIT licence. */
 const copiedPackages = ['valibot', '@valibot/to-json-schema']

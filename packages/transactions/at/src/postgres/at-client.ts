@@ -21,6 +21,7 @@ import {
 import { isSetteeError } from '@settee/kit/internal'
 import { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
+import { loadEngine } from './load-engine.ts'
 import { retryOnConflict } from '../global-lock.ts'
 import { waitForGlobalLocks } from '../branch.ts'
 import {
@@ -45,7 +46,7 @@ import {
   type Plan,
   type SinglePlan,
 } from './plan.ts'
-import { prepareChange, wasRolledBack } from './record/change.ts'
+import { wasRolledBack } from './record/refusals.ts'
 
 export interface HandleOptions {
   /**
@@ -339,6 +340,7 @@ export class AtClient {
     const environment = this.#environment
     let change
     try {
+      const { prepareChange } = await loadEngine()
       change = await prepareChange({ environment, client: this.#session, query, send }, plan)
     } catch (error) {
       // A refusal is thrown before anything runs, so the transaction may continue.

@@ -7,8 +7,9 @@ import { LocalTransaction } from '../local-transaction.ts'
 import { packUndoLog } from '../undo/compression.ts'
 import type { DeferredBeginSession } from './deferred-begin.ts'
 import type { AtEnvironment } from './environment.ts'
+import { loadEngine } from './load-engine.ts'
 import type { ChangePlan, OpaquePlan } from './plan.ts'
-import { prepareChange, type Change } from './record/change.ts'
+import type { Change } from './record/change.ts'
 import type { Recording } from './record/recording.ts'
 import { isAltered } from './record/refusals.ts'
 
@@ -39,6 +40,7 @@ export async function runStatementAsBranch(
 ): Promise<Outcome<PgResult>> {
   const { query, send } = work
   const local = new PostgresTransaction(work.xid)
+  const { prepareChange } = await loadEngine()
   const change = await prepareChange({ environment, client, query, send }, work.plan)
   client.beginWithNext()
   let result: PgResult
@@ -103,6 +105,7 @@ async function prepareCommit(
   const query = { text: 'SET CONSTRAINTS ALL IMMEDIATE' }
   if (local.deferred === 'constraints') await client.query(query)
   if (local.deferred === 'triggers') {
+    const { prepareChange } = await loadEngine()
     const change = await prepareChange({ environment, client, query }, deferredTriggersPlan)
     local.addChange(await change())
   }

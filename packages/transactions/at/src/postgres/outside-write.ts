@@ -25,6 +25,7 @@ import { failByConflict, noteCommit } from '../retry-on-lock-conflict.ts'
 import { Effect } from './catalog/routine-source.ts'
 import type { Table } from './catalog/table.ts'
 import type { AtEnvironment } from './environment.ts'
+import { loadEngine } from './load-engine.ts'
 import { deferredTriggersPlan, invalidateTables } from './local-branch.ts'
 import {
   isChangePlan,
@@ -34,7 +35,7 @@ import {
   type Plan,
   type SinglePlan,
 } from './plan.ts'
-import { prepareChange, type Change } from './record/change.ts'
+import type { Change } from './record/change.ts'
 import type { Recording } from './record/recording.ts'
 import { isAltered } from './record/refusals.ts'
 
@@ -306,6 +307,7 @@ async function runChange(
     send,
     isOutside: true,
   }
+  const { prepareChange } = await loadEngine()
   return (await prepareChange(recording, plan))()
 }
 

@@ -4,7 +4,7 @@
  */
 import { checkBackslash, type Connection } from '@settee/drivers/internal/postgres'
 import { createParseCache, loadPostgresGrammar } from '@settee/sql/internal/postgres'
-import { analyzeSql } from './analyze-sql.ts'
+import { loadEngine } from './load-engine.ts'
 import type { Plan } from './plan.ts'
 import type { ServerFeatures } from './write-target.ts'
 
@@ -20,11 +20,12 @@ export function createPlanner(
 ): (client: Connection, text: string) => Plan | Promise<Plan> {
   const plans = createParseCache<Plan>({ maxBytes })
   let features: ServerFeatures | undefined
-  // Preloads the grammar. If that fails, the first statement reports the error.
-  loadPostgresGrammar().catch(() => {})
+  // If preloading fails, the first statement reports the error.
+  Promise.all([loadPostgresGrammar(), loadEngine()]).catch(() => {})
 
   async function analyze(client: Connection, text: string): Promise<Plan> {
     features ??= await readFeatures(client)
+    const { analyzeSql } = await loadEngine()
     const plan = analyzeSql({ grammar: await loadPostgresGrammar(), features }, text)
     plans.set(text, plan, planBytes + 4 * text.length)
     return plan

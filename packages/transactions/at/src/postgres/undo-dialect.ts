@@ -11,7 +11,7 @@ import type { UndoDialect, UndoWork } from '../undo-branch.ts'
 import { toSqlText } from './column-values.ts'
 import type { AtEnvironment } from './environment.ts'
 import { quoteLiteral } from './internal-query.ts'
-import { undoRecords } from './undo/attempts.ts'
+import { loadEngine } from './load-engine.ts'
 import { isPermanentFailure } from './undo/context.ts'
 
 /** Writes values as untyped literals, which take the type of their column. */
@@ -53,8 +53,10 @@ function createUndoWork(environment: AtEnvironment, client: PgClient): UndoWork 
       if (triggerValues.size > 0)
         await undoTable.keepTriggerValues(client, branch, [...triggerValues])
     },
-    undo: (statements, choice) =>
-      undoRecords({ environment, client, triggerValues, choice }, statements),
+    async undo(statements, choice) {
+      const { undoRecords } = await loadEngine()
+      return undoRecords({ environment, client, triggerValues, choice }, statements)
+    },
     async finish() {
       await client.query({ text: 'SET CONSTRAINTS ALL IMMEDIATE' })
     },

@@ -7,9 +7,8 @@
 import { refuse } from '@settee/drivers/internal'
 import type { Connection } from '@settee/drivers/internal/postgres'
 import type { Clock } from '@settee/kit/internal'
+import { loadEngine } from '../load-engine.ts'
 import type { UndoTable } from '../undo-table.ts'
-import { readCatalogEntry } from './catalog-query.ts'
-import { describeTable } from './describe-table.ts'
 import { readSource } from './routine-source.ts'
 import { factsOf, RoutineCache, type Reach } from './routines.ts'
 import type { Table } from './table.ts'
@@ -82,6 +81,7 @@ export class TableCache {
   async #load(client: Connection, oidOrName: number | string): Promise<Table | undefined> {
     const { undoTable, undoLogTable, maxTables, clock, ttlMs } = this.#options
     const missingUndoLog = (await undoTable.find(client)) === undefined ? undoLogTable : undefined
+    const { readCatalogEntry, describeTable } = await loadEngine()
     const entry = await readCatalogEntry(client, oidOrName)
     if (entry === undefined) return undefined
     const triggers: Reach[] = []

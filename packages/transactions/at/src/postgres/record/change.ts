@@ -35,6 +35,7 @@ import { runForImages, runUnchanged } from './images.ts'
 import type { Recording } from './recording.ts'
 import {
   isUnrecorded,
+  markRolledBack,
   refuseAltered,
   refuseTable,
   refuseUncounted,
@@ -153,7 +154,6 @@ async function runOnMissingTable(recording: Recording, { name }: Relation): Prom
 }
 
 const savepoint = savepointSql('change')
-const rolledBackErrors = new WeakSet<object>()
 
 async function runInSavepoint({ client }: Recording, run: PreparedChange): Promise<Change> {
   await client.query({ text: savepoint.begin })
@@ -164,14 +164,9 @@ async function runInSavepoint({ client }: Recording, run: PreparedChange): Promi
   } catch (error) {
     if (!isRefusal(error)) throw error
     await client.query({ text: savepoint.cancel })
-    if (!isUnrecorded(error)) rolledBackErrors.add(error as object)
+    if (!isUnrecorded(error)) markRolledBack(error)
     throw error
   }
-}
-
-/** Whether a refused statement has left no changes, so that its transaction may continue. */
-export function wasRolledBack(error: unknown): boolean {
-  return rolledBackErrors.has(error as object)
 }
 
 async function record(recording: Recording, plan: ChangePlan, method: Method): Promise<Run> {

@@ -37,6 +37,7 @@ export function refuseUncounted(): Error {
 
 const alteredErrors = new WeakSet<object>()
 const unrecordedErrors = new WeakSet<object>()
+const rolledBackErrors = new WeakSet<object>()
 
 export function refuseAltered(table: Table): Error {
   const reason = 'the table was altered meanwhile'
@@ -59,6 +60,15 @@ export function refuseUnrecorded(table: string, { reason, remedy }: Obstacle): E
 
 export function isUnrecorded(error: unknown): boolean {
   return unrecordedErrors.has(error as object)
+}
+
+export function markRolledBack(error: unknown): void {
+  rolledBackErrors.add(error as object)
+}
+
+/** Whether a refused statement has left no changes, so that its transaction may continue. */
+export function wasRolledBack(error: unknown): boolean {
+  return rolledBackErrors.has(error as object)
 }
 
 /** The error for a locking read of a table whose rows have no lock keys. */
