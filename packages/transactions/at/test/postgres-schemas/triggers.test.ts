@@ -120,6 +120,43 @@ const resisting = {
     ),
     "UPDATE account SET secret = 'c'",
   ],
+  'hashes it through a variable': [
+    triggerSql(
+      'hash',
+      'BEFORE UPDATE ON account',
+      'DECLARE hash text; BEGIN hash := md5(NEW.secret); NEW.secret := hash; END; RETURN NEW;',
+    ),
+    pay,
+  ],
+  'keeps the time of an event': [
+    triggerSql(
+      'paid',
+      'BEFORE UPDATE ON account',
+      'NEW.created_at := CASE WHEN NEW.money < OLD.money THEN now() ELSE OLD.created_at END; RETURN NEW;',
+    ),
+    pay,
+  ],
+  'counts the rows of one state': [
+    triggerSql(
+      'count_full',
+      'BEFORE UPDATE ON account',
+      'IF NEW.money = 100 THEN NEW.version := OLD.version + 1; END IF; RETURN NEW;',
+    ),
+    pay,
+  ],
+  'stores the time in one state': [
+    triggerSql(
+      'filled',
+      'BEFORE UPDATE ON account',
+      'NEW.created_at := now(); RETURN NEW;',
+      'ROW WHEN (NEW.money = 100)',
+    ),
+    pay,
+  ],
+  'violates a check': [
+    `${touch} ALTER TABLE account ADD CHECK (updated_at < created_at + '1 day');`,
+    'UPDATE account SET created_at = NULL',
+  ],
 } as const
 
 for (const [what, [trigger, sql]] of Object.entries(resisting)) {
@@ -133,6 +170,34 @@ for (const [what, [trigger, sql]] of Object.entries(resisting)) {
     await db.expectRefused(sql, /could not restore.*GRANT SET ON PARAMETER/)
   })
 }
+
+test('a version that a foreign key references gets its earlier value', async (t) => {
+  const db = await openSchema(
+    t,
+    server,
+    `${tables} ALTER TABLE account ADD UNIQUE (id, version);
+     CREATE TABLE quote (id int PRIMARY KEY, version int, FOREIGN KEY (id, version) REFERENCES account (id, version));
+     INSERT INTO quote VALUES (1, 0);
+     ${triggerSql('bump', 'BEFORE UPDATE ON account', 'NEW.version := OLD.version + 1; RETURN NEW;')}`,
+  )
+  await db.expectUndone('DELETE FROM quote', pay)
+})
+
+test('triggers and checks have the time zone of the login in a rollback', async (t) => {
+  const row = "(1, 1, '2020-01-02 03:00+08', '2020-01-02 00:00+08')"
+  const db = await openSchema(
+    t,
+    server,
+    `SET TimeZone = 'Asia/Shanghai';
+     CREATE TABLE derived (id int PRIMARY KEY, n int, at timestamptz, day timestamptz);
+     CREATE TABLE checked (LIKE derived INCLUDING ALL, CHECK (day = date_trunc('day', at)));
+     INSERT INTO derived VALUES ${row}; INSERT INTO checked VALUES ${row};
+     ${triggerSql('to_day', 'BEFORE UPDATE ON derived', "NEW.day := date_trunc('day', NEW.at); RETURN NEW;")}`,
+    { login: 'writer' },
+  )
+  await db.admin("ALTER ROLE @login SET TimeZone = 'Asia/Shanghai'")
+  await db.expectUndone('UPDATE derived SET n = 2', 'UPDATE checked SET n = 2')
+})
 
 test('triggers that validate, normalise or read a setting need no rights', async (t) => {
   const body = `IF NEW.money < 0 OR current_setting('app.user') = '' THEN RAISE 'invalid'; END IF;

@@ -65,6 +65,8 @@ export interface TriggerEntry {
   readonly columns: readonly string[]
   readonly isDeferrable: boolean
   readonly isOfChild: boolean
+  /** Its WHEN clause, as SQL. */
+  readonly condition: string | null
   readonly routine: Routine
 }
 
@@ -86,6 +88,8 @@ export interface CatalogEntry {
   readonly hasRowSecurity: boolean
   readonly hasForeignTable: boolean
   readonly hasUnvalidated: boolean
+  /** The columns that its CHECK constraints read. */
+  readonly checkedColumns: readonly string[]
   readonly inherits: boolean
   readonly isCaptured: boolean
   /** Its own columns, and those that its foreign keys reference. */
@@ -169,17 +173,21 @@ const foreignKeysSql = `SELECT pg_catalog.json_build_object('name', k.conname,
   'onDelete', k.confdeltype, 'onUpdate', k.confupdtype, 'isDeferrable', k.condeferrable)
 FROM foreign_key k ORDER BY k.oid`
 
+const conditionSql =
+  "pg_catalog.substring(pg_catalog.pg_get_triggerdef(oid), ' WHEN (.*) EXECUTE ')"
+
 const triggersSql = `SELECT pg_catalog.json_build_object('name', tgname, 'type', tgtype,
   'mode', tgenabled, 'isDeferrable', tgdeferrable, 'isOfChild', is_of_child, 'columns', columns,
-  'tables', pg_catalog.array_agg(tgrelid::regclass::text),
+  'tables', pg_catalog.array_agg(tgrelid::regclass::text), 'condition', condition,
   'routine', (SELECT ${routineJsonSql} FROM pg_catalog.pg_proc p WHERE p.oid = tgfoid))
-FROM (SELECT *, tgrelid <> ALL (c.family) AS is_of_child,
+FROM (SELECT *, tgrelid <> ALL (c.family) AS is_of_child, ${conditionSql} AS condition,
     ${namesSql('tgrelid', 'tgattr::int2[]')} AS columns
   FROM pg_catalog.pg_trigger WHERE tgrelid = ANY (c.family || ARRAY(SELECT conrelid FROM foreign_key
     WHERE confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd')))) g
 WHERE NOT tgisinternal AND tgenabled <> 'D' AND tgname <> '${captureTrigger}'
   AND NOT (is_of_child AND tgtype & 1 = 1)
-GROUP BY tgname, tgtype, tgenabled, tgdeferrable, is_of_child, columns, tgfoid ORDER BY tgname`
+GROUP BY tgname, tgtype, tgenabled, tgdeferrable, is_of_child, columns, condition, tgfoid
+ORDER BY tgname`
 
 const expressionsSql = `
 SELECT pg_catalog.pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_attrdef WHERE adrelid = ANY (c.family)
@@ -189,8 +197,7 @@ UNION SELECT typdefault FROM pg_catalog.pg_type WHERE oid = ANY (c.types)
 UNION SELECT pg_catalog.concat_ws(' ', pg_catalog.pg_get_expr(polqual, polrelid),
   pg_catalog.pg_get_expr(polwithcheck, polrelid)) FROM pg_catalog.pg_policy
   WHERE polrelid = ANY (c.family)
-UNION SELECT pg_catalog.substring(pg_catalog.pg_get_triggerdef(oid), ' WHEN (.*) EXECUTE ')
-  FROM pg_catalog.pg_trigger
+UNION SELECT ${conditionSql} FROM pg_catalog.pg_trigger
   WHERE tgrelid = ANY (c.family) AND tgqual IS NOT NULL AND tgname <> '${captureTrigger}'`
 
 const entrySql = `pg_catalog.json_build_object(
@@ -209,6 +216,8 @@ const entrySql = `pg_catalog.json_build_object(
   'hasForeignTable', EXISTS (SELECT FROM pg_catalog.pg_foreign_table WHERE ftrelid = ANY (c.family)),
   'hasUnvalidated', EXISTS (SELECT FROM pg_catalog.pg_constraint
     WHERE conrelid = ANY (c.family) AND NOT convalidated),
+  'checkedColumns', ARRAY(SELECT DISTINCT pg_catalog.unnest(${namesSql('conrelid', 'conkey')})
+    FROM pg_catalog.pg_constraint WHERE conrelid = ANY (c.family) AND contype = 'c'),
   'inherits', c.relkind = 'r' AND NOT c.relispartition
     AND EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE c.oid IN (inhparent, inhrelid)),
   'isCaptured', ${hasCaptureSql} AND (c.relkind = 'v' OR EXISTS (SELECT FROM pg_catalog.pg_trigger

@@ -68,6 +68,7 @@ export function describeTable(entry: CatalogEntry, context: TableContext): Table
     deferrableIndexes: entry.indexes.filter(isDeferrable).map(describeDeferrableIndex),
     hasDeferrable: [...entry.indexes, ...entry.foreignKeys, ...triggers].some(isDeferrable),
     hasUnvalidated: entry.hasUnvalidated,
+    hasChecks: entry.checkedColumns.length > 0,
     hasRowSecurity: entry.hasRowSecurity,
     dependsOnRole: context.expressions.sources.some(({ names }) =>
       roleWords.some((word) => names.has(word)),
@@ -170,13 +171,24 @@ const allEvents: readonly RowEvent[] = ['INSERT', 'UPDATE', 'DELETE']
 
 function describeTrigger(
   entry: CatalogEntry,
-  { type, ...trigger }: TriggerEntry,
+  { type, condition, ...trigger }: TriggerEntry,
   { effect, sources }: Reach,
   keyNames: readonly string[],
 ): Trigger {
-  const { assignedFields, transformedFields, carriedFields, mayFail, maySkipRow } = sources[0]!
+  const { assignedFields, carriedFields, mayFail, maySkipRow } = sources[0]!
   const isBeforeRow = (type & typeBits.beforeRow) === typeBits.beforeRow
   const assignedColumns = isBeforeRow ? assignedFields : []
+  const dependsOnRow = /\b(?:old|new)\.(?!\*)/.test(condition ?? '')
+  const isReferenced = (name: string): boolean =>
+    entry.foreignKeys.some(
+      ({ parent }) => parent.oid === entry.oid && parent.columns.includes(name),
+    )
+  const { stampedFields, transformedFields } = sources[0]!
+  const transformedColumns = [
+    ...transformedFields,
+    ...stampedFields.filter((name) => dependsOnRow || isReferenced(name)),
+  ]
+  const mayViolateCheck = assignedColumns.some((name) => entry.checkedColumns.includes(name))
   const mayLoseRow =
     isBeforeRow &&
     (maySkipRow ||
@@ -191,14 +203,16 @@ function describeTrigger(
     isActive: !trigger.isOfChild && (trigger.mode !== 'R' || entry.isReplicaSession),
     effect,
     assignedColumns,
-    transformedColumns: transformedFields,
+    stampedColumns: stampedFields,
+    transformedColumns,
     carriedColumns: carriedFields,
     isSimple:
       effect === Effect.none &&
       !mayFail &&
       !mayLoseRow &&
       !callsOtherSource &&
-      transformedFields.length === 0,
+      !mayViolateCheck &&
+      transformedColumns.length === 0,
   }
 }
 
@@ -214,6 +228,7 @@ function describeRule(entry: CatalogEntry, rule: CatalogEntry['rules'][number]):
     isOfChild: false,
     effect: Effect.writes,
     assignedColumns: [],
+    stampedColumns: [],
     transformedColumns: [],
     carriedColumns: [],
     isSimple: false,

@@ -2,6 +2,7 @@
  * Reads the words of SQL or PL/pgSQL source to tell whether it can write. It does not parse, so it
  * errs on the side of a larger effect.
  */
+import { readAssignments, type Assignments } from './assignments.ts'
 
 /** What code does to tables. A larger number includes the smaller ones. */
 export const Effect = {
@@ -19,18 +20,12 @@ export function maxEffect(effects: readonly Effect[]): Effect {
   return effects.reduce((max, effect) => (effect > max ? effect : max), Effect.none)
 }
 
-export interface SourceFacts {
+export interface SourceFacts extends Assignments {
   /** The effect of its own statements, without that of the functions that it calls. */
   readonly effect: Effect
   /** All identifiers. Any of them may name a view. */
   readonly names: ReadonlySet<string>
   readonly calledNames: ReadonlySet<string>
-  /** The fields of records that it assigns, as in `NEW.updated_at := now()`. */
-  readonly assignedFields: readonly string[]
-  /** Those of them to which it may not let an earlier value return, such as a hashed password. */
-  readonly transformedFields: readonly string[]
-  /** Those of them that it derives from their value in the old row. */
-  readonly carriedFields: readonly string[]
   readonly locksRows: boolean
   /** The strings that may be names of custom settings. */
   readonly settings: readonly string[]
@@ -48,16 +43,7 @@ const unknownWords =
   /(?<!\. )\b(?:execute|do|create|alter|drop|refresh|copy|grant|revoke|comment on)\b/
 const failingWords =
   /\b(?:raise(?! (?:debug|log|info|notice|warning))|assert|current_setting|(?<!distinct )from)\b/
-/** A counter or a clock. */
-const bookkeepingWords =
-  /\+ 1$|\b(?:now|localtimestamp|(?:current|clock|statement|transaction)_timestamp)\b/
-/** A time in the future, which a rollback must not extend. */
-const deadlineWords = /^(?:now \( \)|\w+timestamp(?: \( \))?) \+/
-/** An operator, or a call of a function that is not idempotent. */
-const changingWords =
-  /[-+*/|]|\b(?!(?:lower|upper|initcap|[blr]?trim|coalesce|nullif|round|abs|greatest|least) )\w+ \(/
 const settingName = /^'[a-z_]\w*(?:\.[a-z_]\w*)+'$/i
-const statementStarts = new Set([';', 'begin', 'then', 'else', 'loop'])
 
 export function readSource(source: string): SourceFacts {
   const allTokens = source.match(tokenPattern) ?? []
@@ -65,22 +51,6 @@ export function readSource(source: string): SourceFacts {
   const words = tokens.map((token) => (/^(?:e?'|"|\$.)/i.test(token) ? '?' : token.toLowerCase()))
   const names = tokens.map(nameOf)
   const code = words.join(' ')
-  const isAssigned = (i: number): boolean =>
-    words[i - 1] === '.' &&
-    (words[i - 3] === 'into' ||
-      (statementStarts.has(words[i - 3] ?? '') && /^:?=$/.test(words[i + 1] ?? '')))
-  const isSelected = (i: number): boolean => words[i - 3] === 'into'
-  const startOf = (i: number): number =>
-    isSelected(i) ? words.lastIndexOf('select', i) + 1 : i + 2
-  const valueOf = (i: number): string[] =>
-    words.slice(startOf(i), isSelected(i) ? i - 3 : words.indexOf(';', i))
-  const readsItself = (i: number, row: string): boolean =>
-    valueOf(i).some((word, j) => word === row && names[startOf(i) + j + 2] === names[i])
-  const isTransformed = (i: number): boolean => {
-    const value = valueOf(i).join(' ')
-    if (bookkeepingWords.test(value)) return deadlineWords.test(value)
-    return readsItself(i, 'old') || (readsItself(i, 'new') && changingWords.test(value))
-  }
   const select = (test: (i: number) => boolean): string[] =>
     names.flatMap((name, i) => (name !== undefined && test(i) ? [name] : []))
   // The pattern ends a nested comment too early, and may then take code for a string.
@@ -91,9 +61,7 @@ export function readSource(source: string): SourceFacts {
     effect: writes ? Effect.writes : isUnknown ? Effect.unknown : Effect.none,
     names: new Set(select(() => true)),
     calledNames: new Set(select((i) => words[i + 1] === '(')),
-    assignedFields: select(isAssigned),
-    transformedFields: select((i) => isAssigned(i) && isTransformed(i)),
-    carriedFields: select((i) => isAssigned(i) && readsItself(i, 'old')),
+    ...readAssignments(words.map((word, i) => ({ word, name: names[i] }))),
     locksRows: /\bfor (?:no )?(?:key )?(?:update|share)\b/.test(code),
     // The name of a sequence in nextval('public.t_id_seq'::regclass) looks the same.
     settings: tokens.flatMap((token, i) =>

@@ -91,7 +91,9 @@ export interface Trigger {
   readonly effect: Effect
   /** The columns of its own row that it is known to set. */
   readonly assignedColumns: readonly string[]
-  /** Those of them whose restored value it would change, as by hashing it again. */
+  /** Those of them that hold the time or the count of changes (assignments.ts). */
+  readonly stampedColumns: readonly string[]
+  /** Those of them that must get their earlier value, even if they are also stamped. */
   readonly transformedColumns: readonly string[]
   /** Those of them that it derives from their old value, as it does to keep a time of creation. */
   readonly carriedColumns: readonly string[]
@@ -132,6 +134,7 @@ export interface Table {
   readonly hasDeferrable: boolean
   /** Whether it has a NOT VALID constraint, which existing rows may violate. */
   readonly hasUnvalidated: boolean
+  readonly hasChecks: boolean
   readonly hasRowSecurity: boolean
   /** Whether its policies or other expressions depend on the name of the role. */
   readonly dependsOnRole: boolean

@@ -33,23 +33,22 @@ export async function verifyRows(attempt: Attempt, writes: readonly RowWrite[]):
   if ([...remaining].some(([write, row]) => !restoredIds.has(rowIdOf(write, row)))) {
     throw new RestoreError(skippedReason)
   }
-  const beforeCorrection = new Map<RowWrite, Cells>()
+  const corrected = new Set<RowWrite>()
   for (let corrections = 0; corrections <= maxCorrections; corrections++) {
     const current = await findCurrentRows(client, restored, ({ to }) => to)
     if (current.size < restored.length) break
-    const wrong = [...current].filter(([write, now]) => {
-      const earlier = beforeCorrection.get(write)
-      return !differences(now, write.to!).every(
-        (i) => earlier && mayKeep(attempt, write, i, earlier[i], now[i]),
-      )
-    })
+    const wrong = [...current].filter(([write, now]) =>
+      differences(now, write.to!).some(
+        (i) => !corrected.has(write) || !mayKeep(attempt, write, i, now[i]),
+      ),
+    )
     if (wrong.length === 0) {
       for (const [{ table, to }, now] of current) {
         for (const i of differences(now, to!)) triggerValues.add(triggerValueOf(table, i, now[i]))
       }
       return
     }
-    for (const [write, now] of wrong) beforeCorrection.set(write, now)
+    for (const [write] of wrong) corrected.add(write)
     await writeRows(
       attempt,
       wrong.map(([write, now]) => ({ ...write, from: now })),
@@ -58,20 +57,16 @@ export async function verifyRows(attempt: Attempt, writes: readonly RowWrite[]):
   throw new RestoreError(skippedReason)
 }
 
-/**
- * Whether a column may keep the value that a trigger has given it.
- * @param earlier its value before the correction.
- */
+/** Whether a column may keep the value that a trigger has given it. */
 function mayKeep(
   attempt: Attempt,
   { table, from }: RowWrite,
   i: number,
-  earlier: Cells[number],
   value: Cells[number],
 ): boolean {
   const triggers = firingTriggers(attempt, table)
   const { name, typeName } = table.columns[i]!
-  const isIn = (list: 'assignedColumns' | 'transformedColumns' | 'carriedColumns'): boolean =>
+  const isIn = (list: `${'assigned' | 'stamped' | 'carried'}Columns`): boolean =>
     triggers.some((trigger) => trigger[list].includes(name))
   // A trigger that is not simple may instead have returned the old row.
   const isSet =
@@ -79,11 +74,11 @@ function mayKeep(
   if (triggers.length === 0 || !isSet) return false
   const isTime = typeName.startsWith('timestamp')
   if (isTime && from === undefined && isIn('carriedColumns')) return attempt.acceptsTriggerValues
-  if (isIn('transformedColumns')) return false
-  if (isTime || attempt.acceptsTriggerValues) return true
-  return /^int[248]$/.test(typeName) && isNext(earlier, value)
-}
-
-function isNext(base: Cells[number], value: Cells[number]): boolean {
-  return typeof base === 'string' && value === String(BigInt(base) + 1n)
+  // The correction was an UPDATE, so what other triggers do to the column has no part in its value.
+  const updateTriggers = triggers.filter(({ events }) => events.includes('UPDATE'))
+  if (updateTriggers.some(({ transformedColumns }) => transformedColumns.includes(name)))
+    return false
+  // A compiled trigger such as moddatetime has no source that names its column.
+  const isStamp = isIn('stampedColumns') || (isTime && !isIn('assignedColumns'))
+  return isStamp || attempt.acceptsTriggerValues
 }

@@ -42,18 +42,18 @@ export async function writeRows(attempt: Attempt, writes: readonly RowWrite[]): 
   for (const group of groups) checkTriggers(attempt, group[0]!.table, eventOf(group[0]!))
   const values: unknown[] = []
   const statements = groups.map((group) => statementOf(group, addressOf, values))
-  // A trigger that stores the local time must not get it in the undo's time zone.
-  const usesLocalTime = groups.some(([write]) => mayStoreLocalTime(attempt, write!.table))
+  // Triggers and checks must not see the undo's time zone. The values carry their offsets.
+  const usesLocalTime = groups.some(([write]) => mayUseTimeZone(attempt, write!.table))
   if (usesLocalTime) await client.query({ text: 'SET LOCAL TimeZone TO DEFAULT' })
   const count = await runTogether(attempt, statements, values)
   if (usesLocalTime) await client.query({ text: "SET LOCAL TimeZone = 'UTC'" })
   return count
 }
 
-function mayStoreLocalTime(attempt: Attempt, table: Table): boolean {
+function mayUseTimeZone(attempt: Attempt, table: Table): boolean {
   return (
-    firingTriggers(attempt, table).length > 0 &&
-    table.columns.some(({ typeName }) => /^(?:timestamp|date|time)$/.test(typeName))
+    (table.hasChecks || firingTriggers(attempt, table).length > 0) &&
+    table.columns.some(({ typeName }) => /^(?:time|date)/.test(typeName))
   )
 }
 
