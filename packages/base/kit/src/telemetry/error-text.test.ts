@@ -227,3 +227,16 @@ test('any thrown value gives printable text without secrets', () => {
   ]
   for (const [error, text] of thrown) assert.equal(describeError(error), text)
 })
+
+test('an error of Settee keeps its whole message when Prisma wraps it', () => {
+  const message =
+    'a change to table "public.User" was refused; run:\nCREATE TABLE a;\nCREATE INDEX b;'
+  const fields = { name: 'PrismaClientKnownRequestError', code: 'SETTEE_TX_UNSUPPORTED_SQL' }
+  for (const call of [
+    ':\n\n\n',
+    ` in\n/app/server.ts:9:5\n\n  8 const iban = '${iban}'\n→ 9 await prisma.t.create(\n`,
+  ]) {
+    const error = errorOf(`\nInvalid \`prisma.t.create()\` invocation${call}${message}`, fields)
+    assert.equal(describeError(error), `${message} (code ${fields.code})`)
+  }
+})

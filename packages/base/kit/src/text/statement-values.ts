@@ -19,6 +19,8 @@ const valueSign = /[\d=<>('"`?]/
 const sqlString = /'[^'\\]*(?:\\.[^'\\]*)*'?/gs
 /** Distinguishes a message from the rest of a subtraction. */
 const proseStart = /^[a-z_]+:? (?!(?:where|from|as|and|or)\b)[a-z'"]/i
+/** What Prisma puts before the message of a driver's error: a title, and the caller's source. */
+const prismaCall = /^.* in\n[^]*?\n\S*→.*|^.*/
 /** Identifies a database's message in a text that has lost the fields of its error. */
 const knownMessage =
   /Duplicate entry '|invalid input (?:syntax|value) for |ncorrect \w+ value: '|SQLState: \w{5}\)/
@@ -60,8 +62,13 @@ export function hideValues(
   const queryStart = text.indexOf('Failed query: ')
   if (queryStart >= 0 && text.includes('params: ', queryStart))
     return text.slice(0, queryStart) + causeText
-  // Prisma prints the call with its arguments, and then one line with the reason.
+  // Prisma prints the call with its arguments, and then one line with the reason. It also wraps
+  // Settee's own errors, whose messages have no statement's values.
   const callStart = text.search(/Invalid \S+ invocation/)
+  if (callStart >= 0 && typeof code === 'string' && code.startsWith('SETTEE_'))
+    return (
+      text.slice(0, callStart).trimStart() + text.slice(callStart).replace(prismaCall, '').trim()
+    )
   if (callStart >= 0) {
     const reason = text.trimEnd().split('\n').at(-1)!
     const nested = /, message: "((?:\\.|[^"\\])*)"/.exec(reason)?.[1]?.replaceAll('\\"', '"')
