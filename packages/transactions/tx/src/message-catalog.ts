@@ -99,11 +99,11 @@ const definitions = {
     text: 'branch {branchId} of {xid} was rolled back before its local transaction committed; the global transaction has ended, so begin a new one',
   },
   'at.branchNotUndone': {
-    text: 'the branch cannot be undone: {error}; choose in the console which values its rows keep, or correct them manually and delete the row in undo_log',
+    text: 'the branch cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
     former: ['the branch cannot be undone: {error}; choose in {advice}'],
   },
   'at.statementNotUndone': {
-    text: 'the {sqlType} of {table} cannot be undone: {error}; choose in the console which values its rows keep, or correct them manually and delete the row in undo_log',
+    text: 'the {sqlType} of {table} cannot be undone: {error}; remove the cause and run settee tx retry, or choose in the console which values its rows keep',
     former: ['the {sqlType} of {table} cannot be undone: {error}; choose in {advice}'],
   },
   'at.rowsChanged': { text: 'its rows were changed since' },

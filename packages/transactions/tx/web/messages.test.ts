@@ -63,7 +63,7 @@ const inChinese: readonly (readonly [reason: string, translated: string])[] = [
       'its rows were changed since; choose in the console which state its rows shall have, or ' +
       'correct them by hand and delete the row in undo_log',
     'mysql://db 无法结束分支 7，需运维人员处理：无法撤销对 items 的 UPDATE：相关的行后来已被修改。' +
-      '请选择这些行应保留的值',
+      '请消除原因后重试，或选择这些行应保留的值',
   ],
   [
     'TransactionException[Could not repair branch xid = x:7 (a later branch must be rolled back before)]',

@@ -90,8 +90,10 @@ export const translatedCatalog = translateCatalog(txMessageCatalog, {
   'database.notConnected': '无法连接数据库，将再次尝试。数据库报告：{error}',
   'database.timedOut': '数据库在 {limitMs} 毫秒内没有应答，连接已关闭，将再次尝试该分支',
   'at.rolledBackEarly': '{xid} 的分支 {branchId} 在本地提交前已被回滚',
-  'at.branchNotUndone': '无法撤销该分支，数据库报告：{error}。请选择这些行应保留的值',
-  'at.statementNotUndone': '无法撤销对 {table} 的 {sqlType}：{error}。请选择这些行应保留的值',
+  'at.branchNotUndone':
+    '无法撤销该分支，数据库报告：{error}。请消除原因后重试，或选择这些行应保留的值',
+  'at.statementNotUndone':
+    '无法撤销对 {table} 的 {sqlType}：{error}。请消除原因后重试，或选择这些行应保留的值',
   'at.rowsChanged': '相关的行后来已被修改',
   'at.tableChanged': '表已被删除或修改',
   'at.rowsReferenced': '{table} 中已有行引用这些行',

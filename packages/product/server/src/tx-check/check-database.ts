@@ -53,7 +53,8 @@ async function runChecks(scratch: Scratch, name: string, options: SuiteOptions):
     const value = values.get(setting)!
     if (riskyValues?.test(value) === true) report('warning', `with ${setting}=${value} ${advice}`)
   }
-  await scratch.create().catch(rethrowWithAdvice(`the check needs a primary, and ${scratch.grant}`))
+  const advice = `the check needs a primary, and ${scratch.grant}; with --tables it only reads`
+  await scratch.create().catch(rethrowWithAdvice(advice))
   report('scratch', `${name}, until the check ends`)
   const workingModes = await runSuites(scratch, options)
   const verdicts = modes.map(

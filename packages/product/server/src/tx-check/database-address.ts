@@ -10,7 +10,8 @@ export interface DatabaseAddress {
   readonly hidePassword: (message: string) => string
 }
 
-export const connectionRemedy = 'check the host, port, user and TLS options in the URL'
+export const connectionRemedy =
+  'check the host, port, user, password, database and TLS options in the URL'
 
 /** @throws SETTEE_TX_BAD_OPTION, whose message does not contain the URL. */
 export function parseAddress(address: string): DatabaseAddress {

@@ -85,7 +85,7 @@ export function renderTransaction(transaction: Transaction): string {
           since: formatInstant(failingBranch.since),
           attempts: failingBranch.attemptCount,
           error: withStatusLabels(failingBranch.lastError),
-          'manual step': failingBranch.manualStep,
+          'after tx resolve': failingBranch.manualStep,
           data: failingBranch.data,
         }),
       ),
@@ -147,7 +147,9 @@ function renderBranches(branches: Transaction['branches']): string {
 function renderChangedRows({ branchId, dirty }: Transaction['branches'][number]): string {
   if (dirty === null) return ''
   return section(
-    `Rows of branch ${branchId} that were changed outside the transaction`,
+    dirty.rows.length === 0
+      ? `Why branch ${branchId} cannot be undone`
+      : `Rows of branch ${branchId} that were changed outside the transaction`,
     renderFields({
       error: dirty.message,
       ...Object.fromEntries(dirty.rows.map((row, index) => [`row ${index + 1}`, formatPairs(row)])),

@@ -78,7 +78,7 @@ function maySuppressTriggers(tables: readonly Table[], rights: UndoRights): bool
 }
 
 export const suppressionRemedy =
-  'let the login turn triggers off with GRANT SET ON PARAMETER session_replication_role'
+  'let the login turn triggers off: as a superuser, GRANT SET ON PARAMETER session_replication_role TO the_login'
 
 function withSession(undo: readonly RecordedStatement[], session: Session): RecordedStatement[] {
   return undo.map((record, i) => ({
