@@ -7,12 +7,15 @@ import { captureRemedy } from './capture/names.ts'
 import { Effect } from './catalog/routine-source.ts'
 import type { Obstacle, RowEvent, Table } from './catalog/table.ts'
 import { TableCache } from './catalog/table-cache.ts'
-import { hasResistingTrigger, imageObstacleOf } from './record/requirements.ts'
+import { queryRows } from './internal-query.ts'
+import { allowsNewKey, hasResistingTrigger, imageObstacleOf } from './record/requirements.ts'
 import { suppressionRemedy } from './record/undo-check.ts'
 import { Roles, type UndoRights } from './roles.ts'
 import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
 
 type Tables = ReadonlyMap<number, Table>
+
+const primaryKeysSql = 'SELECT indrelid FROM pg_catalog.pg_index WHERE indisprimary'
 
 /** The verdicts depend on the schema, and on the rights of the connected login if it may write. */
 export async function listPostgresTables(
@@ -35,6 +38,7 @@ export async function listPostgresTables(
   }
   const roles = new Roles(undoTable, systemClock, 0)
   const hasCapture = await cache.routines.hasCapture(client)
+  const keyedOids = new Set((await queryRows(client, primaryKeysSql)).map(([oid]) => Number(oid)))
   const list: TableSupport[] = []
   for (const table of tables.values()) {
     const rights = await roles.readRights(client, [table])
@@ -49,6 +53,7 @@ export async function listPostgresTables(
           findCascadeObstacle(tables, table, 'DELETE'),
       ),
       notes: [
+        !keyedOids.has(table.oid) && uniqueKeyNoteOf(table),
         cascadeObstacle &&
           `a change of a referenced column can be refused: ${cascadeObstacle.reason}`,
         hasCapture && !table.isCaptured && `it has no capture trigger; ${captureRemedy} again`,
@@ -124,6 +129,16 @@ function findCascadeObstacle(tables: Tables, start: Table, first: RowEvent): Obs
     }
   }
   return reached.every(({ table }) => table.isCaptured) ? undefined : obstacle
+}
+
+/** An application may update the columns of a unique key, unlike those of most primary keys. */
+function uniqueKeyNoteOf(table: Table): string | false {
+  if (table.primaryKey.length === 0) return false
+  const names = table.primaryKey.map(({ name }) => `"${name}"`).join(', ')
+  const note = `its unique key on ${names} identifies its rows`
+  const refusal = `${note}, so an UPDATE of that key is refused; add a primary key`
+  if (table.isKeyDeferrable) return refusal
+  return table.isCaptured || allowsNewKey(table) ? note : `${refusal}, or ${captureRemedy}`
 }
 
 function codeNotesOf(table: Table): readonly (string | false)[] {
