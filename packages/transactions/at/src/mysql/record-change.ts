@@ -8,7 +8,9 @@ import { runInOneRoundTrip } from './compound-statement.ts'
 import { constraintLocksOf } from './constraints.ts'
 import { DependentRows, type AffectedRows } from './dependent-rows.ts'
 import type { Change, Execution, TableChange } from './execution.ts'
-import { cascadesOf, needsTrialUndo } from './row-effects.ts'
+import { withFixedClock } from './fixed-clock.ts'
+import { cascadesOf, needsTrialUndo, undoDependsOnClock } from './row-effects.ts'
+import type { Table } from './table.ts'
 import { TriggerValues } from './trigger-values.ts'
 import { moveTriggerRemedy } from './triggers.ts'
 import { createRecordUndoer, type RecordExtension } from './undo-statement.ts'
@@ -37,10 +39,7 @@ export async function recordChange(
   }
   if (execution.isOutside || !(needsTrial || dependents.needsTrialUndo))
     return { undo: await record() }
-  const variables = dependents.tables.flatMap(({ triggers }) =>
-    triggers.flatMap((one) => one.variables),
-  )
-  return { undo: await recordWithTrialUndo(execution, [...new Set(variables)], record) }
+  return { undo: await recordWithTrialUndo(execution, dependents.tables, record) }
 }
 
 export function buildRecords(
@@ -87,7 +86,7 @@ function mayReferenceEachOther(changes: readonly TableChange[]): boolean {
  */
 async function recordWithTrialUndo(
   execution: Execution,
-  variables: readonly string[],
+  tables: readonly Table[],
   record: () => Promise<readonly RecordedStatement[]>,
 ): Promise<readonly RecordedStatement[]> {
   const { session, pendingStatements } = execution
@@ -98,7 +97,12 @@ async function recordWithTrialUndo(
   ])
   try {
     const records = await record()
-    if (records.length > 0) await tryUndo(execution, records, variables)
+    if (records.length === 0) return records
+    const variables = tables.flatMap(({ triggers }) => triggers.flatMap((one) => one.variables))
+    const trial = (): Promise<void> => tryUndo(execution, records, [...new Set(variables)])
+    await (tables.some(undoDependsOnClock)
+      ? withFixedClock(session, trialDelaySeconds, trial)
+      : trial())
     return records
   } catch (error) {
     if (!isRefusal(error)) throw error
@@ -107,6 +111,12 @@ async function recordWithTrialUndo(
     throw error
   }
 }
+
+/**
+ * A rollback runs later than its trial. Without a delay, a time that a trigger sets could equal the
+ * earlier value by chance. This is just over the default timeout of a global transaction.
+ */
+const trialDelaySeconds = 61
 
 /** The session variables that an undo depends on or changes. */
 const settings = ['@@sql_mode', '@@time_zone', '@@foreign_key_checks']

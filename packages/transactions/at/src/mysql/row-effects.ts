@@ -6,7 +6,7 @@ import type { Reference } from './foreign-keys.ts'
 import type { Column, Refusal, Table } from './table.ts'
 import { createRefusal } from './table-refusals.ts'
 import {
-  isRecomputed,
+  isBookkeeping,
   moveTriggerRemedy,
   triggerColumns,
   triggersOn,
@@ -112,15 +112,27 @@ export function refuseCascade(
  */
 export function needsTrialUndo(table: Table, { event }: Effect): boolean {
   if (table.triggers.length === 0) return false
-  const mustBeRestored = (column: Column): boolean =>
-    !isRecomputed(table, column) ||
-    column.isPrimaryKey ||
-    table.constraints.some(({ sources }) => sources.includes(column))
   return (
     triggerColumns(table, event).some(({ isPrimaryKey }) => isPrimaryKey) ||
     triggersOn(table, undoEvents[event]).some(
       ({ signals, columns, variables }) =>
-        signals !== 'never' || variables.length > 0 || columns.some(mustBeRestored),
+        signals !== 'never' || variables.length > 0 || columns.some((one) => isAtRisk(table, one)),
     )
+  )
+}
+
+/** Whether the value that a trigger assigns to the column can make an undo fail. */
+function isAtRisk(table: Table, column: Column): boolean {
+  return (
+    !isBookkeeping(table, column) ||
+    column.isPrimaryKey ||
+    table.constraints.some(({ sources }) => sources.includes(column))
+  )
+}
+
+/** Whether an undo that works now may fail later, because a trigger then assigns another value. */
+export function undoDependsOnClock(table: Table): boolean {
+  return table.triggers.some(
+    ({ readsClock, columns }) => readsClock && columns.some((one) => isAtRisk(table, one)),
   )
 }

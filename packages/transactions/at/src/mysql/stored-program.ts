@@ -3,6 +3,7 @@
  * that writes begins with a reserved word, and a trigger cannot run dynamic SQL.
  */
 import { parseSqlMode, tokenizeMysql, tokenKind, Tokens } from '@settee/sql/internal/mysql'
+import { readBookkeeping, readsClock, type Bookkeeping } from './bookkeeping.ts'
 import type { NamedCall } from './expressions.ts'
 
 export interface RoutineCall extends NamedCall {
@@ -14,16 +15,13 @@ export interface Assignment {
   readonly name: string
   /** For `NEW.a = LOWER(TRIM(NEW.a))` and the like: the functions, the outermost first. */
   readonly normalizers: readonly string[] | undefined
-  /**
-   * True if running it again loses no data: it stores the time, counts, normalises the text, or
-   * always derives the value from other columns of the new row.
-   */
-  readonly isRepeatable: boolean
+  readonly bookkeeping: Bookkeeping | undefined
 }
 
 export interface StoredProgram {
   readonly writesTables: boolean
   readonly assigns: readonly Assignment[]
+  readonly readsClock: boolean
   /** Whether it raises an error with SIGNAL. */
   readonly signals: 'never' | 'sometimes' | 'always'
   /** The user variables that it names, as SQL. */
@@ -56,6 +54,7 @@ export function analyzeProgram(definition: string, sqlMode: string): StoredProgr
   return {
     writesTables,
     assigns: findAssignments(tokens),
+    readsClock: readsClock(textOf(tokens)),
     signals: isUnconditional ? 'always' : maySignal ? 'sometimes' : 'never',
     variables: words.filter((word) => /^@[^@]/.test(word)),
     calls: tokens.flatMap((_, i) => callAt(tokens, i) ?? []),
@@ -68,6 +67,7 @@ function readTokens(text: string, sqlMode: string): readonly Token[] {
   return Array.from({ length: tokens.count }, (_, i) => {
     const source = text.slice(tokens.starts[i], tokens.ends[i])
     const kind = tokens.kinds[i]
+    if (kind === tokenKind.end) return { word: ';', name: undefined }
     if (kind === tokenKind.userVariable || kind === tokenKind.integer)
       return { word: source, name: undefined }
     if (kind !== tokenKind.quotedIdentifier)
@@ -85,9 +85,7 @@ function bodyOf(tokens: readonly Token[]): readonly Token[] {
 
 function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
   const assignments: Assignment[] = []
-  const hasLogic = tokens.some(({ word, name }) =>
-    /^(?:THEN|DECLARE|WHILE|LEAVE)$/i.test(name ?? word),
-  )
+  const conditions = findConditions(tokens)
   let isOutput = false
   let depth = 0
   for (const [i, { word, name }] of tokens.entries()) {
@@ -99,7 +97,7 @@ function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
     if (name?.toUpperCase() !== 'NEW' || tokens[i + 1]?.word !== '.') continue
     const isTarget = /^(?:SET|,) :?=$/.test(`${tokens[i - 1]?.word} ${tokens[i + 3]?.word}`)
     if (isOutput || (isTarget && depth === 0))
-      assignments.push(readAssignment(tokens.slice(i + 2), hasLogic || isOutput))
+      assignments.push(readAssignment(tokens.slice(i + 2), isOutput ? [unknown] : conditions[i]!))
   }
   return assignments
 }
@@ -107,15 +105,8 @@ function findAssignments(tokens: readonly Token[]): readonly Assignment[] {
 const normalization =
   /^(\S+) :?= ((?:(?:LOWER|UPPER|[LU]CASE|[LR]?TRIM) \( )+)NEW \. \1(?: \))+ +[,;]/i
 
-const counter = /^(\S+) :?= (?:OLD|NEW) \. \1 \+ 1 +;/i
-const clock =
-  / (?<!\. )(?:NOW|SYSDATE|CUR(?:DATE|TIME)|(?:CURRENT_|UTC_|LOCAL|UNIX_)(?:DATE|TIME|TIMESTAMP)) /i
-
-/**
- * @param tokens begin with the name of the column.
- * @param hasLogic whether the value may depend on more than the assignment shows.
- */
-function readAssignment(tokens: readonly Token[], hasLogic: boolean): Assignment {
+/** @param tokens begin with the name of the column. */
+function readAssignment(tokens: readonly Token[], conditions: readonly string[]): Assignment {
   const texts: string[] = []
   let depth = 0
   for (const { name, word } of tokens) {
@@ -124,16 +115,72 @@ function readAssignment(tokens: readonly Token[], hasLogic: boolean): Assignment
     if (depth <= 0 && (word === ',' || word === ';')) break
     texts.push(name ?? word)
   }
-  const [name, text] = [texts[0]!, `${texts.join(' ')} ;`]
-  const normalizers = normalization.exec(text)?.[2]!.match(/\w+/g) ?? undefined
-  const readsItself = text.toLowerCase().includes(` . ${name.toLowerCase()} `)
-  const isTime = clock.test(text) && !(readsItself && / (?:COALESCE|IFNULL) /i.test(text))
-  const isDerived = !hasLogic && !readsItself && !/ (?:OLD |SELECT |@)/i.test(text)
+  const name = texts[0]!
+  const value = textOf(tokens.slice(2, texts.length))
   return {
     name,
-    normalizers,
-    isRepeatable: normalizers !== undefined || counter.test(text) || isTime || isDerived,
+    normalizers: normalization.exec(`${texts.join(' ')} ;`)?.[2]!.match(/\w+/g) ?? undefined,
+    bookkeeping: readBookkeeping(name.toUpperCase(), value, conditions),
   }
+}
+
+/** The form that bookkeeping.ts reads. A string or a fraction becomes `?`. */
+function textOf(tokens: readonly Token[]): string {
+  const texts = tokens.map(({ name, word }) => (name ?? word).toUpperCase() || '?')
+  return texts.join(' ').replaceAll(' . ', '.')
+}
+
+/** Stands for the condition of a loop, a handler, or any branch but the first of an IF. */
+const unknown = ''
+
+const beforeStatement = /^(?:;|:|BEGIN|THEN|ELSE|DO|LOOP|REPEAT)$/
+
+/** A compound statement, or a CASE expression. */
+interface Block {
+  readonly condition?: string
+  readonly isExpression?: boolean
+}
+
+/** For each token, the conditions under which its statement runs. */
+function findConditions(tokens: readonly Token[]): readonly (readonly string[])[] {
+  const words = tokens.map(({ word }) => word)
+  const blockLabels = words.filter((_, i) => words[i + 1] === ':' && words[i + 2] === 'BEGIN')
+  let blocks: readonly Block[] = []
+  let mayHaveLeft = false
+  let isHandler = false
+  return words.map((word, i) => {
+    // The word after a dot is a name, and the word after END closes a block.
+    if (words[i - 1] !== '.' && words[i - 1] !== 'END') {
+      if (word === 'LEAVE') mayHaveLeft ||= blockLabels.includes(words[i + 1]!)
+      blocks =
+        isHandler && word === 'BEGIN'
+          ? [...blocks, { condition: unknown }]
+          : blocksAfter(tokens, i, blocks)
+    }
+    if (word === 'HANDLER' || word === ';') isHandler = word === 'HANDLER'
+    return mayHaveLeft || isHandler ? [unknown] : blocks.flatMap(({ condition }) => condition ?? [])
+  })
+}
+
+/** The blocks that are open after the token `i`. */
+function blocksAfter(
+  tokens: readonly Token[],
+  i: number,
+  open: readonly Block[],
+): readonly Block[] {
+  const { word } = tokens[i]!
+  const isInExpression = open.at(-1)?.isExpression === true
+  const isStart = !isInExpression && beforeStatement.test(tokens[i - 1]?.word ?? ';')
+  if (word === 'CASE') return [...open, { condition: unknown, isExpression: !isStart }]
+  if (word === 'END' && (isStart || isInExpression || tokens[i + 1]?.word === 'REPEAT'))
+    return open.slice(0, -1)
+  if (!isStart) return open
+  if (word === 'BEGIN') return [...open, {}]
+  if (/^(?:WHILE|LOOP|REPEAT|FOR)$/.test(word)) return [...open, { condition: unknown }]
+  if (/^ELSE(?:IF)?$/.test(word)) return [...open.slice(0, -1), { condition: unknown }]
+  if (word !== 'IF') return open
+  const end = tokens.findIndex((one, j) => j > i && one.word === 'THEN')
+  return [...open, { condition: textOf(tokens.slice(i + 1, end)) }]
 }
 
 function callAt(tokens: readonly Token[], i: number): RoutineCall | undefined {

@@ -99,6 +99,7 @@ export interface Trigger {
   readonly assigns: StoredProgram['assigns']
   /** Includes those of the routines that it calls. */
   readonly variables: readonly string[]
+  readonly readsClock: boolean
   readonly signals: StoredProgram['signals']
   readonly obstacle: Obstacle | undefined
 }

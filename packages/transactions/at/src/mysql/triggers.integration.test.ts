@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startTestMysql } from '@settee/test-support/mysql'
-import { openSchemaCase } from '../../test/support/mysql/schema-case.ts'
+import { openSchemaCase, type SchemaCase } from '../../test/support/mysql/schema-case.ts'
 
 const account = `
 CREATE TABLE account (id INT PRIMARY KEY, money INT, version INT DEFAULT 0, at TIMESTAMP(6) NULL);
@@ -222,4 +222,89 @@ test("in a rollback, a trigger has the server's time zone and finds the parent r
     () => startTestMysql({ args: ['--default-time-zone=-03:30'] }),
   )
   await db.assertUndone('UPDATE charge SET at = at + INTERVAL 1 HOUR', 'DELETE FROM account')
+})
+
+const order = `
+CREATE TABLE orders (id INT PRIMARY KEY, state CHAR(4), note INT, at DATETIME, n INT);
+INSERT INTO orders VALUES (1, 'open', 0, NULL, 0), (2, 'paid', 0, '2020-01-01', 1)`
+const becomesPaid = "NEW.state = 'paid' AND OLD.state <> 'paid'"
+const flip = "UPDATE orders SET state = IF(state = 'paid', 'open', 'paid')"
+
+async function replaceTrigger(db: SchemaCase, body: string): Promise<void> {
+  await db.plain.query(
+    `DROP TRIGGER IF EXISTS orders_BEFORE_UPDATE; ${trigger('BEFORE UPDATE', body, 'orders')}`,
+  )
+}
+
+test('a time or a count that is business data gets its earlier value', async (t) => {
+  const db = await openSchemaCase(t, order, { tableTtlMs: 0 })
+  const before = await db.dump()
+  for (const body of [
+    `IF ${becomesPaid} THEN SET NEW.at = NOW(), NEW.n = OLD.n + 1; END IF`,
+    'IF NEW.state <> OLD.state THEN SET NEW.at = NOW(); END IF',
+    `SET NEW.at = IF(${becomesPaid}, NOW(), NEW.at)`,
+    'body: BEGIN IF NEW.state = OLD.state THEN LEAVE body; END IF; SET NEW.at = NOW(); END',
+    'IF NEW.state = OLD.state THEN DO 0; ELSE SET NEW.n = OLD.n + 1; END IF',
+  ]) {
+    await replaceTrigger(db, body)
+    await db.rollBack(await db.begin(flip, flip, flip))
+    assert.deepEqual(await db.dump(), before, body)
+  }
+})
+
+test('a statement is refused if a trigger would keep business data from being restored', async (t) => {
+  const db = await openSchemaCase(t, order, { tableTtlMs: 0 })
+  for (const body of [
+    `SET NEW.at = CASE WHEN ${becomesPaid} THEN NOW() ELSE OLD.at END`,
+    'SET NEW.at = IF(NEW.state <> OLD.state, NOW(), OLD.at)',
+    "SET NEW.n = OLD.n + DATEDIFF(NOW(), '2020-01-01')",
+    "IF NEW.state = 'paid' THEN SET NEW.n = OLD.n + 1; END IF",
+    'SET NEW.n = NEW.note + 7',
+    'SET NEW.at = (NOW() + INTERVAL 30 DAY)',
+  ]) {
+    await replaceTrigger(db, body)
+    await db.assertRefused(flip, /overwrites the restored value of (?:at|n)\)/)
+  }
+  // The deadline is the one that the trigger would set in the same second.
+  await db.begin('SET timestamp = 1700000000')
+  await db.plain.query(
+    'SET timestamp = 1700000000; UPDATE orders SET n = 1; SET timestamp = DEFAULT',
+  )
+  await db.assertRefused(flip, /overwrites the restored value of at/)
+  await db.begin(
+    'INSERT INTO orders (id, n) VALUES (3, UNIX_TIMESTAMP())',
+    'SET timestamp = DEFAULT',
+  )
+  await db.assertRefused(flip, /overwrites the restored value of at/)
+  await db.begin('SET @time = NOW(6)', 'INSERT INTO orders (id, n) VALUES (4, NOW(6) > @time)')
+  assert.deepEqual(await db.rows('SELECT n FROM orders WHERE id > 2'), [[1_700_000_000], [1]])
+})
+
+test('the usual forms of updated_at and version are accepted', async (t) => {
+  const db = await openSchemaCase(t, order, { tableTtlMs: 0 })
+  const rowChanges = 'NOT (NEW.state <=> OLD.state) OR NEW.note <> OLD.note'
+  for (const body of [
+    'SET NEW.`at` = CURRENT_TIMESTAMP, NEW.n = IFNULL(OLD.n, 0) + 1',
+    "SET NEW.at := CONVERT_TZ(NOW(), '+00:00', '+08:00'), NEW.n = UNIX_TIMESTAMP()",
+    'IF NEW.at = OLD.at THEN SET NEW.at = NOW(); END IF',
+    'IF (NEW.n IS NULL OR NEW.n <= OLD.n) THEN SET NEW.n = OLD.n + 1; END IF',
+    'IF @no_triggers IS NULL THEN SET NEW.at = UTC_TIMESTAMP(); END IF',
+    `SET NEW.at = IF(${rowChanges}, NOW(6), OLD.at), NEW.n = (OLD.n + 1)`,
+    `IF ${rowChanges} THEN SET NEW.at = NOW(), NEW.n = OLD.n + 1; ELSE SET NEW.at = OLD.at; END IF`,
+    `BEGIN
+      IF NEW.note < 0 THEN SET @a = CASE WHEN NEW.n THEN IF(NEW.n, 1, 2) ELSE 3 END; END IF;
+      CASE NEW.note WHEN 1 THEN DO 1; ELSE BEGIN END; END CASE;
+      again: LOOP LEAVE again; END LOOP;
+      SET NEW.at = NOW();
+    END`,
+  ]) {
+    await t.test(body, async () => {
+      await replaceTrigger(db, body)
+      await db.rollBack(await db.begin(flip, 'UPDATE orders SET note = 5'))
+      assert.deepEqual(await db.rows('SELECT state, note FROM orders'), [
+        ['open', 0],
+        ['paid', 0],
+      ])
+    })
+  }
 })

@@ -52,10 +52,21 @@ export function normalizersOf(table: Table, column: Column): readonly string[] |
     : undefined
 }
 
-/** Whether any UPDATE may compute the column anew, so that a rollback need not restore it. */
-export function isRecomputed(table: Table, column: Column): boolean {
-  const assigns = assignmentsTo(table, 'UPDATE', column)
-  return assigns.length > 0 && assigns.every(({ isRepeatable }) => isRepeatable)
+/** Whether UPDATE triggers only note in the column that the row was written. */
+export function isBookkeeping(table: Table, column: Column): boolean {
+  const assigned = triggerColumns(table, 'UPDATE')
+  const dataColumns = table.columns.filter(
+    (one) => !one.isPrimaryKey && !one.isGenerated && !one.isOnUpdate && !assigned.includes(one),
+  )
+  const coversRow = (names: readonly string[]): boolean =>
+    dataColumns.every(({ name }) => names.includes(name.toUpperCase()))
+  const assigns = assignmentsTo(table, 'UPDATE', column).filter(
+    ({ bookkeeping }) => bookkeeping?.kind !== 'unchanged',
+  )
+  return (
+    assigns.length > 0 &&
+    assigns.every(({ bookkeeping }) => bookkeeping?.watched.every(coversRow) === true)
+  )
 }
 
 function assignmentsTo(table: Table, event: RowEvent, column: Column): Trigger['assigns'] {
@@ -90,6 +101,7 @@ export async function readTriggers(
       ),
       assigns,
       variables: [],
+      readsClock: false,
       ...effects,
     })
   }
@@ -102,7 +114,9 @@ async function followCalls(
   session: MysqlSession,
   triggerSchema: string,
   trigger: StoredProgram,
-): Promise<Pick<Trigger, 'signals' | 'obstacle'> & { variables?: readonly string[] }> {
+): Promise<
+  Pick<Trigger, 'signals' | 'obstacle'> & Partial<Pick<Trigger, 'variables' | 'readsClock'>>
+> {
   let { signals } = trigger
   const programs = [{ program: trigger, defaultSchema: triggerSchema }]
   const seenCalls = new Set<string>()
@@ -129,6 +143,7 @@ async function followCalls(
     signals,
     obstacle: undefined,
     variables: programs.flatMap(({ program }) => program.variables),
+    readsClock: programs.some(({ program }) => program.readsClock),
   }
 }
 
@@ -139,6 +154,7 @@ const builtIn: StoredProgram = {
   writesTables: false,
   assigns: [],
   variables: [],
+  readsClock: false,
   signals: 'never',
   calls: [],
 }

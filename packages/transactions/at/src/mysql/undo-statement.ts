@@ -20,7 +20,7 @@ import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effec
 import type { TableCache } from './table-meta.ts'
 import type { Column, Table } from './table.ts'
 import type { TriggerValues } from './trigger-values.ts'
-import { isRecomputed } from './triggers.ts'
+import { isBookkeeping } from './triggers.ts'
 import {
   buildCascadeChecks,
   buildOrphanChecks,
@@ -241,8 +241,8 @@ async function applyChanges(
 }
 
 /**
- * Reads the restored rows. If an INSERT trigger has overwritten values, such as a creation time,
- * this tries to restore them with an UPDATE.
+ * Reads the restored rows. If a trigger has overwritten values, such as a creation time or the time
+ * at which a status has changed, this tries to restore them with a further UPDATE.
  * @returns the changes that would still be needed to restore the rows exactly.
  */
 async function correctTriggers(
@@ -262,7 +262,8 @@ async function correctTriggers(
   const isCorrectable =
     remaining.length > 0 &&
     remaining.every(({ from }) => from !== undefined) &&
-    changes.every(({ from }) => from === undefined) &&
+    (changes.every(({ from }) => from === undefined) ||
+      remaining.some((row) => findLostColumn(table, row) !== undefined)) &&
     refusalOfEffect(table, { event: 'UPDATE', columns: [] }) === undefined
   if (!isCorrectable) return remaining
   await session.run('SAVEPOINT settee_correction')
@@ -282,7 +283,7 @@ async function correctTriggers(
 function findLostColumn(table: Table, { from, to }: RowChange): Column | undefined {
   const assigned = table.triggers.flatMap(({ columns }) => columns)
   return changedColumns(table, from!, to!).find(
-    (one) => assigned.includes(one) && !isRecomputed(table, one),
+    (one) => assigned.includes(one) && !isBookkeeping(table, one),
   )
 }
 
