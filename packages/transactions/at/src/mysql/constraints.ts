@@ -74,8 +74,13 @@ export function sourcesOf(used: readonly Column[], columns: readonly Column[]): 
   return [...found].filter(({ isGenerated }) => !isGenerated)
 }
 
+/** The CHECK constraints, each with the rest of its line in the table's definition. */
+export function checksOf({ definition }: Table): readonly string[] {
+  return definition.match(/\bCHECK \(.*$/gm) ?? []
+}
+
 /** The catalog quotes every column name in an expression. */
-function columnsIn(expression: string, columns: readonly Column[]): Column[] {
+export function columnsIn(expression: string, columns: readonly Column[]): Column[] {
   return columns.filter(({ name }) =>
     expression.toLowerCase().includes(quoteName(name.toLowerCase())),
   )

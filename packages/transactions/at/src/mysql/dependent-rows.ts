@@ -57,7 +57,7 @@ interface DependentRow {
 type OwnRows = ReadonlyMap<string, { readonly before: Row; readonly after: Row | undefined }>
 
 export class DependentRows {
-  /** True if a trigger of one of the rows may make the undo fail. */
+  /** True if only a trial can show that one of the rows can be restored. */
   needsTrialUndo = false
   readonly #execution: Execution
   readonly #rows = new Map<string, DependentRow>()
@@ -73,6 +73,14 @@ export class DependentRows {
   /** The tables of the statement, and those that its cascades may reach. */
   get tables(): readonly Table[] {
     return [...this.#tables.values()]
+  }
+
+  /** The dependent rows as they were before the statement. */
+  get rows(): readonly Pick<AffectedRows, 'table' | 'rows'>[] {
+    return Array.from(
+      Map.groupBy(this.#rows.values(), ({ table }) => table),
+      ([table, rows]) => ({ table, rows: rows.map(({ before }) => before) }),
+    )
   }
 
   get isEmpty(): boolean {

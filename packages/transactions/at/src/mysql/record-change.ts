@@ -9,8 +9,11 @@ import { constraintLocksOf } from './constraints.ts'
 import { DependentRows, type AffectedRows } from './dependent-rows.ts'
 import type { Change, Execution, TableChange } from './execution.ts'
 import { withFixedClock } from './fixed-clock.ts'
+import { rememberGeneratedValues } from './generated-values.ts'
 import { cascadesOf, needsTrialUndo, undoDependsOnClock } from './row-effects.ts'
-import type { Table } from './table.ts'
+import { readSettings } from './session-settings.ts'
+import type { Trigger } from './table.ts'
+import { seesTimeZone } from './time-zones.ts'
 import { TriggerValues } from './trigger-values.ts'
 import { moveTriggerRemedy } from './triggers.ts'
 import { createRecordUndoer, type RecordExtension } from './undo-statement.ts'
@@ -26,25 +29,40 @@ export async function recordChange(
 ): Promise<Change> {
   const needsTrial = affected.some(({ table, effect }) => needsTrialUndo(table, effect))
   if (!needsTrial && affected.every(({ table, effect }) => cascadesOf(table, effect).length === 0))
-    return { undo: buildRecords(await run(), false) }
+    return { undo: await completeRecords(execution, await run(), false) }
   const dependents = new DependentRows(execution)
   await dependents.follow(affected)
   const record = async (): Promise<readonly RecordedStatement[]> => {
     const changes = await run()
     // The statement's own rows may have taken unique values from the others, so they come last.
-    return buildRecords(
+    return completeRecords(
+      execution,
       [...(await dependents.readChanges(changes)), ...changes],
       !dependents.isEmpty,
     )
   }
   if (execution.isOutside || !(needsTrial || dependents.needsTrialUndo))
     return { undo: await record() }
-  return { undo: await recordWithTrialUndo(execution, dependents.tables, record) }
+  return { undo: await recordWithTrialUndo(execution, affected, dependents, record) }
 }
 
+/** Builds the records, with what their undo must know about the session. */
+async function completeRecords(
+  execution: Execution,
+  changes: readonly TableChange[],
+  hasDependents: boolean,
+): Promise<readonly RecordedStatement[]> {
+  if (execution.isOutside || !changes.some(({ table }) => seesTimeZone(table)))
+    return buildRecords(changes, hasDependents)
+  const { timeZone } = await readSettings(execution)
+  return buildRecords(changes, hasDependents, timeZone === undefined ? undefined : { timeZone })
+}
+
+/** @param shared is added to the extension of every record. */
 export function buildRecords(
   allChanges: readonly TableChange[],
   hasDependents: boolean,
+  shared?: RecordExtension,
 ): readonly RecordedStatement[] {
   const changes = allChanges.filter(({ before, after }) => before.length + after.length > 0)
   const isGroup = hasDependents || (changes.length > 1 && mayReferenceEachOther(changes))
@@ -59,9 +77,13 @@ export function buildRecords(
       afterImage: { tableName, rows: after },
       locks: changesKey ? [beforeImage, ...locks] : locks,
     }
-    if (!isGroup && !changesKey && table.triggers.length === 0 && table.keyName === 'PRIMARY')
-      return record
-    const extension: RecordExtension = { groupIndex: isGroup ? i : undefined, changesKey }
+    const isPlain = table.triggers.length === 0 && table.keyName === 'PRIMARY'
+    if (isPlain && !isGroup && !changesKey && shared === undefined) return record
+    const extension: RecordExtension = {
+      ...shared,
+      groupIndex: isGroup ? i : undefined,
+      changesKey,
+    }
     return { ...record, extension }
   })
 }
@@ -86,7 +108,8 @@ function mayReferenceEachOther(changes: readonly TableChange[]): boolean {
  */
 async function recordWithTrialUndo(
   execution: Execution,
-  tables: readonly Table[],
+  affected: readonly AffectedRows[],
+  { tables, rows }: DependentRows,
   record: () => Promise<readonly RecordedStatement[]>,
 ): Promise<readonly RecordedStatement[]> {
   const { session, pendingStatements } = execution
@@ -96,13 +119,20 @@ async function recordWithTrialUndo(
     { sql: 'SAVEPOINT settee_statement' },
   ])
   try {
+    const checkGeneratedValues = await rememberGeneratedValues(session, [...affected, ...rows])
     const records = await record()
     if (records.length === 0) return records
-    const variables = tables.flatMap(({ triggers }) => triggers.flatMap((one) => one.variables))
-    const trial = (): Promise<void> => tryUndo(execution, records, [...new Set(variables)])
+    const trial = (): Promise<void> =>
+      tryUndo(
+        execution,
+        records,
+        tables.flatMap(({ triggers }) => triggers),
+      )
     await (tables.some(undoDependsOnClock)
       ? withFixedClock(session, trialDelaySeconds, trial)
       : trial())
+    await checkGeneratedValues()
+    await session.run('ROLLBACK TO SAVEPOINT settee_trial')
     return records
   } catch (error) {
     if (!isRefusal(error)) throw error
@@ -121,12 +151,14 @@ const trialDelaySeconds = 61
 /** The session variables that an undo depends on or changes. */
 const settings = ['@@sql_mode', '@@time_zone', '@@foreign_key_checks']
 
-/** @param variables the user variables of the triggers, which are not set in a rollback. */
+/** Sets the savepoint `settee_trial`, and undoes the records. */
 async function tryUndo(
   { environment, session }: Execution,
   records: readonly RecordedStatement[],
-  variables: readonly string[],
+  triggers: readonly Trigger[],
 ): Promise<void> {
+  // The application's user variables are not set in a rollback.
+  const variables = [...new Set(triggers.flatMap((one) => one.variables))]
   const saved = [...settings, ...variables]
   await session.run('SAVEPOINT settee_trial')
   await session.run(`SET ${saved.map((name, i) => `@settee_saved_${i} = ${name}`).join(', ')}`)
@@ -146,13 +178,16 @@ async function tryUndo(
     for (const record of records.toReversed()) {
       const failure = await undo(record, undefined)
       if (failure === undefined) continue
+      const [cause, remedy] =
+        triggers.length > 0
+          ? ['a trigger', moveTriggerRemedy]
+          : ['a constraint', 'make the change outside of the global transaction']
       throw refuse(
         `${record.sqlType} on table ${inQuotes(record.tableName)}`,
-        `a trigger would make its undo fail (${String(failure.error.details['reason'])})`,
-        moveTriggerRemedy,
+        `${cause} would make its undo fail (${String(failure.error.details['reason'])})`,
+        remedy,
       )
     }
-    await session.run('ROLLBACK TO SAVEPOINT settee_trial')
   } finally {
     // The application must not continue with other settings than its own.
     await session

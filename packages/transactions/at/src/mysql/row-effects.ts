@@ -5,6 +5,7 @@ import { columnsNamed, sourcesOf } from './constraints.ts'
 import type { Reference } from './foreign-keys.ts'
 import type { Column, Refusal, Table } from './table.ts'
 import { createRefusal } from './table-refusals.ts'
+import { zonedColumns } from './time-zones.ts'
 import {
   isBookkeeping,
   moveTriggerRemedy,
@@ -108,9 +109,16 @@ export function refuseCascade(
 
 /**
  * Whether only a trial can show that the undo works: a trigger may reject it, or may assign a
- * column that must get its earlier value.
+ * column that must get its earlier value. So may the expression of a generated column.
  */
-export function needsTrialUndo(table: Table, { event }: Effect): boolean {
+export function needsTrialUndo(table: Table, effect: Effect): boolean {
+  return (
+    triggerMayPreventUndo(table, effect) ||
+    (effect.event !== 'INSERT' && zonedColumns(table).length > 0)
+  )
+}
+
+export function triggerMayPreventUndo(table: Table, { event }: Effect): boolean {
   if (table.triggers.length === 0) return false
   return (
     triggerColumns(table, event).some(({ isPrimaryKey }) => isPrimaryKey) ||

@@ -10,9 +10,9 @@ import {
   deletion,
   effectOnChild,
   insertion,
-  needsTrialUndo,
   refusalOfEffect,
   refuseCascade,
+  triggerMayPreventUndo,
   type Effect,
 } from './row-effects.ts'
 import { createTableCache } from './table-meta.ts'
@@ -98,7 +98,7 @@ async function notesOf(findTable: FindTable, table: Table): Promise<readonly str
     if (names !== '') notes.push(`the trigger "${name}" may set ${names} again in a rollback`)
   }
   for (const effect of [insertion, plainUpdate, deletion]) {
-    if (refusalOfEffect(table, effect) === undefined && needsTrialUndo(table, effect))
+    if (refusalOfEffect(table, effect) === undefined && triggerMayPreventUndo(table, effect))
       notes.push(`${effect.event} is refused for rows whose undo a trigger would make fail`)
   }
   const keyRefusal = await findRefusal(findTable, table, {

@@ -13,6 +13,13 @@ import type { Row } from '../undo/undo-log.ts'
 import { isForbidden, quoteName, writeLiteral } from './column-types.ts'
 import { keyCondition, keyOf, valueIn } from './images.ts'
 import type { Column, Table } from './table.ts'
+import {
+  findFixedOffsets,
+  instantIn,
+  localTimeSql,
+  seesTimeZone,
+  setTimeZone,
+} from './time-zones.ts'
 
 /** A change of one row. `from` is undefined for an insertion, and `to` for a deletion. */
 export interface RowChange {
@@ -29,36 +36,43 @@ const maxInsertLength = 256 * 1024
  */
 const orderErrors: ReadonlySet<number> = new Set([1062, 1451, 1452])
 
-/** @throws the server's error for a row that cannot be restored in any order. */
+/**
+ * @param timeZone that of the statement that is undone; undefined for that of the server.
+ * @throws the server's error for a row that cannot be restored in any order.
+ */
 export async function changeRows(
   session: MysqlSession,
   table: Table,
   columns: readonly Column[],
   changes: readonly RowChange[],
+  timeZone: string | undefined,
 ): Promise<void> {
-  if (table.triggers.length === 0) return changeInAnyOrder(session, table, columns, changes)
-  // Triggers expect the server's time zone. Unlike the zone, its offset has no ambiguous times.
-  await session.run(
-    `SET time_zone = REPLACE(CONCAT('+', TIME_FORMAT(${serverOffsetSql}, '%H:%i')), '+-', '-')`,
-  )
+  const apply: Apply = (some) => runEach(session, table, columns, some)
+  if (!seesTimeZone(table)) return changeInAnyOrder(session, changes, apply)
+  await setTimeZone(session, timeZone)
   try {
-    await changeInAnyOrder(session, table, columns, changes)
+    const rows = changes.flatMap(({ to }) => to ?? [])
+    const offsets = await findFixedOffsets(session, table, rows)
+    await changeInAnyOrder(session, changes, async (some) => {
+      for (const [offset, group] of Map.groupBy(some, ({ to }) => to && offsets.get(to))) {
+        if (offsets.size > 0) await setTimeZone(session, offset ?? timeZone)
+        await apply(group)
+      }
+    })
   } finally {
-    await session.run("SET time_zone = '+00:00'").catch(() => session.destroy())
+    await setTimeZone(session, '+00:00').catch(() => session.destroy())
   }
 }
 
-const serverOffsetSql =
-  "TIMEDIFF(CONVERT_TZ(UTC_TIMESTAMP(), '+00:00', @@GLOBAL.time_zone), UTC_TIMESTAMP())"
+type Apply = (changes: readonly RowChange[]) => Promise<void>
 
 async function changeInAnyOrder(
   session: MysqlSession,
-  table: Table,
-  columns: readonly Column[],
   changes: readonly RowChange[],
+  apply: Apply,
 ): Promise<void> {
   // Usually all rows can be restored together.
-  const isDone = await tryInBulk(session, table, columns, changes)
+  const isDone = await tryInBulk(session, changes, apply)
   if (isDone) return
   let pendingChanges = changes
   let failure: unknown
@@ -66,7 +80,7 @@ async function changeInAnyOrder(
     const failedChanges: RowChange[] = []
     for (const change of pendingChanges) {
       try {
-        await runEach(session, table, columns, [change])
+        await apply([change])
       } catch (error) {
         if (!orderErrors.has(errnoOf(error) ?? 0)) throw error
         failure = error
@@ -84,16 +98,15 @@ async function changeInAnyOrder(
  */
 async function tryInBulk(
   session: MysqlSession,
-  table: Table,
-  columns: readonly Column[],
   changes: readonly RowChange[],
+  apply: Apply,
 ): Promise<boolean> {
   const isUniform =
     changes.every(({ from }) => from === undefined) || changes.every(({ to }) => to === undefined)
   if (!isUniform || changes.length < 2) return false
   await session.run('SAVEPOINT settee_undo')
   try {
-    await runEach(session, table, columns, changes)
+    await apply(changes)
     return true
   } catch (error) {
     if (!orderErrors.has(errnoOf(error) ?? 0)) throw error
@@ -184,11 +197,11 @@ function* insertsOf(
   yield { sql: `INSERT INTO ${table.sql} (${names}) VALUES ${values.join(', ')}`, isNonStrict }
 }
 
-function literal({ triggers }: Table, { name, type }: Column, row: Row): string {
-  const value = valueIn(row, name)
-  const sql = writeLiteral(type, value)
-  const isInstant = type.kind === 'timestamp' && value?.javaType === 'java.sql.Timestamp'
-  return isInstant && triggers.length > 0 ? `CONVERT_TZ(${sql}, '+00:00', @@time_zone)` : sql
+function literal(table: Table, column: Column, row: Row): string {
+  const instant = seesTimeZone(table) ? instantIn(row, column) : undefined
+  return instant === undefined
+    ? writeLiteral(column.type, valueIn(row, column.name))
+    : localTimeSql(instant)
 }
 
 function needsNonStrictMode(columns: readonly Column[], row: Row): boolean {

@@ -41,6 +41,8 @@ export interface RecordExtension {
   readonly groupIndex?: number | undefined
   /** True if the rows of the two images correspond by position, and not by key. */
   readonly changesKey?: boolean | undefined
+  /** The session's time zone, if the table depends on it and it is not the server's. */
+  readonly timeZone?: string | undefined
 }
 
 interface UndoContext {
@@ -208,14 +210,16 @@ async function applyChanges(
     const reason = await runChecks(session, buildCascadeChecks(table, changes))
     if (reason !== undefined) return rejection(statement, reason)
   } else orphanChecks.push(...(await buildOrphanChecks(session, table, changes)))
+  const { timeZone } = extensionOf(statement)
   try {
-    await changeRows(session, table, columns, changes.toReversed())
+    await changeRows(session, table, columns, changes.toReversed(), timeZone)
     if (table.triggers.every((trigger) => trigger.columns.length === 0)) return undefined
     for (const { from: stored, to: written } of await correctTriggers(
       session,
       table,
       columns,
       changes,
+      timeZone,
     )) {
       if (stored === undefined)
         return rejection(statement, txMessageCatalog.format('at.keyAssigned'))
@@ -250,6 +254,7 @@ async function correctTriggers(
   table: Table,
   columns: readonly Column[],
   changes: readonly RowChange[],
+  timeZone: string | undefined,
 ): Promise<readonly RowChange[]> {
   const written = changes.flatMap(({ to }) => to ?? [])
   const readRemaining = async (): Promise<readonly RowChange[]> => {
@@ -268,7 +273,7 @@ async function correctTriggers(
   if (!isCorrectable) return remaining
   await session.run('SAVEPOINT settee_correction')
   try {
-    await changeRows(session, table, columns, remaining)
+    await changeRows(session, table, columns, remaining, timeZone)
     const corrected = await readRemaining()
     if (corrected.every((row) => row.from !== undefined && !findLostColumn(table, row)))
       return corrected

@@ -1,0 +1,21 @@
+/** Settings of the application's session that only some tables depend on. */
+import type { Execution } from './execution.ts'
+
+export interface SessionSettings {
+  /** Undefined if it is the server's. */
+  readonly timeZone: string | undefined
+}
+
+/** The driver creates a new list of changed settings after any statement that may set a variable. */
+const knownSettings = new WeakMap<Execution['state']['changedSettings'], SessionSettings>()
+
+/** Queries the server only if the settings may have changed. */
+export async function readSettings({ session, state }: Execution): Promise<SessionSettings> {
+  const known = knownSettings.get(state.changedSettings)
+  if (known !== undefined) return known
+  const { rows } = await session.run('SELECT @@time_zone, @@GLOBAL.time_zone')
+  const [timeZone, serverZone] = rows[0]!.map(String)
+  const settings = { timeZone: timeZone === serverZone ? undefined : timeZone }
+  knownSettings.set(state.changedSettings, settings)
+  return settings
+}
