@@ -23,6 +23,7 @@ import {
   rowIdOf,
   type ImageColumn,
 } from './images.ts'
+import { accessErrors } from './privileges.ts'
 import {
   cascadesOf,
   effectOnChild,
@@ -313,9 +314,6 @@ export class DependentRows {
     return undefined
   }
 }
-
-/** No privilege on a table, or on a column. */
-const accessErrors: ReadonlySet<number> = new Set([1142, 1143])
 
 /** Keeps the columns that have changed or that the undo would change, and all if a key has changed. */
 function describeUpdate(

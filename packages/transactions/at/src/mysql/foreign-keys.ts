@@ -148,6 +148,11 @@ function parseReferences(rows: CatalogRows): readonly Reference[] {
   })
 }
 
+/** Names a foreign key in an undo log. It is the same from both of its tables. */
+export function idOfKey({ child, parent }: ForeignKey): string {
+  return `${child.table}(${child.columns.join(' ')}) ${parent.table}`
+}
+
 /** The condition that the row `c` references the row `p`. */
 export function referenceCondition({ child, parent }: ForeignKey): string {
   return parent.columns

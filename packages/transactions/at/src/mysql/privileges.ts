@@ -84,3 +84,6 @@ function patternOf(quoted: string, hasWildcards: boolean): RegExp {
   })
   return new RegExp(`^${parts.join('')}$`, 'is')
 }
+
+/** No privilege on a table, or on a column. */
+export const accessErrors: ReadonlySet<number> = new Set([1142, 1143])

@@ -17,6 +17,7 @@ import { seesTimeZone } from './time-zones.ts'
 import { TriggerValues } from './trigger-values.ts'
 import { moveTriggerRemedy } from './triggers.ts'
 import { createRecordUndoer, type RecordExtension } from './undo-statement.ts'
+import { affectsForeignKey, watchForeignKeys } from './violated-keys.ts'
 
 /**
  * @param affected the rows that the statement is going to change, which must be locked.
@@ -27,35 +28,34 @@ export async function recordChange(
   affected: readonly AffectedRows[],
   run: () => Promise<readonly TableChange[]>,
 ): Promise<Change> {
+  const findViolatedKeys =
+    !execution.isOutside && affected.some(affectsForeignKey)
+      ? await watchForeignKeys(execution, affected)
+      : undefined
   const needsTrial = affected.some(({ table, effect }) => needsTrialUndo(table, effect))
-  if (!needsTrial && affected.every(({ table, effect }) => cascadesOf(table, effect).length === 0))
-    return { undo: await completeRecords(execution, await run(), false) }
-  const dependents = new DependentRows(execution)
-  await dependents.follow(affected)
+  const hasCascades = affected.some(({ table, effect }) => cascadesOf(table, effect).length > 0)
+  const dependents = needsTrial || hasCascades ? new DependentRows(execution) : undefined
+  await dependents?.follow(affected)
   const record = async (): Promise<readonly RecordedStatement[]> => {
-    const changes = await run()
+    const ownChanges = await run()
     // The statement's own rows may have taken unique values from the others, so they come last.
-    return completeRecords(
-      execution,
-      [...(await dependents.readChanges(changes)), ...changes],
-      !dependents.isEmpty,
-    )
+    const changes = dependents
+      ? [...(await dependents.readChanges(ownChanges)), ...ownChanges]
+      : ownChanges
+    const violatedKeys = findViolatedKeys ? await findViolatedKeys(ownChanges) : []
+    const needsZone = !execution.isOutside && changes.some(({ table }) => seesTimeZone(table))
+    const timeZone = needsZone ? (await readSettings(execution)).timeZone : undefined
+    const shared =
+      violatedKeys.length > 0
+        ? { timeZone, violatedKeys }
+        : timeZone === undefined
+          ? undefined
+          : { timeZone }
+    return buildRecords(changes, dependents?.isEmpty === false, shared)
   }
-  if (execution.isOutside || !(needsTrial || dependents.needsTrialUndo))
+  if (dependents === undefined || execution.isOutside || !(needsTrial || dependents.needsTrialUndo))
     return { undo: await record() }
   return { undo: await recordWithTrialUndo(execution, affected, dependents, record) }
-}
-
-/** Builds the records, with what their undo must know about the session. */
-async function completeRecords(
-  execution: Execution,
-  changes: readonly TableChange[],
-  hasDependents: boolean,
-): Promise<readonly RecordedStatement[]> {
-  if (execution.isOutside || !changes.some(({ table }) => seesTimeZone(table)))
-    return buildRecords(changes, hasDependents)
-  const { timeZone } = await readSettings(execution)
-  return buildRecords(changes, hasDependents, timeZone === undefined ? undefined : { timeZone })
 }
 
 /** @param shared is added to the extension of every record. */

@@ -4,6 +4,7 @@ import type { Execution } from './execution.ts'
 export interface SessionSettings {
   /** Undefined if it is the server's. */
   readonly timeZone: string | undefined
+  readonly checksForeignKeys: boolean
 }
 
 /** The driver creates a new list of changed settings after any statement that may set a variable. */
@@ -13,9 +14,14 @@ const knownSettings = new WeakMap<Execution['state']['changedSettings'], Session
 export async function readSettings({ session, state }: Execution): Promise<SessionSettings> {
   const known = knownSettings.get(state.changedSettings)
   if (known !== undefined) return known
-  const { rows } = await session.run('SELECT @@time_zone, @@GLOBAL.time_zone')
-  const [timeZone, serverZone] = rows[0]!.map(String)
-  const settings = { timeZone: timeZone === serverZone ? undefined : timeZone }
+  const { rows } = await session.run(
+    'SELECT @@time_zone, @@GLOBAL.time_zone, @@foreign_key_checks + 0',
+  )
+  const [timeZone, serverZone, checks] = rows[0]!.map(String)
+  const settings = {
+    timeZone: timeZone === serverZone ? undefined : timeZone,
+    checksForeignKeys: checks === '1',
+  }
   knownSettings.set(state.changedSettings, settings)
   return settings
 }

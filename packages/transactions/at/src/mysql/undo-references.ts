@@ -4,7 +4,7 @@ import { txMessageCatalog } from '@settee/tx/internal/resource'
 import type { Row } from '../undo/undo-log.ts'
 import { quoteName } from './column-types.ts'
 import { columnsNamed } from './constraints.ts'
-import { joinChildren, referenceCondition, type ForeignKey } from './foreign-keys.ts'
+import { idOfKey, joinChildren, referenceCondition, type ForeignKey } from './foreign-keys.ts'
 import { changedColumns, inChunks, keyCondition, readRowsByKey, valuesCondition } from './images.ts'
 import { affects } from './row-effects.ts'
 import type { Table } from './table.ts'
@@ -52,20 +52,23 @@ export function buildCascadeChecks(
 /**
  * The checks that replace the server's while foreign keys are off. Call this before `changes`, and
  * run the checks when all rows of the statement are restored.
+ * @param violatedKeys the ids of the keys that are not checked.
  */
 export async function buildOrphanChecks(
   session: MysqlSession,
   table: Table,
   changes: readonly RowChange[],
+  violatedKeys: readonly string[],
 ): Promise<readonly ReferenceCheck[]> {
+  const isChecked = (key: ForeignKey): boolean => !violatedKeys.includes(idOfKey(key))
   const checks: ReferenceCheck[] = []
-  for (const key of table.foreignKeys) {
+  for (const key of table.foreignKeys.filter(isChecked)) {
     const rows = rowsThatChange(table, changes, key.child.columns, 'to')
     const reason = txMessageCatalog.format('at.parentMissing', { table: key.parent.sql })
     for (const chunk of inChunks(rows))
       checks.push({ sql: buildOrphanQuery(key, keyCondition(table, chunk, 'c')), reason })
   }
-  for (const key of table.references) {
+  for (const key of table.references.filter(isChecked)) {
     const rows = rowsThatChange(table, changes, key.parent.columns, 'from')
     // An image lacks generated columns, and may lack the unchanged columns of the key.
     const columns = columnsNamed(key.parent.columns, table.columns)
@@ -97,7 +100,7 @@ export function buildOrphanQuery(
 }
 
 /** One state of the rows that may gain or lose a value in the named columns. */
-function rowsThatChange(
+export function rowsThatChange(
   table: Table,
   changes: readonly RowChange[],
   names: readonly string[],

@@ -43,6 +43,8 @@ export interface RecordExtension {
   readonly changesKey?: boolean | undefined
   /** The session's time zone, if the table depends on it and it is not the server's. */
   readonly timeZone?: string | undefined
+  /** The foreign keys that the rows violated before the statement (violated-keys.ts). */
+  readonly violatedKeys?: readonly string[] | undefined
 }
 
 interface UndoContext {
@@ -157,7 +159,8 @@ async function undoGroup(
 }
 
 function needsForeignKeysOff([record, table]: TableRecord): boolean {
-  if (extensionOf(record).groupIndex !== undefined) return true
+  const { groupIndex, violatedKeys } = extensionOf(record)
+  if (groupIndex !== undefined || violatedKeys !== undefined) return true
   if (table?.mayHaveHiddenCascades !== false) return false
   // A trigger may assign a column whose changes cascade.
   if (record.sqlType === 'UPDATE') return cascadesOf(table, updateOf(table, [])).length > 0
@@ -206,11 +209,11 @@ async function applyChanges(
   changes: readonly RowChange[],
 ): Promise<Failure | undefined> {
   const { session, orphanChecks, triggerValues } = undo
+  const { timeZone, violatedKeys = [] } = extensionOf(statement)
   if (orphanChecks === undefined) {
     const reason = await runChecks(session, buildCascadeChecks(table, changes))
     if (reason !== undefined) return rejection(statement, reason)
-  } else orphanChecks.push(...(await buildOrphanChecks(session, table, changes)))
-  const { timeZone } = extensionOf(statement)
+  } else orphanChecks.push(...(await buildOrphanChecks(session, table, changes, violatedKeys)))
   try {
     await changeRows(session, table, columns, changes.toReversed(), timeZone)
     if (table.triggers.every((trigger) => trigger.columns.length === 0)) return undefined
