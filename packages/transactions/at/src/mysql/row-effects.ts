@@ -1,13 +1,14 @@
 /** Which triggers and referential actions a change of rows sets off, and whether it can be undone. */
 import { inQuotes } from '../in-quotes.ts'
 import { quoteName } from './column-types.ts'
-import { columnsNamed, sourcesOf } from './constraints.ts'
+import { checksOf, columnsNamed, sourcesOf } from './constraints.ts'
 import type { Reference } from './foreign-keys.ts'
 import type { Column, Refusal, Table } from './table.ts'
 import { createRefusal } from './table-refusals.ts'
 import { zonedColumns } from './time-zones.ts'
 import {
-  isBookkeeping,
+  isReadBy,
+  mayKeepTriggerValue,
   moveTriggerRemedy,
   triggerColumns,
   triggersOn,
@@ -132,9 +133,10 @@ export function triggerMayPreventUndo(table: Table, { event }: Effect): boolean 
 /** Whether the value that a trigger assigns to the column can make an undo fail. */
 function isAtRisk(table: Table, column: Column): boolean {
   return (
-    !isBookkeeping(table, column) ||
+    !mayKeepTriggerValue(table, column) ||
     column.isPrimaryKey ||
-    table.constraints.some(({ sources }) => sources.includes(column))
+    table.constraints.some(({ sources }) => sources.includes(column)) ||
+    isReadBy(table, column, checksOf(table))
   )
 }
 

@@ -308,3 +308,35 @@ test('the usual forms of updated_at and version are accepted', async (t) => {
     })
   }
 })
+
+test('a constraint on updated_at or version does not stop a rollback', async (t) => {
+  const count = 'SET NEW.version = OLD.version + 1'
+  const db = await openSchemaCase(
+    t,
+    `
+    CREATE TABLE ticket (id INT PRIMARY KEY, n INT, version INT CHECK (version > 0),
+      updated_at DATETIME, closed_at DATETIME, CHECK (updated_at <= closed_at));
+    CREATE TABLE doc (id INT PRIMARY KEY, n INT, version INT, UNIQUE (id, version));
+    CREATE TABLE quote (id INT PRIMARY KEY, version INT, FOREIGN KEY (id, version) REFERENCES doc (id, version));
+    CREATE TABLE draft (id INT PRIMARY KEY, n INT, version INT, CHECK (version < 5));
+    INSERT INTO ticket VALUES (1, 0, 1, '2020-01-01', '2020-01-01'), (2, 0, 1, '2020-01-01', NULL),
+      (3, 0, 1, NOW(), NOW() + INTERVAL 30 SECOND);
+    INSERT INTO doc VALUES (1, 0, 1); INSERT INTO quote VALUES (1, 1); INSERT INTO draft VALUES (1, 0, 1);
+    ${trigger('BEFORE UPDATE', `${count}, NEW.updated_at = NOW()`, 'ticket')};
+    ${trigger('BEFORE UPDATE', count, 'doc')}; ${trigger('BEFORE UPDATE', count, 'draft')}`,
+  )
+  for (const id of [1, 3])
+    await db.assertRefused(`UPDATE ticket SET closed_at = NULL WHERE id = ${id}`, /undo fail/)
+  await db.rollBack(await db.begin('UPDATE ticket SET n = 1 WHERE id = 2'))
+  assert.deepEqual(await db.rows('SELECT n FROM ticket WHERE id = 2'), [[0]])
+  await db.assertRefused('UPDATE draft SET n = 1', /restored value of version/)
+
+  const before = await db.dump()
+  const xid = await db.begin('DELETE FROM quote')
+  await assert.rejects(
+    db.coordinator.within(xid, () => db.pool.query('UPDATE doc SET n = 1')),
+    /restored value of version/,
+  )
+  await db.rollBack(xid)
+  assert.deepEqual(await db.dump(), before)
+})

@@ -10,7 +10,7 @@ import {
 import { isSetteeError } from '@settee/kit/internal'
 import type { StatementUndoLog } from '../undo/undo-log.ts'
 import { quoteName } from './column-types.ts'
-import { columnsNamed } from './constraints.ts'
+import { checksOf, columnsIn, columnsNamed, sourcesOf } from './constraints.ts'
 import { analyzeProgram, type RoutineCall, type StoredProgram } from './stored-program.ts'
 import type { Column, Table, Trigger } from './table.ts'
 
@@ -67,6 +67,31 @@ export function isBookkeeping(table: Table, column: Column): boolean {
     assigns.length > 0 &&
     assigns.every(({ bookkeeping }) => bookkeeping?.watched.every(coversRow) === true)
   )
+}
+
+/** Whether a rollback may leave the column with the value that a trigger assigns. */
+export function mayKeepTriggerValue(table: Table, column: Column): boolean {
+  if (!isBookkeeping(table, column)) return false
+  // The undo of other statements relies on the earlier value, and no trial of this one shows that.
+  const isInForeignKey = table.constraints.some(
+    ({ method, sources }) => method !== 'changeUniqueValue' && sources.includes(column),
+  )
+  // A counter grows with each statement that is undone, so only a lower bound is certain to hold.
+  const isCounter = assignmentsTo(table, 'UPDATE', column).some(
+    ({ bookkeeping }) => bookkeeping?.kind === 'counter',
+  )
+  const lowerBound = `${quoteName(column.name)} >`
+  const otherChecks = checksOf(table).map((check) => check.replaceAll(lowerBound, ''))
+  return !isInForeignKey && !(isCounter && isReadBy(table, column, otherChecks))
+}
+
+/** Whether one of the expressions reads the column, even through a generated column. */
+export function isReadBy(
+  { columns }: Table,
+  column: Column,
+  expressions: readonly string[],
+): boolean {
+  return sourcesOf(columnsIn(expressions.join(), columns), columns).includes(column)
 }
 
 function assignmentsTo(table: Table, event: RowEvent, column: Column): Trigger['assigns'] {

@@ -20,7 +20,7 @@ import { cascadesOf, mayRemoveKey, refusalOfEffect, updateOf } from './row-effec
 import type { TableCache } from './table-meta.ts'
 import type { Column, Table } from './table.ts'
 import type { TriggerValues } from './trigger-values.ts'
-import { isBookkeeping } from './triggers.ts'
+import { mayKeepTriggerValue } from './triggers.ts'
 import {
   buildCascadeChecks,
   buildOrphanChecks,
@@ -291,7 +291,7 @@ async function correctTriggers(
 function findLostColumn(table: Table, { from, to }: RowChange): Column | undefined {
   const assigned = table.triggers.flatMap(({ columns }) => columns)
   return changedColumns(table, from!, to!).find(
-    (one) => assigned.includes(one) && !isBookkeeping(table, one),
+    (one) => assigned.includes(one) && !mayKeepTriggerValue(table, one),
   )
 }
 
