@@ -16,7 +16,12 @@ import { normalizersOf } from './triggers.ts'
 
 /** A key value: SQL, the next AUTO_INCREMENT value, NULL, or unknown. */
 export type KeyValue =
-  | { readonly kind: 'sql'; readonly sql: Fragment }
+  | {
+      readonly kind: 'sql'
+      readonly sql: Fragment
+      /** True if `sql` gives the stored value only while the session's clock is stopped. */
+      readonly readsClock?: boolean
+    }
   | { readonly kind: 'auto' | 'null' | 'unknown' }
 
 export interface InsertRow {
@@ -129,8 +134,10 @@ function defaultOf(column: Column): KeyValue {
       return { kind: 'sql', sql: [`DEFAULT(${quoteName(column.name)})`] }
     case 'null':
       return { kind: column.isNullable ? 'null' : 'unknown' }
-    case 'expression':
-      return { kind: 'unknown' }
+    case 'expression': {
+      const sql = column.clockDefault && storedKey(column.type, [column.clockDefault])
+      return sql ? { kind: 'sql', sql, readsClock: true } : { kind: 'unknown' }
+    }
   }
 }
 

@@ -26,6 +26,7 @@ import {
   type Execution,
   type TableChange,
 } from './execution.ts'
+import { withFixedClock } from './fixed-clock.ts'
 import { findGeneratedIds, mayInterleave } from './generated-numbers.ts'
 import {
   imageColumns,
@@ -90,11 +91,34 @@ export async function runInsert(
   if (assignedKey !== undefined && matches.includes(undefined)) throw refuseUnknown(assignedKey)
   const mayExist =
     isUpsert || assignedKey !== undefined || plan.isIgnore || plan.source.kind === 'query'
-  const before = mayExist ? await readMatches(insert) : emptyImage(table)
-  const affected = effectsOf(plan, table).map((effect) => ({ table, effect, rows: before.rows }))
-  return recordChange(execution, affected, async () =>
-    readChanges(insert, await execution.run(text), before),
+  const run = async (): Promise<Change> => {
+    const before = mayExist ? await readMatches(insert) : emptyImage(table)
+    const affected = effectsOf(plan, table).map((effect) => ({ table, effect, rows: before.rows }))
+    return recordChange(execution, affected, async () =>
+      readChanges(insert, await execution.run(text), before),
+    )
+  }
+  const clockColumn = findClockColumn(insert, keys)
+  if (clockColumn === undefined) return run()
+  return withFixedClock(execution.session, 0, (isFixed) =>
+    isFixed ? run() : Promise.reject(refuseUnknown(clockColumn)),
   )
+}
+
+/** A key column by which rows are found, and which gets the current time as its default. */
+function findClockColumn(
+  { rows, matches }: Insert,
+  keys: readonly UniqueKey[],
+): Column | undefined {
+  if (matches[0] === undefined) return undefined
+  for (const { columns } of keys) {
+    for (const column of columns) {
+      if (column.clockDefault === undefined) continue
+      const values = rows.map((row) => row.valueOf(column))
+      if (values.some((value) => value.kind === 'sql' && value.readsClock === true)) return column
+    }
+  }
+  return undefined
 }
 
 /** What the statement may do to the rows of its table. */
@@ -288,6 +312,8 @@ async function readAutoIncrementRows(insert: Insert, result: StatementResult): P
 
 function otherMatch(row: InsertRow, column: Column): Fragment {
   const value = row.valueOf(column)
+  // The clock has moved on, but the generated number identifies the row.
+  if (value.kind === 'sql' && value.readsClock === true) return []
   if (value.kind === 'sql') return [` AND ${quoteName(column.name)} = `, ...value.sql]
   throw refuse(
     'an INSERT',

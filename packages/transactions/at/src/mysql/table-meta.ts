@@ -282,6 +282,8 @@ function typeOf(row: readonly RawValue[]): ColumnType | undefined {
   return columnTypeOf(typeName, typeSql, charset)
 }
 
+const clockCall = /^(?:current_timestamp|now|curdate|utc_timestamp|utc_date)(?:\(\d?\))?$/i
+
 function describeColumn(row: readonly RawValue[]): Column | undefined {
   const type = typeOf(row)
   if (type === undefined) return undefined
@@ -316,6 +318,7 @@ function describeColumn(row: readonly RawValue[]): Column | undefined {
     isOnUpdate: /on update/i.test(extra),
     isNullable: nullable === 'YES',
     defaultKind: hasNullDefault ? 'null' : isExpression ? 'expression' : 'constant',
+    clockDefault: isExpression && clockCall.test(defaultValue ?? '') ? defaultValue : undefined,
     hasInsensitiveCollation: type.charset !== undefined && !/_(bin|cs)$/.test(collation),
   }
 }

@@ -107,7 +107,9 @@ async function notesOf(findTable: FindTable, table: Table): Promise<readonly str
   })
   if (keyRefusal !== undefined && refusalOfEffect(table, plainUpdate) === undefined)
     notes.push(`an UPDATE of a key is refused: ${keyRefusal.reason}; ${keyRefusal.remedy}`)
-  for (const { name } of table.primaryKey.filter((one) => one.defaultKind === 'expression'))
+  for (const { name } of table.primaryKey.filter(
+    (one) => one.defaultKind === 'expression' && one.clockDefault === undefined,
+  ))
     notes.push(`an INSERT must specify the key column "${name}"`)
   for (const { key } of table.constraints.filter(hasUnknownPart))
     notes.push(`all values of the expression in the unique key ${key} share one global lock`)

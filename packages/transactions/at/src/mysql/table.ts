@@ -20,6 +20,8 @@ export interface Column {
   readonly isNullable: boolean
   /** The kind of the column's default value. */
   readonly defaultKind: 'constant' | 'null' | 'expression'
+  /** The default as SQL, if it is the current time or date. */
+  readonly clockDefault?: string | undefined
   /** True if the collation ignores case or accents, so that different texts can be the same key. */
   readonly hasInsensitiveCollation: boolean
 }
