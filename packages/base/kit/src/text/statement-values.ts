@@ -62,17 +62,12 @@ export function hideValues(
   const queryStart = text.indexOf('Failed query: ')
   if (queryStart >= 0 && text.includes('params: ', queryStart))
     return text.slice(0, queryStart) + causeText
-  // Prisma prints the call with its arguments, and then one line with the reason. It also wraps
-  // Settee's own errors, whose messages have no statement's values.
   const callStart = text.search(/Invalid \S+ invocation/)
-  if (callStart >= 0 && typeof code === 'string' && code.startsWith('SETTEE_'))
-    return (
-      text.slice(0, callStart).trimStart() + text.slice(callStart).replace(prismaCall, '').trim()
-    )
   if (callStart >= 0) {
-    const reason = text.trimEnd().split('\n').at(-1)!
-    const nested = /, message: "((?:\\.|[^"\\])*)"/.exec(reason)?.[1]?.replaceAll('\\"', '"')
-    text = text.slice(0, callStart).trimStart() + (nested ?? reason)
+    // Prisma also wraps Settee's own errors, whose messages have no statement's values.
+    const isOwn = String(code).startsWith('SETTEE_')
+    text = text.slice(0, callStart).trimStart() + readPrismaReason(text.slice(callStart), isOwn)
+    if (isOwn) return text
     isOfDatabase = true
   }
   text = removeKnexStatement(text, isOfDatabase)
@@ -92,6 +87,13 @@ export function hideValues(
   const hasBareValues = /^(?:22|45|P0|1644)/.test(String(sqlState ?? originalCode ?? code))
   const bareValue = /(?<!\S)[^\s'"`(]*(?:\d{4}|@)\S*/g
   return text.slice(0, start) + (hasBareValues ? masked.replaceAll(bareValue, '***') : masked)
+}
+
+/** Prisma prints the call with its arguments, and then the reason. A database's reason has one line. */
+function readPrismaReason(text: string, isOwn: boolean): string {
+  if (isOwn) return text.replace(prismaCall, '').trim()
+  const reason = text.trimEnd().split('\n').at(-1)!
+  return /, message: "((?:\\.|[^"\\])*)"/.exec(reason)?.[1]?.replaceAll('\\"', '"') ?? reason
 }
 
 function isQuoted(statement: unknown, text: unknown): boolean {
