@@ -1,6 +1,4 @@
 /** The code that analyses, records and undoes statements. Import it through load-engine.ts. */
 export { analyzeSql } from './analyze-sql.ts'
-export { readCatalogEntry } from './catalog/catalog-query.ts'
-export { describeTable } from './catalog/describe-table.ts'
 export { prepareChange } from './record/change.ts'
 export { undoRecords } from './undo/attempts.ts'

@@ -7,7 +7,6 @@
 import { refuse } from '@settee/drivers/internal'
 import type { Connection } from '@settee/drivers/internal/postgres'
 import type { Clock } from '@settee/kit/internal'
-import { loadEngine } from '../load-engine.ts'
 import type { UndoTable } from '../undo-table.ts'
 import { readSource } from './routine-source.ts'
 import { factsOf, RoutineCache, type Reach } from './routines.ts'
@@ -81,7 +80,9 @@ export class TableCache {
   async #load(client: Connection, oidOrName: number | string): Promise<Table | undefined> {
     const { undoTable, undoLogTable, maxTables, clock, ttlMs } = this.#options
     const missingUndoLog = (await undoTable.find(client)) === undefined ? undoLogTable : undefined
-    const { readCatalogEntry, describeTable } = await loadEngine()
+    // Like the engine (../load-engine.ts), these do not delay the start of the application.
+    const { readCatalogEntry } = await import('./catalog-query.ts')
+    const { describeTable } = await import('./describe-table.ts')
     const entry = await readCatalogEntry(client, oidOrName)
     if (entry === undefined) return undefined
     const triggers: Reach[] = []
