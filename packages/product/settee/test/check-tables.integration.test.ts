@@ -58,6 +58,13 @@ test('PostgreSQL: a read-only login lists 200 tables, and prints the migration t
   assert.match(report, /: 2 of 200\.\n$/)
   assert.doesNotMatch(report, /(?!\n)\p{Cc}|.{101}/u)
   assert.ok(report.match(/Remedy: /g)!.length <= 2, report)
+  const grants = /GRANT SELECT[^]*?;[^]*?;/.exec(report)![0]
+  assert.match(await readOutput('check', url, '--tables'), /undo_log does not exist/)
+  await pool.query(`${grants} GRANT SELECT, INSERT ON parent TO ${name}`)
+  const granted = await readOutput('check', ...argv, '--tables')
+  assert.doesNotMatch(granted, /Undo table/)
+  assert.match(granted, /parent +NO UNDO [^]*Accepted, but not undone:\n +- public.parent/)
+  await pool.query(`REVOKE ALL ON parent, my_undo FROM ${name}`)
   const refused = await listRefused(...argv)
   assert.equal(refused.filter((one) => one.includes(oddName)).length, 3)
 
@@ -91,7 +98,7 @@ test('MySQL or MariaDB: it lists the tables, and has no migration', async (t) =>
 
   // The server hides triggers from this login, which must not be taken for their absence.
   const report = await readOutput('check', url, '--tables')
-  assert.match(report, /audited[^]*child[^]*parent[^]*TRIGGER/)
+  assert.match(report, /audited[^]*child[^]*parent[^]*TRIGGER[^]*sees no table undo_log/)
   await connection.query('GRANT TRIGGER, REFERENCES ON shop.* TO reader')
   assert.deepEqual(await listRefused(url), ['update audited'])
   assert.match(await readError('check', serverUrl, '--tables'), /names no database/)

@@ -1,9 +1,15 @@
 /** What AT mode can undo in one table, as `settee tx check --tables` lists it. */
 
-/** Whether a rollback undoes one kind of statement. If it does not, AT mode refuses the statement. */
+/** Whether a rollback undoes one kind of statement. */
 export type Verdict =
   | { readonly isUndone: true }
-  | { readonly isUndone: false; readonly reason: string; readonly remedy: string }
+  | {
+      readonly isUndone: false
+      readonly reason: string
+      readonly remedy: string
+      /** True if the statement runs, and only its rollback fails. Otherwise it is refused. */
+      readonly isAccepted?: true
+    }
 
 export interface TableSupport {
   readonly table: string

@@ -119,9 +119,9 @@ async function runCheck(argv: readonly string[]): Promise<void> {
   if (!options.tables) return testModes(url, modes)
   const { listTables } = await import('./read-catalog.ts')
   const { renderTables } = await import('./render-tables.ts')
-  const tables = await listTables(url, options['undo-log-table'])
-  if (options.json) printJson({ tables })
-  else print(renderTables(tables, lineWidth))
+  const report = await listTables(url, options['undo-log-table'])
+  if (options.json) printJson(report)
+  else print(renderTables(report, lineWidth))
 }
 
 async function testModes(url: string, modes: readonly Mode[]): Promise<void> {

@@ -1,6 +1,8 @@
 /** Reads the catalog of the user's database, for `tx check --tables` and `tx capture`. */
 import {
   buildCaptureSql,
+  checkMysqlUndoTable,
+  checkPostgresUndoTable,
   listMysqlTables,
   listPostgresTables,
   removeCaptureSql,
@@ -17,11 +19,23 @@ import type pg from 'pg'
 import { connectionRemedy, parseAddress, type DatabaseAddress } from './database-address.ts'
 import { connectTimeoutMs, loadDriver, timeoutSeconds } from './scratch.ts'
 
-export function listTables(url: string, undoLogTable: string): Promise<readonly TableSupport[]> {
+export interface TableReport {
+  readonly tables: readonly TableSupport[]
+  /** The verdicts of the tables hold only after this problem is solved. */
+  readonly undoTableProblem: string | undefined
+}
+
+export function listTables(url: string, undoLogTable: string): Promise<TableReport> {
   const address = parseAddress(url)
   return address.isPostgres
-    ? readPostgres(address, (client) => listPostgresTables(client, undoLogTable))
-    : readMysql(address, (session) => listMysqlTables(session, undoLogTable))
+    ? readPostgres(address, async (client) => ({
+        tables: await listPostgresTables(client, undoLogTable),
+        undoTableProblem: await checkPostgresUndoTable(client, undoLogTable),
+      }))
+    : readMysql(address, async (session) => ({
+        tables: await listMysqlTables(session, undoLogTable),
+        undoTableProblem: await checkMysqlUndoTable(session, undoLogTable),
+      }))
 }
 
 /** Builds the SQL that adds the capture triggers, or the SQL that removes them. */

@@ -2,18 +2,19 @@
 import type { TableSupport } from '@settee/at/internal/catalog'
 import { formatTable, paragraphs, section } from '@settee/boot/internal/cli'
 import { wrapText } from '@settee/kit/internal'
+import type { TableReport } from './read-catalog.ts'
 
 const verbs = ['insert', 'update', 'delete'] as const
 
 /** @param width of the terminal, in columns. */
-export function renderTables(tables: readonly TableSupport[], width: number): string {
+export function renderTables({ tables, undoTableProblem }: TableReport, width: number): string {
   if (tables.length === 0) {
     return 'This login sees no application table. Check the database and the user in the URL.'
   }
   const notes = [...new Set(tables.flatMap((one) => one.notes))]
   const rows = tables.map((one) => [
     one.table,
-    ...verbs.map((verb) => (one[verb].isUndone ? 'undone' : 'REFUSED')),
+    ...verbs.map((verb) => labelOf(one[verb])),
     one.notes
       .map((note) => notes.indexOf(note) + 1)
       .toSorted((a, b) => a - b)
@@ -26,8 +27,14 @@ export function renderTables(tables: readonly TableSupport[], width: number): st
     formatTable([...header, notes.length > 0 ? 'notes' : ''], rows),
     section('Notes', noteLines.join('\n')),
     ...renderRefusals(tables, width),
+    undoTableProblem !== undefined &&
+      section('Undo table', wrapItem('  ', undoTableProblem, width)),
     `Tables in which AT mode undoes INSERT, UPDATE and DELETE: ${undoneCount} of ${tables.length}.`,
   )
+}
+
+function labelOf(verdict: TableSupport['insert']): string {
+  return verdict.isUndone ? 'undone' : verdict.isAccepted ? 'NO UNDO' : 'REFUSED'
 }
 
 /** One paragraph for each remedy. Tables that are refused for the same reason share an item. */
@@ -42,7 +49,8 @@ function renderRefusals(tables: readonly TableSupport[], width: number): readonl
       const names = new Set(withReason.map((one) => one.table))
       return wrapItem('  - ', `${[...names].join(', ')}: ${reason}`, width)
     })
-    return section('Refused', [...items, wrapItem('  Remedy: ', remedy, width)].join('\n'))
+    const title = withRemedy[0]!.isAccepted ? 'Accepted, but not undone' : 'Refused'
+    return section(title, [...items, wrapItem('  Remedy: ', remedy, width)].join('\n'))
   })
 }
 

@@ -5,15 +5,21 @@ import type { TableSupport, Verdict } from '../table-support.ts'
 import { listApplicationTables } from './capture/migration.ts'
 import { captureRemedy } from './capture/names.ts'
 import { Effect } from './catalog/routine-source.ts'
-import type { Obstacle, RowEvent, Table } from './catalog/table.ts'
+import type { Obstacle as Refusal, RowEvent, Table } from './catalog/table.ts'
 import { TableCache } from './catalog/table-cache.ts'
 import { queryRows } from './internal-query.ts'
-import { allowsNewKey, hasResistingTrigger, imageObstacleOf } from './record/requirements.ts'
+import {
+  allowsNewKey,
+  hasResistingTrigger,
+  imageObstacleOf,
+  mayResistUndo,
+} from './record/requirements.ts'
 import { suppressionRemedy } from './record/undo-check.ts'
 import { Roles, type UndoRights } from './roles.ts'
 import { checkUndoLogTable, createUndoTable } from './undo-table.ts'
 
-type Tables = ReadonlyMap<number, Table>
+type Tables = ReadonlyMap<number, { readonly table: Table; readonly rights: UndoRights }>
+type Obstacle = Refusal & { readonly isAccepted?: true }
 
 const primaryKeysSql = 'SELECT indrelid FROM pg_catalog.pg_index WHERE indisprimary'
 
@@ -32,16 +38,16 @@ export async function listPostgresTables(
     undoTable: { find: async () => undoLogTable },
     clock: systemClock,
   })
-  const tables = new Map<number, Table>()
-  for (const { oid } of await listApplicationTables(client, undoLogTable)) {
-    tables.set(oid, await cache.byOid(client, oid))
-  }
   const roles = new Roles(undoTable, systemClock, 0)
+  const tables = new Map<number, { table: Table; rights: UndoRights }>()
+  for (const { oid } of await listApplicationTables(client, undoLogTable)) {
+    const table = await cache.byOid(client, oid)
+    tables.set(oid, { table, rights: await roles.readRights(client, [table]) })
+  }
   const hasCapture = await cache.routines.hasCapture(client)
   const keyedOids = new Set((await queryRows(client, primaryKeysSql)).map(([oid]) => Number(oid)))
   const list: TableSupport[] = []
-  for (const table of tables.values()) {
-    const rights = await roles.readRights(client, [table])
+  for (const { table, rights } of tables.values()) {
     const cascadeObstacle = findCascadeObstacle(tables, table, 'UPDATE')
     list.push({
       table: table.label,
@@ -58,6 +64,7 @@ export async function listPostgresTables(
           `a change of a referenced column can be refused: ${cascadeObstacle.reason}`,
         hasCapture && !table.isCaptured && `it has no capture trigger; ${captureRemedy} again`,
         ...codeNotesOf(table),
+        ...triggerTargetNotesOf(table, tables),
         ...rightsNotesOf(table, rights),
       ].filter((note) => typeof note === 'string'),
     })
@@ -91,9 +98,19 @@ function rightsObstacle(table: Table, event: RowEvent, rights: UndoRights): Obst
   )
   if (missing.length > 0 && !rights.missingPrivileges.includes(event)) {
     const reason = 'this login may make the change, but not its reverse, so a rollback would fail'
-    return { reason, remedy: `grant it ${missing.join(' and ')} on the table` }
+    const remedy = `grant it ${missing.join(' and ')} on the table`
+    // Only such tables get a trial of the undo.
+    return { reason, remedy, ...(!mayResistUndo(table) && { isAccepted: true }) }
   }
-  if (rights.mayActAsReplica || rights.mayDisableTriggers) return undefined
+  return undoTriggerObstacle(table, event, rights)
+}
+
+function undoTriggerObstacle(
+  table: Table,
+  event: RowEvent,
+  rights: UndoRights,
+): Obstacle | undefined {
+  if (!rights.mayWrite || rights.mayActAsReplica || rights.mayDisableTriggers) return undefined
   const writer = table.triggers.find(
     ({ isActive, effect, events }) =>
       isActive && effect >= Effect.unknown && events.includes(undoEvents[event]),
@@ -109,11 +126,12 @@ function rightsObstacle(table: Table, event: RowEvent, rights: UndoRights): Obst
 function findCascadeObstacle(tables: Tables, start: Table, first: RowEvent): Obstacle | undefined {
   const reached = [{ table: start, event: first, columns: start.columns.map(({ name }) => name) }]
   const seen = new Set<string>()
-  let obstacle: Obstacle | undefined
+  let imageObstacle: Obstacle | undefined
+  let triggerObstacle: Obstacle | undefined
   for (const { table, event, columns } of reached) {
     for (const key of table.referencedBy) {
       const action = event === 'DELETE' ? key.onDelete : key.onUpdate
-      const child = tables.get(key.child.oid)
+      const { table: child, rights } = tables.get(key.child.oid) ?? {}
       const id = `${key.child.oid} ${key.name} ${event}`
       const isAffected =
         event === 'DELETE' || key.parent.columns.some((one) => columns.includes(one))
@@ -121,14 +139,14 @@ function findCascadeObstacle(tables: Tables, start: Table, first: RowEvent): Obs
       seen.add(id)
       const childEvent = event === 'DELETE' && action === 'cascade' ? 'DELETE' : 'UPDATE'
       reached.push({ table: child, event: childEvent, columns: [...key.child.columns] })
-      const found = imageObstacleOf(child, [childEvent], key.child.columns)
-      obstacle ??= found && {
-        ...found,
-        reason: `a cascade reaches "${child.label}", and ${found.reason}`,
-      }
+      const reach = (found: Obstacle | undefined): Obstacle | undefined =>
+        found && { ...found, reason: `a cascade reaches "${child.label}", and ${found.reason}` }
+      imageObstacle ??= reach(imageObstacleOf(child, [childEvent], key.child.columns))
+      triggerObstacle ??= reach(undoTriggerObstacle(child, childEvent, rights!))
     }
   }
-  return reached.every(({ table }) => table.isCaptured) ? undefined : obstacle
+  const isCaptured = reached.every(({ table }) => table.isCaptured)
+  return (isCaptured ? undefined : imageObstacle) ?? triggerObstacle
 }
 
 /** An application may update the columns of a unique key, unlike those of most primary keys. */
@@ -151,6 +169,19 @@ function codeNotesOf(table: Table): readonly (string | false)[] {
       `it runs code that AT mode cannot read, and a statement fails if that code writes; in that case ${captureRemedy}`,
     setsOwnRow && 'a trigger sets columns of its row, and may set them again in a rollback',
   ]
+}
+
+/** A trigger's source shows only which tables it names, and not whether it writes them. */
+function triggerTargetNotesOf({ isCaptured, triggers }: Table, tables: Tables): readonly string[] {
+  const writers = triggers.filter(({ isActive, effect }) => isActive && effect === Effect.writes)
+  if (!isCaptured || writers.length === 0) return []
+  return [...tables.values()].flatMap(({ table, rights }) => {
+    if (!writers.some(({ names }) => names.has(table.label.split('.').at(-1)!))) return []
+    const subject = `a change is refused if its trigger writes "${table.label}"`
+    if (!table.isCaptured) return [`${subject}, which has no capture trigger`]
+    const missing = rights.mayWrite ? rights.missingPrivileges.join(', ') : ''
+    return missing === '' ? [] : [`${subject}, on which this login lacks ${missing}`]
+  })
 }
 
 function rightsNotesOf(table: Table, rights: UndoRights): readonly (string | false)[] {

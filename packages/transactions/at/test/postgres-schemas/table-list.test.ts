@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { shareTestPostgres, type TestPostgres } from '@settee/test-support/postgres'
 import { listPostgresTables } from '../../src/postgres/table-support.ts'
-import { openSchema } from '../support/postgres/schemas.ts'
+import { openSchema, triggerSql } from '../support/postgres/schemas.ts'
 
 let server: TestPostgres
 before(async () => {
@@ -32,3 +32,28 @@ for (const capture of [false, true]) {
     }
   })
 }
+
+const audited = `
+CREATE TABLE account (id int PRIMARY KEY);
+CREATE TABLE member (id int PRIMARY KEY REFERENCES account ON DELETE CASCADE);
+CREATE TABLE log (id serial PRIMARY KEY);
+INSERT INTO account VALUES (1); INSERT INTO member VALUES (1);
+${triggerSql('audit', 'AFTER INSERT OR DELETE ON member', 'INSERT INTO log DEFAULT VALUES; RETURN NULL;')}`
+
+test('the list follows a cascade to a trigger that the login cannot turn off', async (t) => {
+  const db = await openSchema(t, server, audited, { capture: true, login: 'writer' })
+  const [account] = await listPostgresTables(db.pool, 'undo_log')
+  assert.match(JSON.stringify(account!.delete), /cascade reaches .*member.*would write again/)
+  await db.expectRefused('DELETE FROM account', /could not restore/)
+})
+
+test('the list names a table that a trigger writes, if that keeps a change from being undone', async (t) => {
+  const db = await openSchema(t, server, audited, { capture: true, login: 'replica' })
+  const readNotes = async () => (await listPostgresTables(db.pool, 'undo_log'))[2]!.notes.join()
+  assert.equal(await readNotes(), '')
+  await db.admin('REVOKE DELETE ON log FROM @login')
+  assert.match(await readNotes(), /writes "public.log", on which this login lacks DELETE/)
+  await db.expectRefused('DELETE FROM member', /could not restore/)
+  await db.admin('DROP TABLE log; CREATE TABLE log (id serial PRIMARY KEY)')
+  assert.match(await readNotes(), /writes "public.log", which has no capture trigger/)
+})

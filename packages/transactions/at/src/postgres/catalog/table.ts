@@ -89,6 +89,8 @@ export interface Trigger {
   /** A statement trigger of a referencing table. A cascade fires it, even if it reaches no row. */
   readonly isOfChild: boolean
   readonly effect: Effect
+  /** The identifiers in its source, and in that of the functions that it calls. */
+  readonly names: ReadonlySet<string>
   /** The columns of its own row that it is known to set. */
   readonly assignedColumns: readonly string[]
   /** Those of them that hold the time or the count of changes (assignments.ts). */
