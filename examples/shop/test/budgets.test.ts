@@ -30,11 +30,12 @@ import { StepCounter, type Operation, type Steps } from './support/step-counter.
 const budgets = {
   'an empty transaction':       { flushes:  2, roundTrips:  2, statements:  0 },
   'two AT branches':            { flushes:  4, roundTrips:  8, statements:  8 },
+  'the same with a trigger':    { flushes:  4, roundTrips: 10, statements: 10 },
   'a job':                      { flushes:  1, roundTrips:  3, statements:  0 },
   'a saga of three steps':      { flushes:  4, roundTrips:  4, statements:  0 },
   'a workflow of three steps':  { flushes:  4, roundTrips:  4, statements:  0 },
   'a message in a transaction': { flushes:  3, roundTrips:  4, statements:  0 },
-  'a purchase':                 { flushes: 12, roundTrips: 39, statements: 22 },
+  'a purchase':                 { flushes: 12, roundTrips: 40, statements: 23 },
 } satisfies Record<string, Steps>
 
 const stack = new AsyncDisposableStack()
@@ -79,16 +80,20 @@ const { context: ctx } = await counter.startApp(
 const tx = transactions(ctx)
 process.env['DATABASE_URL'] = counter.countedUrlOf(databases.urlOf('stock'))
 const database = openDatabase(ctx)
-const restock = 'UPDATE stock SET quantity = quantity + 1 WHERE product_id = $1'
+await databases.query('stock', 'CREATE TABLE plain_stock (LIKE stock INCLUDING ALL)')
+await databases.query('stock', 'INSERT INTO plain_stock SELECT * FROM stock')
+const restock = (table: string) => () =>
+  tx.run({ name: 'restock' }, async () => {
+    const text = `UPDATE ${table} SET quantity = quantity + 1 WHERE product_id = $1`
+    await database.query(text, ['product-1'])
+    await database.query(text, ['product-2'])
+  })
 const [{ enqueue }, { send }, orders] = [jobs(ctx), producer(ctx), client(ctx, orderContract)]
 
 const operations: Record<keyof typeof budgets, Operation> = {
   'an empty transaction': () => tx.run({ name: 'empty' }, async () => {}),
-  'two AT branches': () =>
-    tx.run({ name: 'restock' }, async () => {
-      await database.query(restock, ['product-1'])
-      await database.query(restock, ['product-2'])
-    }),
+  'two AT branches': restock('plain_stock'),
+  'the same with a trigger': restock('stock'),
   async 'a job'(number) {
     await enqueue(task, number)
     await until(() => handled.has(number))
