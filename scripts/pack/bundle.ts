@@ -37,6 +37,14 @@ const chunks = {
     'tx/dist/resource.js',
   ],
   'postgres-drivers': ['drivers/dist/postgres/index.js'],
+  // The parts of AT mode that load later share these, which would give each a file of its own.
+  'postgres-tables': [
+    'at/dist/postgres/catalog/table-cache.js',
+    'at/dist/postgres/column-values.js',
+    'at/dist/postgres/roles.js',
+    'at/dist/postgres/undo-table.js',
+    'at/dist/postgres/undo/context.js',
+  ],
 }
 /** Every application loads these, and uses a small part of them. Both have the MIT licence. */
 const copiedPackages = ['valibot', '@valibot/to-json-schema']
