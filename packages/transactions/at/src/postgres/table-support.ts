@@ -99,7 +99,7 @@ function rightsObstacle(table: Table, event: RowEvent, rights: UndoRights): Obst
   if (missing.length > 0 && !rights.missingPrivileges.includes(event)) {
     const reason = 'this login may make the change, but not its reverse, so a rollback would fail'
     const remedy = `grant it ${missing.join(' and ')} on the table`
-    // Only such tables get a trial of the undo.
+    // If the table may resist an undo, phase one tries the undo and refuses the statement.
     return { reason, remedy, ...(!mayResistUndo(table) && { isAccepted: true }) }
   }
   return undoTriggerObstacle(table, event, rights)
