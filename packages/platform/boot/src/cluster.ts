@@ -59,6 +59,8 @@ export interface Cluster {
   readonly epoch: number
   /** Whether this node leads and its lease has not expired. */
   readonly isCurrent: boolean
+  /** Whether no leader can answer, and an incident of this node names a database as the cause. */
+  readonly isStoppedByDatabase?: boolean
   /** A random secret that all nodes share. They read it from the journal's database. */
   readonly secret: Secret
   /** The free space on the disk of the data folder, at most a few seconds old; null if unknown. */

@@ -40,7 +40,9 @@ export function systemModule({ version = '' }: AppOptions): Module {
           startedAt = ctx.clock.now()
           measureProcess(ctx, () => incidents().length)
         },
-        isLocal: (path, query) => path === '/overview' && query.get('own') === 'true',
+        isLocal: (path, query) =>
+          (path === '/overview' && query.get('own') === 'true') ||
+          (path === '/incidents' && ctx.cluster?.isStoppedByDatabase === true),
         incidents: () => findChainIncidents(ctx, startedAt),
         handlers: {
           overview: ({ own }) =>

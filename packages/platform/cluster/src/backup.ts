@@ -2,16 +2,24 @@
  * Backup and restore of a shared journal: reads a consistent copy, or writes one in a single
  * transaction. With Raft, both work on the folder of a stopped node.
  */
+import type { AppContext } from '@settee/boot/internal'
 import type { JournalCut } from '@settee/journal/internal'
 import { reservedCheckpoint } from './core/reading.ts'
+import { CopySessions } from './server/engine/copy-session.ts'
 import type { SqlEngine } from './server/engine/sql-engine.ts'
 import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
+import type { Node } from './server/node.ts'
 
-export { openCopySession } from './server/engine/copy-session.ts'
+export { CopySessions, openCopySession, type CopySession } from './server/engine/copy-session.ts'
 export { openEngine } from './server/engine/sql-engine.ts'
 export { readCut, readCutDespiteLoss } from './server/journal/cut.ts'
 export { isRaftUrl } from './server/raft/address.ts'
 export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
+
+/** Returns sessions that use the connections of this node, which must have a database. */
+export function createNodeCopySessions({ cluster }: Pick<AppContext, 'cluster'>): CopySessions {
+  return new CopySessions((cluster as Node).databases)
+}
 
 /** Creates a journal on which no node starts until {@link writeCut} has filled it. Throws like that. */
 export function reserveJournal(engine: SqlEngine, secret: string): Promise<void> {

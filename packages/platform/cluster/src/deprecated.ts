@@ -11,6 +11,6 @@ export interface FormerEngine extends Omit<Engine, 'readLease'> {
 export function toCurrentEngine(engine: Engine | FormerEngine): Engine {
   if ('readLease' in engine) return engine
   return new Proxy({} as Engine, {
-    get: (_, name: keyof Engine) => engine[name === 'readLease' ? 'look' : name].bind(engine),
+    get: (_, name: keyof Engine) => engine[name === 'readLease' ? 'look' : name]?.bind(engine),
   })
 }

@@ -1,6 +1,7 @@
 /** The metrics of a cluster node. */
 import type { AppContext } from '@settee/boot/internal'
 import { defineMetrics } from '@settee/kit/internal'
+import type { DatabaseOwner } from './server/database/owner.ts'
 import type { NodeView } from './server/node-view.ts'
 
 export const metrics = defineMetrics({
@@ -27,6 +28,23 @@ export const metrics = defineMetrics({
     summary:
       'Raft members that may still fail before the majority is lost; negative once it is lost, and 0 with a database.',
   },
+  settee_cluster_database_connections: {
+    type: 'gauge',
+    summary: 'Open connections of this node to its databases.',
+  },
+  settee_cluster_database_waiting: {
+    type: 'gauge',
+    summary: 'Statements and transactions of this node that wait for a connection.',
+  },
+  settee_cluster_database_pending_seconds: {
+    type: 'gauge',
+    summary: 'Age of the oldest unanswered statement of this node, without searches and backups.',
+    unit: 'seconds',
+  },
+  settee_cluster_database_conflicts: {
+    type: 'gauge',
+    summary: 'Databases in which this node sees more than one primary.',
+  },
   settee_cluster_nodes_heard: {
     type: 'gauge',
     summary: 'Deprecated: use settee_cluster_nodes_reachable.',
@@ -42,7 +60,14 @@ function countSpareVoters({ raft }: NodeView): number {
 export function measureNode({ meter }: AppContext, node: NodeView): void {
   const count = (isReachable: boolean) =>
     node.peers.filter((one) => one.isReachable === isReachable).length
+  const readEach = (read: (owner: DatabaseOwner) => number) => node.databases.owners.map(read)
+  const sum = (read: (owner: DatabaseOwner) => number) => readEach(read).reduce((a, b) => a + b, 0)
   metrics.register(meter, {
+    settee_cluster_database_connections: () => sum(({ pool }) => pool.openCount),
+    settee_cluster_database_waiting: () => sum(({ pool }) => pool.waitingCount),
+    settee_cluster_database_pending_seconds: () =>
+      Math.max(0, ...readEach(({ health }) => health.pendingMs)) / 1000,
+    settee_cluster_database_conflicts: () => sum(({ selector }) => (selector.conflict ? 1 : 0)),
     settee_cluster_leads: () => +node.isCurrent,
     settee_cluster_epoch: () => node.leader?.epoch ?? 0,
     settee_cluster_nodes_heard: () => 1 + count(true),

@@ -2,6 +2,7 @@
 import type { Config, ConfigSchema } from '@settee/kit/internal'
 import { hostSetting } from '@settee/kit/internal'
 import * as v from 'valibot'
+import { defaultMaxConnections, minConnections } from './core/connection-shares.ts'
 
 export const settings = {
   host: { ...hostSetting, summary: 'Address on which this node listens for the other nodes.' },
@@ -61,6 +62,13 @@ export const settings = {
     type: 'sizeBytes',
     default: 32 * 2 ** 20,
     summary: 'Growth of the journal after which a checkpoint is written and old rows are deleted.',
+  },
+  'database-connections': {
+    type: 'integer',
+    default: defaultMaxConnections,
+    schema: v.pipe(v.number(), v.minValue(minConnections, `must be at least ${minConnections}`)),
+    summary:
+      'Maximum number of connections of this node to each database, for all partitions; at least 4.',
   },
   'accept-loss': {
     type: 'integer',

@@ -15,6 +15,19 @@ export const clusterMessages = defineMessages(
     'incident.takeover': '新的主节点尚未启动 {part}；请查看其日志',
     'incident.unflushed': '数据库断电时可能丢失决定；请修改 {setting}',
     'incident.asynchronous': '备库提升时可能丢失决定；请修改 {setting}',
+    'incident.twoPrimaries':
+      '数据库 {database} 有多个主库（{problem}）；请停止旧主库或将其设为只读',
+    'incident.databaseFull': '数据库 {database} 的磁盘已满（{problem}）；请释放磁盘空间',
+    'incident.databaseDenied':
+      '数据库 {database} 拒绝了控制平面的用户（{problem}）；请更正登录信息或授予权限',
+    'incident.databaseConnections':
+      '数据库 {database} 已无可用连接（{problem}）；请提高连接上限，或调低 --cluster.database-connections',
+    'incident.databaseUnreachable': '无法连接数据库 {database}（{problem}）；请检查服务器和网络',
+    'incident.databaseHangs': '数据库 {database} 未及时响应（{problem}）；请检查它的锁、磁盘和备库',
+    'incident.databaseBusy':
+      '节点到数据库 {database} 的连接不够用（{problem}）；请检查负载，或调高 --cluster.database-connections',
+    'incident.databaseOldTransaction':
+      '数据库 {database} 无法清理租约的旧版本，写入越来越慢（{problem}）；请结束该事务',
     'incident.member':
       'Raft 成员 {name}（{address}）未参与投票；请启动它（磁盘丢失时加上 --cluster.replace）或将其移除',
     'change.addMember': '添加了 Raft 成员 {name}',

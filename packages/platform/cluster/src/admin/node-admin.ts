@@ -3,6 +3,7 @@ import type { ApiHandlers, AppContext, Incident, ModuleInstance } from '@settee/
 import type { clusterApi, NodeRow, Nodes } from '../api.ts'
 import { refused } from '../errors.ts'
 import { measureNode } from '../metrics.ts'
+import { delaysWork, toIncidents } from '../server/database/causes.ts'
 import type { NodeView } from '../server/node-view.ts'
 import { findAbsentMembers, findIncidents, restartMs } from './incidents.ts'
 
@@ -23,16 +24,17 @@ export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance
     isLocal: (path) => path === '/nodes',
     handlers: { nodes, ...createActionHandlers(node) },
     incidents() {
-      if (node.epoch === 0) return node.risks.incidents
+      const ofDatabases = [...node.risks.incidents, ...toIncidents(node.databaseCauses)]
+      if (node.epoch === 0) return ofDatabases
       const incidents = [
-        ...node.risks.incidents,
-        ...findIncidents(nodes(), clock.now()),
+        ...ofDatabases,
+        ...findIncidents(nodes(), clock.now()).filter((one) => !hasDatabaseCause(node, one)),
         ...findUnfitLeader(node),
         ...findAbsentMembers(node.raft?.describe(), absentSince, clock.now()),
       ]
       const problem = node.journals.checkpoints.failure
       if (problem === undefined) checkpointsFailingSince = undefined
-      else {
+      else if (!node.place?.owner.health.isFailing) {
         incidents.push({
           id: 'cluster/checkpoint',
           kind: 'checkpoint',
@@ -58,6 +60,13 @@ export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance
       return incidents
     },
   }
+}
+
+/** Whether the incident is about a node that is unfit because it cannot use the main database. */
+function hasDatabaseCause(node: NodeView, { kind, values }: Omit<Incident, 'module'>): boolean {
+  const peer = node.peers.find((one) => one.isReachable && one.address === values['address'])
+  const causes = kind === 'troubled' ? (peer?.causes ?? []) : []
+  return causes.some((cause) => cause.database === node.database && delaysWork(cause))
 }
 
 function findUnfitLeader({ fitness, self: { address } }: NodeView): Omit<Incident, 'module'>[] {

@@ -8,7 +8,7 @@
  */
 import { crc32c, refuseNewerVersion } from '@settee/kit/internal'
 import { newerFormatError, newerRelease } from '../errors.ts'
-import type { Engine, Position, SnapshotKey } from './engine.ts'
+import type { CheckpointEngine, Engine, Position, ReadingEngine, SnapshotKey } from './engine.ts'
 import { corrupt, outdated, type DurablePosition } from './reading.ts'
 
 export interface Snapshot extends SnapshotKey {
@@ -66,7 +66,7 @@ export function contradictsWatermark(checkpoint: string, watermark: DurablePosit
 }
 
 export async function writeSnapshot(
-  engine: Engine,
+  engine: Pick<Engine, 'writePart'>,
   key: Omit<Snapshot, 'sizeBytes' | 'sum'>,
   bytes: Uint8Array,
 ): Promise<Snapshot> {
@@ -83,7 +83,7 @@ export async function writeSnapshot(
  * @throws SETTEE_CLUSTER_OUTDATED if the snapshot was deleted during the read;
  *   SETTEE_CLUSTER_CORRUPT.
  */
-export async function readSnapshot(engine: Engine, snapshot: Snapshot): Promise<Uint8Array> {
+export async function readSnapshot(engine: ReadingEngine, snapshot: Snapshot): Promise<Uint8Array> {
   const { stream, number, sizeBytes } = snapshot
   const bytes = new Uint8Array(sizeBytes)
   for (let offset = 0; offset < sizeBytes; offset += partBytes) {
@@ -103,7 +103,7 @@ export async function readSnapshot(engine: Engine, snapshot: Snapshot): Promise<
  * checkpoint, because a database that has lost commits may need the old rows again.
  */
 export async function dropBefore(
-  engine: Engine,
+  engine: CheckpointEngine,
   { number, snapshots }: Checkpoint,
   successor: string,
 ): Promise<void> {

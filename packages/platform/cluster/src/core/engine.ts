@@ -1,8 +1,8 @@
 /**
  * The interface between the shared journal and its database. Each call is atomic, and resolves when
  * it is as durable as the database can make it. A call that rejects with SETTEE_CLUSTER_ENGINE_AWAY
- * is in doubt: it may have taken effect, or may still do so. If the connection is lost, at least
- * one call rejects.
+ * is in doubt: it may have taken effect, or may still do so. If the database restarts, or another
+ * server takes its place, at least one call rejects.
  */
 
 /** A position in the journal: a batch number, and the checksum of all batches up to it. */
@@ -90,6 +90,18 @@ export interface Engine {
   /** Deletes the stream's snapshots that were taken before batch `before.number`. */
   dropSnapshots(before: SnapshotKey): Promise<void>
   dropBatches(before: number): Promise<void>
+  /**
+   * For an engine that shares its connections. Returns whether the next call will have one without
+   * waiting. If not, `onReady` is called when it will.
+   */
+  reserve?(onReady: () => void): boolean
   /** Rejects the calls in progress and all later calls. */
   close(): void
 }
+
+/** The calls that read a journal. */
+export type ReadingEngine = Pick<Engine, 'readLease' | 'read' | 'readPart'>
+
+/** The calls that take a checkpoint, and delete the rows before it. */
+export type CheckpointEngine = ReadingEngine &
+  Pick<Engine, 'writePart' | 'dropSnapshots' | 'dropBatches' | 'close'>

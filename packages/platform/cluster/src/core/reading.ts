@@ -1,7 +1,7 @@
 /** Reads a shared journal and verifies its checksums. */
 import { crc32c, isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { clusterError } from '../errors.ts'
-import type { Batch, Engine, Position, LeaseView } from './engine.ts'
+import type { Batch, Engine, Position, LeaseView, ReadingEngine } from './engine.ts'
 
 /** The newest position that a node knows to be durable. */
 export interface DurablePosition extends Position {
@@ -65,7 +65,7 @@ export async function verify(
  * @throws SETTEE_CLUSTER_OUTDATED, SETTEE_CLUSTER_CORRUPT.
  */
 export async function readBatches(
-  engine: Engine,
+  engine: ReadingEngine,
   from: Position,
   last: number,
   onBatch: (batch: Batch) => void,
@@ -83,7 +83,7 @@ export async function readBatches(
   }
 }
 
-async function explainGap(engine: Engine, { number, sum }: Position): Promise<Error> {
+async function explainGap(engine: ReadingEngine, { number, sum }: Position): Promise<Error> {
   const view = await engine.readLease(number)
   return view.sum === sum && view.last > number
     ? corrupt(`batch ${number + 1}`)

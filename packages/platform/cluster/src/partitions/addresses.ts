@@ -1,6 +1,6 @@
 /** The address of each partition's journal. */
 import { clusterError } from '../errors.ts'
-import { parseEngineAddress } from '../server/engine/address.ts'
+import { parseEngineAddress } from '../server/database/address.ts'
 
 /** The column `cluster` has 40 characters, and a partition adds up to three. */
 const maxClusterLength = 37

@@ -14,9 +14,11 @@ import {
 } from '@settee/kit/internal'
 import type { Assignment } from '../core/balance.ts'
 import { clusterError } from '../errors.ts'
+import { delaysWork } from '../server/database/causes.ts'
 import type { Node } from '../server/node.ts'
 import { roundsPerLease } from '../server/peers.ts'
 import { findAcceptedLoss, nameLossFlag } from './accepted-loss.ts'
+import { describeJournal } from './addresses.ts'
 import { Directory, type NodeReport, type ReplicaReport } from './directory.ts'
 import { NodeCalls } from './node-calls.ts'
 import { PartitionReplica } from './replica.ts'
@@ -124,6 +126,14 @@ export class PartitionHost {
   leads(partition: number): boolean {
     if (partition === 0) return this.#options.leadsMain()
     return this.replicas.get(partition)?.phase === 'leading'
+  }
+
+  /** Whether an incident of the partition's database names the cause of the partition's problems. */
+  hasDatabaseCause(partition: number): boolean {
+    const causes = this.#node.databaseCauses.filter(delaysWork)
+    if (causes.length === 0) return false
+    const shown = describeJournal(this.#options.urlOf(partition))
+    return causes.some(({ database }) => database === shown)
   }
 
   /**
@@ -274,7 +284,7 @@ export class PartitionHost {
       ctx,
       node: this.#node,
       partition,
-      url: urlOf(partition),
+      place: this.#node.databases.locate(urlOf(partition)),
       acceptedLoss: findAcceptedLoss(this.#options.acceptedLosses, partition),
       modules,
       meter,

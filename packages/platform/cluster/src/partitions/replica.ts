@@ -6,21 +6,22 @@ import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { AppContext, Module, ModuleInstance, RunningModule } from '@settee/boot/internal'
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
-import { createReplica, runBeside } from '@settee/journal/internal'
+import { createReplica } from '@settee/journal/internal'
 import { messageOf, Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
-import { parseEngineAddress } from '../server/engine/address.ts'
-import { openEngine } from '../server/engine/sql-engine.ts'
-import { openTableDatabase } from '../server/engine/table-database.ts'
+import type { JournalPlace } from '../server/database/databases.ts'
+import { openJournalEngine } from '../server/engine/sql-engine.ts'
+import { SharedTables } from '../server/engine/table-database.ts'
 import { createWatermarkPerJournal } from '../server/journal/commit-watermark.ts'
 import { SharedJournal } from '../server/journal/shared-journal.ts'
-import { snapshotWorkerUrl, type Node } from '../server/node.ts'
+import { buildInWorker } from '../server/journal/thread-engine.ts'
+import type { Node } from '../server/node.ts'
 
 export interface ReplicaOptions {
   /** The context of the node's process. */
   readonly ctx: AppContext
   readonly node: Node
   readonly partition: number
-  readonly url: string
+  readonly place: JournalPlace
   /** See `SharedJournalOptions`. */
   readonly acceptedLoss: number
   /** Their `start` is called when the replica leads. */
@@ -130,7 +131,7 @@ export class PartitionReplica {
   }
 
   #createJournal(dataDir: string | null): SharedJournal {
-    const { ctx, node, url, partition, shouldYield, onEnded } = this.#options
+    const { ctx, node, place, partition, shouldYield, onEnded } = this.#options
     const { settings } = node
     const { lease } = settings
     const log = ctx.log.component(`partition ${partition}`)
@@ -141,14 +142,15 @@ export class PartitionReplica {
       pollMs: lease / pollsPerLease,
       checkpointBytes: settings['checkpoint-size'],
       acceptedLoss: this.#options.acceptedLoss,
+      presumesLoss: settings['accept-loss'] > 0,
       clock: ctx.clock,
       log,
       watermark: dataDir
         ? createWatermarkPerJournal(dataDir, (problem) => log.warn(problem))
         : undefined,
       defer: setImmediate,
-      openEngine: () => openEngine(url),
-      buildInWorker: (job, signal) => runBeside(snapshotWorkerUrl, { ...job, url }, signal),
+      openEngine: (user) => openJournalEngine(place, user, `partition ${partition}`),
+      buildInWorker,
       isBehind: shouldYield,
       onLeaseView: ({ leader }) => void (this.#leaseHolder = leader),
       onLead: () => {
@@ -197,12 +199,12 @@ export class PartitionReplica {
   }
 
   #createCluster(): PartitionCluster {
-    const { node, url, partition } = this.#options
+    const { node, place, partition } = this.#options
     const { journals } = this
     return {
       partition,
       self: node.self,
-      database: parseEngineAddress(url).shown,
+      database: place.owner.address.shown,
       get peers() {
         return node.peers
       },
@@ -225,7 +227,7 @@ export class PartitionReplica {
       serve: (channel, accept) => node.serve(channel, accept),
       connect: (other, channel) => node.connect(other, channel),
       tunnel: (listener, client) => node.tunnel(listener, client),
-      openTables: () => openTableDatabase(url, () => ({ epoch: journals.epoch, leader: this.#id })),
+      openTables: () => new SharedTables(place, { readFence: () => journals.fence }),
     }
   }
 }

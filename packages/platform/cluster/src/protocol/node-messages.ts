@@ -18,6 +18,7 @@ import type { Secret } from '@settee/kit/internal'
 import type { Origin } from '@settee/wire/internal'
 import { readChannelBinding } from '@settee/wire/internal/channel-binding'
 import type { Checks } from '../core/fitness.ts'
+import type { Cause } from '../server/database/health.ts'
 
 export interface Call {
   readonly from: ClusterNode
@@ -49,6 +50,8 @@ export interface Status extends Pick<ClusterPeer, 'version' | 'batch'> {
   readonly problem: string
   /** Absent from nodes of earlier releases. */
   readonly checks?: Checks
+  /** The problems of the node's databases. Absent from nodes of earlier releases. */
+  readonly causes?: readonly Cause[]
   /** The ids of lost nodes that an operator has removed. */
   readonly forgotten: readonly string[]
   /** @format The nodes that this node can reach. */

@@ -1,6 +1,7 @@
-/** Creates the nodes of one process. They share its Raft member, which is loaded only if used. */
+/** Creates the nodes of one process. They share its databases, or its Raft member. */
 import type { CreateMembership, MembershipOptions } from '@settee/boot/internal'
 import type { ClusterSettings } from '../settings.ts'
+import { Databases } from './database/databases.ts'
 import { Node } from './node.ts'
 import { isRaftUrl } from './raft/address.ts'
 import { refuseOtherEngine } from './raft/folder.ts'
@@ -9,6 +10,7 @@ import type { RaftMember } from './raft/raft-member.ts'
 export async function loadMembership(url: string): Promise<CreateMembership> {
   const raft = isRaftUrl(url) ? await import('./raft/raft-member.ts') : undefined
   let member: RaftMember | undefined
+  let databases: Databases | undefined
   const create = (options: MembershipOptions): Node => {
     const { ctx } = options
     const settings = options.settings as ClusterSettings
@@ -16,7 +18,13 @@ export async function loadMembership(url: string): Promise<CreateMembership> {
     if (ctx.dataDir !== null) refuseOtherEngine(ctx.dataDir, raft !== undefined, isJoining)
     member ??= raft && new raft.RaftMember(ctx, url, settings)
     if (member !== undefined) member.ctx = ctx
-    return new Node(options, member)
+    databases ??= new Databases(settings['database-connections'])
+    databases.getLog = () => ctx.log
+    return new Node(options, databases, member)
   }
-  return Object.assign(create, { close: async () => member?.close() })
+  const close = async (): Promise<void> => {
+    databases?.close()
+    await member?.close()
+  }
+  return Object.assign(create, { close })
 }

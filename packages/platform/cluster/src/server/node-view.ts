@@ -1,6 +1,8 @@
 /** What the admin API, the incidents and the metrics read of a node, and the actions of operators. */
 import type { LeaseHolder, Status } from '../protocol/node-messages.ts'
-import type { RiskWatch } from './engine/risk-watch.ts'
+import type { Databases, JournalPlace } from './database/databases.ts'
+import type { Cause } from './database/health.ts'
+import type { RiskWatch } from './database/risk-watch.ts'
 import type { FitnessWatch } from './fitness-watch.ts'
 import type { SharedJournal } from './journal/shared-journal.ts'
 import type { Peer } from './peers.ts'
@@ -16,6 +18,10 @@ export interface NodeView {
   readonly database: string
   /** Undefined if the journal is in a database. */
   readonly raft: RaftMember | undefined
+  readonly databases: Databases
+  /** Undefined with Raft. */
+  readonly place: JournalPlace | undefined
+  readonly databaseCauses: readonly Cause[]
   readonly risks: RiskWatch
   readonly fitness: FitnessWatch
   readonly journals: SharedJournal

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { hostname } from 'node:os'
-import { extname } from 'node:path'
 import { listenersOf } from '@settee/boot/internal'
 import type {
   ClusterNode,
@@ -12,20 +11,25 @@ import type {
   LeaderProxy,
 } from '@settee/boot/internal'
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
-import { lockDir, runBeside } from '@settee/journal/internal'
+import { lockDir } from '@settee/journal/internal'
 import type { TableDatabase } from '@settee/journal/internal/tables'
 import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
 import type { LeaseView } from '../core/engine.ts'
 import { isEngineUnavailable, outdated } from '../core/reading.ts'
-import { parseEngineAddress, type EngineAddress } from './engine/address.ts'
-import { RiskWatch } from './engine/risk-watch.ts'
-import { openEngine } from './engine/sql-engine.ts'
-import { openTableDatabase } from './engine/table-database.ts'
+import { nameAllLossFlags } from '../partitions/accepted-loss.ts'
+import { parseEngineAddress, type EngineAddress } from './database/address.ts'
+import { delaysWork } from './database/causes.ts'
+import type { Databases, JournalPlace } from './database/databases.ts'
+import { findProblem } from './database/failure.ts'
+import type { Cause } from './database/health.ts'
+import { RiskWatch } from './database/risk-watch.ts'
+import { openJournalEngine } from './engine/sql-engine.ts'
+import { SharedTables } from './engine/table-database.ts'
 import { clusterError } from '../errors.ts'
 import { SharedJournal } from './journal/shared-journal.ts'
 import { createFileWatermark } from './journal/commit-watermark.ts'
-import { lendEngine } from './journal/thread-engine.ts'
+import { buildInWorker } from './journal/thread-engine.ts'
 import type { NodeView } from './node-view.ts'
 import type { RaftMember } from './raft/raft-member.ts'
 import { createNodeAdmin } from '../admin/node-admin.ts'
@@ -37,14 +41,6 @@ import { Peers, roundsPerLease, type Peer, type PeersOwner } from './peers.ts'
 import { createLeaderProxy } from './leader-proxy.ts'
 import { SingleNodeCheck } from './single-node.ts'
 
-/**
- * The extension varies: the repository runs the sources, and a published package runs the compiled
- * files.
- */
-export const snapshotWorkerUrl: URL = new URL(
-  `./journal/snapshot-worker${extname(import.meta.url)}`,
-  import.meta.url,
-)
 const tunnelRetryMs = 25
 /** Time for the response to `stepDown` to be sent, in ms. */
 const responseDelayMs = 50
@@ -53,12 +49,17 @@ const responseDelayMs = 50
  * drop all nodes at each takeover.
  */
 const leaderlessLeases = 3
+/** A status message has at most 64 KiB. */
+const maxReportedCauses = 16
 
 export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
   readonly engineAddress: Pick<EngineAddress, 'shown' | 'ignored'>
   /** Undefined if the journal is in a database. */
   readonly raft: RaftMember | undefined
+  readonly databases: Databases
+  /** Undefined with Raft. */
+  readonly place: JournalPlace | undefined
   readonly risks: RiskWatch
   readonly fitness: FitnessWatch
   readonly journals: SharedJournal
@@ -76,17 +77,18 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   #isSteppingDown = false
   #unlock: (() => Promise<void>) | undefined
 
-  constructor(options: MembershipOptions, raft?: RaftMember) {
+  constructor(options: MembershipOptions, databases: Databases, raft?: RaftMember) {
     const { ctx, url, onLeft } = options
     const settings = options.settings as ClusterSettings
     const { clock, dataDir } = ctx
     this.#options = options
     this.settings = settings
-    this.risks = new RiskWatch(ctx, url, settings['accept-risks'])
+    this.risks = new RiskWatch(ctx, settings['accept-risks'])
     this.raft = raft
     if (settings.single) this.#singleCheck = new SingleNodeCheck()
     this.engineAddress = raft ? { ...raft.address, ignored: [] } : parseEngineAddress(url.reveal())
-    const open = () => raft?.openEngine(ctx.startup.signal) ?? openEngine(url.reveal())
+    this.databases = databases
+    this.place = raft ? undefined : databases.locate(url.reveal())
     this.fitness = new FitnessWatch(ctx, this)
     this.channels = new Channels(ctx, this, settings)
     this.#peers = new Peers(ctx, this, settings.lease)
@@ -104,13 +106,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
         ? createFileWatermark(dataDir, (problem) => ctx.log.warn(problem))
         : undefined,
       defer: setImmediate,
-      openEngine: open,
-      buildInWorker: async (job, signal) =>
-        raft === undefined
-          ? runBeside(snapshotWorkerUrl, { ...job, url: url.reveal() }, signal)
-          : lendEngine(await open(), (channel) =>
-              runBeside(snapshotWorkerUrl, { ...job, channel }, signal),
-            ),
+      openEngine: (user) =>
+        raft?.openEngine(ctx.startup.signal) ?? openJournalEngine(this.place!, user, 'the journal'),
+      buildInWorker,
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
       onLeaseView: (view) => this.#onLeaseView(view),
       onLead: () => this.#onLead(),
@@ -118,7 +116,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       onEnded: (error) => {
         if (this.#singleCheck !== undefined) this.#singleCheck.onFailed(error)
         else if (isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED')) onLeft(error)
-        else ctx.fail(error)
+        else void this.#nameLossFlags(error).then(() => ctx.fail(error))
       },
     })
   }
@@ -175,6 +173,17 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     return `the leader cannot be reached at ${leader.address} (${problemText}); ${remedy}`
   }
 
+  /** The problems of databases that this node and the reachable ones have found. */
+  get databaseCauses(): Cause[] {
+    const reported = this.peers.flatMap(({ isReachable, causes }) => (isReachable ? causes : []))
+    return [...this.databases.listCauses(), ...reported]
+  }
+
+  get isStoppedByDatabase(): boolean {
+    const hasLeader = this.epoch > 0 ? this.isCurrent : this.#leadingPeer?.isReachable === true
+    return !hasLeader && this.databases.listCauses().some(delaysWork)
+  }
+
   get #leadingPeer(): Peer | undefined {
     return this.peers.find(({ id }) => id === this.#leaseHolder.id)
   }
@@ -185,9 +194,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   openTables(): TableDatabase | undefined {
-    if (this.raft !== undefined) return undefined
-    const readFence = () => ({ epoch: this.epoch, leader: this.self.id })
-    return openTableDatabase(this.#options.url.reveal(), readFence)
+    return this.place && new SharedTables(this.place, { readFence: () => this.journals.fence })
   }
 
   async start(): Promise<void> {
@@ -217,8 +224,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   async join(): Promise<void> {
-    await this.journals.join(this.self.address).catch((error: unknown) => {
-      throw this.#explainStartFailure(error)
+    await this.journals.join(this.self.address).catch(async (error: unknown) => {
+      throw await this.#explainStartFailure(error)
     })
     await this.#singleCheck?.outcome
   }
@@ -227,10 +234,18 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
    * Makes the node start over instead of exiting, if time may remove the cause: an election, or a
    * database or machine that is slow. A database that refuses the node still ends the first start.
    */
-  #explainStartFailure(error: unknown): unknown {
+  async #explainStartFailure(error: unknown): Promise<unknown> {
+    await this.#nameLossFlags(error)
     if (!isEngineUnavailable(error)) return error
-    const mayPass = this.raft !== undefined || error.message.includes('no answer within')
+    const mayPass = this.raft !== undefined || findProblem(error) === 'silent'
     return mayPass ? outdated(error.message) : error
+  }
+
+  async #nameLossFlags(error: unknown): Promise<void> {
+    if (this.raft !== undefined || !isSetteeError(error, 'SETTEE_CLUSTER_COMMITS_LOST')) return
+    const { ctx, url } = this.#options
+    const others = ctx.settings.values['partition.journals'] as Secret | undefined
+    await nameAllLossFlags(error, this.databases, url.reveal(), others?.reveal() ?? '')
   }
 
   async stop(): Promise<void> {
@@ -316,7 +331,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const lag = Math.max((this.#leadingPeer?.batch ?? 0) - batch, 0)
     const problem = ctx.notReadyReasons()[0]?.message ?? this.fitness.problem ?? ''
     const [{ version }, { checks }] = [ctx.identity, this.fitness]
-    return { version, epoch, batch, lag, problem, checks, doors: listenersOf(ctx) }
+    const causes = this.databases.listCauses().slice(0, maxReportedCauses)
+    return { version, epoch, batch, lag, problem, checks, causes, doors: listenersOf(ctx) }
   }
 
   onRound(): void {
@@ -378,7 +394,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     this.#singleCheck?.onLead()
     this.#singleCheck = undefined
     this.#options.onLead()
-    if (this.raft === undefined) void this.risks.watch()
+    if (this.place !== undefined) void this.risks.watch(this.place.owner)
     this.#peers.announce()
     this.notifyChange()
   }

@@ -50,6 +50,7 @@ export class Peer implements ClusterPeer {
   /** Why the peer cannot be reached, or the problem that it reports. */
   problem = ''
   checks: Checks | undefined
+  causes: NonNullable<Status['causes']> = []
   silentRounds = 0
   socket: Socket | undefined
   isPolling = false
@@ -219,6 +220,7 @@ export class Peers {
       lag: status.lag,
       problem: status.problem,
       checks: status.checks,
+      causes: status.causes ?? [],
       isSilent: false,
       isForgotten: false,
     })

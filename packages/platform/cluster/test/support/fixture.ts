@@ -5,24 +5,23 @@ import { join } from 'node:path'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
-import { createReplica, runBeside } from '@settee/journal/internal'
+import { createReplica } from '@settee/journal/internal'
 import { isSetteeError, processLogger, sleep, systemClock, type Logger } from '@settee/kit'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import type { Engine, Position } from '../../src/core/engine.ts'
 import { nextBatch } from '../../src/core/reading.ts'
-import type { Row } from '../../src/server/engine/connection.ts'
-import type { SnapshotJob } from '../../src/server/journal/checkpoints.ts'
+import type { Row } from '../../src/server/database/dialect.ts'
 import { openEngine, type SqlEngine } from '../../src/server/engine/sql-engine.ts'
 import {
   SharedJournal,
   type SharedJournalOptions,
 } from '../../src/server/journal/shared-journal.ts'
 import { createFileWatermark } from '../../src/server/journal/commit-watermark.ts'
+import { buildInWorker } from '../../src/server/journal/thread-engine.ts'
 import { beginBatch, encodeRecord } from '../../src/protocol/batch.ts'
 import { createList } from './list.ts'
 
-export const worker = new URL('../../src/server/journal/snapshot-worker.ts', import.meta.url)
 const ignore = { value() {} }
 export const quiet = Object.create(processLogger, { info: ignore, warn: ignore }) as Logger
 export const origin: Position = { number: 0, sum: 0 }
@@ -85,13 +84,9 @@ export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisp
     return { ...relay, url: this.url.replace(`:${port}/`, `:${relay.port}/`) }
   }
 
-  /** A subclass for another engine replaces this and `buildInWorker`. */
+  /** A subclass for another engine replaces this. */
   open(url: string): Promise<Opened> {
     return openEngine(url) as Promise<Engine> as Promise<Opened>
-  }
-
-  buildInWorker(url: string, job: SnapshotJob, signal: AbortSignal): Promise<[]> {
-    return runBeside(worker, { ...job, url }, signal)
   }
 
   async engine(url = this.url) {
@@ -129,8 +124,8 @@ export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisp
       watermark: createFileWatermark(join(this.#dir, folder), () => {}),
       defer: setImmediate,
       openEngine: () => this.open(url),
-      buildInWorker: async (job, signal) => {
-        const snapshots = await this.buildInWorker(url, job, signal)
+      buildInWorker: async (...given) => {
+        const snapshots = await buildInWorker(...given)
         counts.threads++
         return snapshots
       },

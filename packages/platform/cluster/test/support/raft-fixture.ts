@@ -1,16 +1,13 @@
 /** Journals on three real Raft members. Each node of a test gets the next member in turn. */
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { runBeside } from '@settee/journal/internal'
 import { Secret, systemClock, type Logger } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { Admission } from '@settee/wire/internal'
-import type { SnapshotJob } from '../../src/server/journal/checkpoints.ts'
-import { lendEngine } from '../../src/server/journal/thread-engine.ts'
 import type { RaftEngine } from '../../src/server/raft/raft-engine.ts'
 import { RaftMember } from '../../src/server/raft/raft-member.ts'
 import type { ClusterSettings } from '../../src/settings.ts'
-import { JournalFixture, quiet, worker } from './fixture.ts'
+import { JournalFixture, quiet } from './fixture.ts'
 
 const names = ['a', 'b', 'c']
 const { signal } = new AbortController()
@@ -56,12 +53,6 @@ export class RaftFixture extends JournalFixture<RaftEngine> {
 
   override node(options: Parameters<JournalFixture['node']>[0] = {}) {
     return super.node({ ...options, url: this.#choose(options.url) })
-  }
-
-  override async buildInWorker(name: string, job: SnapshotJob, stop: AbortSignal): Promise<[]> {
-    return lendEngine(await this.open(name), (channel) =>
-      runBeside<[]>(worker, { ...job, channel }, stop),
-    )
   }
 
   #choose(name = ''): string {

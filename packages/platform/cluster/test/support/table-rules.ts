@@ -5,7 +5,7 @@ import { defineTables, SqlRowStore, Tables } from '@settee/journal/internal/tabl
 import { timeLimitsMs } from '@settee/journal/internal/tables'
 import { decodePack, readPacks, rowSchema } from '@settee/journal/internal/tables-backup'
 import { openCopySession } from '../../src/server/engine/copy-session.ts'
-import type { Fence } from '../../src/core/engine.ts'
+import type { WriteFence } from '../../src/core/write-fence.ts'
 import { openTableDatabase } from '../../src/server/engine/table-database.ts'
 import { JournalFixture } from './fixture.ts'
 import { assertStored, checkRowRules, keyOf, rowOf } from './row-rules.ts'
@@ -13,7 +13,12 @@ import { assertStored, checkRowRules, keyOf, rowOf } from './row-rules.ts'
 const away = { code: 'SETTEE_JOURNAL_TABLE_AWAY', retryable: true }
 const notLeader = { code: 'SETTEE_JOURNAL_NOT_LEADER' }
 
-function openStore(fixture: JournalFixture, url: string, fence?: Fence, limitsMs = timeLimitsMs) {
+function openStore(
+  fixture: JournalFixture,
+  url: string,
+  fence?: WriteFence,
+  limitsMs = timeLimitsMs,
+) {
   const tables = new Tables(openTableDatabase(url, fence && (() => fence), limitsMs))
   fixture.defer(() => tables.close())
   return { tables, store: new SqlRowStore(tables) }

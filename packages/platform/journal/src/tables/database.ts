@@ -5,8 +5,8 @@ import { tableError } from './errors.ts'
 export type TableDialect = 'sqlite' | 'postgres' | 'mysql'
 
 /**
- * Each purpose has connections of its own, so a short `read` never waits for a `write`, or for a
- * `search`, which is any read that may take long. The writes of an `archive` delay no others.
+ * Each purpose has a share of the connections, so a short `read` does not wait for a `write`, or
+ * for a `search`, which is any read that may take long. An `archive` cannot use up the others' share.
  */
 export type Purpose = 'read' | 'write' | 'search' | 'archive'
 
@@ -41,13 +41,26 @@ export interface TableDatabase {
   readonly shown: string
   /** Whether it is certain, without opening anything, that no table was ever created. */
   isUnused(): boolean
+  /** Whether the database has a problem that an incident of its own reports. */
+  readonly isFailing?: boolean
   /**
    * Lends a connection. If `work` rejects, its open transaction is rolled back. If its first
    * statement finds an idle connection lost, it is repeated only if it is a SELECT or a BEGIN.
+   *
+   * @param isOptional keeps a failure from raising an incident of the database.
    */
-  use<Result>(purpose: Purpose, work: (query: Query) => Promise<Result>): Promise<Result>
-  /** @throws SETTEE_JOURNAL_NOT_LEADER unless the lease names this process now. It takes no lock. */
+  use<Result>(
+    purpose: Purpose,
+    work: (query: Query) => Promise<Result>,
+    isOptional?: boolean,
+  ): Promise<Result>
+  /**
+   * Like `checkServer`. It takes no lock.
+   * @throws SETTEE_JOURNAL_NOT_LEADER unless the lease names this process now.
+   */
   checkLeader(query: Query): Promise<void>
+  /** @throws SETTEE_JOURNAL_TABLE_AWAY unless the server has the journal as this process knows it. */
+  checkServer?(query: Query): Promise<void>
   /** Closes the connections when their work has ended. Later work opens and closes its own. */
   close(): Promise<void>
 }

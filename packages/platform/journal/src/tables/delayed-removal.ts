@@ -54,6 +54,10 @@ export class DelayedRemoval implements RowStore {
     this.#options = options
   }
 
+  get isFailing(): boolean {
+    return this.#store.isFailing === true
+  }
+
   put(rows: readonly StoredRow[]): Promise<void> {
     return this.#store.put(rows)
   }

@@ -7,6 +7,8 @@ import type { RowStore, StoredRow } from './row-store.ts'
 /** By {@link formatRowKey}. A simulation may delete a row, damage it, or copy the map as a backup. */
 export type MemoryRows = Map<string, { key: RowKey; content: Uint8Array | 'damaged' }>
 
+type Operation = 'put' | 'get' | 'scan' | 'remove'
+
 export interface MemoryRowStoreOptions {
   /** The durable content, which the stores of successive leaders share. Default: empty. */
   readonly rows?: MemoryRows
@@ -16,7 +18,7 @@ export interface MemoryRowStoreOptions {
    * Awaited before and after each operation takes effect. It may delay the operation, reject, or
    * never settle, as after a crash.
    */
-  readonly intercept?: (operation: keyof RowStore, when: 'before' | 'after') => Promise<void> | void
+  readonly intercept?: (operation: Operation, when: 'before' | 'after') => Promise<void> | void
 }
 
 export class MemoryRowStore implements RowStore {
@@ -68,7 +70,7 @@ export class MemoryRowStore implements RowStore {
     })
   }
 
-  async #run<Result>(operation: keyof RowStore, work: () => Result): Promise<Result> {
+  async #run<Result>(operation: Operation, work: () => Result): Promise<Result> {
     await this.#options.intercept?.(operation, 'before')
     const result = work()
     await this.#options.intercept?.(operation, 'after')

@@ -23,6 +23,8 @@ export type RowContent = Uint8Array | 'missing' | 'damaged'
  * reported as a missing row.
  */
 export interface RowStore {
+  /** See `Tables.isFailing`. */
+  readonly isFailing?: boolean
   /**
    * Stores all rows or none, and resolves when they are durable. After a rejection they may still
    * appear. A key that exists is an error, so a retry needs a new `writeId`.

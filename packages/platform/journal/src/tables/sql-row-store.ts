@@ -18,6 +18,10 @@ export class SqlRowStore implements RowStore {
     this.#tables = tables
   }
 
+  get isFailing(): boolean {
+    return this.#tables.isFailing
+  }
+
   async put(rows: readonly StoredRow[]): Promise<void> {
     if (rows.length === 0) return
     const tables = this.#tables

@@ -8,8 +8,17 @@ import { tableError } from './errors.ts'
 export interface TableSchema {
   readonly name: string
   readonly version: number
+  /** Whether all work goes on without it. */
+  readonly isOptional?: boolean
   /** Returns, by the name of each table or view, the statements that create it and its indexes. */
   define(dialect: TableDialect): Readonly<Record<string, readonly string[]>>
+}
+
+interface TransactionOptions {
+  readonly isFenced?: boolean
+  readonly purpose?: Purpose
+  /** See `TableDatabase.use`. */
+  readonly isOptional?: boolean
 }
 
 /** The words of CREATE TABLE that differ between the databases. */
@@ -64,6 +73,11 @@ export class Tables {
     return this.#database.shown
   }
 
+  /** Whether an incident of the database names the cause, so that a failure needs none of its own. */
+  get isFailing(): boolean {
+    return this.#database.isFailing === true
+  }
+
   /** Whether a backup is running, during which no row may be removed. */
   get isHeld(): boolean {
     return this.#holdCount > 0
@@ -82,25 +96,24 @@ export class Tables {
 
   /**
    * Runs `work` in a transaction, which is durable when this resolves. `work` must stop at the
-   * first statement that fails.
+   * first statement that fails. It commits only on a server that has the current lease.
    *
    * @param isFenced rolls back with SETTEE_JOURNAL_NOT_LEADER unless this process still leads after
    *   `work`. The lease is not locked, so that a large or frozen write cannot delay a takeover.
    */
   transaction<Result>(
     work: (query: Query) => Promise<Result>,
-    {
-      isFenced = false,
-      purpose = 'write',
-    }: { readonly isFenced?: boolean; readonly purpose?: Purpose } = {},
+    { isFenced = false, purpose = 'write', isOptional = false }: TransactionOptions = {},
   ): Promise<Result> {
-    return this.#database.use(purpose, async (query) => {
+    const database = this.#database
+    const run = async (query: Query): Promise<Result> => {
       await query(this.isShared ? 'BEGIN' : 'BEGIN IMMEDIATE')
       const result = await work(query)
-      if (isFenced) await this.#database.checkLeader(query)
+      await (isFenced ? database.checkLeader(query) : database.checkServer?.(query))
       await query('COMMIT')
       return result
-    })
+    }
+    return database.use(purpose, run, isOptional)
   }
 
   /** Like {@link query}, but proves afterwards that a primary has answered, and this process leads. */
@@ -121,10 +134,13 @@ export class Tables {
     if (this.#found.has(schema)) return true
     if (this.#database.isUnused()) return false
     const text = 'SELECT version FROM settee_format WHERE name = ?'
-    const answer = await this.query(purpose, text, [schema.name]).catch((error: unknown) => {
-      // To a user with rights for single tables, MySQL does not reveal that another one is missing.
-      if (this.dialect !== 'mysql' || !hasProblem(error, 'denied')) ignoreMissingTable(error)
-    })
+    // To a user with rights for single tables, MySQL does not reveal that another one is missing.
+    const mayBeDenied = this.dialect === 'mysql'
+    const answer = await this.#database
+      .use(purpose, (query) => query(text, [schema.name]), mayBeDenied)
+      .catch((error: unknown) => {
+        if (!mayBeDenied || !hasProblem(error, 'denied')) ignoreMissingTable(error)
+      })
     const [row] = answer?.rows ?? []
     if (row === undefined) return false
     const subject = `the table of ${schema.name} in ${this.shown}`
@@ -152,24 +168,30 @@ export class Tables {
   async #prepare(schema: TableSchema): Promise<void> {
     const isRecorded = await this.has(schema, 'write')
     for (const [name, statements] of Object.entries(defineTables(schema, this.dialect)))
-      await this.#createIfMissing(name, statements)
+      await this.#createIfMissing(name, statements, schema.isOptional === true)
     if (isRecorded) return
     const onConflict =
       this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING'
     const values = [schema.name, schema.version]
-    await this.query('write', `INSERT INTO settee_format VALUES (?, ?) ${onConflict}`, values)
+    const insert = `INSERT INTO settee_format VALUES (?, ?) ${onConflict}`
+    await this.transaction((query) => query(insert, values))
     await this.has(schema, 'write')
   }
 
   /** Looks first, because IF NOT EXISTS needs the right to create tables even if they exist. */
-  async #createIfMissing(name: string, statements: readonly string[]): Promise<void> {
+  async #createIfMissing(
+    name: string,
+    statements: readonly string[],
+    isOptional: boolean,
+  ): Promise<void> {
+    const probe = (query: Query) => query(`SELECT 1 FROM ${name} WHERE 1 = 0`)
+    const create = async (query: Query): Promise<void> => {
+      for (const statement of statements) await query(statement)
+    }
     for (let attempt = 1; ; attempt++) {
       try {
-        const probe = this.query('write', `SELECT 1 FROM ${name} WHERE 1 = 0`)
-        if (await probe.catch(ignoreMissingTable)) return
-        return await this.transaction(async (query) => {
-          for (const statement of statements) await query(statement)
-        })
+        if (await this.#database.use('write', probe, isOptional).catch(ignoreMissingTable)) return
+        return await this.transaction(create, { isOptional })
       } catch (error) {
         if (hasProblem(error, 'denied') && this.isShared) throw this.#cannotCreate(name, error)
         if (attempt === createAttempts) throw error

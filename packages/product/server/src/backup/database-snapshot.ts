@@ -1,12 +1,12 @@
 /**
  * The journal and the rows of one partition at one instant. They are read in one transaction, so
- * the database keeps the rows that the leader removes meanwhile, whichever node leads.
+ * the database keeps the rows that the leader removes meanwhile, whichever node leads. The
+ * partitions in one database share that transaction.
  */
-import { openCopySession, openEngine } from '@settee/cluster/internal/backup'
+import type { CopySession, CopySessions } from '@settee/cluster/internal/backup'
 import { readCut, readCutDespiteLoss } from '@settee/cluster/internal/backup'
 import { nameLossFlag } from '@settee/cluster/internal/partitions'
 import type { JournalCut } from '@settee/journal/internal'
-import { rowSchema } from '@settee/journal/internal/tables-backup'
 import { isSetteeError } from '@settee/kit/internal'
 import { serverError } from '../errors.ts'
 import type { Entry } from './format.ts'
@@ -19,22 +19,14 @@ export interface State {
   readonly rows?: AsyncIterable<Entry> | undefined
 }
 
-type Session = Awaited<ReturnType<typeof openCopySession>>
-
-/** A database ends a transaction that is idle for long. */
-const keepAliveMs = 30_000
-
 export class DatabaseSnapshot implements AsyncDisposable {
   readonly partition: number
-  readonly #url: string
-  readonly #session: Session
+  readonly #session: CopySession
   #lease = { last: 0, loss: '' }
   #hasRows = false
-  #keepAlive: NodeJS.Timeout | undefined
 
-  constructor(partition: number, url: string, session: Session) {
+  constructor(partition: number, session: CopySession) {
     this.partition = partition
-    this.#url = url
     this.#session = session
   }
 
@@ -43,20 +35,12 @@ export class DatabaseSnapshot implements AsyncDisposable {
     return this.#explain(async () => (await this.#session.engine.findSecret()) !== undefined)
   }
 
-  /** Fixes the instant. */
+  /** Fixes the instant, unless another partition in this database has done that. */
   begin(): Promise<void> {
-    const { beginSnapshot, engine, query } = this.#session
+    const { beginSnapshot, engine } = this.#session
     return this.#explain(async () => {
-      const hadRows = await this.#mayHaveRows()
-      await beginSnapshot()
-      this.#hasRows = await this.#mayHaveRows()
-      if (this.#hasRows && !hadRows) {
-        await query('ROLLBACK')
-        await beginSnapshot()
-      }
+      this.#hasRows = await beginSnapshot()
       this.#lease = await engine.readLease(0)
-      // After a failure, every later `query` fails too.
-      this.#keepAlive = setInterval(() => void query('SELECT 1').catch(() => {}), keepAliveMs)
     })
   }
 
@@ -73,32 +57,19 @@ export class DatabaseSnapshot implements AsyncDisposable {
 
   /** Whether a node has written to the journal since {@link begin}. */
   hasChanged(): Promise<boolean> {
-    return this.#explain(async () => {
-      const engine = await openEngine(this.#url)
-      const { last } = await engine.readLease(0).finally(() => engine.close())
-      return last !== this.#lease.last
-    })
+    return this.#explain(async () => (await this.#session.readLastBatch()) !== this.#lease.last)
   }
 
   read(): Promise<State> {
     const { engine, tables, query } = this.#session
     return this.#explain(async () => {
       const cut = await (this.#lease.loss === '' ? readCut(engine) : readCutDespiteLoss(engine))
-      // The engine would have used a new connection, outside the transaction.
-      await query('SELECT 1')
       return { cut, rows: this.#hasRows ? await openRowEntries(tables, query) : undefined }
     })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    clearInterval(this.#keepAlive)
     await this.#session[Symbol.asyncDispose]()
-  }
-
-  /** MySQL refuses to read a table that was created after the transaction began. */
-  async #mayHaveRows(): Promise<boolean> {
-    const { tables } = this.#session
-    return tables.dialect !== 'mysql' || tables.has(rowSchema, 'search')
   }
 
   #explain<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -106,9 +77,13 @@ export class DatabaseSnapshot implements AsyncDisposable {
   }
 }
 
-export async function openSnapshot(partition: number, url: string): Promise<DatabaseSnapshot> {
-  const session = await inPartition(partition, () => openCopySession(url))
-  return new DatabaseSnapshot(partition, url, session)
+export async function openSnapshot(
+  sessions: CopySessions,
+  partition: number,
+  url: string,
+): Promise<DatabaseSnapshot> {
+  const session = await inPartition(partition, () => sessions.open(url))
+  return new DatabaseSnapshot(partition, session)
 }
 
 export function missingJournalError(partition: number): Error {

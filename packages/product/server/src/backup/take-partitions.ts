@@ -3,6 +3,7 @@
  * then in its sender's outbox, at its receiver, or in both with a receipt.
  */
 import type { AppContext } from '@settee/boot/internal'
+import { CopySessions, createNodeCopySessions } from '@settee/cluster/internal/backup'
 import { locateJournals } from '@settee/cluster/internal/partitions'
 import type { Secret } from '@settee/kit/internal'
 import { readJournalIds, whilePaused } from '@settee/scheduler/internal/backup'
@@ -37,7 +38,8 @@ export async function readRunningPartitions(
   const fixed = await whilePaused(engine, async (count) => {
     await using opened = new AsyncDisposableStack()
     const partitions = [0, ...listInUse(engine.state.partition!.layout.journalIds)]
-    const [main, ...snapshots] = await connectAll(partitions, urlOf, opened)
+    const sessions = createNodeCopySessions(ctx)
+    const [main, ...snapshots] = await connectAll(sessions, partitions, urlOf, opened)
     // The coordinator hands jobs to the partitions. With its position first, none is in neither.
     await main!.begin()
     await settleAll(snapshots.map((one) => one.begin()))
@@ -59,13 +61,19 @@ export async function readDatabases(
   gaps: Gaps,
   resources: AsyncDisposableStack,
 ): Promise<ClusterState> {
-  const main = (await connectAll([0], () => url, resources))[0]!
+  const sessions = new CopySessions()
+  const main = (await connectAll(sessions, [0], () => url, resources))[0]!
   await main.begin()
   await main.checkLoss(gaps)
   const state = await main.read()
   const journalIds = readJournalIds(state.cut)
   if (journalIds === undefined) return state
-  const snapshots = await connectAll(listInUse(journalIds), locateJournals(url, others), resources)
+  const snapshots = await connectAll(
+    sessions,
+    listInUse(journalIds),
+    locateJournals(url, others),
+    resources,
+  )
   await settleAll(snapshots.map((one) => one.begin()))
   for (const one of snapshots) await one.checkLoss(gaps)
   for (const one of [main, ...snapshots]) {
@@ -84,13 +92,14 @@ function listInUse(journalIds: readonly string[]): number[] {
 }
 
 function connectAll(
+  sessions: CopySessions,
   partitions: readonly number[],
   urlOf: (partition: number) => string,
   resources: AsyncDisposableStack,
 ): Promise<DatabaseSnapshot[]> {
   return settleAll(
     partitions.map(async (partition) => {
-      const snapshot = resources.use(await openSnapshot(partition, urlOf(partition)))
+      const snapshot = resources.use(await openSnapshot(sessions, partition, urlOf(partition)))
       if (!(await snapshot.exists())) throw missingJournalError(partition)
       return snapshot
     }),

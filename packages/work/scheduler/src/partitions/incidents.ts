@@ -6,7 +6,7 @@ import type { Layout } from '../core/partitions/layout.ts'
 
 interface Source {
   readonly ctx: { readonly clock: Clock }
-  readonly host: Pick<PartitionHost, 'directory'>
+  readonly host: Pick<PartitionHost, 'directory' | 'hasDatabaseCause'>
   readonly layout: Layout
   readonly wantedCount: number
   findGrowthObstacle(): string | undefined
@@ -53,6 +53,7 @@ export class PartitionIncidents {
       ]
     }
     for (const partition of layout.journalIds.keys()) {
+      if (host.hasDatabaseCause(partition)) continue
       const problem = describeProblems(host, partition)
       const values = { partition, problem }
       const syncProblem = this.#source.findSyncProblem(partition)

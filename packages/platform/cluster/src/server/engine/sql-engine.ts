@@ -7,12 +7,16 @@
  * transaction.
  */
 import { messageOf } from '@settee/kit/internal'
-import { checkMysql2Tls, importDriver } from '@settee/drivers/internal/versions'
 import type { Batch, Engine, Fence, LeaseView, SnapshotKey } from '../../core/engine.ts'
 import { corrupt } from '../../core/reading.ts'
-import { clusterError } from '../../errors.ts'
-import { parseEngineAddress, type EngineAddress } from './address.ts'
-import { EngineConnection, type Dialect, type Risk, type Row } from './connection.ts'
+import type { WorkKind } from '../../core/connection-shares.ts'
+import { Databases, type JournalPlace } from '../database/databases.ts'
+import type { Dialect, Risk, Row } from '../database/dialect.ts'
+import { findProblem } from '../database/failure.ts'
+import { buildReadLeaseSql, demotedFailure, fromBatches } from '../database/journal-reader.ts'
+import { readLeaseValues, toLeaseView } from '../database/journal-reader.ts'
+import { journalTimeoutMs } from '../database/owner.ts'
+import { EngineConnection } from './connection.ts'
 
 /** Up to this many batches are read without checking their sizes first. */
 const maxUncheckedBatches = 64
@@ -31,28 +35,53 @@ const createAttempts = 5
 
 const fenceCondition = 'cluster = ? AND epoch = ? AND leader = ?'
 const vacateAssignments = "epoch = epoch + 1, leader = '', address = ''"
-const fromBatches = 'FROM settee_batch WHERE cluster = ?'
 const fromBatchRange = `${fromBatches} AND number > ? AND number <= ? ORDER BY number`
 
+/** A checkpoint writes parts of 1 MiB, and nobody waits for it. */
+const checkpointTimeoutMs = 30_000
+
 /**
- * Loads the driver; connects at the first call.
+ * Returns an engine with a connection of its own, for a program that is not a node. Loads the
+ * driver; connects at the first call.
  * @throws SETTEE_CLUSTER_BAD_OPTION, SETTEE_DRIVER_UNSUPPORTED.
  */
 export async function openEngine(url: string): Promise<SqlEngine> {
-  const address = parseEngineAddress(url)
-  const dialect = await loadDialect(address)
-  return new SqlEngine(new EngineConnection(address, dialect), dialect, address.cluster)
+  const { owner, name } = new Databases().locate(url)
+  await owner.load()
+  const connection = new EngineConnection(owner, {
+    kind: 'log',
+    timeoutMs: journalTimeoutMs,
+    subject: undefined,
+    isExclusive: true,
+    onClosed: () => owner.close(),
+  })
+  return new SqlEngine(connection, name)
 }
 
-export async function loadDialect({ kind, urls }: EngineAddress): Promise<Dialect> {
-  const badOption = (message: string): Error => clusterError('SETTEE_CLUSTER_BAD_OPTION', message)
-  if (kind === 'postgres') {
-    await importDriver('pg', () => import('pg'), badOption)
-    return (await import('./postgres.ts')).postgres
-  }
-  const mysql = await importDriver('mysql2', () => import('mysql2'), badOption)
-  if ((urls[0]!.searchParams.get('sslmode') ?? 'disable') !== 'disable') checkMysql2Tls(mysql)
-  return (await import('./mysql.ts')).mysqlDialect
+/**
+ * Returns an engine that borrows a connection for each call. Throws like {@link openEngine}.
+ * @param subject see `LoanTerms`.
+ */
+export async function openPooledEngine(
+  { owner, name }: JournalPlace,
+  kind: Extract<WorkKind, 'log' | 'checkpoint'>,
+  subject: string | undefined,
+): Promise<SqlEngine> {
+  await owner.load()
+  const timeoutMs = kind === 'log' ? journalTimeoutMs : checkpointTimeoutMs
+  const connection = new EngineConnection(owner, { kind, timeoutMs, subject, isExclusive: false })
+  return new SqlEngine(connection, name)
+}
+
+/** Opens an engine for `SharedJournal`. @param subject names the journal in incidents. */
+export function openJournalEngine(
+  place: JournalPlace,
+  user: 'member' | 'checkpoint',
+  subject: string,
+): Promise<SqlEngine> {
+  return user === 'member'
+    ? openPooledEngine(place, 'log', subject)
+    : openPooledEngine(place, 'checkpoint', 'checkpoints')
 }
 
 function buildTableDdls({ bytesType, tableOptions }: Dialect): readonly string[] {
@@ -80,7 +109,8 @@ export class SqlEngine implements Engine {
   readonly #readLeaseSql: string
   #lowerBound = { number: 0, failureCount: 0 }
 
-  constructor(connection: EngineConnection, dialect: Dialect, cluster: string) {
+  constructor(connection: EngineConnection, cluster: string) {
+    const { dialect } = connection.owner
     this.#connection = connection
     this.#dialect = dialect
     this.#cluster = cluster
@@ -88,11 +118,7 @@ export class SqlEngine implements Engine {
       SELECT l.cluster, b.number + 1, l.epoch, ?, ?
       FROM settee_lease l JOIN settee_batch b ON b.cluster = l.cluster AND b.number = ?
       WHERE l.cluster = ? AND l.epoch = ? AND l.leader = ? AND ${dialect.isPrimary} ${dialect.forShare}`
-    this.#readLeaseSql = `SELECT ${dialect.isPrimary} AS is_primary,
-      epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
-      (${dialect.selectEnd('MIN', `${fromBatches} AND number >= ?`)}) AS first,
-      (${dialect.selectEnd('MAX', fromBatches)}) AS last,
-      (SELECT checksum ${fromBatches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`
+    this.#readLeaseSql = buildReadLeaseSql(dialect)
   }
 
   async prepare(secret: string): Promise<string> {
@@ -119,7 +145,7 @@ export class SqlEngine implements Engine {
     const find = () =>
       this.#queryRows('SELECT secret FROM settee_lease WHERE cluster = ?', [this.#cluster])
     const [leaseRow] = await find().catch(async (error: Error) => {
-      if ((error.cause as { code?: string }).code !== this.#dialect.noSuchTable) throw error
+      if (findProblem(error) !== 'noTable') throw error
       for (const table of buildTableDdls(this.#dialect)) await this.#createTable(table)
       return find()
     })
@@ -140,7 +166,10 @@ export class SqlEngine implements Engine {
     }
   }
 
-  /** Runs the calls of `work` in one transaction. `work` must stop at the first call that fails. */
+  /**
+   * Runs the calls of `work` in one transaction. `work` must stop at the first call that fails. The
+   * engine must have a connection of its own.
+   */
   async atomically(work: () => Promise<void>): Promise<void> {
     await this.#connection.query('BEGIN')
     try {
@@ -170,32 +199,15 @@ export class SqlEngine implements Engine {
   }
 
   async readLease(number: number): Promise<LeaseView> {
-    const cluster = this.#cluster
-    const [row] = await this.#queryRows(this.#readLeaseSql, [
-      cluster,
-      this.#minBatchNumber,
-      cluster,
-      cluster,
-      number,
-      cluster,
-    ])
+    const values = readLeaseValues(this.#cluster, this.#minBatchNumber, number)
+    const [row] = (await this.#connection.query(this.#readLeaseSql, values, true)).rows
     if (row === undefined) throw corrupt('the lease')
-    if (!row['is_primary'])
-      throw this.#connection.fail(new Error('its server is no longer the primary'))
-    this.#minBatchNumber = Number(row['first'])
-    return {
-      epoch: Number(row['epoch']),
-      leader: row['leader'] as string,
-      address: row['address'] as string,
-      beat: Number(row['beat']),
-      acknowledged: Number(row['acknowledged']),
-      checkpoint: row['checkpoint'] as string,
-      history: Number(row['history']),
-      loss: row['loss'] as string,
-      first: Number(row['first']),
-      last: Number(row['last']),
-      sum: row['checksum'] === null ? undefined : Number(row['checksum']),
-    }
+    if (!row['is_primary']) throw this.#connection.fail(demotedFailure())
+    const view = toLeaseView(row)
+    this.#minBatchNumber = view.first
+    // The last batch may be unconfirmed.
+    this.#connection.owner.noteProgress(this.#cluster, { epoch: view.epoch, last: view.last - 1 })
+    return view
   }
 
   /** @deprecated Use {@link readLease}. */
@@ -227,7 +239,7 @@ export class SqlEngine implements Engine {
   }
 
   claim(observedLease: LeaseView, leader: string, address: string): Promise<boolean> {
-    return this.#execute(
+    return this.#updateLease(
       `UPDATE settee_lease SET epoch = epoch + 1, leader = ?, address = ? WHERE ${fenceCondition} AND beat = ?`,
       [
         leader,
@@ -240,13 +252,19 @@ export class SqlEngine implements Engine {
     )
   }
 
-  append({ epoch, leader }: Fence, { number, sum, bytes }: Batch): Promise<boolean> {
+  reserve(onReady: () => void): boolean {
+    return this.#connection.reserve(onReady)
+  }
+
+  async append({ epoch, leader }: Fence, { number, sum, bytes }: Batch): Promise<boolean> {
     const values = [sum, bufferOf(bytes), number - 1, this.#cluster, epoch, leader]
-    return this.#execute(this.#appendSql, values)
+    const isStored = await this.#execute(this.#appendSql, values)
+    if (isStored) this.#connection.owner.noteProgress(this.#cluster, { epoch, last: number })
+    return isStored
   }
 
   beat({ epoch, leader }: Fence, acknowledged: number, checkpoint: string): Promise<boolean> {
-    return this.#execute(
+    return this.#updateLease(
       `UPDATE settee_lease SET beat = beat + 1, acknowledged = ?, checkpoint = ?
         WHERE ${fenceCondition} AND ${this.#dialect.isPrimary} AND EXISTS (SELECT 1 ${fromBatches} AND number = ?)`,
       [acknowledged, checkpoint, this.#cluster, epoch, leader, this.#cluster, acknowledged],
@@ -255,7 +273,7 @@ export class SqlEngine implements Engine {
 
   async resign({ epoch, leader }: Fence): Promise<void> {
     const values = [this.#cluster, epoch, leader]
-    await this.#execute(
+    await this.#updateLease(
       `UPDATE settee_lease SET ${vacateAssignments} WHERE ${fenceCondition}`,
       values,
     )
@@ -310,6 +328,10 @@ export class SqlEngine implements Engine {
 
   async #queryRows(text: string, values: readonly unknown[]): Promise<readonly Row[]> {
     return (await this.#connection.query(text, values)).rows
+  }
+
+  async #updateLease(text: string, values: readonly unknown[]): Promise<boolean> {
+    return (await this.#connection.query(text, values, true)).count > 0
   }
 
   async #execute(text: string, values: readonly unknown[]): Promise<boolean> {

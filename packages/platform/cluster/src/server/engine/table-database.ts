@@ -1,145 +1,145 @@
-/** The control plane's tables in the journal's database, on connections of their own. */
-import { ConnectionPool } from '@settee/drivers/internal/pool'
+/** The control plane's tables in the journal's database. */
 import { journalError } from '@settee/journal/internal'
 import { explainProblem, timeLimitsMs } from '@settee/journal/internal/tables'
-import type { Purpose, Query, TableDatabase, TableValue } from '@settee/journal/internal/tables'
-import { messageOf, systemClock } from '@settee/kit/internal'
-import type { Fence } from '../../core/engine.ts'
-import { parseEngineAddress, type EngineAddress } from './address.ts'
-import { EngineConnection, type Dialect } from './connection.ts'
-import { bufferOf, loadDialect } from './sql-engine.ts'
+import type { Purpose, Query, TableDatabase } from '@settee/journal/internal/tables'
+import type { TableProblem, TableValue } from '@settee/journal/internal/tables'
+import { findServerProblem, isLeaseHolder, type WriteFence } from '../../core/write-fence.ts'
+import type { EngineAddress } from '../database/address.ts'
+import { Databases, type JournalPlace } from '../database/databases.ts'
+import { findProblem } from '../database/failure.ts'
+import { fromBatches } from '../database/journal-reader.ts'
+import type { DatabaseOwner } from '../database/owner.ts'
+import { bufferOf } from './sql-engine.ts'
 
-const maxConnections: Readonly<Record<Purpose, number>> = {
-  read: 4,
-  write: 2,
-  search: 2,
-  archive: 3,
-}
-const idleMs = 60_000
-
-interface Connection {
-  readonly engine: EngineConnection
-  readonly dialect: Dialect
+interface TableOptions {
+  /** Without it, a write needs only a primary. */
+  readonly readFence?: (() => WriteFence) | undefined
+  readonly limitsMs?: typeof timeLimitsMs
+  readonly onClosed?: () => void
 }
 
-/**
- * Connects at the first statement.
- * @param readFence returns this node's fence. Without it, only a primary is required.
- */
+const subjects: Readonly<Record<Purpose, string>> = {
+  read: 'waiting work',
+  write: 'writes of waiting work and the creation of tables',
+  search: 'searches',
+  archive: 'the archive',
+}
+const tableProblems: readonly TableProblem[] = ['full', 'noTable', 'denied', 'damaged']
+
+/** Returns tables with connections of their own, for a program that is not a node. */
 export function openTableDatabase(
   url: string,
-  readFence?: () => Fence,
+  readFence?: () => WriteFence,
   limitsMs = timeLimitsMs,
 ): TableDatabase {
-  return new SharedDatabase(parseEngineAddress(url), readFence, limitsMs)
+  const place = new Databases().locate(url)
+  return new SharedTables(place, { readFence, limitsMs, onClosed: () => place.owner.close() })
 }
 
-class SharedDatabase implements TableDatabase {
+/** Connects at the first statement. */
+export class SharedTables implements TableDatabase {
   readonly dialect: EngineAddress['kind']
   readonly cluster: string
   readonly shown: string
-  readonly #address: EngineAddress
-  readonly #readFence: (() => Fence) | undefined
-  readonly #limitsMs: typeof timeLimitsMs
-  readonly #pools = new Map<Purpose, ConnectionPool<Connection>>()
-  #isClosed = false
+  readonly #owner: DatabaseOwner
+  readonly #options: TableOptions
 
-  constructor(
-    address: EngineAddress,
-    readFence: (() => Fence) | undefined,
-    limitsMs: typeof timeLimitsMs,
-  ) {
-    this.dialect = address.kind
-    this.cluster = address.cluster
-    this.shown = address.shown
-    this.#address = address
-    this.#readFence = readFence
-    this.#limitsMs = limitsMs
+  constructor({ owner, name }: JournalPlace, options: TableOptions = {}) {
+    this.dialect = owner.address.kind
+    this.cluster = name
+    this.shown = owner.address.shown
+    this.#owner = owner
+    this.#options = options
+  }
+
+  get isFailing(): boolean {
+    return this.#owner.health.isFailing
   }
 
   isUnused(): boolean {
     return false
   }
 
-  async use<Result>(purpose: Purpose, work: (query: Query) => Promise<Result>): Promise<Result> {
-    const pool = this.#pools.get(purpose) ?? this.#createPool(purpose)
-    if (this.#isClosed) pool.close()
-    const lease = await pool.acquire()
+  async use<Result>(
+    purpose: Purpose,
+    work: (query: Query) => Promise<Result>,
+    isOptional = false,
+  ): Promise<Result> {
+    await this.#owner.load()
+    const timeoutMs = (this.#options.limitsMs ?? timeLimitsMs)[purpose]
+    const terms = { kind: purpose, timeoutMs, subject: isOptional ? undefined : subjects[purpose] }
+    let loan = this.#owner.borrow(terms)
+    await loan.ready
+    let mayBeStale = loan.isReused
+    let failure: Error | undefined
+    // After a failure, a further statement might run outside of its transaction.
+    const query: Query = async (text, values = []) => {
+      if (failure !== undefined) throw failure
+      const mayRepeat = mayBeStale && /^(SELECT|BEGIN)\b/.test(text)
+      mayBeStale = false
+      try {
+        return await loan.query(text, values.map(toDriverValue))
+      } catch (error) {
+        if (!mayRepeat || findProblem(error) !== 'away')
+          throw (failure = explainFailure(this.shown, error))
+        loan = this.#owner.borrow(terms)
+        return query(text, values)
+      }
+    }
     try {
-      const result = await work(createQuery(lease.connection, this.shown))
-      lease.release()
-      return result
+      return await work(query)
     } catch (error) {
-      // Closing the connection rolls back its transaction.
-      lease.release(true)
+      if (loan.isUsable) await loan.query('ROLLBACK').catch(() => loan.abort())
       throw error
+    } finally {
+      loan.release()
     }
   }
 
-  async checkLeader(query: Query): Promise<void> {
-    const { isPrimary } = await loadDialect(this.#address)
-    const { rows } = await query(
-      `SELECT ${isPrimary} AS is_primary, (SELECT CONCAT(epoch, ' ', leader) FROM settee_lease
-        WHERE cluster = ?) AS fence`,
-      [this.cluster],
-    )
-    const { is_primary: isOnPrimary, fence } = rows[0]!
-    if (!isOnPrimary) throw explainProblem(this.shown, 'away', 'its server is not the primary')
-    const own = this.#readFence?.()
-    if (own === undefined || fence === `${own.epoch} ${own.leader}`) return
-    throw journalError('SETTEE_JOURNAL_NOT_LEADER', 'this node does not lead; use the leader')
+  checkLeader(query: Query): Promise<void> {
+    return this.#checkLease(query, true)
+  }
+
+  async checkServer(query: Query): Promise<void> {
+    if (this.#options.readFence !== undefined) await this.#checkLease(query, false)
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true
-    for (const pool of this.#pools.values()) pool.close()
+    this.#options.onClosed?.()
   }
 
-  #createPool(purpose: Purpose): ConnectionPool<Connection> {
-    const timeoutMs = this.#limitsMs[purpose]
-    const open = async (): Promise<Connection> => {
-      const dialect = await loadDialect(this.#address)
-      const setup = [dialect.setUpTables(purpose, timeoutMs)]
-      return { dialect, engine: new EngineConnection(this.#address, dialect, { timeoutMs, setup }) }
-    }
-    const createWaitError = () =>
-      explainProblem(this.shown, 'away', `no connection was free for ${timeoutMs} ms`)
-    const pool = new ConnectionPool<Connection>(
-      { open, isClosed: () => false, close: ({ engine }) => engine.close() },
-      {
-        maxOpen: maxConnections[purpose],
-        timeouts: { clock: systemClock, waitMs: timeoutMs, idleMs, createWaitError },
-      },
+  async #checkLease(query: Query, mustLead: boolean): Promise<void> {
+    const { dialect } = this.#owner
+    const fence = this.#options.readFence?.()
+    const { rows } = await query(
+      `SELECT ${dialect.isPrimary} AS is_primary, leader, epoch, loss,
+        (${dialect.selectEnd('MAX', fromBatches)}) AS last FROM settee_lease WHERE cluster = ?`,
+      [this.cluster, this.cluster],
     )
-    this.#pools.set(purpose, pool)
-    return pool
-  }
-}
-
-/**
- * After a failure, all further statements fail too. The connection would otherwise reconnect, and
- * run them outside their transaction.
- */
-export function createQuery({ engine, dialect }: Connection, shown: string): Query {
-  let mayBeStale = engine.isOpen
-  let failure: Error | undefined
-  const query: Query = async (text, values = []) => {
-    if (failure !== undefined) throw failure
-    const mayRepeat = mayBeStale && /^(SELECT|BEGIN)\b/.test(text)
-    mayBeStale = false
-    try {
-      return await engine.query(text, values.map(toDriverValue))
-    } catch (error) {
-      const { cause } = error as Error
-      const problem = dialect.tableProblems[(cause as { code?: string }).code ?? ''] ?? 'away'
-      const hasTimedOut = /no answer within|timeout|time exceeded/.test(messageOf(cause))
-      if (mayRepeat && problem === 'away' && !hasTimedOut) return query(text, values)
-      throw (failure = explainProblem(shown, problem, cause))
+    const [row] = rows
+    if (!row?.['is_primary']) {
+      const problem = row ? 'its server is not the primary' : 'its server has no such journal'
+      throw explainProblem(this.shown, 'away', problem)
     }
+    if (fence === undefined) return
+    const lease = {
+      leader: String(row['leader']),
+      loss: String(row['loss']),
+      epoch: Number(row['epoch']),
+      last: Number(row['last']),
+    }
+    if (mustLead && !isLeaseHolder(fence, lease))
+      throw journalError('SETTEE_JOURNAL_NOT_LEADER', 'this node does not lead; use the leader')
+    const problem = findServerProblem(fence, lease)
+    if (problem !== undefined) throw explainProblem(this.shown, 'away', problem)
   }
-  return query
 }
 
-function toDriverValue(value: TableValue): TableValue {
+export function explainFailure(shown: string, cause: unknown): Error {
+  const problem = findProblem(cause)
+  return explainProblem(shown, tableProblems.find((one) => one === problem) ?? 'away', cause)
+}
+
+export function toDriverValue(value: TableValue): TableValue {
   return value instanceof Uint8Array ? bufferOf(value) : value
 }

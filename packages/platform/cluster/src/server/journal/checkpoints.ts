@@ -1,10 +1,11 @@
-/** Decides when a leader takes a checkpoint, and writes it on a separate connection. */
+/** Decides when a leader takes a checkpoint, and writes it through an engine of its own. */
 import type { MachineSource } from '@settee/journal/internal'
 import { messageOf, type Clock, type Logger } from '@settee/kit/internal'
 import { decodeCheckpoint, dropBefore, encodeCheckpoint } from '../../core/checkpoint.ts'
 import { writeSnapshot, type Checkpoint, type Snapshot } from '../../core/checkpoint.ts'
-import type { Batch, Engine, Position } from '../../core/engine.ts'
+import type { Batch, CheckpointEngine, Engine, Position } from '../../core/engine.ts'
 import type { Member } from '../../core/member.ts'
+import { fenceCheckpoints, type WriteFence } from '../../core/write-fence.ts'
 import type { Stream } from './stream.ts'
 
 /**
@@ -20,15 +21,19 @@ export interface SnapshotJob {
 export interface CheckpointOptions {
   readonly clock: Clock
   readonly log: Logger
-  /** Opens a new connection. */
-  readonly openEngine: () => Promise<Engine>
+  /** Opens an engine for the node's member, or one for a checkpoint or a backup. */
+  readonly openEngine: (user: 'member' | 'checkpoint') => Promise<Engine>
   /** The minimum growth of the log between two checkpoints, in bytes. */
   readonly checkpointBytes: number
   /**
    * Builds and writes snapshots in a worker thread, because a leader that blocks its event loop
    * could lose the lease.
    */
-  readonly buildInWorker?: (job: SnapshotJob, signal: AbortSignal) => Promise<readonly Snapshot[]>
+  readonly buildInWorker?: (
+    job: SnapshotJob,
+    engine: CheckpointEngine,
+    signal: AbortSignal,
+  ) => Promise<readonly Snapshot[]>
 }
 
 /** The approximate overhead of a row. */
@@ -49,6 +54,7 @@ export class Checkpoints {
   /** A checkpoint is due, but waits until a state that it takes from memory is durable. */
   needsDurableState = false
   readonly #options: CheckpointOptions
+  readonly #readFence: () => WriteFence
   readonly #stopController = new AbortController()
   #currentText = ''
   #current = decodeCheckpoint('')
@@ -58,10 +64,11 @@ export class Checkpoints {
   #coveredBytes = 0
   #failureCount = 0
   #retryAtMs = -Infinity
-  #engine: Engine | undefined
+  #engine: CheckpointEngine | undefined
   #work: Promise<void> | undefined
 
-  constructor(options: CheckpointOptions) {
+  constructor(options: CheckpointOptions, readFence: () => WriteFence) {
+    this.#readFence = readFence
     this.#options = options
   }
 
@@ -146,6 +153,7 @@ export class Checkpoints {
         snapshots.push(
           ...(await buildInWorker!(
             { from: baseCheckpoint, number, epoch, sources },
+            engine,
             this.#stopController.signal,
           )),
         )
@@ -163,9 +171,9 @@ export class Checkpoints {
     })
   }
 
-  #run(work: (engine: Engine) => Promise<void>): void {
+  #run(work: (engine: CheckpointEngine) => Promise<void>): void {
     const run = async (): Promise<void> => {
-      this.#engine = await this.#options.openEngine()
+      this.#engine = fenceCheckpoints(await this.#options.openEngine('checkpoint'), this.#readFence)
       if (!this.#stopController.signal.aborted) await work(this.#engine)
     }
     this.#work = run()

@@ -16,6 +16,7 @@ import { contradictsWatermark, decodeCheckpoint, readSnapshot } from '../../core
 import type { Batch, Engine, Position, LeaseView } from '../../core/engine.ts'
 import { Member, type MemberPorts } from '../../core/member.ts'
 import { nextBatch, verify, type DurablePosition } from '../../core/reading.ts'
+import type { WriteFence } from '../../core/write-fence.ts'
 import { decodeRecords, openTerm } from '../../protocol/batch.ts'
 import { Checkpoints, type CheckpointOptions } from './checkpoints.ts'
 import { Outbox } from './outbox.ts'
@@ -32,14 +33,16 @@ export interface SharedJournalOptions extends CheckpointOptions {
   readonly pollMs?: number
   /** The number of the loss of commits that an operator has accepted; 0 means none. */
   readonly acceptedLoss: number
+  /** Accepts that loss even if no node has found it yet, so that it cannot accept a later one. */
+  readonly presumesLoss?: boolean
   readonly watermark: CommitWatermark | undefined
   /** Runs `work` after the requests of the current event loop turn have been read. */
   readonly defer: (work: () => void) => void
   readonly isBehind: MemberPorts['isBehind']
   readonly onLeaseView: MemberPorts['onLeaseView']
   readonly onLead: () => void
-  /** Returns the error to throw for one that has ended `start`. */
-  readonly explainStartFailure?: (error: unknown) => unknown
+  /** Resolves with the error to throw for one that has ended `start`. */
+  readonly explainStartFailure?: (error: unknown) => Promise<unknown>
   /**
    * Called at most once after `join`, with SETTEE_CLUSTER_OUTDATED or an error that no restart
    * fixes.
@@ -67,6 +70,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
   #engine!: Engine
   #durablePosition: DurablePosition = { history: -1, number: 0, sum: 0 }
   #member: Member | undefined
+  /** The epoch of the lease when it was last read. */
+  #seenEpoch = 0
   #running: Promise<void> | undefined
   #joined: PromiseWithResolvers<void> | undefined
   #onFlush: ReturnType<typeof measureFlushes> | undefined
@@ -77,7 +82,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
 
   constructor(options: SharedJournalOptions) {
     this.#options = options
-    this.checkpoints = new Checkpoints(options)
+    this.checkpoints = new Checkpoints(options, () => this.fence)
     this.#linger = new Linger(options.clock, defaultLingerMs(options.clock), () => this.expedite())
   }
 
@@ -90,6 +95,12 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
   get isCurrent(): boolean {
     return this.state === 'open' && this.#member!.isCurrent
+  }
+
+  /** What a write beside the journal must find in the lease. */
+  get fence(): WriteFence {
+    const leader = this.epoch > 0 ? this.#options.id : undefined
+    return { leader, epoch: this.#seenEpoch, last: this.batch, problem: this.databaseProblem }
   }
 
   get allowsEarly(): boolean {
@@ -110,21 +121,23 @@ export class SharedJournal implements JournalGroup, StreamLog {
 
   async cut(): Promise<JournalCut> {
     const { readCut } = await import('./cut.ts')
-    const engine = await this.#options.openEngine()
+    const engine = await this.#options.openEngine('checkpoint')
     return readCut(engine, this.#durablePosition).finally(() => engine.close())
   }
 
   async start(): Promise<void> {
-    const { openEngine, secret, watermark, acceptedLoss } = this.#options
-    this.#engine = await openEngine()
+    const { openEngine, secret, watermark, acceptedLoss, presumesLoss } = this.#options
+    this.#engine = await openEngine('member')
     try {
       this.secret = await this.#engine.prepare(secret)
       this.#durablePosition = watermark?.open(this.secret) ?? this.#durablePosition
+      if (acceptedLoss > 0 && presumesLoss)
+        await this.#engine.reportLoss(acceptedLoss - 1, 'the main journal has lost commits')
       if (acceptedLoss > 0) await this.#engine.acceptLoss(acceptedLoss - 1)
       await verify(this.#engine, this.#durablePosition, contradictsWatermark)
     } catch (error) {
       await this.stop()
-      throw this.#options.explainStartFailure?.(error) ?? error
+      throw (await this.#options.explainStartFailure?.(error)) ?? error
     }
   }
 
@@ -280,6 +293,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
     const pending = this.#outbox.findDue()
     this.#hasNewWork = false
     if (pending === undefined) return undefined
+    // While the batch waits for a connection, it takes more records, and the member renews the lease.
+    if (!this.#isStopping && this.#engine.reserve?.(() => this.wake()) === false) return undefined
     if (this.#outbox.batches.length === 1) this.#linger.reset()
     pending.sentAtMs = this.#options.clock.monotonic()
     if (this.flushCount === 0) openTerm(pending.writer, this.#options.id)
@@ -319,6 +334,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
 
   #onLeaseView(view: LeaseView): void {
+    this.#seenEpoch = view.epoch
     this.leader = view.leader === '' ? undefined : view
     if (this.epoch === 0) this.checkpoints.note(view.checkpoint, false)
     this.#options.onLeaseView(view)

@@ -3,18 +3,13 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { loadMachine, type StateMachine } from '@settee/journal/internal'
 import { ByteReader } from '@settee/wire/internal'
 import { readSnapshot, writeSnapshot, type Snapshot } from '../../core/checkpoint.ts'
-import type { Engine } from '../../core/engine.ts'
 import { readBatches } from '../../core/reading.ts'
-import { openEngine } from '../engine/sql-engine.ts'
 import { decodeRecords } from '../../protocol/batch.ts'
 import type { SnapshotJob } from './checkpoints.ts'
 import { borrowEngine } from './thread-engine.ts'
 
-const { url, channel, from, number, epoch, sources } = workerData as SnapshotJob & {
-  url: string
-  channel?: string
-}
-const engine = channel === undefined ? await openEngine(url) : (borrowEngine(channel) as Engine)
+const { channel, from, number, epoch, sources } = workerData as SnapshotJob & { channel: string }
+const engine = borrowEngine(channel)
 const states = new Map<string, { machine: StateMachine<unknown, unknown>; index: number }>()
 for (const [stream, source] of sources) {
   const machine = await loadMachine(source)

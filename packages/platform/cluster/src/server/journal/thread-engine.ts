@@ -1,19 +1,27 @@
-/** Lets the snapshot thread use an engine that exists only in the main thread. */
+/** Runs the snapshot thread, which uses an engine of the main thread and opens no connection. */
 import { randomUUID } from 'node:crypto'
+import { extname } from 'node:path'
 import { BroadcastChannel } from 'node:worker_threads'
+import { runBeside } from '@settee/journal/internal'
 import { messageOf } from '@settee/kit/internal'
+import type { Snapshot } from '../../core/checkpoint.ts'
 import type { Engine } from '../../core/engine.ts'
+import type { SnapshotJob } from './checkpoints.ts'
 
 /** The calls that the thread makes, one at a time. */
 export type ThreadEngine = Pick<Engine, 'readLease' | 'read' | 'readPart' | 'writePart' | 'close'>
 type Call = [method: Exclude<keyof ThreadEngine, 'close'>, ...values: unknown[]]
 type Reply = { readonly result?: unknown; readonly failure?: string }
 
-/** Answers the calls on a new channel while `run` is pending, and then closes the engine. */
-export async function lendEngine<Result>(
-  engine: Engine,
-  run: (channelName: string) => Promise<Result>,
-): Promise<Result> {
+/** The repository runs the sources, and a published package runs the compiled files. */
+const workerUrl = new URL(`./snapshot-worker${extname(import.meta.url)}`, import.meta.url)
+
+/** Answers the thread's calls on a new channel until it has ended. */
+export async function buildInWorker(
+  job: SnapshotJob,
+  engine: ThreadEngine,
+  signal: AbortSignal,
+): Promise<readonly Snapshot[]> {
   const channel = new BroadcastChannel(randomUUID())
   let isOpen = true
   const reply = (message: Reply): void => void (isOpen && channel.postMessage(message))
@@ -26,11 +34,10 @@ export async function lendEngine<Result>(
     )
   })
   try {
-    return await run(channel.name)
+    return await runBeside(workerUrl, { ...job, channel: channel.name }, signal)
   } finally {
     isOpen = false
     channel.close()
-    engine.close()
   }
 }
 

@@ -76,6 +76,7 @@ export function defineViewSchema(name: string, { views, isPartitioned }: Layout)
   return {
     name: `views of ${name}`,
     version: 1,
+    isOptional: true,
     define(dialect) {
       const select = dialect === 'mysql' ? defineMysqlView : definePostgresView
       const cluster = isPartitioned ? selectClusterOfPartition(dialect) : 'r.cluster'

@@ -81,9 +81,13 @@ export class TableArchive<Item> {
     this.#timer = options.clock.after(intervalMs, this.#onTimer)
   }
 
-  /** A single failure is not reported, because the next attempt usually succeeds. */
+  /**
+   * A single failure is not reported, because the next attempt usually succeeds. Nor is a failure
+   * whose cause is an incident of the database.
+   */
   get writeProblem(): Problem | undefined {
-    const { clock } = this.#options
+    const { clock, tables } = this.#options
+    if (tables.isFailing) return undefined
     if (this.#failure !== undefined && this.#failure.count > 1) return this.#failure
     const waitedMs = clock.monotonic() - this.#mark.atMs
     if (this.#backlog.start >= this.#mark.end || waitedMs < slowMs) return undefined

@@ -56,7 +56,7 @@ export class Eviction {
     this.#hasStore = options.store !== undefined
     const tuning = { ...defaultTuning, ...options.tuning }
     const measures = measureEviction(meter, () => this.#failures.rows.size)
-    const failures = (this.#failures = new Failures(host, measures.countFailure))
+    const failures = (this.#failures = new Failures(host, store, measures.countFailure))
     const shared = { host, store, tuning, failures, isRunning: () => this.#isRunning }
     const reader = (this.#reader = new RowReader(shared, failures))
     function* listEnded(): Generator<Firing> {

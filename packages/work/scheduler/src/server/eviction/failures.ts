@@ -1,5 +1,6 @@
 /** Records what is wrong with the table and with single rows, and reports it as incidents. */
 import type { Incident } from '@settee/boot/internal'
+import type { RowStore } from '@settee/journal/internal/tables'
 import { isSetteeError, messageOf, oneLine, several } from '@settee/kit/internal'
 import { jobError } from '../../errors.ts'
 import type { EvictionHost, Owner } from './ports.ts'
@@ -29,12 +30,14 @@ export class Failures {
   /** Whether a failure was not recorded, because there were too many. */
   hasOverflowed = false
   readonly #host: EvictionHost
+  readonly #store: Pick<RowStore, 'isFailing'>
   readonly #count: (cause: RowProblem | 'table') => void
   readonly #outages = new Map<Operation, { readonly problem: string; readonly since: number }>()
   readonly #pending = new Set<{ readonly startedMs: number }>()
 
-  constructor(host: EvictionHost, count: (cause: RowProblem | 'table') => void) {
+  constructor(host: EvictionHost, store: RowStore, count: (cause: RowProblem | 'table') => void) {
     this.#host = host
+    this.#store = store
     this.#count = count
   }
 
@@ -80,7 +83,8 @@ export class Failures {
 
   *incidents(): Generator<Omit<Incident, 'module'>> {
     const outage = this.#outages.values().next().value ?? this.#findSlowOperation()
-    if (outage !== undefined) {
+    // An incident of the database names the cause once for all its users.
+    if (outage !== undefined && !this.#store.isFailing) {
       const { problem, since } = outage
       const message = describeOutage(problem)
       yield { id: 'job:table', kind: 'table', values: { problem }, message, since, page: '/jobs' }

@@ -1,8 +1,10 @@
 /** PostgreSQL through `pg`. */
 import { hash53 } from '@settee/kit/internal'
 import pg from 'pg'
-import type { Dialect, EngineConnection, Risk, Session } from './connection.ts'
 import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
+import type { Dialect, Profile, Session } from './dialect.ts'
+import { DatabaseFailure, type Problem } from './failure.ts'
+import { findBlocker, findOldTransaction, findRisks } from './postgres-checks.ts'
 
 /**
  * Overrides the defaults of the role and the database. Without a lock timeout, abandoned statements
@@ -10,8 +12,7 @@ import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url
  * bitmap scans are disabled because query plans are made while the tables are small, and then
  * cached.
  */
-const setupSql = `SELECT current_setting('transaction_read_only') = 'on' AS is_standby,
-  set_config('default_transaction_isolation', 'read committed', false),
+const setupSql = `SELECT set_config('default_transaction_isolation', 'read committed', false),
   set_config('client_min_messages', 'warning', false),
   set_config('application_name', 'settee journal', false),
   set_config('enable_seqscan', 'off', false), set_config('enable_bitmapscan', 'off', false),
@@ -19,6 +20,12 @@ const setupSql = `SELECT current_setting('transaction_read_only') = 'on' AS is_s
   set_config('lock_timeout', '1s', false),
   CASE WHEN current_setting('synchronous_commit') <> 'remote_apply'
     THEN set_config('synchronous_commit', 'on', false) END`
+
+/** Changes nothing, so it can run before the check for a pooler. A restore may replace only the database. */
+const identifySql = `SELECT pg_backend_pid() AS pid,
+  current_setting('transaction_read_only') = 'on' AS is_standby,
+  extract(epoch FROM pg_postmaster_start_time()) || ' ' || oid AS server_id
+  FROM pg_database WHERE datname = current_database()`
 
 /**
  * Terminates the backends of frozen nodes. The driver sends a statement and its commit as two
@@ -32,12 +39,21 @@ const terminateFrozenSql = `SELECT pg_terminate_backend(pid) FROM pg_stat_activi
     AND wait_event = 'ClientRead' AND state_change < now() - interval '1s'`
 const lockNotAvailable = '55P03'
 
-/** Needs no privileges: any user can see that standbys exist, though not their details. */
-const risksSql = `SELECT 'unflushed' AS kind, 'fsync = off' AS setting WHERE current_setting('fsync') = 'off'
-  UNION ALL SELECT 'asynchronous', 'synchronous_standby_names = '''''
-  WHERE current_setting('synchronous_standby_names') = '' AND EXISTS (
-    SELECT FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND NOT EXISTS (
-      SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical'))`
+const problems: Readonly<Record<string, Problem>> = {
+  '42P01': 'noTable',
+  '42501': 'denied',
+  // No schema of the search path may be used to create a table.
+  '3F000': 'denied',
+  '28000': 'denied',
+  '28P01': 'denied',
+  '53100': 'full',
+  '53300': 'noConnections',
+  [lockNotAvailable]: 'blocked',
+  '57014': 'blocked',
+  '25006': 'standby',
+  XX001: 'damaged',
+  XX002: 'damaged',
+}
 
 const preparedStatements = new Map<string, { readonly name: string; readonly text: string }>()
 
@@ -47,59 +63,75 @@ export const postgres: Dialect = {
   forShare: 'FOR SHARE OF l',
   onConflictIgnore: 'ON CONFLICT DO NOTHING',
   isPrimary: 'NOT pg_is_in_recovery()',
-  noSuchTable: '42P01',
-  tableProblems: {
-    '42P01': 'noTable',
-    '42501': 'denied',
-    // No schema of the search path may be used to create a table.
-    '3F000': 'denied',
-    '53100': 'full',
-    XX001: 'damaged',
-    XX002: 'damaged',
-  },
-  // The name keeps a large write from being terminated as that of a frozen node. A plan for a
-  // read is not cached, because it may have been made while the table was still small.
-  setUpTables: (
-    purpose,
-    timeoutMs,
-  ) => `SELECT set_config('application_name', 'settee tables', false),
-    set_config('lock_timeout', '${timeoutMs}', false),
-    set_config('statement_timeout', '${timeoutMs}', false),
-    set_config('idle_in_transaction_session_timeout', '${timeoutMs}', false),
-    set_config('plan_cache_mode', '${purpose === 'write' || purpose === 'archive' ? 'auto' : 'force_custom_plan'}', false)`,
+  problemOf,
+  setUp,
   beginSnapshot: ['BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'],
   selectEnd: (end, from) =>
     `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,
   createSession,
-  findRisks: async (connection: EngineConnection) =>
-    (await connection.query(risksSql)).rows as unknown as Risk[],
+  findRisks,
+  findBlocker,
+  findOldTransaction,
+}
+
+function problemOf(error: unknown): Problem {
+  const { code = '', message = '' } = Object(error) as Partial<pg.DatabaseError>
+  // PgBouncer has one code for all its errors.
+  if (code === '08P01' && /no more connections|query_wait_timeout/.test(message))
+    return 'noConnections'
+  return problems[code] ?? 'away'
+}
+
+/**
+ * The name keeps a large write from being terminated as that of a frozen node. A plan for a read is
+ * not cached, because it may have been made while the table was still small. NULL resets a setting.
+ */
+function setUp(profile: Profile, timeoutMs: number): string {
+  const isJournal = profile === 'journal'
+  const timeout = isJournal ? 'NULL' : `'${timeoutMs}'`
+  const isRead = profile === 'read' || profile === 'search'
+  return `SELECT set_config('application_name', 'settee ${isJournal ? 'journal' : 'tables'}', false),
+    set_config('lock_timeout', ${isJournal ? "'1s'" : timeout}, false),
+    set_config('statement_timeout', ${timeout}, false),
+    set_config('idle_in_transaction_session_timeout', ${timeout}, false),
+    set_config('plan_cache_mode', '${isRead ? 'force_custom_plan' : 'auto'}', false)`
 }
 
 function createSession(url: URL): Session {
   const client = createClient(url)
   let probe: pg.Client | undefined
   let sessionError: Error | undefined
+  let serverId = ''
   // Store the error, because for the next query the driver would only report that the connection is
   // unusable.
   client.on('error', (error) => (sessionError ??= error))
   return {
-    async open() {
+    get serverId() {
+      return serverId
+    },
+    get isClosed() {
+      return sessionError !== undefined
+    },
+    async open(isKnownHost) {
       await connect(client, url)
+      const { rows } = await client.query(identifySql)
+      const server = rows[0] as { pid: number; is_standby: boolean; server_id: string }
+      if (server.is_standby) throw new DatabaseFailure('standby', `${url.host} is not a primary`)
+      serverId = server.server_id
       // A connection pooler announces a fake process id.
-      if ((await readBackendPid(client)) !== (client as { processID?: number }).processID) {
+      if (!isKnownHost && server.pid !== (client as { processID?: number }).processID) {
         probe = createClient(url).on('error', () => {})
         await connect(probe, url)
         await refuseSharedSessions(client, probe, url)
         await probe.end()
       }
-      const { rows } = await client.query<{ is_standby: boolean }>(setupSql)
-      if (rows[0]!.is_standby) throw new Error(`${url.host} is not a primary`)
+      await client.query(setupSql)
       // If the wait for a standby is cancelled, the commit reports success with only a warning.
       client.on('notice', ({ code, message }) => {
         if (code === '01000' || code === '57P01') sessionError = new Error(message)
       })
     },
-    async query(text, values) {
+    async query(text, values = []) {
       try {
         const { rows, rowCount } = await client.query({
           ...toPreparedStatement(text),
@@ -107,9 +139,9 @@ function createSession(url: URL): Session {
         })
         if (sessionError === undefined) return { rows, count: rowCount ?? 0 }
       } catch (error) {
-        sessionError ??= error as Error
         const isLocked = (error as pg.DatabaseError).code === lockNotAvailable
         if (isLocked) await client.query(terminateFrozenSql).catch(() => {})
+        throw sessionError ?? error
       }
       throw sessionError
     },

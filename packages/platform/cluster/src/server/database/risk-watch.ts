@@ -1,8 +1,8 @@
 /** Periodically checks whether the database's settings allow it to lose confirmed commits. */
 import type { AppContext, Incident } from '@settee/boot/internal'
-import type { Secret, Timer } from '@settee/kit/internal'
-import type { Risk } from './connection.ts'
-import { openEngine, type SqlEngine } from './sql-engine.ts'
+import type { Timer } from '@settee/kit/internal'
+import type { Risk } from './dialect.ts'
+import type { DatabaseOwner } from './owner.ts'
 
 const periodMs = 30_000
 
@@ -14,40 +14,37 @@ const lossTriggers: Readonly<Record<Risk['kind'], string>> = {
 export class RiskWatch {
   incidents: readonly Omit<Incident, 'module'>[] = []
   readonly #ctx: Pick<AppContext, 'clock' | 'log'>
-  readonly #url: Secret
   readonly #acceptedKinds: readonly string[]
-  #engine: SqlEngine | undefined
   #timer: Timer | undefined
   #isStopped = false
 
   /** @param acceptedKinds the kinds of risk that raise no incident, comma-separated. */
-  constructor(ctx: Pick<AppContext, 'clock' | 'log'>, url: Secret, acceptedKinds: string) {
+  constructor(ctx: Pick<AppContext, 'clock' | 'log'>, acceptedKinds: string) {
     this.#ctx = ctx
-    this.#url = url
     this.#acceptedKinds = acceptedKinds.split(',')
   }
 
   /** Checks now, and then periodically until `stop`. Never rejects. */
-  async watch(): Promise<void> {
+  async watch(owner: DatabaseOwner): Promise<void> {
     if (Object.keys(lossTriggers).every((kind) => this.#acceptedKinds.includes(kind))) return
     try {
-      // A new connection for each check finds the current primary.
-      this.#engine = await openEngine(this.#url.reveal())
-      const risks = this.#isStopped ? [] : await this.#engine.findRisks()
+      const risks = await owner.dialect.findRisks(
+        owner.borrowEach({ kind: 'log', subject: undefined }),
+      )
+      if (this.#isStopped) return
       const unacceptedRisks = risks.filter(({ kind }) => !this.#acceptedKinds.includes(kind))
       this.incidents = unacceptedRisks.map((risk) => this.#raiseIncident(risk))
     } catch {
       // Ignored, because the journal already reports an unavailable database. The last known risks
       // remain.
     }
-    this.#engine?.close()
-    if (!this.#isStopped) this.#timer = this.#ctx.clock.after(periodMs, () => void this.watch())
+    if (!this.#isStopped)
+      this.#timer = this.#ctx.clock.after(periodMs, () => void this.watch(owner))
   }
 
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    this.#engine?.close()
   }
 
   #raiseIncident({ kind, setting }: Risk): Omit<Incident, 'module'> {

@@ -1,8 +1,9 @@
 /** MySQL and MariaDB through `mysql2`. */
 import { Socket } from 'node:net'
 import mysql, { type ResultSetHeader, type SslOptions } from 'mysql2'
-import type { Dialect, EngineConnection, Risk, Row, Session } from './connection.ts'
 import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
+import type { Dialect, Profile, Queryable, Risk, Row, Session } from './dialect.ts'
+import { DatabaseFailure, type Problem } from './failure.ts'
 
 /** The minimum `max_allowed_packet`, which must fit the largest journal record. */
 const minPacketBytes = 10 * 2 ** 20
@@ -14,6 +15,37 @@ const setupStatements = [
   'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
 ]
 
+/**
+ * Both times are those of the statement's start, so their difference is exact. Here and below, only
+ * MySQL executes a comment with a version, and only MariaDB one with an M.
+ */
+const identifySql = `SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id, MD5(@@datadir)
+    /*!50708 , @@server_uuid */, UNIX_TIMESTAMP() - CAST(variable_value AS SIGNED)) AS server_id
+  FROM /*!50708 performance_schema.global_status */ /*M! information_schema.global_status */
+  WHERE variable_name = 'Uptime'`
+
+/** By error number, because the driver knows only MySQL's names. */
+const problems: Readonly<Record<number, Problem>> = {
+  1146: 'noTable',
+  // No right for the database, the login, a table or a column.
+  1044: 'denied',
+  1045: 'denied',
+  1142: 'denied',
+  1143: 'denied',
+  1021: 'full',
+  1114: 'full',
+  // The limits of the server, of all users and of this user.
+  1040: 'noConnections',
+  1203: 'noConnections',
+  1226: 'noConnections',
+  // The wait for a lock, and the time limits of MariaDB and MySQL.
+  1205: 'blocked',
+  1969: 'blocked',
+  3024: 'blocked',
+  1712: 'damaged',
+  1877: 'damaged',
+}
+
 export const mysqlDialect: Dialect = {
   bytesType: 'LONGBLOB',
   tableOptions: 'ENGINE = InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin',
@@ -21,24 +53,8 @@ export const mysqlDialect: Dialect = {
   onConflictIgnore: 'ON DUPLICATE KEY UPDATE cluster = cluster',
   // Checked explicitly, because `read_only` does not stop an administrator from writing.
   isPrimary: "CONCAT(@@read_only) IN ('0', 'OFF')",
-  noSuchTable: 'ER_NO_SUCH_TABLE',
-  tableProblems: {
-    ER_NO_SUCH_TABLE: 'noTable',
-    ER_TABLEACCESS_DENIED_ERROR: 'denied',
-    ER_DBACCESS_DENIED_ERROR: 'denied',
-    ER_DISK_FULL: 'full',
-    ER_RECORD_FILE_FULL: 'full',
-    ER_INDEX_CORRUPT: 'damaged',
-    ER_TABLE_CORRUPT: 'damaged',
-  },
-  // Only MySQL executes the first comment, and only MariaDB the second. `wait_timeout` ends the
-  // transaction of a frozen node, which has locked the head of an archive.
-  setUpTables: (
-    purpose,
-    timeoutMs,
-  ) => `SET innodb_lock_wait_timeout = ${Math.ceil(timeoutMs / 1000)}
-    /*!50708 , max_execution_time = ${timeoutMs} */ /*M! , max_statement_time = ${timeoutMs / 1000} */
-    ${purpose === 'archive' ? `, wait_timeout = ${Math.ceil(timeoutMs / 1000)}` : ''}`,
+  problemOf: (error) => problems[(Object(error) as { errno: number }).errno] ?? 'away',
+  setUp,
   beginSnapshot: [
     'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ',
     'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY',
@@ -46,6 +62,17 @@ export const mysqlDialect: Dialect = {
   selectEnd: (end, from) => `SELECT ${end}(number) ${from}`,
   createSession,
   findRisks,
+  findBlocker,
+}
+
+/** `wait_timeout` ends the transaction of a frozen node, which has locked the head of an archive. */
+function setUp(profile: Profile, timeoutMs: number): string {
+  const seconds = Math.ceil(timeoutMs / 1000)
+  const limit = (value: number): string => (profile === 'journal' ? 'DEFAULT' : String(value))
+  return `SET innodb_lock_wait_timeout = ${profile === 'journal' ? 1 : seconds},
+    wait_timeout = ${profile === 'archive' ? seconds : 'DEFAULT'}
+    /*!50708 , max_execution_time = ${limit(timeoutMs)} */
+    /*M! , max_statement_time = ${limit(timeoutMs / 1000)} */`
 }
 
 function createSession(url: URL): Session {
@@ -61,18 +88,25 @@ function createSession(url: URL): Session {
   const connection = mysql.createConnection({ uri: withoutTls(url), stream, ...ssl })
   stream.connect(path ? { path } : { host, port: Number(url.port || 3306) })
   let failure: unknown
+  let serverId = ''
   // Store the error, because for the next query the driver would only report that the connection is
   // unusable.
   connection.on('error', (error) => (failure ??= error))
   const client = connection.promise()
   return {
+    get serverId() {
+      return serverId
+    },
+    get isClosed() {
+      return failure !== undefined
+    },
     async open() {
       for (const text of setupStatements) await client.query(text)
       const [rows] = await client.query(`SHOW VARIABLES WHERE variable_name
         IN ('read_only', 'innodb_read_only', 'wsrep_on', 'max_allowed_packet')`)
       const variables = variablesOf(rows as Row[])
       if (variables.get('read_only') !== 'OFF' || variables.get('innodb_read_only') === 'ON') {
-        throw new Error(`${url.host} is not a primary`)
+        throw new DatabaseFailure('standby', `${url.host} is not a primary`)
       }
       if (variables.get('wsrep_on') === 'ON') {
         throw new Error('Galera can lose commits; use one primary with replicas')
@@ -80,8 +114,10 @@ function createSession(url: URL): Session {
       if (Number(variables.get('max_allowed_packet')) < minPacketBytes) {
         throw new Error(`raise its max_allowed_packet to ${minPacketBytes} or more`)
       }
+      const [servers] = await client.query(identifySql)
+      serverId = String((servers as Row[])[0]!['server_id'])
     },
-    async query(text, values) {
+    async query(text, values = []) {
       if (failure !== undefined) throw failure
       // Statements without values are sent as plain text, because some of them cannot be prepared.
       const [result] = await (values.length > 0
@@ -98,7 +134,7 @@ function createSession(url: URL): Session {
   }
 }
 
-async function findRisks(connection: EngineConnection): Promise<readonly Risk[]> {
+async function findRisks(connection: Queryable): Promise<readonly Risk[]> {
   const { rows: settings } = await connection.query(`SHOW GLOBAL VARIABLES WHERE variable_name
     IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog') OR variable_name LIKE 'rpl_semi%'`)
   const { rows: status } = await connection.query(`SHOW GLOBAL STATUS
@@ -120,6 +156,15 @@ async function findRisks(connection: EngineConnection): Promise<readonly Risk[]>
     checkVariable('asynchronous', `${name}_status`, /^ON$/)
   }
   return risks
+}
+
+/** Without the right PROCESS, a user sees only the own sessions, and not who holds a lock. */
+async function findBlocker(database: Queryable): Promise<string | undefined> {
+  const { rows } = await database.query(`SELECT state AS state FROM information_schema.processlist
+    WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db = DATABASE() AND command <> 'Sleep'
+      AND id <> CONNECTION_ID() AND state <> '' AND time > 0
+      AND (info = 'COMMIT' OR info LIKE '%settee%') ORDER BY time DESC LIMIT 1`)
+  return rows[0] && `a statement is in the state "${String(rows[0]['state'])}"`
 }
 
 function variablesOf(rows: readonly Row[]): ReadonlyMap<string, string> {

@@ -1,0 +1,129 @@
+/** Regularly looks for what no failed statement shows, and lists the causes of a database's problems. */
+import { oneLine, type Logger, type SystemTimer, type Timer } from '@settee/kit/internal'
+import { describeCause } from './causes.ts'
+import type { Queryable } from './dialect.ts'
+import type { Cause } from './health.ts'
+import type { DatabaseOwner } from './owner.ts'
+
+const periodMs = 2500
+/** The other hosts and old transactions are checked in one of this many rounds. */
+const roundsPerReview = 2
+const maxNameLength = 300
+
+export class DatabaseMonitor {
+  readonly #owner: DatabaseOwner
+  readonly #getLog: () => Logger
+  /** The tables' connections may all hang, so the checks use those of the journals. */
+  readonly #database: Queryable
+  readonly #runningChecks = new Set<() => Promise<void>>()
+  #timer: Timer
+  #roundCount = 0
+  #blocker: string | undefined
+  #conflictSince: number | undefined
+  /** A session is reported when two checks in a row have found it. */
+  #oldTransaction: { name: string; since: number; isConfirmed: boolean } | undefined
+  #logged: readonly Cause[] = []
+
+  constructor(owner: DatabaseOwner, getLog: () => Logger) {
+    this.#owner = owner
+    this.#getLog = getLog
+    this.#database = owner.borrowEach({ kind: 'log', subject: undefined })
+    this.#timer = this.#schedule()
+  }
+
+  listCauses(): Cause[] {
+    const { address, health } = this.#owner
+    const conflict = this.#describeConflict()
+    const causes = health
+      .listCauses()
+      .filter(({ kind }) => kind !== 'twoPrimaries' || conflict === undefined)
+      .map((cause) =>
+        cause.kind === 'databaseHangs'
+          ? { ...cause, problem: this.#blocker ?? cause.problem }
+          : cause,
+      )
+    if (conflict !== undefined) causes.push(conflict)
+    if (this.#oldTransaction?.isConfirmed) {
+      const { name: problem, since } = this.#oldTransaction
+      const database = address.shown
+      causes.push({ kind: 'databaseOldTransaction', database, problem, subjects: [], since })
+    }
+    return causes
+  }
+
+  stop(): void {
+    this.#timer.cancel()
+  }
+
+  #schedule(): Timer {
+    const timer: SystemTimer = this.#owner.clock.after(periodMs, () => this.#runRound())
+    timer.keepAlive?.(false)
+    return timer
+  }
+
+  #runRound(): void {
+    this.#timer = this.#schedule()
+    this.#owner.pool.maintain()
+    this.#logChanges()
+    if (this.#owner.pool.openCount === 0) return void (this.#blocker = undefined)
+    this.#start(this.#findBlocker)
+    if (++this.#roundCount % roundsPerReview !== 0) return
+    this.#start(this.#reviewHosts)
+    this.#start(this.#findOldTransaction)
+  }
+
+  /** A check that fails changes nothing, because the users of the database report its failures. */
+  #start(check: () => Promise<void>): void {
+    if (this.#runningChecks.has(check)) return
+    this.#runningChecks.add(check)
+    void check()
+      .catch(() => {})
+      .then(() => this.#runningChecks.delete(check))
+  }
+
+  readonly #reviewHosts = (): Promise<void> => this.#owner.selector.review()
+
+  readonly #findBlocker = async (): Promise<void> => {
+    const { dialect, health } = this.#owner
+    if (!health.isFailing && health.pendingMs < periodMs / 2) this.#blocker = undefined
+    // Between two attempts, no statement waits.
+    else this.#blocker = toName(await dialect.findBlocker(this.#database)) ?? this.#blocker
+  }
+
+  readonly #findOldTransaction = async (): Promise<void> => {
+    const { clock, dialect, selector } = this.#owner
+    const [journal] = selector.progress.keys()
+    const name = journal && toName(await dialect.findOldTransaction?.(this.#database, journal))
+    if (!name) this.#oldTransaction = undefined
+    else if (name === this.#oldTransaction?.name) this.#oldTransaction.isConfirmed = true
+    else this.#oldTransaction = { name, since: clock.now(), isConfirmed: false }
+  }
+
+  #describeConflict(): Cause | undefined {
+    const { address, clock, selector } = this.#owner
+    const { conflict } = selector
+    this.#conflictSince = conflict && (this.#conflictSince ?? clock.now())
+    if (conflict === undefined) return undefined
+    const outcome =
+      conflict.current === undefined
+        ? 'their journals do not show which is current, so the nodes refuse all work'
+        : `the nodes use only ${conflict.current}, which has all confirmed writes`
+    const problem = `${conflict.hosts.join(' and ')} accept writes; ${outcome}`
+    const since = this.#conflictSince!
+    return { kind: 'twoPrimaries', database: address.shown, problem, subjects: [], since }
+  }
+
+  #logChanges(): void {
+    const [causes, log] = [this.listCauses(), this.#getLog()]
+    for (const cause of causes)
+      if (!this.#logged.some(({ kind }) => kind === cause.kind)) log.warn(describeCause(cause))
+    if (causes.length === 0 && this.#logged.length > 0)
+      log.info(`the database ${this.#owner.address.shown} has no problem any more`)
+    this.#logged = causes
+  }
+}
+
+/** Other programs choose the names of their sessions. */
+function toName(text: string | undefined): string | undefined {
+  return text && oneLine(text).slice(0, maxNameLength)
+}
