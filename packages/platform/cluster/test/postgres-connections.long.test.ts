@@ -1,12 +1,7 @@
 /** The journal behind Debian's PgBouncer, and over TLS with channel binding. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { chmodSync, writeFileSync } from 'node:fs'
-import { createServer, type AddressInfo } from 'node:net'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { createTemporaryFolder } from '@settee/test-support/folder'
-import { startProcess } from '@settee/test-support/process'
+import { startPooler } from '@settee/test-support/pooler'
 import { until } from '@settee/test-support/until'
 import { startPostgres } from '@settee/databases/postgres'
 import { createCertificate } from '@settee/wire/internal/secure'
@@ -27,26 +22,6 @@ async function prepare(url: string): Promise<string> {
   return engine.prepare('secret').finally(() => engine.close())
 }
 
-async function startPooler(stack: AsyncDisposableStack, settings: string): Promise<string> {
-  const path = createTemporaryFolder(stack)
-  const free = createServer().listen(0, '127.0.0.1')
-  await once(free, 'listening')
-  const url = new URL(database.url)
-  const target = `host=${url.hostname} port=${url.port} user=${url.username} password=${url.password}`
-  url.port = String((free.address() as AddressInfo).port)
-  await once(free.close(), 'close')
-  const file = join(path, 'pgbouncer.ini')
-  const own = `listen_addr = 127.0.0.1\nlisten_port = ${url.port}\nunix_socket_dir =\nauth_type = any`
-  writeFileSync(file, `[databases]\n* = ${target}\n[pgbouncer]\n${own}\n${settings}\n`)
-  chmodSync(path, 0o755)
-  // It refuses to run as root.
-  const user = process.getuid!() === 0 ? ['-u', 'nobody'] : []
-  const pooler = startProcess(stack, '/usr/sbin/pgbouncer', [...user, file], { stdio: 'ignore' })
-  await once(pooler.child, 'spawn')
-  await until(() => query(url.href, 'SELECT 1').then(Boolean, () => false))
-  return url.href
-}
-
 for (const settings of [
   'pool_mode = transaction',
   'pool_mode = transaction\nserver_round_robin = 1',
@@ -54,7 +29,7 @@ for (const settings of [
 ]) {
   test(`a pooler with ${settings.replace('\n', ', ')} is refused, and keeps no setting`, async () => {
     await using stack = new AsyncDisposableStack()
-    const url = await startPooler(stack, settings)
+    const url = await startPooler(stack, database.url, settings)
     for (const clientCount of [1, 2, 3]) {
       const load = Array.from({ length: clientCount }, () => query(url, 'SELECT pg_sleep(0.1)'))
       await Promise.all(load)
@@ -66,7 +41,10 @@ for (const settings of [
 
 test('a pooler in session mode keeps the journal', async () => {
   await using stack = new AsyncDisposableStack()
-  assert.equal(await prepare(await startPooler(stack, 'pool_mode = session')), 'secret')
+  assert.equal(
+    await prepare(await startPooler(stack, database.url, 'pool_mode = session')),
+    'secret',
+  )
 })
 
 test('channel_binding=require logs in over TLS, and not without it', async () => {

@@ -17,8 +17,7 @@ export type Usage = Readonly<Record<WorkKind, number>>
 /** Work that may take long. These kinds are served in turn. */
 export const slowKinds = ['write', 'archive', 'search', 'checkpoint'] as const
 /** In the order in which they are served. */
-export const urgentKinds = ['lease', 'log', 'read', 'copy'] as const
-export const workKinds = [...urgentKinds, ...slowKinds] as const
+export const workKinds = ['lease', 'log', 'read', 'copy', ...slowKinds] as const
 
 export const defaultMaxConnections = 12
 export const minConnections = 4
@@ -43,6 +42,16 @@ export function mayStart(kind: WorkKind, usage: Usage, total: number): boolean {
   if (slowCount + usage.read + usage.copy >= size) return false
   if (kind === 'read') return true
   if (kind === 'copy') return usage.copy === 0
-  // One connection stays free for reads, and one locked table leaves some to the other work.
-  return slowCount < allButOne && usage[kind] < Math.ceil(size / 3)
+  // One locked table leaves connections to the other work, and a larger share keeps one for reads.
+  return usage[kind] < Math.ceil(size / 3) && (size <= 2 || slowCount < allButOne)
+}
+
+/**
+ * Whether batches are served before leases. Otherwise the renewals of many partitions could use
+ * all connections to a slow database.
+ *
+ * @param wasLeaseLast whether a lease has got a connection more recently than a batch.
+ */
+export function isLogFirst(usage: Usage, total: number, wasLeaseLast: boolean): boolean {
+  return sizeOfShare('journals', total) === 1 ? wasLeaseLast : usage.lease > 0 && usage.log === 0
 }

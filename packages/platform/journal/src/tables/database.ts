@@ -61,6 +61,8 @@ export interface TableDatabase {
   checkLeader(query: Query): Promise<void>
   /** @throws SETTEE_JOURNAL_TABLE_AWAY unless the server has the journal as this process knows it. */
   checkServer?(query: Query): Promise<void>
+  /** Skips `prepare` if another partition in this database is running it, or has just done so. */
+  prepareOnce?(key: string, prepare: () => Promise<void>): Promise<void>
   /** Closes the connections when their work has ended. Later work opens and closes its own. */
   close(): Promise<void>
 }

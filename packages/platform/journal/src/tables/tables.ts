@@ -153,7 +153,7 @@ export class Tables {
   prepare(schema: TableSchema): Promise<void> {
     const preparation =
       this.#preparations.get(schema) ??
-      this.#prepare(schema).catch((error: unknown) => {
+      this.#prepareOnce(schema).catch((error: unknown) => {
         this.#preparations.delete(schema)
         throw error
       })
@@ -163,6 +163,11 @@ export class Tables {
 
   close(): Promise<void> {
     return this.#database.close()
+  }
+
+  #prepareOnce(schema: TableSchema): Promise<void> {
+    const prepare = () => this.#prepare(schema)
+    return this.#database.prepareOnce?.(`${schema.name} ${schema.version}`, prepare) ?? prepare()
   }
 
   async #prepare(schema: TableSchema): Promise<void> {

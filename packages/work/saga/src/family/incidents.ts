@@ -61,5 +61,9 @@ export function createCombiners(
     return { ...describeStuck(kind, name, { ...oldest, count, id, reason }), since }
   }
   const counted = [...kind.incidentKinds, 'unserved'].map((one) => [one, combine] as const)
-  return { ...Object.fromEntries(counted), full: (group) => group[0]! }
+  // All partitions use the same tables.
+  const alike = ['full', 'archiveTableUnwritable', 'archiveViewsMissing'].map(
+    (one) => [one, (group: readonly ModuleIncident[]) => group[0]!] as const,
+  )
+  return Object.fromEntries([...counted, ...alike])
 }

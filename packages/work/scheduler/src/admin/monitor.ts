@@ -369,7 +369,7 @@ const takeFirst = (group: readonly ModuleIncident[]): ModuleIncident => group[0]
 /** The incidents that are about a whole job, whichever partitions have its firings. */
 export const incidentCombiners: IncidentCombiners = {
   ...Object.fromEntries(
-    [...Object.keys(remedies), 'disputed', 'refused'].map((kind) => [kind, takeFirst]),
+    [...Object.keys(remedies), 'disputed', 'refused', 'table'].map((kind) => [kind, takeFirst]),
   ),
   dead: combineDead,
 }

@@ -69,6 +69,11 @@ export interface Dialect {
   /**
    * Names the session that keeps so many old versions of the journal's lease that writes become
    * slow. Absent if old versions cost a write nothing.
+   * @param isKnown whether the last call has found one.
    */
-  findOldTransaction?(database: Queryable, journal: string): Promise<string | undefined>
+  findOldTransaction?(
+    database: Queryable,
+    journal: string,
+    isKnown: boolean,
+  ): Promise<string | undefined>
 }

@@ -86,6 +86,7 @@ export class DatabaseHealth {
   readonly #database: string
   /** In the order of their start. */
   readonly #running = new Set<Statement>()
+  readonly #waiting = new Set<Pick<Statement, 'subject' | 'startedMs'>>()
   readonly #failing = new Map<string, Failing>()
 
   constructor(clock: Clock, database: string) {
@@ -102,6 +103,13 @@ export class DatabaseHealth {
   /** Whether {@link listCauses} has a cause, or will have one if the failures continue. */
   get isFailing(): boolean {
     return this.#listFailing().length > 0
+  }
+
+  /** Notes a wait for a connection. Returns the function that ends it. */
+  onWaiting(subject: string): () => void {
+    const wait = { subject, startedMs: this.#clock.monotonic() }
+    this.#waiting.add(wait)
+    return () => void this.#waiting.delete(wait)
   }
 
   onStarted(statement: Statement): void {
@@ -140,7 +148,8 @@ export class DatabaseHealth {
     return kinds.flatMap((kind) => {
       if (kind === undefined) return []
       const group = groups.get(kind)!.toSorted((one, other) => one.firstMs - other.firstMs)
-      const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))]
+      const waiting = kind === 'databaseDenied' ? [] : (groups.get('databaseBusy') ?? [])
+      const subjects = [...new Set([...group, ...waiting].flatMap(({ subject }) => subject ?? []))]
       const { problem, firstMs } = group[0]!
       const since = Math.round(firstMs + offsetMs)
       return { kind, database: this.#database, problem, subjects, since }
@@ -155,24 +164,42 @@ export class DatabaseHealth {
     const isContinued = earlier !== undefined && startedMs - earlier.lastMs < forgetAfterMs
     const firstMs = isContinued ? earlier.firstMs : startedMs
     // A server that stops because its disk is full refuses connections afterwards.
-    if (isContinued && earlier.kind === 'databaseFull' && kind === 'databaseUnreachable')
-      return void this.#failing.set(key, { ...earlier, lastMs })
+    for (const [otherKey, other] of kind === 'databaseUnreachable' ? this.#failing : [])
+      if (other.kind === 'databaseFull' && lastMs - other.lastMs < forgetAfterMs)
+        this.#failing.set(otherKey, { ...other, lastMs })
+    if (isContinued && earlier.kind === 'databaseFull' && kind === 'databaseUnreachable') return
     const problem = oneLine(error.message).slice(0, maxProblemLength)
     this.#failing.set(key, { kind, problem, subject, firstMs, lastMs })
   }
 
-  /** Includes the statements that hang. */
+  /** Includes the statements that hang, and those that have long waited for a connection. */
   #listFailing(): Failing[] {
     const nowMs = this.#clock.monotonic()
     for (const [key, { lastMs }] of this.#failing)
       if (nowMs - lastMs > forgetAfterMs && !this.#isRepeating(key)) this.#failing.delete(key)
-    const hanging = this.#listShortStatements()
-      .filter(({ startedMs }) => nowMs - startedMs >= reportAfterMs)
-      .map(({ subject, startedMs: firstMs }): Failing => {
-        const problem = 'a statement has no answer yet'
-        return { kind: 'databaseHangs', problem, subject, firstMs, lastMs: nowMs }
-      })
-    return [...this.#failing.values(), ...hanging]
+    const listOld = (
+      all: Iterable<Pick<Statement, 'subject' | 'startedMs'>>,
+      kind: CauseKind,
+      problem: string,
+    ): Failing[] =>
+      [...all]
+        .filter(({ startedMs }) => nowMs - startedMs >= reportAfterMs)
+        .map(({ subject, startedMs }) => ({
+          kind,
+          problem,
+          subject,
+          firstMs: startedMs,
+          lastMs: nowMs,
+        }))
+    // While no login succeeds, the wait has that cause.
+    const isConnected = nowMs - this.answeredAtMs < reportAfterMs
+    return [
+      ...this.#failing.values(),
+      ...listOld(this.#listShortStatements(), 'databaseHangs', 'a statement has no answer yet'),
+      ...(isConnected
+        ? listOld(this.#waiting, 'databaseBusy', 'statements wait for a connection')
+        : []),
+    ]
   }
 
   #isRepeating(key: string): boolean {

@@ -46,6 +46,7 @@ export class Loan implements Queryable {
   #pooled: Pooled<Session> | undefined
   /** Set when the loan has ended, or could not begin. */
   #failure: DatabaseFailure | undefined
+  #endWait: (() => void) | undefined
   #abortStatement: ((failure: DatabaseFailure) => void) | undefined
 
   /** Requests the connection. */
@@ -62,14 +63,18 @@ export class Loan implements Queryable {
       waitMs: Math.max(timeoutMs, minWaitMs),
       onGranted: (pooled) => {
         this.#pooled = pooled
+        this.#endWait?.()
         resolve()
       },
       onRefused: (failure) => {
         this.#failure = failure
+        this.#endWait?.()
         resolve()
       },
     }
     lender.pool.request(this.#request)
+    if (this.isWaiting && terms.subject !== undefined)
+      this.#endWait = lender.health.onWaiting(terms.subject)
   }
 
   get isWaiting(): boolean {
@@ -149,6 +154,7 @@ export class Loan implements Queryable {
     const pooled = this.#pooled
     this.#pooled = undefined
     this.#failure ??= failure
+    this.#endWait?.()
     if (pooled === undefined) pool.withdraw(this.#request)
     else pool.release(pooled, isBroken)
   }

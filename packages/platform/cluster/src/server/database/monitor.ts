@@ -93,7 +93,9 @@ export class DatabaseMonitor {
   readonly #findOldTransaction = async (): Promise<void> => {
     const { clock, dialect, selector } = this.#owner
     const [journal] = selector.progress.keys()
-    const name = journal && toName(await dialect.findOldTransaction?.(this.#database, journal))
+    const isKnown = this.#oldTransaction !== undefined
+    const name =
+      journal && toName(await dialect.findOldTransaction?.(this.#database, journal, isKnown))
     if (!name) this.#oldTransaction = undefined
     else if (name === this.#oldTransaction?.name) this.#oldTransaction.isConfirmed = true
     else this.#oldTransaction = { name, since: clock.now(), isConfirmed: false }

@@ -44,8 +44,10 @@ const oldestHolderSql = `SELECT name FROM (
 /** Each write of a journal looks up its lease like this. */
 const lookUpSql = `EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT JSON)
   SELECT epoch FROM settee_lease WHERE cluster = ?`
-/** A lookup reads 3 pages without old versions, and a whole write takes some tenths of a ms. */
-const maxLookUp = { pageCount: 16, durationMs: 0.2 }
+/** A lookup reads 2 pages without old versions. */
+const maxLookUpPages = 16
+/** A write that does not wait for the disk costs about ten lookups of a key that has no row. */
+const maxLookUpRatio = 8
 /** A busy server can make any single lookup slow. */
 const lookUpCount = 3
 
@@ -62,18 +64,30 @@ export function findBlocker(database: Queryable): Promise<string | undefined> {
   return readName(database, blockerSql)
 }
 
-/** Measures the cost, because the age of a transaction does not say how many versions it keeps. */
+/**
+ * Measures the cost, because the age of a transaction does not say how many versions it keeps.
+ * @param isKnown skips the comparison of the times, which would waver near its limit.
+ */
 export async function findOldTransaction(
   database: Queryable,
   journal: string,
+  isKnown: boolean,
 ): Promise<string | undefined> {
+  let [leaseMs, emptyMs] = [Infinity, Infinity]
   for (let count = 0; count < lookUpCount; count++) {
-    const [row] = (await database.query(lookUpSql, [journal])).rows
-    const [{ Plan: plan, 'Execution Time': durationMs }] = row!['QUERY PLAN'] as [Plan]
-    const pageCount = plan['Shared Hit Blocks'] + plan['Shared Read Blocks']
-    if (pageCount < maxLookUp.pageCount || durationMs < maxLookUp.durationMs) return undefined
+    const { pageCount, durationMs } = await measureLookUp(database, journal)
+    if (pageCount < maxLookUpPages) return undefined
+    leaseMs = Math.min(leaseMs, durationMs)
+    emptyMs = Math.min(emptyMs, (await measureLookUp(database, '')).durationMs)
   }
+  if (leaseMs < maxLookUpRatio * emptyMs && !isKnown) return undefined
   return readName(database, oldestHolderSql)
+}
+
+async function measureLookUp(database: Queryable, journal: string) {
+  const [row] = (await database.query(lookUpSql, [journal])).rows
+  const [{ Plan: plan, 'Execution Time': durationMs }] = row!['QUERY PLAN'] as [Plan]
+  return { pageCount: plan['Shared Hit Blocks'] + plan['Shared Read Blocks'], durationMs }
 }
 
 async function readName(database: Queryable, text: string): Promise<string | undefined> {

@@ -7,7 +7,7 @@
  */
 import type { Clock, Timer } from '@settee/kit/internal'
 import { mayStart, minConnections, shareOf, sizeOfShare } from '../../core/connection-shares.ts'
-import { slowKinds, urgentKinds, workKinds } from '../../core/connection-shares.ts'
+import { isLogFirst, slowKinds, workKinds } from '../../core/connection-shares.ts'
 import type { Share, WorkKind } from '../../core/connection-shares.ts'
 import type { Profile } from './dialect.ts'
 import { DatabaseFailure, toFailure } from './failure.ts'
@@ -59,8 +59,9 @@ export class SessionPool<Session extends PoolSession> {
   readonly #all = new Set<Pooled<Session>>()
   readonly #usage = byKind(() => 0)
   readonly #waiting = byKind(() => new Map<Request<Session>, Timer | undefined>())
-  /** The kind that was served longest ago is first. */
-  #slowOrder: readonly WorkKind[] = slowKinds
+  /** Of the slow kinds, the one that was served longest ago is first. */
+  #order: readonly WorkKind[] = workKinds
+  #wasLeaseLast = false
   /** Why the last attempt to connect has failed. */
   #refusal: DatabaseFailure | undefined
   #isConnecting = false
@@ -140,12 +141,18 @@ export class SessionPool<Session extends PoolSession> {
     this.#dispatch()
   }
 
+  /** The number of connections to divide. */
+  get #total(): number {
+    const isLimited = this.#refusal !== undefined && this.#all.size > 0
+    return isLimited ? this.#all.size : this.#options.maxConnections
+  }
+
   #dispatch(): void {
     for (const pooled of this.#all)
       if (pooled.kind === undefined && pooled.session.isClosed) this.#drop(pooled)
     let needsConnection = false
-    for (const kind of urgentKinds) needsConnection = this.#serve(kind) || needsConnection
-    for (const kind of this.#slowOrder) needsConnection = this.#serve(kind) || needsConnection
+    if (isLogFirst(this.#usage, this.#total, this.#wasLeaseLast)) this.#serve('log', 1)
+    for (const kind of this.#order) needsConnection = this.#serve(kind) || needsConnection
     if (needsConnection) this.#connectIfDue()
     else if (this.#isClosed) {
       this.#retryTimer?.cancel()
@@ -155,15 +162,14 @@ export class SessionPool<Session extends PoolSession> {
   }
 
   /** @returns whether a request of this kind waits for a new connection. */
-  #serve(kind: WorkKind): boolean {
-    const refusal = this.#all.size > 0 ? this.#refusal : undefined
-    const total = refusal === undefined ? this.#options.maxConnections : this.#all.size
+  #serve(kind: WorkKind, maxUsage = Infinity): boolean {
+    const total = this.#total
     let needsConnection = false
     for (const request of this.#waiting[kind].keys()) {
-      const isAllowed = mayStart(kind, this.#usage, total)
+      const isAllowed = this.#usage[kind] < maxUsage && mayStart(kind, this.#usage, total)
       const pooled = isAllowed ? this.#findIdle(request, total) : undefined
       if (pooled !== undefined) this.#grant(request, pooled)
-      else if (sizeOfShare(shareOf(kind), total) === 0) this.#refuse(request, refusal!)
+      else if (sizeOfShare(shareOf(kind), total) === 0) this.#refuse(request, this.#refusal!)
       else if (request.mustBeOpen && !this.#hasSession(shareOf(kind)))
         this.#refuse(request, new DatabaseFailure('away', 'no connection is open'))
       else needsConnection ||= isAllowed && !request.mustBeOpen
@@ -199,8 +205,9 @@ export class SessionPool<Session extends PoolSession> {
     this.#usage[kind]++
     pooled.kind = kind
     pooled.share = shareOf(kind)
-    if (this.#slowOrder.includes(kind))
-      this.#slowOrder = [...this.#slowOrder.filter((one) => one !== kind), kind]
+    if (pooled.share === 'journals') this.#wasLeaseLast = kind === 'lease'
+    else if (slowKinds.some((one) => one === kind))
+      this.#order = [...this.#order.filter((one) => one !== kind), kind]
     request.onGranted(pooled)
   }
 

@@ -18,6 +18,12 @@ interface TableOptions {
   readonly onClosed?: () => void
 }
 
+interface Preparation {
+  readonly done: Promise<void>
+  readonly generation: number
+  readonly untilMs: number
+}
+
 const subjects: Readonly<Record<Purpose, string>> = {
   read: 'waiting work',
   write: 'writes of waiting work and the creation of tables',
@@ -25,6 +31,10 @@ const subjects: Readonly<Record<Purpose, string>> = {
   archive: 'the archive',
 }
 const tableProblems: readonly TableProblem[] = ['full', 'noTable', 'denied', 'damaged']
+
+/** Partitions start at about the same time. A node that starts over later looks again. */
+const preparationMs = 60_000
+const preparations = new WeakMap<DatabaseOwner, Map<string, Preparation>>()
 
 /** Returns tables with connections of their own, for a program that is not a node. */
 export function openTableDatabase(
@@ -94,6 +104,19 @@ export class SharedTables implements TableDatabase {
     } finally {
       loan.release()
     }
+  }
+
+  prepareOnce(key: string, prepare: () => Promise<void>): Promise<void> {
+    const { clock, generation } = this.#owner
+    const known = preparations.get(this.#owner) ?? new Map<string, Preparation>()
+    preparations.set(this.#owner, known)
+    const earlier = known.get(key)
+    if (earlier?.generation === generation && clock.monotonic() < earlier.untilMs)
+      return earlier.done
+    const done = prepare()
+    known.set(key, { done, generation, untilMs: clock.monotonic() + preparationMs })
+    done.catch(() => known.get(key)?.done === done && known.delete(key))
+    return done
   }
 
   checkLeader(query: Query): Promise<void> {

@@ -120,3 +120,19 @@ it('a checkpoint that fails in the worker is retried every 10 s, the fourth time
   assert.match(tables.lease.checkpoint, /"index":7/)
   assert.equal(journal.checkpoints.failure, undefined)
 })
+
+it('the lease is renewed while a batch waits for a connection, and the batch takes later records', async () => {
+  const tables = new Tables()
+  const connection = { isFree: false, onReady() {} }
+  const reserve = (onReady: () => void) => Object.assign(connection, { onReady }).isFree
+  const openEngine = async () => ({ ...instantEngine(tables), reserve })
+  const { clock, journal, stream } = await open(tables, { openEngine })
+  stream.append(Uint8Array.of(1))
+  await pass(clock, 5000)
+  stream.append(Uint8Array.of(2))
+  assert.deepEqual([journal.isCurrent, stream.durableIndex], [true, 0])
+  connection.isFree = true
+  connection.onReady()
+  await pass(clock, 0)
+  assert.deepEqual([journal.batch, stream.durableIndex], [1, 2])
+})
