@@ -3,7 +3,7 @@ import type { ApiHandlers, AppContext, Incident, ModuleInstance } from '@settee/
 import type { clusterApi, NodeRow, Nodes } from '../api.ts'
 import { refused } from '../errors.ts'
 import { measureNode } from '../metrics.ts'
-import { delaysWork, toIncidents } from '../server/database/causes.ts'
+import { explainsJournal, toIncidents } from '../server/database/causes.ts'
 import type { NodeView } from '../server/node-view.ts'
 import { findAbsentMembers, findIncidents, restartMs } from './incidents.ts'
 
@@ -65,8 +65,7 @@ export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance
 /** Whether the incident is about a node that is unfit because it cannot use the main database. */
 function hasDatabaseCause(node: NodeView, { kind, values }: Omit<Incident, 'module'>): boolean {
   const peer = node.peers.find((one) => one.isReachable && one.address === values['address'])
-  const causes = kind === 'troubled' ? (peer?.causes ?? []) : []
-  return causes.some((cause) => cause.database === node.database && delaysWork(cause))
+  return kind === 'troubled' && explainsJournal(peer?.causes ?? [], 0)
 }
 
 function findUnfitLeader({ fitness, self: { address } }: NodeView): Omit<Incident, 'module'>[] {

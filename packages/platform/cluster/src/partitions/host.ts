@@ -14,11 +14,10 @@ import {
 } from '@settee/kit/internal'
 import type { Assignment } from '../core/balance.ts'
 import { clusterError } from '../errors.ts'
-import { delaysWork } from '../server/database/causes.ts'
+import { explainsJournal } from '../server/database/causes.ts'
 import type { Node } from '../server/node.ts'
 import { roundsPerLease } from '../server/peers.ts'
 import { findAcceptedLoss, nameLossFlag } from './accepted-loss.ts'
-import { describeJournal } from './addresses.ts'
 import { Directory, type NodeReport, type ReplicaReport } from './directory.ts'
 import { NodeCalls } from './node-calls.ts'
 import { PartitionReplica } from './replica.ts'
@@ -130,10 +129,7 @@ export class PartitionHost {
 
   /** Whether an incident of the partition's database names the cause of the partition's problems. */
   hasDatabaseCause(partition: number): boolean {
-    const causes = this.#node.databaseCauses.filter(delaysWork)
-    if (causes.length === 0) return false
-    const shown = describeJournal(this.#options.urlOf(partition))
-    return causes.some(({ database }) => database === shown)
+    return explainsJournal(this.#node.databaseCauses, partition)
   }
 
   /**

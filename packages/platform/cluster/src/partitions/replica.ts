@@ -8,6 +8,7 @@ import type { AppContext, Module, ModuleInstance, RunningModule } from '@settee/
 import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import { createReplica } from '@settee/journal/internal'
 import { messageOf, Secret, stopAll, type Meter, type Service } from '@settee/kit/internal'
+import { nameJournal } from '../server/database/causes.ts'
 import type { JournalPlace } from '../server/database/databases.ts'
 import { openJournalEngine } from '../server/engine/sql-engine.ts'
 import { SharedTables } from '../server/engine/table-database.ts'
@@ -149,7 +150,7 @@ export class PartitionReplica {
         ? createWatermarkPerJournal(dataDir, (problem) => log.warn(problem))
         : undefined,
       defer: setImmediate,
-      openEngine: (user) => openJournalEngine(place, user, `partition ${partition}`),
+      openEngine: (user) => openJournalEngine(place, user, nameJournal(partition)),
       buildInWorker,
       isBehind: shouldYield,
       onLeaseView: ({ leader }) => void (this.#leaseHolder = leader),

@@ -19,7 +19,7 @@ import type { LeaseView } from '../core/engine.ts'
 import { isEngineUnavailable, outdated } from '../core/reading.ts'
 import { nameAllLossFlags } from '../partitions/accepted-loss.ts'
 import { parseEngineAddress, type EngineAddress } from './database/address.ts'
-import { delaysWork } from './database/causes.ts'
+import { explainsJournal, nameJournal } from './database/causes.ts'
 import type { Databases, JournalPlace } from './database/databases.ts'
 import { findProblem } from './database/failure.ts'
 import type { Cause } from './database/health.ts'
@@ -107,7 +107,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
         : undefined,
       defer: setImmediate,
       openEngine: (user) =>
-        raft?.openEngine(ctx.startup.signal) ?? openJournalEngine(this.place!, user, 'the journal'),
+        raft?.openEngine(ctx.startup.signal) ??
+        openJournalEngine(this.place!, user, nameJournal(0)),
       buildInWorker,
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
       onLeaseView: (view) => this.#onLeaseView(view),
@@ -181,7 +182,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   get isStoppedByDatabase(): boolean {
     const hasLeader = this.epoch > 0 ? this.isCurrent : this.#leadingPeer?.isReachable === true
-    return !hasLeader && this.databases.listCauses().some(delaysWork)
+    return !hasLeader && explainsJournal(this.databases.listCauses(), 0)
   }
 
   get #leadingPeer(): Peer | undefined {

@@ -37,9 +37,14 @@ export function describeCause({ kind, database, problem, subjects }: Cause): str
   return `The database ${database} ${summary}: ${problem}.${effect} ${remedy}.`
 }
 
-/** Whether the cause explains why the users of its database fail. */
-export function delaysWork({ kind, subjects }: Cause): boolean {
-  return subjects.length > 0 || kind === 'twoPrimaries'
+/** The name of a journal among the subjects of a cause. Nodes send it to each other. @format */
+export function nameJournal(partition: number): string {
+  return partition === 0 ? 'the journal' : `partition ${partition}`
+}
+
+/** Whether one of the causes explains why the journal of this partition cannot be used. */
+export function explainsJournal(causes: readonly Cause[], partition: number): boolean {
+  return causes.some(({ subjects }) => subjects.includes(nameJournal(partition)))
 }
 
 export function toIncidents(causes: readonly Cause[]): Omit<Incident, 'module'>[] {

@@ -221,7 +221,7 @@ function isAboutConnecting(kind: CauseKind): boolean {
 
 /** One failure is enough to prove these. */
 function isCertain(kind: CauseKind): boolean {
-  return kind === 'databaseFull' || kind === 'databaseDenied' || kind === 'databaseBusy'
+  return ['twoPrimaries', 'databaseFull', 'databaseDenied', 'databaseBusy'].includes(kind)
 }
 
 function isLasting({ firstMs, lastMs }: Failing): boolean {

@@ -33,16 +33,19 @@ export class DatabaseMonitor {
 
   listCauses(): Cause[] {
     const { address, health } = this.#owner
+    const failures = health.listCauses()
     const conflict = this.#describeConflict()
-    const causes = health
-      .listCauses()
-      .filter(({ kind }) => kind !== 'twoPrimaries' || conflict === undefined)
+    const causes = failures
+      .filter(({ kind }) => kind !== conflict?.kind)
       .map((cause) =>
         cause.kind === 'databaseHangs'
           ? { ...cause, problem: this.#blocker ?? cause.problem }
           : cause,
       )
-    if (conflict !== undefined) causes.push(conflict)
+    if (conflict !== undefined) {
+      const subjects = failures.find(({ kind }) => kind === conflict.kind)?.subjects ?? []
+      causes.push({ ...conflict, subjects })
+    }
     if (this.#oldTransaction?.isConfirmed) {
       const { name: problem, since } = this.#oldTransaction
       const database = address.shown
