@@ -12,7 +12,8 @@ import { untilNoIncident, untilOnlyIncident } from './installation.ts'
 import { testConnectionLimit, testTooFewConnections } from './rules.ts'
 
 const server = await startPostgres()
-after(() => server.stop())
+const servers: { stop(): Promise<void> }[] = [server]
+after(() => Promise.all(servers.map((one) => one.stop())))
 
 testConnectionLimit(server.url, 12)
 testTooFewConnections(server.url)
@@ -60,9 +61,9 @@ test('a silent first host is tried only at the start and in the background', asy
 
 test('without its synchronous standby a node says why it hangs, and uses no more connections', async (t) => {
   const pair = await startPostgresPair({ isSynchronous: true })
+  servers.push(pair)
   const route = (url: string) => url.replace('@', `@127.0.0.1:${pair.standby.port},`)
   const site = await install(t, pair.primary.url, { route, settings: { 'cluster.lease': '3s' } })
-  t.after(() => pair.stop())
   await site.work(20)
   await site.untilTablesAreUsed()
   await pair.holdBack()
@@ -76,10 +77,10 @@ test('without its synchronous standby a node says why it hangs, and uses no more
 
 test('two primaries that each have writes of their own stop all work, until one is stopped', async (t) => {
   const pair = await startPostgresPair({ isSynchronous: false })
+  servers.push(pair)
   const second = await startRelay(t, pair.standby.port)
-  const route = (url: string) => url.replace(/\/db_/, `,${second.address}/db_`)
+  const route = (url: string) => url.replace(/\/\w+$/, `,${second.address}$&`)
   const site = await install(t, pair.primary.url, { route, settings: { 'cluster.lease': '3s' } })
-  t.after(() => pair.stop())
   await site.work(10)
   second.cutWhen(() => true, 'end')
   await pair.holdBack()

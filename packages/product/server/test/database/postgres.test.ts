@@ -13,8 +13,9 @@ import {
 } from './installation.ts'
 import { testConnectionLimit, testLockedTables } from './rules.ts'
 
-const server = await startPostgres()
-after(() => server.stop())
+// An open write keeps old versions in all databases of its server.
+const [server, quietServer] = await Promise.all([startPostgres(), startPostgres()])
+after(() => Promise.all([server.stop(), quietServer.stop()]))
 
 testConnectionLimit(server.url, 4, { 'cluster.database-connections': '4' })
 
@@ -39,9 +40,7 @@ describe('incidents', { concurrency: true }, () => {
   })
 
   test('an open transaction is named when it makes writes slow, until it ends', async (t) => {
-    const own = await startPostgres()
-    const site = await install(t, own.url)
-    t.after(() => own.stop())
+    const site = await install(t, quietServer.url)
     const other = await connect(t, site.adminUrl)
     await other('BEGIN ISOLATION LEVEL REPEATABLE READ')
     const { pid } = (await other('SELECT pg_backend_pid() AS pid'))[0]!

@@ -64,6 +64,9 @@ export class Checkpoints {
   #coveredBytes = 0
   #failureCount = 0
   #retryAtMs = -Infinity
+  #retriedAtMs = -Infinity
+  /** Deletes the rows before the previous checkpoint. Defined until that has succeeded. */
+  #drop: ((engine: CheckpointEngine) => Promise<void>) | undefined
   #engine: CheckpointEngine | undefined
   #work: Promise<void> | undefined
 
@@ -96,8 +99,25 @@ export class Checkpoints {
     // A database that has lost commits may report an older checkpoint again.
     else if (previous.number < this.#current.number) {
       this.#grownBytes -= this.#coveredBytes
-      this.#run((engine) => dropBefore(engine, previous, text))
+      this.#drop = async (engine) => {
+        await dropBefore(engine, previous, text)
+        this.#drop = this.failure = undefined
+      }
+      this.#run(this.#drop)
     }
+  }
+
+  /**
+   * Repeats what has failed even in an idle journal, so that the failure ends with its cause.
+   * @param writeBatch makes a checkpoint possible, whose parts need a batch number of their own.
+   */
+  retryIfDue(writeBatch: () => void): void {
+    const nowMs = this.#options.clock.monotonic()
+    if (this.failure === undefined || this.#work !== undefined) return
+    if (nowMs < Math.max(this.#retryAtMs, this.#retriedAtMs + retryMs)) return
+    this.#retriedAtMs = nowMs
+    if (this.#drop === undefined) writeBatch()
+    else this.#run(this.#drop)
   }
 
   /** To be called right after the streams have applied a batch. */

@@ -121,6 +121,24 @@ it('a checkpoint that fails in the worker is retried every 10 s, the fourth time
   assert.equal(journal.checkpoints.failure, undefined)
 })
 
+for (const call of ['writePart', 'dropBatches']) {
+  it(`a failed ${call} is repeated while the journal is idle`, async () => {
+    const tables = new Tables()
+    const { clock, failing, journal, stream } = await open(tables, { checkpointBytes: 1000 })
+    failing.add(call)
+    for (let round = 0; round < 2; round++) {
+      stream.append(new Uint8Array(1000))
+      await pass(clock, 500)
+    }
+    await pass(clock, 11_000)
+    assert.equal(journal.checkpoints.failure, 'no space')
+    failing.clear()
+    await pass(clock, 11_000)
+    assert.equal(journal.checkpoints.failure, undefined)
+    assert.ok(call === 'writePart' ? tables.lease.checkpoint : tables.readLease(0).first)
+  })
+}
+
 it('the lease is renewed while a batch waits for a connection, and the batch takes later records', async () => {
   const tables = new Tables()
   const connection = { isFree: false, onReady() {} }

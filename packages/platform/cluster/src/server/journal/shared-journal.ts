@@ -351,7 +351,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (failure && !this.databaseProblem) log.warn(`${failure.message}; retrying`)
     if (this.databaseProblem && !failure) log.info('the journal is available again')
     this.databaseProblem = failure?.message
-    if (this.state === 'open') this.checkpoints.note(this.#member!.checkpoint, true)
+    if (this.state !== 'open') return
+    this.checkpoints.note(this.#member!.checkpoint, true)
+    if (failure === undefined && !this.#isStopping)
+      this.checkpoints.retryIfDue(() => this.confirm(() => {}))
   }
 
   #onLead(epoch: number): void {
