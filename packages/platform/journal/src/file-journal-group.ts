@@ -91,7 +91,7 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
   }
 
   measure(meter: Meter): void {
-    this.log.onFlush = measureFlushes(meter)
+    this.log.onFlush = measureFlushes(meter, () => this.log.pendingFlushMs)
   }
 
   get leader(): Leader | undefined {

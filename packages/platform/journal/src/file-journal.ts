@@ -99,6 +99,8 @@ export class FileJournal implements Journal {
   #spareBatch: Batch | undefined
   #queuedBytes = 0
   #isFlushing = false
+  #isWriting = false
+  #writeStartMs = 0
   #flushCount = 0
   #onIdle: (() => void) | undefined
 
@@ -191,6 +193,18 @@ export class FileJournal implements Journal {
     const next = this.#batches.peek()
     const isOldestUnflushed = next !== undefined && next.firstIndex === this.#durableIndex + 1
     return this.#state === 'full' && isOldestUnflushed && next.tail.segment === undefined
+  }
+
+  /** The age of the flush in flight; 0 if there is none. */
+  get pendingFlushMs(): number {
+    return this.#isWriting ? this.#options.clock.monotonic() - this.#writeStartMs : 0
+  }
+
+  /** Why new work is refused until there is disk space or a file descriptor; else undefined. */
+  get fullReason(): string | undefined {
+    return this.#state === 'full'
+      ? fullError(this.#options.dir, this.#fullCause).message
+      : undefined
   }
 
   get flushedEnd(): { readonly segment: number; readonly position: number } | undefined {
@@ -316,11 +330,13 @@ export class FileJournal implements Journal {
   async #flushOldest(): Promise<void> {
     const batch = this.#batches.peek()
     const { clock } = this.#options
-    const startMs = clock.monotonic()
+    this.#writeStartMs = clock.monotonic()
+    this.#isWriting = true
     const isWritten = batch !== undefined && (await this.#writeBatch(batch))
+    this.#isWriting = false
     if (isWritten && this.#state !== 'failed') {
       this.#flushCount++
-      this.onFlush?.(batch, clock.monotonic() - startMs)
+      this.onFlush?.(batch, clock.monotonic() - this.#writeStartMs)
       this.#queuedBytes -= batch.length
       this.#durableIndex = batch.lastIndex
       this.#spareBatch = batch

@@ -10,6 +10,7 @@
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { lockDir } from './dir-lock.ts'
+import { countDiskCall, DiskCallCounter } from './disk-calls.ts'
 
 export interface JournalFile {
   readonly sizeBytes: number
@@ -105,16 +106,17 @@ async function syncDir(dir: string): Promise<void> {
   }
 }
 
-/** The real file system. */
+/** The real file system. Its calls are counted, so that a `DiskWatch` finds those that hang. */
 export const nodeFiles: JournalFiles = {
-  makeDir,
+  makeDir: (dir) => countDiskCall(dir, makeDir(dir)),
   lockDir,
-  list: (dir) => fs.promises.readdir(dir),
-  create: (path) => openNodeFile(path, O_RDWR | O_CREAT | O_TRUNC, false),
-  open: (path) => openNodeFile(path, O_RDWR | (usesDsync ? O_DSYNC : 0), usesDsync),
-  rename: (from, to) => fs.promises.rename(from, to),
-  remove: (path) => fs.promises.rm(path, { force: true }),
-  syncDir,
+  list: (dir) => countDiskCall(dir, fs.promises.readdir(dir)),
+  create: (path) => countDiskCall(path, openNodeFile(path, O_RDWR | O_CREAT | O_TRUNC, false)),
+  open: (path) =>
+    countDiskCall(path, openNodeFile(path, O_RDWR | (usesDsync ? O_DSYNC : 0), usesDsync)),
+  rename: (from, to) => countDiskCall(to, fs.promises.rename(from, to)),
+  remove: (path) => countDiskCall(path, fs.promises.rm(path, { force: true })),
+  syncDir: (dir) => countDiskCall(dir, syncDir(dir)),
 }
 
 function openNodeFile(path: string, flags: number, isDurable: boolean): Promise<JournalFile> {
@@ -142,6 +144,9 @@ class NodeFile implements JournalFile {
   /** The name that /proc showed at the last reading of the link count. */
   #procName: string | undefined
   #linkCountReadMs = -Infinity
+  /** Separate counters, because reads from the page cache succeed while a flush hangs. */
+  readonly #reads: DiskCallCounter
+  readonly #writes: DiskCallCounter
 
   constructor(fd: number, path: string, stats: fs.Stats, isDurable: boolean) {
     this.#fd = fd
@@ -149,15 +154,19 @@ class NodeFile implements JournalFile {
     this.sizeBytes = stats.size
     this.#countsLinks = stats.nlink > 0
     this.#isDurable = isDurable
+    this.#reads = new DiskCallCounter(path)
+    this.#writes = new DiskCallCounter(path)
   }
 
   read(into: Uint8Array, at: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const length = Math.min(into.length, maxTransferBytes)
       fs.read(this.#fd, into, 0, length, at, (error, count) => {
+        this.#reads.endedCount++
         if (error === null) resolve(count)
         else reject(this.#addPath(error))
       })
+      this.#reads.startedCount++
     })
   }
 
@@ -165,9 +174,11 @@ class NodeFile implements JournalFile {
     return new Promise((resolve, reject) => {
       const length = Math.min(bytes.length, maxTransferBytes)
       fs.write(this.#fd, bytes, 0, length, at, (error, count) => {
+        this.#writes.endedCount++
         if (error === null) resolve(count)
         else reject(this.#addPath(error))
       })
+      this.#writes.startedCount++
     })
   }
 
@@ -179,18 +190,23 @@ class NodeFile implements JournalFile {
     if (this.#isDurable) return Promise.resolve()
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.#fd, (error) => {
+        this.#writes.endedCount++
         if (error === null) resolve()
         else reject(this.#addPath(error))
       })
+      this.#writes.startedCount++
     })
   }
 
   close(): Promise<void> {
     return new Promise((resolve, reject) => {
       fs.close(this.#fd, (error) => {
+        this.#reads.close()
+        this.#writes.close()
         if (error === null || error === undefined) resolve()
         else reject(this.#addPath(error))
       })
+      this.#writes.startedCount++
     })
   }
 

@@ -110,6 +110,10 @@ export class LogStream implements Journal {
     if (shared.options.files === nodeFiles) this.buildSnapshot = this.#buildSnapshot.bind(this)
   }
 
+  get condition(): LogCondition {
+    return this.#shared.log
+  }
+
   get snapshotIndex(): number {
     return this.#snapshotIndex
   }
@@ -447,4 +451,12 @@ function tooLargeError(sizeBytes: number, maxBytes: number): SetteeError {
     'SETTEE_JOURNAL_RECORD_TOO_LARGE',
     `a snapshot of ${sizeBytes} bytes is over the limit of ${maxBytes}; raise maxSnapshotBytes`,
   )
+}
+
+/** What prevents the log of all streams from accepting work. Its members are always current. */
+export type LogCondition = Pick<FileJournal, 'pendingFlushMs' | 'fullReason'>
+
+/** Returns undefined unless `journal` is a stream of a journal group on disk. */
+export function conditionOf(journal: Journal): LogCondition | undefined {
+  return journal instanceof LogStream ? journal.condition : undefined
 }

@@ -8,6 +8,17 @@ export const metrics = defineMetrics({
     summary: 'Time to write a batch and make it durable.',
     unit: 'seconds',
   },
+  settee_journal_flush_pending_seconds: {
+    type: 'gauge',
+    summary: "Age of the journal's oldest unfinished flush; 0 if there is none.",
+    unit: 'seconds',
+  },
+  settee_disk_pending_seconds: {
+    type: 'gauge',
+    summary:
+      'Age of the oldest unfinished flush or other call to the disk of the data folder, in whole seconds.',
+    unit: 'seconds',
+  },
   settee_journal_batch_bytes: {
     type: 'histogram',
     summary: 'Bytes written per flush.',
@@ -22,8 +33,14 @@ export type OnFlush = (
   durationMs: number,
 ) => void
 
-/** Creates the flush metrics, for any implementation of the journal. */
-export function measureFlushes(meter: Meter): OnFlush {
+/**
+ * Creates the flush metrics, for any implementation of the journal.
+ *
+ * @param findPendingMs returns the age of the oldest unfinished flush, or 0.
+ */
+export function measureFlushes(meter: Meter, findPendingMs?: () => number): OnFlush {
+  if (findPendingMs !== undefined)
+    metrics.register(meter, { settee_journal_flush_pending_seconds: () => findPendingMs() / 1000 })
   const seconds = metrics.bind(meter, 'settee_journal_flush_seconds')
   const bytes = metrics.bind(meter, 'settee_journal_batch_bytes')
   const records = metrics.bind(meter, 'settee_journal_batch_records')

@@ -4,6 +4,8 @@ import path from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createManualClock, type ManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
+import { until } from '@settee/test-support/until'
+import { allDiskCalls } from './disk-calls.ts'
 import { createFileJournalGroup } from './file-journal-group.ts'
 import type { JournalGroup } from './journal-group.ts'
 import { createReplica, type Replica } from './replica.ts'
@@ -40,6 +42,25 @@ async function settle({ replica }: Life, snapshotCount: number): Promise<void> {
     await new Promise(setImmediate)
   }
 }
+
+test("the thread's calls to the disk are counted in the main thread", async (t) => {
+  const dir = await createDir(t)
+  const life = await startLife(dir)
+  const proposals = Array.from({ length: 20 }, (_, i) => life.replica.proposeAsync(i))
+  const calls = await until(
+    () =>
+      [...allDiskCalls].find(
+        (one) => one.path === path.join(dir, 'stream-sum') && one.endedCount > 0,
+      ),
+    { intervalMs: 0 },
+  )
+  await Promise.all(proposals)
+  await settle(life, 1)
+  assert.equal(calls.startedCount, calls.endedCount)
+  assert.equal(allDiskCalls.has(calls), false)
+  await life.replica.stop()
+  await life.group.stop()
+})
 
 test('a thread makes each snapshot from the last and the records since', async (t) => {
   const dir = await createDir(t)

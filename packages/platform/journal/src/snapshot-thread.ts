@@ -7,9 +7,10 @@
 import os from 'node:os'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { allDiskCalls, type DiskCalls } from './disk-calls.ts'
 import type { MachineSource } from './journal.ts'
 import type { StateMachine } from './replica.ts'
-import type { StreamRecords } from './stream-reader.ts'
+import { streamDir, type StreamRecords } from './stream-reader.ts'
 
 export interface SnapshotJob {
   readonly dir: string
@@ -19,6 +20,12 @@ export interface SnapshotJob {
   readonly source: MachineSource
   /** A larger snapshot is not written. */
   readonly maxSnapshotBytes: number
+}
+
+/** What the thread receives. */
+export interface CountedSnapshotJob extends SnapshotJob {
+  /** The thread counts its calls to the disk here: first the started ones, then the ended ones. */
+  readonly callCounts: Int32Array<SharedArrayBuffer>
 }
 
 /** The extension is `.ts` in the repository, and `.js` in a published package. */
@@ -33,8 +40,23 @@ const resourceLimits = { maxYoungGenerationSizeMb: 12 }
 /**
  * Resolves with the size of the state in bytes, after the thread has exited and freed its memory.
  */
-export function buildSnapshot(job: SnapshotJob, signal: AbortSignal): Promise<number> {
-  return runBeside(worker, job, signal)
+export async function buildSnapshot(job: SnapshotJob, signal: AbortSignal): Promise<number> {
+  const callCounts = new Int32Array(new SharedArrayBuffer(8))
+  const calls: DiskCalls = {
+    path: streamDir(job.dir, job.records.stream),
+    get startedCount() {
+      return Atomics.load(callCounts, 0)
+    },
+    get endedCount() {
+      return Atomics.load(callCounts, 1)
+    },
+  }
+  allDiskCalls.add(calls)
+  try {
+    return await runBeside(worker, { ...job, callCounts } satisfies CountedSnapshotJob, signal)
+  } finally {
+    allDiskCalls.delete(calls)
+  }
 }
 
 /** Called in the worker thread. Creates an empty machine like that of the main thread. */

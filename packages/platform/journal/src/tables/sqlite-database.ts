@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { systemClock } from '@settee/kit/internal'
+import { DiskCallCounter } from '../disk-calls.ts'
 import { explainProblem, timeLimitsMs, type Purpose, type Query } from './database.ts'
 import type { TableAnswer, TableDatabase, TableValue } from './database.ts'
 import { sqliteFilesOf, type SqliteFiles } from './sqlite-files.ts'
@@ -27,7 +28,7 @@ export function openSqlite(dataDir: string | null, limitsMs = timeLimitsMs): Tab
       threads.size === 0 && !(files && (existsSync(files.mark) || existsSync(files.database))),
     async use(purpose, work) {
       const key = files === null ? 'read' : purpose
-      const thread = threads.get(key) ?? new SqliteThread(files, shown, key !== 'read')
+      const thread = threads.get(key) ?? new SqliteThread(files, shown, key)
       threads.set(key, thread)
       try {
         return await thread.use(work, limitsMs[purpose])
@@ -48,16 +49,21 @@ class SqliteThread {
   readonly #files: SqliteFiles | null
   readonly #shown: string
   readonly #endsWhenIdle: boolean
+  /** Only writes are counted as calls to the disk, because a search may be slow on any disk. */
+  readonly #isCounted: boolean
   #worker: Worker | undefined
+  /** The statements of the current worker. */
+  #calls: DiskCallCounter | undefined
   #onReply: ((reply: SqliteReply) => void) | undefined
   /** Resolves when all earlier users have finished. */
   #turn: Promise<unknown> = Promise.resolve()
   #idleTimer: NodeJS.Timeout | undefined
 
-  constructor(files: SqliteFiles | null, shown: string, endsWhenIdle: boolean) {
+  constructor(files: SqliteFiles | null, shown: string, purpose: Purpose) {
     this.#files = files
     this.#shown = shown
-    this.#endsWhenIdle = endsWhenIdle
+    this.#endsWhenIdle = purpose !== 'read'
+    this.#isCounted = purpose === 'write' || purpose === 'archive'
   }
 
   use<Result>(work: (query: Query) => Promise<Result>, limitMs: number): Promise<Result> {
@@ -111,7 +117,13 @@ class SqliteThread {
       workerData: this.#files,
       resourceLimits: { maxYoungGenerationSizeMb: 4 },
     })
-    worker.on('message', (reply: SqliteReply) => worker === this.#worker && this.#onReply?.(reply))
+    const calls = (this.#calls = this.#isCounted ? new DiskCallCounter(this.#shown) : undefined)
+    // An abandoned thread ends only when the disk has responded, so its statement counts until then.
+    worker.on('exit', () => calls?.close())
+    worker.on('message', (reply: SqliteReply) => {
+      if (calls !== undefined) calls.endedCount = calls.startedCount
+      if (worker === this.#worker) this.#onReply?.(reply)
+    })
     worker.on('error', (error: Error) => this.#abandon(worker, error.message))
     worker.on('exit', () => this.#abandon(worker, 'their thread has ended'))
     // The timer of a running statement keeps the process alive.
@@ -138,6 +150,7 @@ class SqliteThread {
     const copies = values.map((one) => (one instanceof Uint8Array ? new Uint8Array(one) : one))
     const buffers = copies.flatMap((one) => (one instanceof Uint8Array ? [one.buffer] : []))
     worker.postMessage({ text, values: copies } satisfies SqliteRequest, buffers)
+    if (this.#calls !== undefined) this.#calls.startedCount++
     // A database in memory would end with its thread, and cannot hang on a disk.
     const onTimeout = () => this.#files && this.#abandon(worker, `no answer within ${limitMs} ms`)
     const timer = systemClock.after(limitMs, onTimeout)

@@ -2,7 +2,7 @@
  * Detects a hanging disk. Nothing else would detect it: the disk returns no error, and the leader
  * keeps its lease because renewing the lease needs no disk access.
  */
-import type { JournalFile, JournalFiles } from '@settee/journal/internal'
+import { observeFiles, type JournalFiles } from '@settee/journal/internal'
 
 export class DiskMonitor {
   /** The given file operations, wrapped so that they are monitored. */
@@ -13,15 +13,7 @@ export class DiskMonitor {
   #nowMs = 0
 
   constructor(files: JournalFiles) {
-    this.files = {
-      ...files,
-      list: (dir) => this.#watch(files.list(dir)),
-      create: (path) => this.#watch(files.create(path)).then(this.#wrap),
-      open: (path) => this.#watch(files.open(path)).then(this.#wrap),
-      rename: (from, to) => this.#watch(files.rename(from, to)),
-      remove: (path) => this.#watch(files.remove(path)),
-      syncDir: (dir) => this.#watch(files.syncDir(dir)),
-    }
+    this.files = observeFiles(files, (call) => this.#watch(call))
   }
 
   /** @returns how long the oldest call has waited, in ms. */
@@ -29,14 +21,6 @@ export class DiskMonitor {
     this.#nowMs += tickMs
     return this.#nowMs - (this.#calls.values().next().value ?? this.#nowMs)
   }
-
-  readonly #wrap = (file: JournalFile): JournalFile => ({
-    sizeBytes: file.sizeBytes,
-    read: (into, at) => this.#watch(file.read(into, at)),
-    write: (bytes, at) => this.#watch(file.write(bytes, at)),
-    sync: () => this.#watch(file.sync()),
-    close: () => this.#watch(file.close()),
-  })
 
   #watch<Result>(call: Promise<Result>): Promise<Result> {
     this.#calls.set(call, this.#nowMs)
