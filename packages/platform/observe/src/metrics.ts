@@ -33,6 +33,11 @@ export const metrics = defineMetrics({
     type: 'counter',
     summary: 'Completed evaluations of all alert rules.',
   },
+  settee_alerts_webhook_failures: {
+    type: 'gauge',
+    summary: 'Deliveries to the webhook that have failed or timed out since its last success.',
+    labels: ['webhook'],
+  },
   // The store's thread has no meter, so `store/latest-metrics.ts` adds the next four metrics to
   // each scrape.
   settee_observe_store_refused_points_total: {

@@ -9,6 +9,7 @@ import {
   type ExportPlan,
 } from './export/export-plan.ts'
 import { Exporter } from './export/exporter.ts'
+import type { ObserveInstance } from './export/incidents.ts'
 import { writeOtlpLog } from './export/otlp-logs.ts'
 import { writeOtlpMetric } from './export/otlp-metrics.ts'
 import { writeOtlpSpan } from './export/otlp-spans.ts'
@@ -34,7 +35,7 @@ function defineObserve(hasControlPlane: boolean): Module {
     name: 'observe',
     summary: 'Records and exports metrics and traces.',
     settings: exportSettings,
-    create(ctx, settings) {
+    create(ctx, settings): ObserveInstance {
       const metrics = createMetrics()
       const plan = planExport(settings, ctx.env, ctx.identity)
       const isExported = (signal: 'traces' | 'metrics'): boolean =>
@@ -48,6 +49,7 @@ function defineObserve(hasControlPlane: boolean): Module {
       let stopMeasuring = (): void => {}
       return {
         meter: metrics,
+        exporters: allExporters,
         ...(tracer !== undefined && { tracer }),
         texts: {
           '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
@@ -117,6 +119,7 @@ function exportMetrics(ctx: AppContext, meter: Metrics, plan: ExportPlan) {
     for (const reading of meter.read()) exporter.add({ ...reading, startedAt, at })
   }
   return {
+    state: exporter.state,
     start(): void {
       exporter.start()
       // This does not use `clock`, because its timers keep the process alive.

@@ -12,12 +12,13 @@ import {
   type ModuleInstance,
 } from '@settee/boot/internal'
 import { assertMayServe } from '@settee/boot/internal/access'
-import type { Meter } from '@settee/kit/internal'
+import type { Clock, Meter } from '@settee/kit/internal'
 import { TokenList, hostSetting, onTokensChange } from '@settee/kit/internal'
 import { findTraceEvents } from './admin/timeline.ts'
 import { createTraceHandlers } from './admin/trace-handlers.ts'
 import { observeApi } from './api.ts'
 import type { Reading } from './core/readings.ts'
+import { findExportIncidents, type ObserveInstance } from './export/incidents.ts'
 import { planExport, type ExportSettings } from './export/export-plan.ts'
 import { metrics } from './metrics.ts'
 import type { Metrics } from './metrics/metrics.ts'
@@ -39,6 +40,8 @@ export interface StoreInstance extends ModuleInstance<(typeof observeApi)['metho
 }
 
 const dayMs = 86_400_000
+/** How long a scrape waits for the store's thread: half of Prometheus's default timeout. */
+const maxScrapeWaitMs = 5000
 
 /**
  * Does everything that `observe` does, and also receives traces, logs and metrics over OTLP. Add it
@@ -82,7 +85,7 @@ export const observeAll: Module = defineModule({
     const observeInstance = observe.create(
       ctx,
       hasCollector ? settings : ({ ...settings, 'metrics-every': 0 } as typeof settings),
-    )
+    ) as ObserveInstance
     const { warn } = ctx.log
     const options = optionsOf(ctx, settings)
     const thread = new StoreThread(options, ctx.clock, warn, () => ctx.access)
@@ -105,15 +108,9 @@ export const observeAll: Module = defineModule({
       readOthers: async (names: readonly string[]) =>
         thread.isDormant ? [] : queryStore('metrics', names),
       texts: {
-        // If the store thread is down, which raises an alert, still serve this process's own
-        // metrics.
-        '/metrics': async (accept) =>
-          thread.isDormant
-            ? formatMetrics(meter.read(), accept)
-            : queryStore('formatMetrics', meter.read(), accept).catch(() =>
-                formatMetrics(meter.read(), accept),
-              ),
+        '/metrics': (accept) => formatAllMetrics(thread, meter, accept, ctx.clock),
       },
+      incidents: () => findExportIncidents(observeInstance.exporters, ctx.clock.now()),
       async start() {
         assertMayServe({ ...ctx, host: settings.host })
         await thread.startLazily()
@@ -156,6 +153,25 @@ export function storeOf({ modules }: AppContext): StoreInstance {
       'the module "alerts" needs the trace store; add observeAll before it',
     )
   return storeModule.instance as StoreInstance
+}
+
+/**
+ * If the store's thread is down or hangs on its disk, which raises an alert, the result has only
+ * this process's own metrics.
+ */
+async function formatAllMetrics(
+  thread: StoreThread,
+  meter: Metrics,
+  accept: string,
+  clock: Clock,
+): Promise<ReturnType<typeof formatMetrics>> {
+  if (thread.isDormant) return formatMetrics(meter.read(), accept)
+  const timeout = Promise.withResolvers<undefined>()
+  const timer = clock.after(maxScrapeWaitMs, () => timeout.resolve(undefined))
+  const query = thread.query('formatMetrics', meter.read(), accept).catch(() => undefined)
+  const text = await Promise.race([query, timeout.promise])
+  timer.cancel()
+  return text ?? formatMetrics(meter.read(), accept)
 }
 
 interface StoreSettings {

@@ -62,6 +62,10 @@ export class Alerter {
     const replica = ctx.replicate(this.#machine)
     this.change = (command) => replica.proposeAsync(command)
     metrics.register(ctx.meter, { settee_alerts_rounds_total: () => this.#roundCount })
+    for (const webhook of options.webhooks) {
+      const readers = { settee_alerts_webhook_failures: () => webhook.state.failureCount }
+      metrics.register(ctx.meter, readers, { webhook: webhook.state.name })
+    }
   }
 
   get alerts(): readonly Alert[] {

@@ -52,6 +52,8 @@ async function start(t: TestContext, data = '') {
     oven,
     logged,
     otlp,
+    meter,
+    clock,
     store: running.context.modules.find(({ module }) => module === observeAll)!.instance,
     system: async (what: string) =>
       JSON.parse(await (await fetch(`${api}/api/v1/system/${what}`)).text()),
@@ -109,7 +111,7 @@ test('alerts that still fire when a silence ends are sent in one message', async
 })
 
 test('a failing webhook raises an incident that ends on recovery, and its URL is never shown', async (t) => {
-  const { call, rounds, slack, system, logged } = await start(t)
+  const { call, rounds, slack, system, logged, meter } = await start(t)
   slack.answer = (to) => to.writeHead(404).end(`Cannot POST ${to.req.url}`)
   await call('set', hot)
   assert.equal((await call('test')).error.message, 'slack: HTTP 404 Cannot POST ***')
@@ -117,6 +119,7 @@ test('a failing webhook raises an incident that ends on recovery, and its URL is
   assert.ok((await rounds(12)).length <= 6)
   const incidents = await system('incidents')
   assert.match(incidents[0].message, /^alerts do not reach "slack": HTTP 404/)
+  assert.match(meter.text(), /^settee_alerts_webhook_failures{webhook="slack"} [3-9]$/m)
   assert.doesNotMatch(
     JSON.stringify([incidents, logged, await system('changes'), await call('webhooks')]),
     /s3cret/,
@@ -127,6 +130,19 @@ test('a failing webhook raises an incident that ends on recovery, and its URL is
     /^\[CRITICAL\] open-incident: alerts do not.*\n\[WARNING\] hot/,
   )
   assert.deepEqual(await system('incidents'), [])
+  assert.match(meter.text(), /^settee_alerts_webhook_failures{webhook="slack"} 0$/m)
+})
+
+test("a scrape gets the process's own metrics after 5 s if the store's thread is late", async (t) => {
+  const { store, clock, otlp } = await start(t)
+  await fetch(`${otlp}/v1/traces`, { method: 'POST', headers, body: '{}' })
+  const scrape = () => store.texts!['/metrics']!('')
+  assert.match((await scrape()).text, /settee_observe_store_refused_points_total/)
+  const late = scrape()
+  clock.advance(5000)
+  const { text } = await late
+  assert.match(text, /^heat 9$/m)
+  assert.doesNotMatch(text, /settee_observe_store_refused_points_total/)
 })
 
 test('unreadable metrics raise an alert', async (t) => {

@@ -121,6 +121,23 @@ for (const [name, problem, answer] of refusals) {
   })
 }
 
+for (const route of ['directly', 'through a proxy']) {
+  test(`the time limit covers a response that trickles, ${route}`, async (t) => {
+    const receiver = await openReceiver(t)
+    receiver.answer = (to) => {
+      const timer = setInterval(() => to.write('.', () => clock.advance(1000)), 5)
+      to.on('close', () => clearInterval(timer))
+    }
+    const { address, seen } = await startProxy(t, () => Number(new URL(receiver.url).port))
+    const url = route === 'directly' ? receiver.url : 'http://hooks.invalid/a'
+    const env = route === 'directly' ? {} : { http_proxy: address }
+    const webhook = new Webhook({ ...ctx, env }, 'webhook', new Secret(url))
+    assert.equal(await webhook.send(messageOf(alert)), false)
+    assert.equal(webhook.state.problem, 'no response within 8000 ms')
+    assert.equal(seen.length, route === 'directly' ? 0 : 1)
+  })
+}
+
 test('a webhook respects Retry-After', async (t) => {
   const receiver = await openReceiver(t)
   receiver.answer = (to) => to.writeHead(429, { 'retry-after': '30' }).end()

@@ -26,6 +26,7 @@ import { SpanRecorder, type RecordedSpan } from '../trace/recorder.ts'
 import { countSpans, type FlowCounts } from '../store/flows.ts'
 import { collectorAt, type Collector } from './collectors.ts'
 import { Exporter, type Signal } from './exporter.ts'
+import { findExportIncidents } from './incidents.ts'
 import { writeOtlpSpan } from './otlp-spans.ts'
 import { otlpSignal } from './otlp.ts'
 import { zipkinSignal } from './zipkin-spans.ts'
@@ -179,6 +180,26 @@ test('a batch without a response is dropped, and items left at shutdown are coun
   fixture.record(2)
   await fixture.exporter.stop()
   assert.equal(fixture.droppedCount(), 3)
+})
+
+test('a collector that hangs for a minute is one incident, until it responds', async (t) => {
+  const statuses = Array(1000).fill(0)
+  const fixture = await start(t, { statuses, collector: { timeoutMs: 50 } })
+  const { exporter, clock, record, advanceUntil } = fixture
+  const incidents = (now = clock.now()) => findExportIncidents([exporter, exporter], now)
+  const recordUntil = (holds: () => boolean) => advanceUntil(() => (record(1), holds()), 10_000)
+  await recordUntil(() => exporter.state.outage !== undefined)
+  assert.deepEqual(incidents(), [])
+  await recordUntil(() => incidents().length > 0)
+  assert.deepEqual(
+    incidents().map(({ kind, values }) => [kind, values]),
+    [['collectorFails', { name: new URL(fixture.url).origin, problem: 'no answer in 50 ms' }]],
+  )
+  assert.deepEqual(incidents(clock.now() + 600_001), [], 'it ends if nothing is exported')
+  statuses.length = 0
+  await recordUntil(() => exporter.state.outage === undefined)
+  assert.deepEqual(incidents(), [])
+  await exporter.stop()
 })
 
 test('items rejected from an accepted batch are counted and not retried', async (t) => {

@@ -55,6 +55,13 @@ export interface ExporterOptions {
   readonly exitLimitMs?: number
 }
 
+/** Whether batches reach the collector. */
+export interface ExportState {
+  readonly collector: Collector
+  /** The failed requests since the last success. Times are in ms since the Unix epoch. */
+  outage?: { readonly since: number; readonly lastAt: number; readonly problem: string } | undefined
+}
+
 interface Batch {
   readonly writer: ProtobufWriter
   readonly count: number
@@ -97,6 +104,7 @@ const droppedMetricName = 'settee_observe_dropped_total'
 const untracedContext = { span: untracedSpan }
 
 export class Exporter<Item> {
+  readonly state: ExportState
   readonly #signal: Signal<Item>
   readonly #options: ExporterOptions
   readonly #droppedCounter: Counter
@@ -129,6 +137,7 @@ export class Exporter<Item> {
   #removeExitHook: (() => void) | undefined
 
   constructor(signal: Signal<Item>, options: ExporterOptions) {
+    this.state = { collector: options.collector }
     this.#signal = signal
     this.#options = options
     this.#remainingBytes = options.maxBytes ?? 8 * 2 ** 20
@@ -300,6 +309,7 @@ export class Exporter<Item> {
       kind === 'unknownSignal' && this.#signal.name !== 'traces' && !isFullUrl
     if (kind === 'accepted' || kind === 'badBatch' || isUnsupportedSignal) {
       this.#failureCount = 0
+      this.state.outage = undefined
       if (kind === 'badBatch') this.#dropFirst(text)
       else this.#acceptFirst(isUnsupportedSignal ? { kind, text: '' } : result)
       return true
@@ -307,6 +317,8 @@ export class Exporter<Item> {
     // Count a refusal as a failure too, so that the next batch goes to the next collector in the
     // list.
     this.#failureCount++
+    const lastAt = this.#options.clock.now()
+    this.state.outage = { since: this.state.outage?.since ?? lastAt, lastAt, problem: text }
     if (!isControlPlane && (kind !== 'retry' || !this.#mayRetryFirst(result))) {
       this.#dropFirst(text)
       return kind !== 'retry'
