@@ -54,6 +54,8 @@ export const metrics = defineMetrics({
     summary: 'Messages that were acknowledged.' },
   settee_mq_failed_total: { type: 'counter', labels: groupLabels,
     summary: 'Attempts that have failed or expired.' },
+  settee_mq_target_timeouts_total: { type: 'counter', labels: groupLabels,
+    summary: 'Calls to the target of a group that got no response in time.' },
   settee_mq_handle_seconds: { type: 'histogram', unit: 'seconds', labels: [...groupLabels, 'outcome'],
     summary: 'Time that a handler took to process a message.' },
   settee_mq_replicas_in_sync: { type: 'gauge',

@@ -393,7 +393,12 @@ function createPeriodicTasks(
     const pushSubscriptions = () =>
       [...broker.state.subscriptions.values()].filter((one) => one.policy.target)
     if (pushSubscriptions().length > 0)
-      targets ??= new (await import('./server/targets.ts')).Targets(broker, ctx, targetToken)
+      targets ??= new (await import('./server/targets.ts')).Targets(
+        broker,
+        ctx,
+        targetToken,
+        monitor.onTargetTimeouts,
+      )
     if (timer !== undefined) targets?.serve(pushSubscriptions())
   }
   const tick = (): void => {

@@ -40,6 +40,8 @@ export const queueMessages = defineMessages(
       '{topic} 的 {count} 条消息没有消费组，到期后会被清理；请启动消费者，如不再需要则删除该主题',
     'incident.overdue':
       '{consumer} 的处理函数超时后仍未结束，{topic} 的消息 @{offset} 及同一顺序键的后续消息都在等待；请重启该进程',
+    'incident.targetHangs':
+      '消费组 {group} 的目标 {target} 未及时响应，{topic} 的消息都在等待；请检查该服务，队列会自动重试',
     'incident.undecided':
       '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或执行 settee mq end-half 手动处理',
     'incident.full': '队列已拒收消息：“{shortage}”',

@@ -5,7 +5,7 @@
 import type { Incident } from '@settee/boot/internal'
 import { oneLine, several, type Task } from '@settee/kit/internal'
 import type { GroupView } from '../api.ts'
-import { rpcTarget, type Subscription } from '../core/subscription.ts'
+import { rpcTarget, type Policy, type Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
@@ -31,6 +31,8 @@ interface Samples {
  * an incident. This is longer than a typical deployment takes.
  */
 export const incidentDelayMs = 5 * 60_000
+/** This many consecutive timeouts of a target raise an incident. */
+const maxTargetTimeouts = 3
 /**
  * Time that a timed-out handler may keep blocking its order key before that becomes an incident.
  */
@@ -40,6 +42,8 @@ const maxListedFailures = 5
 const maxComparedReasons = 2000
 
 export class QueueMonitor {
+  /** Keyed by policy object, so a new target starts without timeouts. */
+  readonly #targetTimeouts = new WeakMap<Policy, number>()
   readonly #broker: Broker
   readonly #samples = new WeakMap<Subscription, Samples>()
   /** Start times by incident id. */
@@ -105,6 +109,11 @@ export class QueueMonitor {
       ...policy,
       target: showTarget(policy.target),
     }
+  }
+
+  /** @param count the consecutive calls to the policy's target that have timed out. */
+  readonly onTargetTimeouts = (policy: Policy, count: number): void => {
+    this.#targetTimeouts.set(policy, count)
   }
 
   incidents(): readonly QueueIncident[] {
@@ -203,6 +212,14 @@ export class QueueMonitor {
         `group "${group}" receives no new messages of topic "${topic}", because ${leases.size} messages have failed ` +
         'or are blocked by a failed message; fix the cause, then redrive or discard the dead letters'
       yield this.#incident('jammed', { topic, group, count: leases.size }, message)
+    }
+    const { policy } = subscription
+    if ((this.#targetTimeouts.get(policy) ?? 0) >= maxTargetTimeouts && leases.open.size > 0) {
+      const target = showTarget(policy.target)
+      const message =
+        `the target ${target} of group "${group}" does not respond in time, so messages of topic "${topic}" wait; ` +
+        'check that service, and the queue retries automatically'
+      yield this.#incident('targetHangs', { topic, group, target }, message)
     }
     const overdueTask = leases.leased
       .values()

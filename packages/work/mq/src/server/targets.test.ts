@@ -5,7 +5,14 @@ import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
-import { currentContext, runWithContext, silentTracer, Span, withBusinessKey } from '@settee/kit'
+import {
+  currentContext,
+  runWithContext,
+  silentMeter,
+  silentTracer,
+  Span,
+  withBusinessKey,
+} from '@settee/kit'
 import { defineContract, method, serve } from '@settee/rpc'
 import { startQueueFixture } from '../../test/support/client-fixture.ts'
 import { topic } from '../index.ts'
@@ -51,6 +58,38 @@ test('an HTTP address gets a message until it answers 2xx, and none when it is u
   assert.equal(broker.state.subscriptions.size, 0)
   assert.match(lines.join(), /responded with status 503/)
   assert.doesNotMatch(lines.join(), /s3cret/)
+})
+
+test('a target that hangs is counted, and is an incident until it responds', async (t) => {
+  const { send, until, broker, plane, clock } = await startQueueFixture(t)
+  let timeoutCount = 0
+  Object.assign(plane.context.modules[0]!.instance, {
+    meter: {
+      ...silentMeter,
+      counter: (name: string) => ({
+        add: () => void (name === 'settee_mq_target_timeouts_total' && timeoutCount++),
+      }),
+    },
+  })
+  let isHanging = true
+  const server = createServer((_request, response) => {
+    if (isHanging) clock.advance(31_000)
+    else response.writeHead(204, { connection: 'close' }).end()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const { instance } = plane.context.modules.find(({ module }) => module.name === 'mq')!
+  await send(orders, { n: 1 })
+  await broker.admin.subscribe('orders', 'crm', { target: `${origin}/s3cret` })
+  await until(() => instance.incidents!().length > 0)
+  isHanging = false
+  const [incident, ...others] = instance.incidents!()
+  assert.deepEqual([incident!.kind, others, timeoutCount], ['targetHangs', [], 3])
+  assert.ok(incident!.message.includes(origin))
+  assert.doesNotMatch(JSON.stringify(incident), /s3cret/)
+  await until(() => broker.subscriptionOf('orders', 'crm').lag === 0)
+  assert.deepEqual(instance.incidents!(), [])
 })
 
 test('an rpc method gets the body as its request, also when its service starts later', async (t) => {

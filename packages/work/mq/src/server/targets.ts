@@ -27,6 +27,7 @@ import { decodeBody } from '../client/decode-body.ts'
 import { rpcTarget, type Policy, type Subscription } from '../core/subscription.ts'
 import { isLossReason, isSuspect, lossReason } from '../core/suspects.ts'
 import { mqError } from '../errors.ts'
+import { metrics } from '../metrics.ts'
 import { defaultBackoff } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
@@ -43,6 +44,9 @@ const connectionLostCodes = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
 
 type Call = (request: unknown, options: { signal: AbortSignal }) => Promise<unknown>
 
+/** Receives the number of consecutive calls that have timed out, whenever it changes. */
+type OnTimeouts = (policy: Policy, count: number) => void
+
 export class Targets {
   readonly #broker: Broker
   readonly #ctx: AppContext
@@ -51,10 +55,12 @@ export class Targets {
   readonly #stopping = new Set<Promise<void>>()
   #registry: RegistryClient | undefined
   readonly #token: Secret
+  readonly #onTimeouts: OnTimeouts
   /** By whether the client sends the proof of the token. */
   readonly #rpcClients = new Map<boolean, RpcClient>()
 
-  constructor(broker: Broker, ctx: AppContext, token: Secret) {
+  constructor(broker: Broker, ctx: AppContext, token: Secret, onTimeouts: OnTimeouts) {
+    this.#onTimeouts = onTimeouts
     this.#token = token
     this.#broker = broker
     this.#ctx = ctx
@@ -84,15 +90,44 @@ export class Targets {
     const { tags, target, minBackoffMs: minMs, maxBackoffMs: maxMs } = policy
     const backoff = { ...defaultBackoff, minMs, maxMs }
     const isRpc = rpcTarget.test(target)
+    const handler = isRpc
+      ? this.#createRpcHandler(topic.name, target)
+      : this.#createHttpHandler(target)
     const consumer = new Consumer(
       this.#ctx,
       { ...this.#sourceOf(subscription), ...(!isRpc && { decode: decodeForHttp }) },
       { name: topic.name },
       { group, tags, maxAttempts: 0, startsAtEnd: false, concurrency, timeoutMs, backoff },
-      isRpc ? this.#createRpcHandler(topic.name, target) : this.#createHttpHandler(target),
+      this.#countTimeouts(subscription, handler),
     )
     this.#consumers.set(policy, consumer)
     consumer.start()
+  }
+
+  #countTimeouts(
+    { topic, group, policy }: Subscription,
+    handler: Handler<unknown>,
+  ): Handler<unknown> {
+    const labels = { topic: topic.name, group }
+    const counter = metrics.bind(this.#ctx.meter, 'settee_mq_target_timeouts_total', labels)
+    let count = 0
+    return async (body, delivery) => {
+      let hasTimedOut = false
+      try {
+        return await handler(body, delivery)
+      } catch (error) {
+        hasTimedOut =
+          isSetteeError(delivery.signal.reason, 'SETTEE_MQ_TIMEOUT') ||
+          isSetteeError(error, 'SETTEE_RPC_TIMEOUT')
+        throw error
+      } finally {
+        if (hasTimedOut) counter.add()
+        if (hasTimedOut || count > 0) {
+          count = hasTimedOut ? count + 1 : 0
+          this.#onTimeouts(policy, count)
+        }
+      }
+    }
   }
 
   #sourceOf({ id, policy, leases }: Subscription): Source {
