@@ -40,6 +40,7 @@ for (const [cause, hasSnapshot, reason] of [
       const config = { range: 0, splitKeys: [], limits: testLimits }
       const range = new RangeServer({ config, clock, ...limits, onApplied() {} })
       const monitor = new NodeMonitor({
+        dir: 'unused',
         clock,
         log: cluster.createLogger(name),
         meter: silentMeter,

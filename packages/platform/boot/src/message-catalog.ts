@@ -10,6 +10,10 @@ export const bootCatalog = defineMessageCatalog({
   'boot.checkPending': { text: 'readiness check "{check}" has not passed yet' },
   'boot.checkFailed': { text: 'readiness check "{check}" failed and is retried: {problem}' },
   'boot.stopping': { text: '{name} is stopping' },
+  /** Probes have no token, so this reason names no folder. */
+  'boot.diskStalled': {
+    text: 'the disk of the data folder has not responded for more than {seconds} s',
+  },
   /** A `cannotLeadReason` of the queue, which the cluster shows as the problem of a node. */
   'boot.diskLow': {
     text: 'its disk has less than {size} MiB free (--mq.min-free); free up disk space',

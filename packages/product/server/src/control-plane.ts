@@ -36,6 +36,7 @@ import {
   type DeprecatedOptions,
   type ServerConfig,
 } from './compat.ts'
+import { disk } from './disk.ts'
 import { guard } from './guard-rules.ts'
 import { nacos } from './nacos-naming.ts'
 import { folderCheck, metricsOnly } from './registry-alone.ts'
@@ -51,6 +52,7 @@ export const services: readonly Module[] = [
   log,
   observeAll,
   cluster,
+  disk,
   login,
   accessServer,
   application,

@@ -12,6 +12,7 @@ else runOnNewerNode()
 
 function runHere() {
   if (process.argv[2] === 'mesh' && process.argv[3] === 'run') limitMemory()
+  if (process.argv[2] === 'server' || process.argv[2] === 'kv') enlargeThreadPool()
   // Caches compiled code, which halves the startup time.
   module.enableCompileCache()
   import('#bin').catch((error) => {
@@ -39,6 +40,15 @@ function limitMemory() {
   const { setFlagsFromString } = process.getBuiltinModule('node:v8')
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString('--no-maglev')
+}
+
+/**
+ * Each call that hangs on a stalled disk occupies a thread of libuv's pool. The journal, the queue
+ * and the archives can occupy all four default threads, and then no file of the console could be
+ * read, and no host name of an alert webhook resolved. The size is read at the pool's first use.
+ */
+function enlargeThreadPool() {
+  process.env.UV_THREADPOOL_SIZE ??= '16'
 }
 
 function runOnNewerNode() {

@@ -131,7 +131,8 @@ export const scheduler: Module = defineModule({
     // The node has one port for the clients of all its further partitions.
     const listener = isSecondary ? undefined : createListener(engine, ctx, config.host, config.port)
     let subscriptions: (() => void)[] = []
-    const monitor = new JobMonitor(engine)
+    const diskModule = ctx.modules.find(({ module }) => module.name === 'disk')
+    const monitor = new JobMonitor(engine, diskModule?.instance.incidents !== undefined)
     const serve = connectAdmin(engine, monitor)
     const listIncidents = () => [...monitor.incidents(), ...engine.eviction.incidents()]
     return {

@@ -1,5 +1,7 @@
 /** What an operator sees of one node: its readiness, incidents and metrics. */
 import { getHeapStatistics } from 'node:v8'
+import { bootCatalog } from '@settee/boot/internal/messages'
+import { DiskWatch } from '@settee/journal/internal'
 import { runWithContext } from '@settee/kit/internal'
 import type { Clock, Logger, Meter, Timer } from '@settee/kit/internal'
 import type { GroupStatus } from '@settee/raft/internal'
@@ -13,6 +15,8 @@ export interface MonitorOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly meter: Meter
+  /** The folder of the node. */
+  readonly dir: string
 }
 
 /** A byte that counts towards a range's limits takes up to this many bytes of the heap. */
@@ -23,12 +27,20 @@ export class NodeMonitor {
   readonly #options: MonitorOptions
   readonly #ranges: RangeServer[] = []
   readonly #incidents: OpenIncidents
+  readonly #disk: DiskWatch
   #timer: Timer | undefined
   #isClosed = false
 
   constructor(options: MonitorOptions) {
     this.#options = options
     this.#incidents = new OpenIncidents(options.clock, options.log)
+    const { dir, meter, log } = options
+    this.#disk = new DiskWatch({ dir, meter, log })
+  }
+
+  /** Called when the node has opened its folder. */
+  start(): void {
+    this.#disk.start()
   }
 
   /** Adds a range that has opened. */
@@ -75,12 +87,15 @@ export class NodeMonitor {
       ...statuses.flatMap(findRangeProblem),
       ...findFillingHeap(dataBytes, getHeapStatistics().heap_size_limit),
     ])
-    return this.#incidents.all
+    const { stall } = this.#disk
+    return stall ? [{ ...stall, page: '/kv' }, ...this.#incidents.all] : this.#incidents.all
   }
 
   /** @param maxLag the committed entries that a ready node may lack in one range. */
   findNotReadyReason(maxLag: number): string | undefined {
     if (this.#isClosed) return 'the node is stopping'
+    const { stall } = this.#disk
+    if (stall) return bootCatalog.format('boot.diskStalled', { seconds: stall.values.seconds })
     const reason = this.#ranges
       .map((range) => explainNotReady(range.status(), maxLag))
       .find((one) => one !== undefined)
@@ -91,6 +106,7 @@ export class NodeMonitor {
 
   close(): void {
     this.#isClosed = true
+    this.#disk.stop()
     this.#timer?.cancel()
   }
 }

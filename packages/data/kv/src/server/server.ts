@@ -102,7 +102,7 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
     snapshotAfterBytes,
     access,
   }
-  const monitor = new NodeMonitor({ clock, log: log.component('kv'), meter })
+  const monitor = new NodeMonitor({ clock, log: log.component('kv'), meter, dir: options.dir })
   return runWithContext({}, async () => {
     const node = await startRewritingNode({ ...nodeOptions, maxEntryBytes }, async (folder) => {
       const { history } = await recoverFolder(folder, {
@@ -115,6 +115,7 @@ export async function startKvNode(options: KvServerOptions): Promise<KvNode> {
           'recoverCluster, and add the other nodes with empty folders, join: true and changeMembers',
       )
     })
+    monitor.start()
     return serve(node, settings, monitor)
   })
 }

@@ -15,6 +15,11 @@ export const serverMessagesInChinese = {
   'incident.tokenFile': '令牌文件不可用，仍在使用原令牌：“{problem}”',
   'incident.unreadable':
     '无法读取模块 {module} 的待处理事件：“{problem}”。请查看该模块的页面，并报告此缺陷',
+  'incident.diskStalled':
+    '{dir} 所在的磁盘已超过 {seconds} 秒没有响应（最先卡在 {file}），需要它的工作都在等待；请检查磁盘或网络卷，恢复响应后工作会自动继续',
+  'incident.diskFull': '日志无法增长，新的工作会被拒绝：“{problem}”',
+  'incident.collectorFails':
+    '控制面无法向收集器 {name} 导出数据：“{problem}”。请检查该收集器，否则遥测数据会丢失',
   'incident.journalDamaged':
     '日志文件 {file} 已损坏（{ranges}），下次启动可能被拒绝；请停止进程，执行 settee repair --data {dir} 后再启动',
   'incident.archiveUnwritable':
@@ -47,6 +52,7 @@ export const sharedCatalogs: readonly TranslatedCatalog[] = [
     'boot.checkPending': '就绪检查“{check}”尚未通过',
     'boot.checkFailed': '就绪检查“{check}”失败，正在重试：{problem}',
     'boot.stopping': '{name} 正在停止',
+    'boot.diskStalled': '数据目录所在的磁盘已超过 {seconds} 秒没有响应',
     'boot.diskLow': '它的磁盘剩余空间不足 {size} MiB（--mq.min-free）；请释放空间',
   }),
   translateCatalog(consoleCatalog, { 'console.unexpectedStatus': '控制面应答 {status}' }),

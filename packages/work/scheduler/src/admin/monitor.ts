@@ -75,6 +75,7 @@ const remedies: Readonly<Record<string, string>> = {
 
 export class JobMonitor {
   readonly #scheduler: Scheduler
+  readonly #hasDiskIncidents: boolean
   readonly #delays = new Map<Job, Delay[]>()
   #lastScan: JobScan | undefined
   /** When each incident was first seen, by its id. */
@@ -83,7 +84,9 @@ export class JobMonitor {
   #downtime = { from: 0, to: 0 }
   #timer: Timer | undefined
 
-  constructor(scheduler: Scheduler) {
+  /** @param hasDiskIncidents whether another module reports a full journal. */
+  constructor(scheduler: Scheduler, hasDiskIncidents = false) {
+    this.#hasDiskIncidents = hasDiskIncidents
     this.#scheduler = scheduler
   }
 
@@ -249,7 +252,8 @@ export class JobMonitor {
       page: '/jobs',
     })
     const problem = writer.refusal?.message
-    if (problem !== undefined)
+    const isReported = this.#hasDiskIncidents && writer.refusal?.code === 'SETTEE_JOB_FULL'
+    if (problem !== undefined && !isReported)
       yield incident(
         'journal',
         { problem },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { sleep } from '@settee/kit'
+import { JobMonitor } from '../admin/monitor.ts'
 import type { JobOptions } from '../core/options.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { hourMs, TestCluster, startAt } from '../../test/support/server/cluster.ts'
@@ -131,6 +132,13 @@ it('while the disk is full calls are refused and nothing starts; afterwards noth
   for (let i = 0; i < 2; i++) await assert.rejects(cluster.call('pay'), { code: 'SETTEE_JOB_FULL' })
   await cluster.pass(40_000)
   assert.equal(ticks, 0)
+  const isIncident = (hasDiskIncidents: boolean) => {
+    const monitor = new JobMonitor(cluster.scheduler, hasDiskIncidents)
+    monitor.start()
+    monitor.stop()
+    return monitor.incidents().some(({ kind }) => kind === 'journal')
+  }
+  assert.deepEqual([isIncident(false), isIncident(true)], [true, false], 'it is reported once')
   cluster.journal.setFull(false)
   await cluster.pass(10_000)
   assert.deepEqual(cluster.timelineOf('pay'), ['succeeded: succeeded'])
