@@ -35,6 +35,9 @@ tests:
       - { series: 'settee_journal_flush_seconds_bucket{le="0.25"}', values: 0+1000x20 }
       - { series: 'settee_journal_flush_seconds_bucket{le="1"}', values: 0+1001x20 }
       - { series: 'settee_journal_flush_seconds_bucket{le="+Inf"}', values: 0+1001x20 }
+      # A slow flush that ends.
+      - { series: 'settee_disk_pending_seconds{instance="a"}', values: 0 9 0x18 }
+      - { series: 'settee_journal_flush_pending_seconds{instance="a"}', values: 0 9 0x18 }
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
         eval_time: 20m
@@ -149,6 +152,31 @@ tests:
             exp_annotations:
               summary: A certificate expires within seven days.
               description: Renew it. The process loads the new files without a restart.
+
+  - name: a flush that hangs raises one alert, which names the disk if that is the cause
+    interval: 15s
+    input_series:
+      - { series: 'settee_disk_pending_seconds{instance="a"}', values: 0+15x8 0x8 }
+      - { series: 'settee_journal_flush_pending_seconds{instance="a"}', values: 0+15x8 0x8 }
+      - { series: 'settee_disk_pending_seconds{instance="b"}', values: 0x17 }
+      - { series: 'settee_journal_flush_pending_seconds{instance="b"}', values: 0+15x8 0x8 }
+    alert_rule_test:
+      - alertname: SetteeDiskStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations:
+              summary: The disk of a data folder does not respond.
+              description: Check the disk or the network volume. Work continues when it responds.
+      - alertname: SetteeJournalStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: b }
+            exp_annotations:
+              summary: A flush of the journal does not end.
+              description: No change can be stored. "settee incidents" shows the cause.
+      - { alertname: SetteeDiskStalled, eval_time: 4m, exp_alerts: [] }
+      - { alertname: SetteeJournalStalled, eval_time: 4m, exp_alerts: [] }
 
   - name: a failed backup raises its alert until the next success, also if it is the first one
     interval: 1m

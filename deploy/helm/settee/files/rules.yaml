@@ -91,6 +91,27 @@ groups:
           summary: One in a hundred flushes of the journal takes more than 250 ms.
           description: The database or disk is slow, and every commit and rollback waits for it.
 
+      # The histogram above counts only flushes that have ended.
+      - alert: SetteeDiskStalled
+        expr: settee_disk_pending_seconds > 10
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of a data folder does not respond.
+          description: Check the disk or the network volume. Work continues when it responds.
+
+      - alert: SetteeJournalStalled
+        expr: |
+          settee_journal_flush_pending_seconds > 10
+          unless on (job, instance) settee_disk_pending_seconds > 10
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: A flush of the journal does not end.
+          description: No change can be stored. "settee incidents" shows the cause.
+
       - alert: SetteeCertificateExpires
         expr: settee_tls_expiry_seconds < 7 * 86400
         labels:
