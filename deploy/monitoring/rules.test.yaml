@@ -178,6 +178,32 @@ tests:
       - { alertname: SetteeDiskStalled, eval_time: 4m, exp_alerts: [] }
       - { alertname: SetteeJournalStalled, eval_time: 4m, exp_alerts: [] }
 
+  - name: a database that hangs or has two primaries raises an alert, but one slow statement does not
+    interval: 15s
+    input_series:
+      - series: settee_cluster_database_pending_seconds{instance="a"}
+        values: 4 0 9 4 0 9 4 0 9 0x12
+      - { series: 'settee_cluster_database_pending_seconds{instance="b"}', values: 0 0 0 0 9 0x17 }
+      - { series: 'settee_cluster_database_conflicts{instance="a"}', values: 1x8 0x12 }
+      - { series: 'settee_cluster_database_conflicts{instance="b"}', values: 1x8 0x12 }
+    alert_rule_test:
+      - alertname: SetteeDatabaseHangs
+        eval_time: 150s
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations:
+              summary: Statements in the journal's database get no answer.
+              description: '"settee incidents" shows what they wait for.'
+      - alertname: SetteeTwoPrimaries
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The journal's database has more than one primary.
+              description: Stop the old one. "settee incidents" names the current one.
+      - { alertname: SetteeDatabaseHangs, eval_time: 4m, exp_alerts: [] }
+      - { alertname: SetteeTwoPrimaries, eval_time: 4m, exp_alerts: [] }
+
   - name: a failed backup raises its alert until the next success, also if it is the first one
     interval: 1m
     input_series:

@@ -112,6 +112,25 @@ groups:
           summary: A flush of the journal does not end.
           description: No change can be stored. "settee incidents" shows the cause.
 
+      # A statement that times out is repeated, so its age starts again.
+      - alert: SetteeDatabaseHangs
+        expr: max_over_time(settee_cluster_database_pending_seconds[1m]) > 3
+        for: 90s
+        labels:
+          severity: critical
+        annotations:
+          summary: Statements in the journal's database get no answer.
+          description: '"settee incidents" shows what they wait for.'
+
+      - alert: SetteeTwoPrimaries
+        expr: max by (settee_cluster) (settee_cluster_database_conflicts) > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The journal's database has more than one primary.
+          description: Stop the old one. "settee incidents" names the current one.
+
       - alert: SetteeCertificateExpires
         expr: settee_tls_expiry_seconds < 7 * 86400
         labels:

@@ -13,6 +13,9 @@ export interface DiskCalls {
 /** The counters of this thread, for all open files and running calls. */
 export const allDiskCalls = new Set<DiskCalls>()
 
+/** The absolute paths of the folders whose disk a `DiskWatch` reports as stalled. */
+export const stalledDirs = new Set<string>()
+
 export class DiskCallCounter implements DiskCalls {
   readonly path: string
   startedCount = 0

@@ -142,3 +142,16 @@ test('the gauge of the journal is the age of its unfinished flush', async () => 
   await replica.stop()
   await group.stop()
 })
+
+test('the tables of a stalled disk leave the incident to the watch', async (t) => {
+  const { dir, clock } = startWatch(t)
+  const [tables, call] = [openSqlite(dir), Promise.withResolvers<void>()]
+  const counted = countDiskCall(join(dir, 'journal'), call.promise)
+  assert.equal(tables.isFailing, false)
+  clock.advance(12_000)
+  assert.equal(tables.isFailing, true)
+  call.resolve()
+  await counted
+  clock.advance(1000)
+  assert.equal(tables.isFailing, false)
+})

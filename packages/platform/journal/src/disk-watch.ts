@@ -6,7 +6,7 @@
 import { relative, resolve, sep } from 'node:path'
 import { callWithContext, systemClock } from '@settee/kit/internal'
 import type { Clock, Logger, Meter, SystemTimer } from '@settee/kit/internal'
-import { allDiskCalls, type DiskCalls } from './disk-calls.ts'
+import { allDiskCalls, stalledDirs, type DiskCalls } from './disk-calls.ts'
 import { metrics } from './metrics.ts'
 
 /** A disk counts as stalled when a call has waited this long. */
@@ -65,6 +65,7 @@ export class DiskWatch {
 
   stop(): void {
     this.#timer?.cancel()
+    stalledDirs.delete(this.#dir)
   }
 
   readonly #tick = (): void => {
@@ -109,6 +110,7 @@ export class DiskWatch {
       values: { dir, file, seconds },
       since,
     }
+    stalledDirs.add(dir)
     this.#stalledAtMs = this.#clock.monotonic() - waitedMs
     this.#options.log?.warn(message)
   }
@@ -116,6 +118,7 @@ export class DiskWatch {
   #endStall(): void {
     if (this.stall === undefined) return
     this.stall = undefined
+    stalledDirs.delete(this.#dir)
     const seconds = Math.round((this.#clock.monotonic() - this.#stalledAtMs) / 1000)
     this.#options.log?.info(`the disk of ${this.#dir} responds again after ${seconds} s`)
   }

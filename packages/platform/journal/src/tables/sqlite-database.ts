@@ -1,9 +1,9 @@
 /** The tables of a single server. Each purpose has a worker thread, which starts at its first use. */
 import { existsSync } from 'node:fs'
-import { extname } from 'node:path'
+import { extname, resolve as resolvePath } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { systemClock } from '@settee/kit/internal'
-import { DiskCallCounter } from '../disk-calls.ts'
+import { DiskCallCounter, stalledDirs } from '../disk-calls.ts'
 import { explainProblem, timeLimitsMs, type Purpose, type Query } from './database.ts'
 import type { TableAnswer, TableDatabase, TableValue } from './database.ts'
 import { sqliteFilesOf, type SqliteFiles } from './sqlite-files.ts'
@@ -24,6 +24,9 @@ export function openSqlite(dataDir: string | null, limitsMs = timeLimitsMs): Tab
     dialect: 'sqlite',
     cluster: '',
     shown,
+    get isFailing() {
+      return dataDir !== null && stalledDirs.has(resolvePath(dataDir))
+    },
     isUnused: () =>
       threads.size === 0 && !(files && (existsSync(files.mark) || existsSync(files.database))),
     async use(purpose, work) {

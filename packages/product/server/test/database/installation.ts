@@ -101,6 +101,8 @@ export async function install(
           (await database.count('settee_row').catch(() => 0)) > 0 &&
           (await database.count('settee_archive_workflow').catch(() => 0)) > 0,
         { intervalMs: 100 },
+      ).catch(async () =>
+        assert.fail(`tables unused: ${JSON.stringify(await listIncidents(node))}`),
       ),
     async backUp(): Promise<void> {
       const path = join(createTemporaryFolder(t), 'backup')

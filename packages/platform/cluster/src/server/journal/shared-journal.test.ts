@@ -1,7 +1,7 @@
 /** Limits and rare cases; the simulation covers the rest. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { createManualClock, messageOf, processLogger } from '@settee/kit'
+import { createManualClock, messageOf, processLogger, silentMeter } from '@settee/kit'
 import { away, instantEngine, pass, Tables } from '../../../test/support/core/tables.ts'
 import { SharedJournal, type SharedJournalOptions } from './shared-journal.ts'
 
@@ -138,6 +138,19 @@ for (const call of ['writePart', 'dropBatches']) {
     assert.ok(call === 'writePart' ? tables.lease.checkpoint : tables.readLease(0).first)
   })
 }
+
+it('a batch that is not written shows in the age of the oldest flush', async () => {
+  const { clock, failing, journal, stream } = await open(new Tables())
+  let readSeconds!: () => number
+  journal.measure({ ...silentMeter, gauge: (_name, _options, read) => void (readSeconds = read) })
+  failing.add('append')
+  stream.append(Uint8Array.of(1))
+  await pass(clock, 3000)
+  assert.equal(readSeconds(), 3)
+  failing.clear()
+  await pass(clock, 100)
+  assert.equal(readSeconds(), 0)
+})
 
 it('the lease is renewed while a batch waits for a connection, and the batch takes later records', async () => {
   const tables = new Tables()

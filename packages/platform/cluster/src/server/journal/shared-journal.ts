@@ -108,7 +108,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
 
   measure(meter: Meter): void {
-    this.#onFlush = measureFlushes(meter)
+    this.#onFlush = measureFlushes(meter, () => {
+      const nowMs = this.#options.clock.monotonic()
+      return nowMs - (this.#outbox.batches[0]?.sentAtMs ?? nowMs)
+    })
   }
 
   journal(name: string): Stream {
