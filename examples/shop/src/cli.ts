@@ -15,101 +15,21 @@
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
  *     npm start -- --once --nodes 3 --partitions 6    the same with sagas and workflows on all nodes
  *     npm start -- --once --nodes 3 --journal raft    the same without a database for the journal
+ *     npm start -- --once --failover         the journal's database fails over; its old primary returns
  */
-import { describeConfig, isSetteeError, parseConfig, printable, type Config } from '@settee/kit'
+import { describeConfig, isSetteeError, parseConfig, printable } from '@settee/kit'
 import type { ConfigSchema } from '@settee/kit'
 import { createControlPlane } from '@settee/server'
 import { formatTable } from 'settee/table'
 import { runDemo } from './demo.ts'
-import { maxNetworkNodes } from './nodes/network.ts'
 import { runOnce } from './once.ts'
+import { findUsageError, schema, standbyOf } from './options.ts'
 import { ProcessFailure } from './processes.ts'
 import { startShop, type Shop, type ShopOptions } from './shop.ts'
 import { createProgressLine } from './terminal.ts'
 
-const schema = {
-  once: {
-    type: 'boolean',
-    default: false,
-    summary: 'Run a fixed number of purchases while killing processes, then audit the data.',
-  },
-  calm: {
-    type: 'boolean',
-    default: false,
-    summary: 'Kill no process and drop no response. Some purchases still fail on purpose.',
-  },
-  chaos: { type: 'boolean', default: false, summary: 'Kill and restart a process every 20 s.' },
-  db: {
-    type: 'string',
-    default: 'sqlite',
-    summary:
-      'The database: sqlite, postgres, mariadb, mixed (both), mysql, sharded, or a postgres:// or mysql:// URL.',
-  },
-  java: {
-    type: 'boolean',
-    default: false,
-    summary:
-      'Run the account service in Java, on SOFARPC and Seata, with PostgreSQL in place of SQLite. It needs a clone of Settee, JDK 17 and Maven.',
-  },
-  mesh: {
-    type: 'boolean',
-    default: false,
-    summary:
-      'Send the calls of a purchase through sidecars. With --once, upgrade them during the run.',
-  },
-  python: {
-    type: 'boolean',
-    default: false,
-    summary:
-      'Add a Python service that awards loyalty points, under settee runtime run. It needs python3. With --once, kill it and its runtime during the run.',
-  },
-  nodes: {
-    type: 'integer',
-    default: 1,
-    summary: 'Number of control plane nodes. Several nodes share the journal of --journal.',
-  },
-  partitions: {
-    type: 'integer',
-    default: 1,
-    summary: 'Number of partitions over which several nodes spread jobs, sagas and workflows.',
-  },
-  journal: {
-    type: 'string',
-    default: 'postgres',
-    summary: 'Where several nodes keep their journal: postgres, or raft for no database.',
-  },
-  rolling: {
-    type: 'boolean',
-    default: false,
-    summary: 'Do a rolling restart of the nodes, and inject no other fault.',
-  },
-  standby: {
-    type: 'string',
-    default: '',
-    summary:
-      "Kill the nodes' PostgreSQL and promote a standby of this kind: sync or async. Empty means no standby.",
-  },
-  purchases: {
-    type: 'integer',
-    default: 400,
-    summary: 'Number of purchases with --once. With several nodes, it is the minimum.',
-  },
-  concurrency: {
-    type: 'integer',
-    default: 16,
-    summary: 'Number of concurrent purchases with --once.',
-  },
-  seed: { type: 'integer', default: 1, summary: 'Seed of the random purchases with --once.' },
-  'http.port': { type: 'port', default: 7091, summary: 'Port of the console.' },
-  'tx.port': { type: 'port', default: 8091, summary: 'Port of the transaction coordinator.' },
-  'registry.port': { type: 'port', default: 9600, summary: 'Port of the registry.' },
-  'observe.port': { type: 'port', default: 4318, summary: 'Port that receives traces (OTLP).' },
-} as const
-
 /** Exported for the generated reference of `settee demo`. */
 export const shopOptions: ConfigSchema = schema
-
-const standbyKinds = ['sync', 'async'] as const
 
 /** The conventional exit code after SIGINT. */
 const interruptedExitCode = 130
@@ -167,8 +87,8 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
   })
   if (positional.length > 0)
     return fail(`unknown argument "${positional[0]}"; run with --help to list the options`)
-  const { once: isOnce, nodes, rolling } = config
-  const standby = standbyKinds.find((kind) => kind === config.standby)
+  const { once: isOnce, nodes, rolling, failover } = config
+  const standby = standbyOf(config)
   const usageError = findUsageError(config)
   if (usageError !== undefined) return fail(usageError)
   const isCalm = config.calm || (command.isCalm && !isOnce && !config.chaos)
@@ -185,6 +105,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     partitionCount: config.partitions,
     usesRaft: config.journal === 'raft',
     standby,
+    failover,
     wantsNetwork: isOnce && nodes > 1 && !rolling && !isCalm && standby === undefined,
     // --once uses free ports, so it does not conflict with anything that is already running.
     ports: isOnce
@@ -216,51 +137,6 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     if (!signal.aborted) throw error
     return interruptedExitCode
   }
-}
-
-function findUsageError(config: Config<typeof schema>): string | undefined {
-  const { once, calm, chaos, nodes, rolling, standby } = config
-  if (calm && (chaos || rolling || standby !== '')) {
-    return '--calm stops no process, so it cannot be combined with --chaos, --rolling or --standby'
-  }
-  if (nodes < 1 || nodes > maxNetworkNodes)
-    return `--nodes is ${nodes}, but must be 1 to ${maxNetworkNodes}`
-  const conflict =
-    findServiceConflict(config) ?? findJournalConflict(config) ?? findPartitionConflict(config)
-  if (conflict !== undefined) return conflict
-  if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
-  if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
-  const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)
-  return lacksNodes ? '--rolling and --standby need --once and --nodes 2 or more' : undefined
-}
-
-function findJournalConflict({
-  journal,
-  nodes,
-  standby,
-}: Config<typeof schema>): string | undefined {
-  if (journal === 'postgres') return undefined
-  if (journal !== 'raft') return '--journal must be postgres or raft'
-  if (standby !== '') return '--standby needs PostgreSQL; leave out --journal raft'
-  return nodes < 3 ? '--journal raft needs --nodes 3 or more, to survive a failure' : undefined
-}
-
-function findPartitionConflict(config: Config<typeof schema>): string | undefined {
-  const { partitions, nodes, journal } = config
-  if (partitions < 1) return `--partitions is ${partitions}, but must be 1 or more`
-  const isPossible = partitions === 1 || (nodes > 1 && journal === 'postgres')
-  return isPossible ? undefined : '--partitions needs --nodes 2 or more, without --journal raft'
-}
-
-function findServiceConflict(config: Config<typeof schema>): string | undefined {
-  const { nodes } = config
-  if (config.java && (nodes > 1 || /^(mariadb|mysql)/.test(config.db))) {
-    return '--java needs one node, and the accounts on PostgreSQL; leave out --nodes and --db'
-  }
-  if (config.mesh && (config.java || nodes > 1))
-    return '--mesh cannot be combined with --java or --nodes'
-  if (config.python && nodes > 1) return '--python needs one node; leave out --nodes'
-  return undefined
 }
 
 async function runShop(

@@ -8,6 +8,7 @@ import { freePort } from '@settee/databases/free-port'
 import type { PostgresPair } from '@settee/databases/standby'
 import { messageOf } from '@settee/kit'
 import { token } from './call-api.ts'
+import { setSynchronous } from './failover/journal-servers.ts'
 import { openNetwork, type Network } from './nodes/network.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
 
@@ -16,7 +17,7 @@ export interface ControlPlaneOptions {
   readonly ports: Readonly<Record<'http' | 'tx' | 'registry' | 'observe', number>>
   /** Whether to serve SOFARegistry's Java client, on a free port. Default false. */
   readonly usesJava?: boolean
-  /** Default 1, which needs no PostgreSQL. */
+  /** Default 1, which needs no PostgreSQL unless it has a standby. */
   readonly nodeCount?: number
   /** The number of partitions of the scheduler. More than 1 needs several nodes. Default 1. */
   readonly partitionCount?: number
@@ -28,6 +29,8 @@ export interface ControlPlaneOptions {
   readonly wantsNetwork?: boolean
   /** The replication mode of a standby for the journal's PostgreSQL. Default: no standby. */
   readonly standby?: 'sync' | 'async' | undefined
+  /** Whether the old primary returns after a promotion. It needs a `sync` standby. Default false. */
+  readonly failover?: boolean
   /** Receives progress messages. */
   readonly onProgress: (message: string) => void
   /** Aborts the startup. After the startup, use `stop`. */
@@ -38,6 +41,8 @@ export const setteeScript: string = fileURLToPath(
   new URL(`bin${extname(import.meta.url)}`, import.meta.resolve('settee')),
 )
 const portStep = 10
+/** With these settings, the nodes evict work and write checkpoints within seconds. */
+const failoverArgs = ['--job.evict-after=500ms', '--cluster.checkpoint-size=32KiB']
 
 export class ControlPlane {
   /** The current process of each node. */
@@ -76,14 +81,14 @@ export class ControlPlane {
   }
 
   async start(): Promise<void> {
-    const { nodeCount = 1, wantsNetwork = false, signal } = this.#options
+    const { nodeCount = 1, wantsNetwork = false, standby, signal } = this.#options
     try {
       if (wantsNetwork) this.network = this.#resources.use(await openNetwork(nodeCount))
     } catch (error) {
       this.networkError = messageOf(error).trim().split('\n').at(-1)!
     }
     if (this.#options.usesRaft) return this.#startRaftNodes(nodeCount)
-    if (nodeCount > 1) this.#journal = await this.#startJournal()
+    if (nodeCount > 1 || standby !== undefined) this.#journal = await this.#startJournal()
     for (let index = 0; index < nodeCount; index++) {
       signal?.throwIfAborted()
       await this.startNode(index)
@@ -125,10 +130,9 @@ export class ControlPlane {
       // If the scheduler is killed together with a worker, it never sees the worker disconnect.
       // With the default timeout it would wait 30 s for that worker.
       '--job.worker-timeout=5s',
+      ...this.#clusterArgsOf(index),
     ]
     const { ports, usesJava = false } = this.#options
-    if (this.#options.usesRaft) args.push(`--cluster.name=node-${index + 1}`)
-    if (this.partitionCount > 1) args.push(`--partitions=${this.partitionCount}`)
     if (usesJava) args.push('--sofa-registry.enabled')
     const basePorts = { ...ports, cluster: 0, ...(usesJava && { 'sofa-registry': 0 }) }
     for (const [listenerName, basePort] of Object.entries(basePorts)) {
@@ -152,6 +156,15 @@ export class ControlPlane {
     })
   }
 
+  #clusterArgsOf(index: number): string[] {
+    const { nodeCount = 1, usesRaft, failover } = this.#options
+    const args = failover ? [...failoverArgs] : []
+    if (usesRaft) args.push(`--cluster.name=node-${index + 1}`)
+    if (nodeCount === 1 && this.#journal !== undefined) args.push('--cluster.single')
+    if (this.partitionCount > 1) args.push(`--partitions=${this.partitionCount}`)
+    return args
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true
     // A Raft node does not finish its start without a majority.
@@ -165,14 +178,17 @@ export class ControlPlane {
     // Imported lazily, because the published package includes neither PostgreSQL nor a driver.
     const { startPostgres } = await import('@settee/databases/postgres')
     const { startPostgresPair } = await import('@settee/databases/standby')
-    const { standby } = this.#options
+    const { standby, failover = false } = this.#options
     const host = this.network?.host
     const options = { args: ['--fsync=on'], alsoOn: host === undefined ? [] : [host] }
     if (standby !== undefined) {
-      this.pair = await startPostgresPair({ ...options, isSynchronous: standby === 'sync' })
+      // `isSynchronous` lasts for ever, but a primary that returns must commit without its standby.
+      const isSynchronous = standby === 'sync' && !failover
+      this.pair = await startPostgresPair({ ...options, isSynchronous })
     }
     const database = this.pair ?? (await startPostgres(options))
     this.#resources.defer(() => database.stop())
+    if (failover) await setSynchronous(this.pair!.primary, true)
     return host === undefined ? database.url : database.url.replaceAll('127.0.0.1', host)
   }
 }

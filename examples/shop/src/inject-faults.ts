@@ -4,9 +4,11 @@
  *     one node    kill account ─► kill shipping and the control plane
  *     --nodes     kill account ─► shipping and the leader ─► each other node ─► pause ─► partition
  *     --standby   kill account ─► kill shipping and the journal's PostgreSQL
+ *     --failover  the same ─► start the old primary ─► stop it
  *     --rolling   only a graceful restart of each node
  */
 import { sleep } from '@settee/kit'
+import type { Failover } from './failover/scenario.ts'
 import { readPendingWork } from './pending-work.ts'
 import type { Faults } from './nodes/faults.ts'
 import { probeDuring } from './nodes/probes.ts'
@@ -55,20 +57,25 @@ export async function injectNodeFaults(
   target: Target,
   faults: Faults,
   { rolling, standby }: NodeFaultOptions,
+  failover: Failover | undefined,
 ): Promise<FaultResult> {
   const { shop, signal, whenCompleted, kill } = target
   await whenCompleted(firstShare)
   if (rolling) return probeDuring(shop, signal, () => faults.restartEach())
   if (standby === 'async') return faults.loseCommits()
   await faults.during('account service replaced', () => kill('account'))
+  if (failover !== undefined) return failover.run(() => promoteStandby(target, faults))
+  if (standby === 'sync') return promoteStandby(target, faults)
   const faultResult = await whenMostVulnerable(target, firstShare)
-  if (standby === 'sync') {
-    await Promise.all([faults.promoteStandby(), kill('shipping')])
-  } else {
-    await faults.killEach(() => kill('shipping'))
-    await faults.pauseLeader()
-    await faults.cutOffLeader()
-  }
+  await faults.killEach(() => kill('shipping'))
+  await faults.pauseLeader()
+  await faults.cutOffLeader()
+  return faultResult
+}
+
+async function promoteStandby(target: Target, faults: Faults): Promise<FaultResult> {
+  const faultResult = await whenMostVulnerable(target, firstShare)
+  await Promise.all([faults.promoteStandby(), target.kill('shipping')])
   return faultResult
 }
 

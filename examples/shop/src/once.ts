@@ -13,6 +13,7 @@ import {
   type FaultResult,
   type NodeFaultOptions,
 } from './inject-faults.ts'
+import { Failover } from './failover/scenario.ts'
 import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitForDeliveries } from './external-audit.ts'
 import { refused, Sale } from './sale.ts'
@@ -27,6 +28,8 @@ import { auditTraces, type TraceAudit } from './trace-audit.ts'
 export interface OnceOptions extends WorkloadOptions, NodeFaultOptions {
   /** If true, no process is killed. */
   readonly isCalm: boolean
+  /** If true, the journal's old primary returns after the promotion of its standby. */
+  readonly failover: boolean
 }
 
 const pendingLimitMs = 120_000
@@ -41,10 +44,10 @@ export async function runOnce(
   const sale = new Sale(shop, options.signal)
   const workload = new Workload(shop, sale, options, progress)
   const nodes = shop.controlPlane.nodes.length
-  const faults = nodes > 1 ? new Faults(shop.controlPlane, progress, options.signal) : undefined
+  const { faults, failover } = createClusterFaults(shop, options, progress)
   await faults?.whenHealthy()
   await faults?.checkPartitions()
-  const buying = workload.during(injectFaults(workload, faults, options), faults?.gaps)
+  const buying = workload.during(injectFaults(workload, faults, options, failover), faults?.gaps)
   const restarts = [upgradeMesh(workload, progress), killPoints(workload, options)]
   const [{ faultResult, ...changed }] = await Promise.all([buying, Promise.all(restarts)])
   progress.update('rolling out a bad flow rule')
@@ -78,7 +81,7 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  const optional = await checkOptionalParts(workload, audit, faults)
+  const optional = await checkOptionalParts(workload, audit, faults, failover)
   progress.end()
   return report({
     workload,
@@ -102,13 +105,27 @@ export async function runOnce(
   })
 }
 
+/** Returns neither for one node that keeps its journal in files. */
+function createClusterFaults(
+  shop: Shop,
+  { failover, signal }: OnceOptions,
+  progress: ProgressLine,
+): { faults?: Faults; failover?: Failover } {
+  if (shop.controlPlane.nodes.length === 1 && !failover) return {}
+  const faults = new Faults(shop.controlPlane, progress, signal)
+  return failover ? { faults, failover: new Failover(shop, faults, progress, signal) } : { faults }
+}
+
 async function injectFaults(
   workload: Workload,
   faults: Faults | undefined,
   options: OnceOptions,
+  failover: Failover | undefined,
 ): Promise<FaultResult> {
   if (options.isCalm) return { checks: [], counts: {} }
-  return faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
+  return faults
+    ? injectNodeFaults(workload, faults, options, failover)
+    : injectSingleNodeFaults(workload)
 }
 
 /** Upgrades the sidecars before the kills, and again after them. */
@@ -134,18 +151,20 @@ async function killPoints(
   await kill('points-runtime')
 }
 
-/** Audits what `--mesh`, `--python` and `--partitions` add. */
+/** Audits what `--mesh`, `--python`, `--partitions` and `--failover` add. */
 async function checkOptionalParts(
   { shop, killed }: Workload,
   audit: Audit,
   faults: Faults | undefined,
+  failover: Failover | undefined,
 ): Promise<CheckResults> {
   const partitions = await faults?.checkPartitions()
   const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
   const points = shop.points && (await auditPoints(shop.databases, shop.points.databasePath))
+  const archive = (await failover?.auditArchive(audit.xidOfOrder)) ?? []
   const countKills = (victim: Victim): number => killed.filter((one) => one === victim).length
   return {
-    checks: [...(mesh?.checks ?? []), ...(points?.checks ?? []), ...(partitions?.checks ?? [])],
+    checks: [...[mesh, points, partitions].flatMap((one) => one?.checks ?? []), ...archive],
     counts: {
       ...partitions?.counts,
       ...mesh?.counts,

@@ -52,6 +52,13 @@ const stopLimitMs = 5000
  */
 const startAdvice = '; start it, or correct SETTEE_URL'
 
+/** Node's options for a child process. */
+export const nodeOptions: readonly string[] = [
+  // Installed packages contain their sources too, but Node does not run those.
+  ...(import.meta.url.endsWith('.ts') ? ['--conditions=@settee/source'] : []),
+  '--disable-warning=ExperimentalWarning',
+]
+
 /** Starts a process and waits until it is ready. If it fails, throws with its last error output. */
 export async function startProcess(options: ProcessOptions): Promise<RunningProcess> {
   const { name, script, args = [], env = {}, enter = [], onProblem } = options
@@ -59,12 +66,7 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   const child = fork(script, [...args], {
     env: { ...environmentWithoutSettee(), ...env },
     execPath,
-    execArgv: [
-      ...execPrefixArgs,
-      // Installed packages contain their sources too, but Node does not run those.
-      ...(import.meta.url.endsWith('.ts') ? ['--conditions=@settee/source'] : []),
-      '--disable-warning=ExperimentalWarning',
-    ],
+    execArgv: [...execPrefixArgs, ...nodeOptions],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     // Start the child in its own process group. Otherwise Ctrl-C would reach the child directly,
     // and kill it if it is still starting.
@@ -133,7 +135,7 @@ function readLogLine(line: string): { readonly level?: string; readonly message:
 }
 
 /** Removes `SETTEE_*` variables, which are meant for the user's own Settee and not for the shop. */
-function environmentWithoutSettee(): NodeJS.ProcessEnv {
+export function environmentWithoutSettee(): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !name.startsWith('SETTEE_')),
   )

@@ -245,7 +245,8 @@ class RunningShop implements Shop {
     const previous = this.#processes.get(victim)!
     // Start the replacement before the kill, as a highly available setup would have a second
     // instance. Otherwise the measured downtime would be the startup time of the service.
-    if (victim === 'account' && this.controlPlane.nodes.length > 1) {
+    const { nodes, pair } = this.controlPlane
+    if (victim === 'account' && (nodes.length > 1 || pair !== undefined)) {
       return this.#startService(victim).finally(() => previous.kill())
     }
     await previous.kill()

@@ -32,7 +32,7 @@ export async function openPostgres(
 }
 
 /** Uses a new connection, because the server may have been killed since the last query. */
-async function run(url: string, sql: string): Promise<readonly Row[]> {
+export async function run(url: string, sql: string): Promise<readonly Row[]> {
   const client = await connect(url)
   try {
     const result = await client.query<Row>(sql)
