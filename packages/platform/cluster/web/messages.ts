@@ -23,6 +23,7 @@ export const clusterMessages = defineMessages(
     'incident.databaseConnections':
       '数据库 {database} 已无可用连接（{problem}）；请提高连接上限，或调低 --cluster.database-connections',
     'incident.databaseUnreachable': '无法连接数据库 {database}（{problem}）；请检查服务器和网络',
+    'incident.databaseRefuses': '数据库 {database} 拒绝执行语句（{problem}）；请查看服务器日志',
     'incident.databaseHangs': '数据库 {database} 未及时响应（{problem}）；请检查它的锁、磁盘和备库',
     'incident.databaseBusy':
       '节点到数据库 {database} 的连接不够用（{problem}）；请检查负载，或调高 --cluster.database-connections',

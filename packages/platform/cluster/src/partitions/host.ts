@@ -314,7 +314,9 @@ export class PartitionHost {
   #noteFailure(partition: number, error: unknown): void {
     const { clock, log } = this.#options.ctx
     const message = messageOf(error).slice(0, maxProblemLength)
-    if (message !== this.#failures.get(partition)?.message)
+    // The error that ends the node must be the last line of its log.
+    const isNodeEnding = this.#node.journals.state === 'closed'
+    if (!isNodeEnding && message !== this.#failures.get(partition)?.message)
       log.error(`this node cannot run partition ${partition}: ${message}`)
     this.#failures.set(partition, { message, atMs: clock.monotonic() })
   }

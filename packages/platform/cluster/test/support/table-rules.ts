@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { defineTables, SqlRowStore, Tables } from '@settee/journal/internal/tables'
 import { timeLimitsMs } from '@settee/journal/internal/tables'
 import { decodePack, readPacks, rowSchema } from '@settee/journal/internal/tables-backup'
+import { Databases } from '../../src/server/database/databases.ts'
 import { openCopySession } from '../../src/server/engine/copy-session.ts'
 import type { WriteFence } from '../../src/core/write-fence.ts'
 import { openTableDatabase } from '../../src/server/engine/table-database.ts'
@@ -94,6 +95,21 @@ function checkSharing(url: string): void {
     await fixture.writer()
     end.resolve()
     await Promise.all(refusals)
+  })
+
+  test('a statement fails at once when its server is replaced', async () => {
+    await using fixture = new JournalFixture(url)
+    const relay = await fixture.relay()
+    const { owner } = new Databases().locate(relay.url)
+    fixture.defer(() => owner.close())
+    await owner.load()
+    const loan = owner.borrow({ kind: 'copy', timeoutMs: 3_600_000, subject: undefined })
+    await loan.query('SELECT 1')
+    const silenced = relay.silence()
+    const refused = assert.rejects(loan.query('SELECT 2'), { problem: 'away' })
+    await silenced
+    owner.pool.closeAll()
+    await refused
   })
 
   test('a lost connection is replaced, and a silent database is an error, not a missing row', async () => {

@@ -78,7 +78,7 @@ export function explainProblem(shown: string, problem: TableProblem, cause: unkn
     return tableError('SETTEE_JOURNAL_TABLE_FULL', `${text}; free disk space`, options)
   const remedy =
     problem === 'denied'
-      ? 'grant the missing right to the user of the control plane'
+      ? 'grant the missing right to the user of the control plane, or correct its login'
       : 'bring back what is missing or damaged, or restore a backup (for a SQLite file, see settee repair)'
   return tableError('SETTEE_JOURNAL_TABLE_UNUSABLE', `${text}; ${remedy}`, options)
 }

@@ -9,13 +9,14 @@ const texts: Readonly<Record<CauseKind, Text>> = {
   databaseFull: ['has a full disk', 'Free disk space'],
   databaseDenied: [
     'refuses the user of the control plane',
-    'Correct the login, or grant what "Database rights" in the manual lists',
+    'Grant what "Database rights" in the manual lists, or restart the nodes with the right login in --journal',
   ],
   databaseConnections: [
     'has no connection left',
     'Raise the limit of the server, the user or the pooler, or lower --cluster.database-connections',
   ],
   databaseUnreachable: ['cannot be reached', 'Check the server and the network'],
+  databaseRefuses: ['refuses statements', "See the server's log"],
   databaseHangs: ['does not answer in time', 'Check its locks, its disk and its standby'],
   databaseBusy: [
     "gets more work than a node's connections can do",
@@ -32,9 +33,16 @@ export function describeCause({ kind, database, problem, subjects }: Cause): str
   // A node of a later release may know further kinds.
   const [summary, remedy] = Object.hasOwn(texts, kind) ? texts[kind] : ['fails', 'See the logs']
   const others = subjects.length > maxSubjects ? ` and ${subjects.length - maxSubjects} more` : ''
-  const delayed = `${subjects.slice(0, maxSubjects).join(', ')}${others}`
+  const sorted = subjects.toSorted(compareSubjects)
+  const delayed = `${sorted.slice(0, maxSubjects).join(', ')}${others}`
   const effect = subjects.length > 0 ? ` This delays ${delayed}.` : ''
   return `The database ${database} ${summary}: ${problem}.${effect} ${remedy}.`
+}
+
+/** The journal comes first, because it matters most. */
+function compareSubjects(one: string, other: string): number {
+  const rank = (subject: string): number => Number(subject !== nameJournal(0))
+  return rank(one) - rank(other) || one.localeCompare(other, 'en', { numeric: true })
 }
 
 /** The name of a journal among the subjects of a cause. Nodes send it to each other. @format */

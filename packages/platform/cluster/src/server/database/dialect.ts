@@ -1,6 +1,9 @@
 /** What the journal needs of a driver, and the differences between the supported databases. */
 import type { Problem } from './failure.ts'
 
+/** TCP probes begin after this idle time, so that a firewall keeps an idle connection. */
+export const keepAliveMs = 10_000
+
 export type Row = Readonly<Record<string, unknown>>
 
 export interface Answer {
@@ -18,6 +21,8 @@ export interface Queryable {
 export interface Session extends Queryable {
   /** Set by `open`. It changes when the server restarts, and differs from that of a copy. */
   readonly serverId: string
+  /** Set by `open`, if that can be recognised. */
+  readonly isThroughPooler?: boolean
   /** Whether the connection is known to have ended. */
   readonly isClosed: boolean
   /**

@@ -3,8 +3,9 @@ import type { TableProblem } from '@settee/journal/internal/tables'
 import { messageOf, type Clock } from '@settee/kit/internal'
 
 /**
- * Besides the problems of tables, of which `away` is any other error:
+ * Besides the problems of tables, of which `away` is a connection that is lost or refused:
  *
+ * - `refused`: the server has answered a statement with any other error.
  * - `silent`: no answer came in time.
  * - `blocked`: the server has ended a statement that took too long.
  * - `noConnections`: the server or a pooler refuses further connections.
@@ -15,6 +16,7 @@ import { messageOf, type Clock } from '@settee/kit/internal'
  */
 export type Problem =
   | TableProblem
+  | 'refused'
   | 'silent'
   | 'blocked'
   | 'noConnections'

@@ -73,6 +73,15 @@ test('a statement without an answer is the cause of the waits behind it; a searc
   assert.equal(health.isFailing, false)
 })
 
+test('a wait for a connection that the server refuses has that cause, and no other', () => {
+  const { clock, health, succeed, list } = createHealth()
+  health.onWaiting('searches')
+  clock.advance(5000)
+  health.onLogin(clock.monotonic(), new DatabaseFailure('denied', 'wrong password'))
+  succeed('the journal')
+  assert.deepEqual(list(), ['databaseDenied: searches'])
+})
+
 test('the causes of several nodes are one incident, on one line', () => {
   const [first, second] = [createHealth(), createHealth()]
   first.fail('partition 1', 'full')

@@ -17,6 +17,7 @@ export type CauseKind =
   | 'databaseDenied'
   | 'databaseConnections'
   | 'databaseUnreachable'
+  | 'databaseRefuses'
   | 'databaseHangs'
   | 'databaseBusy'
   | 'databaseOldTransaction'
@@ -58,6 +59,7 @@ const causeKinds: Partial<Record<Problem, CauseKind>> = {
   noConnections: 'databaseConnections',
   away: 'databaseUnreachable',
   standby: 'databaseUnreachable',
+  refused: 'databaseRefuses',
   silent: 'databaseHangs',
   blocked: 'databaseHangs',
   busy: 'databaseBusy',
@@ -68,6 +70,7 @@ const causeOrder: readonly CauseKind[] = [
   'databaseFull',
   'databaseConnections',
   'databaseUnreachable',
+  'databaseRefuses',
   'databaseHangs',
   'databaseBusy',
 ]
@@ -192,13 +195,16 @@ export class DatabaseHealth {
           lastMs: nowMs,
         }))
     // While no login succeeds, the wait has that cause.
-    const isConnected = nowMs - this.answeredAtMs < reportAfterMs
+    const login = this.#failing.get(loginKey)
+    const wait = login ?? {
+      kind: 'databaseBusy' as const,
+      problem: 'statements wait for a connection',
+    }
+    const isExplained = login !== undefined || nowMs - this.answeredAtMs < reportAfterMs
     return [
       ...this.#failing.values(),
       ...listOld(this.#listShortStatements(), 'databaseHangs', 'a statement has no answer yet'),
-      ...(isConnected
-        ? listOld(this.#waiting, 'databaseBusy', 'statements wait for a connection')
-        : []),
+      ...(isExplained ? listOld(this.#waiting, wait.kind, wait.problem) : []),
     ]
   }
 

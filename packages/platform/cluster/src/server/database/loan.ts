@@ -35,7 +35,14 @@ export interface LoanTerms {
 /** Connecting may take a timeout for the current host, and one for the others. */
 const minWaitMs = 10_000
 /** After these the server has answered, so the connection can be used again. */
-const harmlessProblems: ReadonlySet<Problem> = new Set(['denied', 'full', 'noTable', 'blocked'])
+const harmlessProblems: ReadonlySet<Problem> = new Set([
+  'refused',
+  'denied',
+  'full',
+  'noTable',
+  'damaged',
+  'blocked',
+])
 
 export class Loan implements Queryable {
   /** Resolves when a statement would no longer wait. Never rejects. */

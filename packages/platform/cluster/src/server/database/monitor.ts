@@ -2,7 +2,7 @@
 import { oneLine, type Logger, type SystemTimer, type Timer } from '@settee/kit/internal'
 import { describeCause } from './causes.ts'
 import type { Queryable } from './dialect.ts'
-import type { Cause } from './health.ts'
+import type { Cause, CauseKind } from './health.ts'
 import type { DatabaseOwner } from './owner.ts'
 
 const periodMs = 2500
@@ -19,7 +19,8 @@ export class DatabaseMonitor {
   #timer: Timer
   #roundCount = 0
   #blocker: string | undefined
-  #conflictSince: number | undefined
+  /** When each of the open causes began. */
+  #since = new Map<CauseKind, number>()
   /** A session is reported when two checks in a row have found it. */
   #oldTransaction: { name: string; since: number; isConfirmed: boolean } | undefined
   #logged: readonly Cause[] = []
@@ -27,6 +28,7 @@ export class DatabaseMonitor {
   constructor(owner: DatabaseOwner, getLog: () => Logger) {
     this.#owner = owner
     this.#getLog = getLog
+    owner.isMonitored = true
     this.#database = owner.borrowEach({ kind: 'log', subject: undefined })
     this.#timer = this.#schedule()
   }
@@ -51,11 +53,14 @@ export class DatabaseMonitor {
       const database = address.shown
       causes.push({ kind: 'databaseOldTransaction', database, problem, subjects: [], since })
     }
-    return causes
+    this.#since = new Map(causes.map(({ kind, since }) => [kind, this.#since.get(kind) ?? since]))
+    return causes.map((cause) => ({ ...cause, since: this.#since.get(cause.kind)! }))
   }
 
+  /** Also ends the statements that still run, because the process has stopped waiting for them. */
   stop(): void {
     this.#timer.cancel()
+    this.#owner.pool.abort()
   }
 
   #schedule(): Timer {
@@ -107,19 +112,20 @@ export class DatabaseMonitor {
   #describeConflict(): Cause | undefined {
     const { address, clock, selector } = this.#owner
     const { conflict } = selector
-    this.#conflictSince = conflict && (this.#conflictSince ?? clock.now())
     if (conflict === undefined) return undefined
     const outcome =
       conflict.current === undefined
         ? 'their journals do not show which is current, so the nodes refuse all work'
         : `the nodes use only ${conflict.current}, which has all confirmed writes`
     const problem = `${conflict.hosts.join(' and ')} accept writes; ${outcome}`
-    const since = this.#conflictSince!
+    const since = clock.now()
     return { kind: 'twoPrimaries', database: address.shown, problem, subjects: [], since }
   }
 
   #logChanges(): void {
     const [causes, log] = [this.listCauses(), this.#getLog()]
+    // One cause may end before the next is reported.
+    if (causes.length === 0 && this.#owner.health.isFailing) return
     for (const cause of causes)
       if (!this.#logged.some(({ kind }) => kind === cause.kind)) log.warn(describeCause(cause))
     if (causes.length === 0 && this.#logged.length > 0)

@@ -1,8 +1,9 @@
 /** MySQL and MariaDB through `mysql2`. */
 import { Socket } from 'node:net'
-import mysql, { type ResultSetHeader, type SslOptions } from 'mysql2'
+import mysql, { type QueryError, type ResultSetHeader, type SslOptions } from 'mysql2'
 import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
 import type { Dialect, Profile, Queryable, Risk, Row, Session } from './dialect.ts'
+import { keepAliveMs } from './dialect.ts'
 import { DatabaseFailure, type Problem } from './failure.ts'
 
 /** The minimum `max_allowed_packet`, which must fit the largest journal record. */
@@ -32,6 +33,12 @@ const problems: Readonly<Record<number, Problem>> = {
   1045: 'denied',
   1142: 'denied',
   1143: 'denied',
+  // The password has expired, or the account is locked.
+  1820: 'denied',
+  1862: 'denied',
+  3118: 'denied',
+  3955: 'denied',
+  4151: 'denied',
   1021: 'full',
   1114: 'full',
   // The limits of the server, of all users and of this user.
@@ -42,6 +49,13 @@ const problems: Readonly<Record<number, Problem>> = {
   1205: 'blocked',
   1969: 'blocked',
   3024: 'blocked',
+  // A shutdown, a killed connection and an idle timeout.
+  1053: 'away',
+  1927: 'away',
+  4031: 'away',
+  // The options read_only and innodb_read_only.
+  1290: 'standby',
+  1836: 'standby',
   1712: 'damaged',
   1877: 'damaged',
 }
@@ -53,7 +67,7 @@ export const mysqlDialect: Dialect = {
   onConflictIgnore: 'ON DUPLICATE KEY UPDATE cluster = cluster',
   // Checked explicitly, because `read_only` does not stop an administrator from writing.
   isPrimary: "CONCAT(@@read_only) IN ('0', 'OFF')",
-  problemOf: (error) => problems[(Object(error) as { errno: number }).errno] ?? 'away',
+  problemOf,
   setUp,
   beginSnapshot: [
     'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ',
@@ -63,6 +77,11 @@ export const mysqlDialect: Dialect = {
   createSession,
   findRisks,
   findBlocker,
+}
+
+function problemOf(error: unknown): Problem {
+  const { errno = 0, sqlState, fatal } = Object(error) as Partial<QueryError>
+  return problems[errno] ?? (sqlState === undefined || fatal ? 'away' : 'refused')
 }
 
 /** `wait_timeout` ends the transaction of a frozen node, which has locked the head of an archive. */
@@ -82,13 +101,16 @@ function createSession(url: URL): Session {
   // Settee creates the socket itself, because the driver would only half-close it and wait for a
   // server that may never respond. For an IP address the driver passes no host name, and Node then
   // compares the certificate with `_host`.
-  const stream = Object.assign(new Socket().setNoDelay(), { _host: host })
+  const stream = Object.assign(new Socket().setNoDelay().setKeepAlive(true, keepAliveMs), {
+    _host: host,
+  })
   const verifyIdentity = url.searchParams.get('sslmode') === 'verify-full'
   const ssl = tls && { ssl: { ...(tls as SslOptions), verifyIdentity } }
   const connection = mysql.createConnection({ uri: withoutTls(url), stream, ...ssl })
   stream.connect(path ? { path } : { host, port: Number(url.port || 3306) })
   let failure: unknown
   let serverId = ''
+  let rejectQuery: ((error: Error) => void) | undefined
   // Store the error, because for the next query the driver would only report that the connection is
   // unusable.
   connection.on('error', (error) => (failure ??= error))
@@ -120,14 +142,20 @@ function createSession(url: URL): Session {
     async query(text, values = []) {
       if (failure !== undefined) throw failure
       // Statements without values are sent as plain text, because some of them cannot be prepared.
-      const [result] = await (values.length > 0
-        ? client.execute(text, values as string[])
-        : client.query(text))
+      const { promise, resolve, reject } = Promise.withResolvers<[unknown, unknown]>()
+      const running =
+        values.length > 0 ? client.execute(text, values as string[]) : client.query(text)
+      rejectQuery = reject
+      running.then(resolve, reject)
+      const [result] = await promise
       return Array.isArray(result)
         ? { rows: result as Row[], count: 0 }
         : { rows: [], count: (result as ResultSetHeader).affectedRows }
     },
     destroy() {
+      // The driver would leave a running statement without an answer.
+      failure ??= new Error('the connection was closed')
+      rejectQuery?.(failure as Error)
       connection.destroy()
       stream.destroy()
     },

@@ -31,7 +31,10 @@ export class DatabaseOwner implements Lender {
   generation = 0
   /** Each function aborts a login. */
   readonly #logins = new Set<(failure: DatabaseFailure) => void>()
+  #isThroughPooler = false
   #isClosed = false
+  /** Whether a monitor turns the failures into incidents. */
+  isMonitored = false
   #loading: Promise<void> | undefined
 
   /** Opens nothing. */
@@ -111,16 +114,24 @@ export class DatabaseOwner implements Lender {
     try {
       const session = await this.selector.connect()
       health.onLogin(startedMs)
+      this.#isThroughPooler = session.isThroughPooler === true
       return session
     } catch (error) {
       let failure = toFailure(error)
+      const silentMs = clock.monotonic() - health.answeredAtMs
       // A pooler that has no connection left lets its clients wait.
-      const isServerAnswering = clock.monotonic() - health.answeredAtMs < journalTimeoutMs / 2
-      if (failure.problem === 'silent' && isServerAnswering) {
+      if (
+        failure.problem === 'silent' &&
+        this.#isThroughPooler &&
+        silentMs < journalTimeoutMs / 2
+      ) {
         const message = `open connections work, but a new one gets ${failure.message}`
         failure = new DatabaseFailure('noConnections', message)
       }
       health.onLogin(startedMs, failure)
+      // The server is gone, so statements with longer time limits need not wait for them.
+      const isAway = failure.problem === 'silent' || failure.problem === 'away'
+      if (isAway && this.isMonitored && silentMs > 2 * journalTimeoutMs) this.pool.closeAll()
       throw failure
     }
   }
@@ -137,7 +148,10 @@ export class DatabaseOwner implements Lender {
       return session
     } catch (error) {
       session?.destroy()
-      throw toFailure(error, (cause) => this.dialect.problemOf(cause))
+      throw toFailure(error, (cause) => {
+        const problem = this.dialect.problemOf(cause)
+        return problem === 'refused' ? 'away' : problem
+      })
     } finally {
       this.#logins.delete(abortLogin)
     }

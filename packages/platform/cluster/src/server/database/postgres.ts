@@ -2,7 +2,7 @@
 import { hash53 } from '@settee/kit/internal'
 import pg from 'pg'
 import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
-import type { Dialect, Profile, Session } from './dialect.ts'
+import { keepAliveMs, type Dialect, type Profile, type Session } from './dialect.ts'
 import { DatabaseFailure, type Problem } from './failure.ts'
 import { findBlocker, findOldTransaction, findRisks } from './postgres-checks.ts'
 
@@ -79,7 +79,9 @@ function problemOf(error: unknown): Problem {
   // PgBouncer has one code for all its errors.
   if (code === '08P01' && /no more connections|query_wait_timeout/.test(message))
     return 'noConnections'
-  return problems[code] ?? 'away'
+  // The classes 08 and 57P are about the connection and the server's shutdown.
+  const isAnswer = error instanceof pg.DatabaseError && !/^(08|57P)/.test(code)
+  return problems[code] ?? (isAnswer ? 'refused' : 'away')
 }
 
 /**
@@ -102,12 +104,16 @@ function createSession(url: URL): Session {
   let probe: pg.Client | undefined
   let sessionError: Error | undefined
   let serverId = ''
+  let isThroughPooler = false
   // Store the error, because for the next query the driver would only report that the connection is
   // unusable.
   client.on('error', (error) => (sessionError ??= error))
   return {
     get serverId() {
       return serverId
+    },
+    get isThroughPooler() {
+      return isThroughPooler
     },
     get isClosed() {
       return sessionError !== undefined
@@ -119,7 +125,8 @@ function createSession(url: URL): Session {
       if (server.is_standby) throw new DatabaseFailure('standby', `${url.host} is not a primary`)
       serverId = server.server_id
       // A connection pooler announces a fake process id.
-      if (!isKnownHost && server.pid !== (client as { processID?: number }).processID) {
+      isThroughPooler = server.pid !== (client as { processID?: number }).processID
+      if (isThroughPooler && !isKnownHost) {
         probe = createClient(url).on('error', () => {})
         await connect(probe, url)
         await refuseSharedSessions(client, probe, url)
@@ -159,6 +166,8 @@ function createClient(url: URL): pg.Client {
     connectionString: withoutTls(url),
     ssl: readTlsOptions(url, hostOf(url)),
     enableChannelBinding,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: keepAliveMs,
   }
   return new pg.Client(config)
 }

@@ -3,19 +3,25 @@ import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { createManualClock } from '@settee/kit'
 import { workKinds, type WorkKind } from '../../core/connection-shares.ts'
-import { DatabaseFailure } from './failure.ts'
+import { DatabaseFailure, type Problem } from './failure.ts'
 import { SessionPool, type Pooled, type PoolSession } from './session-pool.ts'
 
 function createPool(maxConnections: number) {
   const clock = createManualClock()
-  const server = { open: new Set<PoolSession>(), limit: Infinity, isSilent: false, logins: 0 }
+  const server = {
+    open: new Set<PoolSession>(),
+    limit: Infinity,
+    isSilent: false,
+    logins: 0,
+    problem: 'noConnections' as Problem,
+  }
   const pool = new SessionPool<PoolSession>({
     clock,
     maxConnections,
     async connect() {
       server.logins++
       if (server.isSilent) await new Promise(() => {})
-      if (server.open.size >= server.limit) throw new DatabaseFailure('noConnections', 'too many')
+      if (server.open.size >= server.limit) throw new DatabaseFailure(server.problem, 'refused')
       const session = { isClosed: false, destroy: () => void server.open.delete(session) }
       server.open.add(session)
       return session
@@ -118,6 +124,16 @@ test('without any connection, requests fail with the login, which is repeated af
   clock.advance(100)
   await setImmediate()
   assert.ok(beat.pooled)
+})
+
+test('a wrong password is tried ever more rarely', async () => {
+  const { clock, server, ask } = createPool(12)
+  Object.assign(server, { limit: 0, problem: 'denied' })
+  for (let step = 0; step < 600; step++) {
+    await ask('lease')
+    clock.advance(100)
+  }
+  assert.equal(server.logins, 10)
 })
 
 test('a wait has a limit, and idle, lost and unneeded connections are closed', async () => {

@@ -10,7 +10,7 @@ import { mayStart, minConnections, shareOf, sizeOfShare } from '../../core/conne
 import { isLogFirst, slowKinds, workKinds } from '../../core/connection-shares.ts'
 import type { Share, WorkKind } from '../../core/connection-shares.ts'
 import type { Profile } from './dialect.ts'
-import { DatabaseFailure, toFailure } from './failure.ts'
+import { closedFailure, DatabaseFailure, toFailure } from './failure.ts'
 
 export interface PoolSession {
   readonly isClosed: boolean
@@ -48,8 +48,11 @@ interface PoolOptions<Session> {
   connect(): Promise<Session>
 }
 
-/** The pause after a failed attempt to connect: without any connection, and with some, in ms. */
-const reconnectMs = 100
+/** The pause after a failed login, in ms. It doubles, but stays short enough for a failover. */
+const pausesMs = { first: 100, longest: 500 }
+/** A server may lock an account after some wrong passwords. */
+const deniedPausesMs = { first: 1000, longest: 8000 }
+/** The shortest pause while other connections work. */
 const growAgainMs = 2000
 const idleMs = 60_000
 
@@ -66,6 +69,7 @@ export class SessionPool<Session extends PoolSession> {
   #refusal: DatabaseFailure | undefined
   #isConnecting = false
   #failedAtMs = -Infinity
+  #pauseMs = 0
   #retryTimer: Timer | undefined
   #isClosed = false
 
@@ -121,6 +125,12 @@ export class SessionPool<Session extends PoolSession> {
   /** Also closes the connections that are in use. Their borrowers must still release them. */
   closeAll(): void {
     for (const pooled of this.#all) this.#drop(pooled)
+  }
+
+  /** Closes all connections, and refuses the requests that wait. */
+  abort(): void {
+    this.closeAll()
+    this.#refuseAll(closedFailure())
   }
 
   /** Closes connections that have long been idle, and repeats a refused login. Call this regularly. */
@@ -216,6 +226,11 @@ export class SessionPool<Session extends PoolSession> {
     request.onRefused(failure)
   }
 
+  #refuseAll(failure: DatabaseFailure): void {
+    for (const kind of workKinds)
+      for (const request of this.#waiting[kind].keys()) this.#refuse(request, failure)
+  }
+
   #drop(pooled: Pooled<Session>): void {
     this.#all.delete(pooled)
     pooled.session.destroy()
@@ -224,8 +239,8 @@ export class SessionPool<Session extends PoolSession> {
   #connectIfDue(): void {
     const { clock, maxConnections } = this.#options
     if (this.#isConnecting || this.#all.size >= maxConnections) return
-    const delayMs =
-      this.#failedAtMs + (this.#all.size > 0 ? growAgainMs : reconnectMs) - clock.monotonic()
+    const pauseMs = Math.max(this.#pauseMs, this.#all.size > 0 ? growAgainMs : 0)
+    const delayMs = this.#failedAtMs + pauseMs - clock.monotonic()
     this.#retryTimer?.cancel()
     this.#retryTimer = delayMs > 0 ? clock.after(delayMs, () => this.#dispatch()) : undefined
     if (delayMs <= 0) void this.#connect()
@@ -237,13 +252,15 @@ export class SessionPool<Session extends PoolSession> {
       const session = await this.#options.connect()
       this.#refusal = undefined
       this.#failedAtMs = -Infinity
+      this.#pauseMs = 0
       const unused = { share: undefined, kind: undefined, releasedAtMs: undefined }
       this.#all.add({ session, profile: 'journal', ...unused })
     } catch (error) {
       const failure = (this.#refusal = toFailure(error))
+      const { first, longest } = failure.problem === 'denied' ? deniedPausesMs : pausesMs
+      this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, first), longest)
       this.#failedAtMs = this.#options.clock.monotonic()
-      for (const kind of this.#all.size === 0 ? workKinds : [])
-        for (const request of this.#waiting[kind].keys()) this.#refuse(request, failure)
+      if (this.#all.size === 0) this.#refuseAll(failure)
     }
     this.#isConnecting = false
     this.#dispatch()

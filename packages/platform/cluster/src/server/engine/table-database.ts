@@ -26,7 +26,7 @@ interface Preparation {
 
 const subjects: Readonly<Record<Purpose, string>> = {
   read: 'waiting work',
-  write: 'writes of waiting work and the creation of tables',
+  write: 'writes to the tables',
   search: 'searches',
   archive: 'the archive',
 }
@@ -63,7 +63,7 @@ export class SharedTables implements TableDatabase {
   }
 
   get isFailing(): boolean {
-    return this.#owner.health.isFailing
+    return this.#owner.isMonitored && this.#owner.health.isFailing
   }
 
   isUnused(): boolean {

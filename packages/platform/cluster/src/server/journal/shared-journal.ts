@@ -352,7 +352,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (failure === undefined && this.#outbox.batches[0]?.sentAtMs !== undefined) return
     const { log } = this.#options
     if (failure && !this.databaseProblem) log.warn(`${failure.message}; retrying`)
-    if (this.databaseProblem && !failure) log.info('the journal is available again')
+    if (this.databaseProblem && !failure && !this.#isStopping)
+      log.info('the journal is available again')
     this.databaseProblem = failure?.message
     if (this.state !== 'open') return
     this.checkpoints.note(this.#member!.checkpoint, true)
