@@ -9,7 +9,7 @@
  * Servers are told apart by their ids, because one name can lead to two servers, and two names to
  * one.
  */
-import type { Clock } from '@settee/kit/internal'
+import type { Clock, Timer } from '@settee/kit/internal'
 import { findCompleteServers, hasReached } from '../../core/primary.ts'
 import type { JournalReader, Progress } from '../../core/primary.ts'
 import { DatabaseFailure, toFailure, type Problem } from './failure.ts'
@@ -56,6 +56,8 @@ type Attempt<Session> =
 
 /** Once a primary has answered, a host that was silent before gets only this long, in ms. */
 const silentHostWaitMs = 250
+/** While another host is silent, one that restarts or is being promoted is tried this often, in ms. */
+const retryMs = 250
 /** Behind one name, a second server is found only by chance, so it is remembered for this long. */
 const conflictMemoryMs = 30_000
 const maxOutdatedIds = 16
@@ -67,12 +69,13 @@ export class ServerSelector<Session extends ServerSession> {
   readonly progress = new Map<string, Progress>()
   readonly #ports: SelectorPorts<Session>
   #current: Server | undefined
-  /** The host of the most recent current server. */
-  #lastHost: number | undefined
+  /** The most recent current server. */
+  #last: Server | undefined
   #conflict: (Conflict & { readonly seenAtMs: number }) | undefined
   readonly #silentHosts = new Set<number>()
-  /** The hosts and the servers that were replaced, or that have lost a comparison. */
-  readonly #outdatedHosts = new Set<number>()
+  /** The hosts that were last known as standbys. Any other one may have an old primary. */
+  readonly #standbyHosts = new Set<number>()
+  /** The servers that were replaced, or that have lost a comparison. */
   #outdatedIds: readonly string[] = []
   /** Resolves when the last decision has ended. Never rejects. */
   #decisions: Promise<unknown> = Promise.resolve()
@@ -125,14 +128,13 @@ export class ServerSelector<Session extends ServerSession> {
 
   async #attempt(host: number): Promise<Attempt<Session>> {
     try {
-      const session = await this.#ports.open(host, host === this.#lastHost)
+      const session = await this.#ports.open(host, host === this.#last?.host)
       this.#silentHosts.delete(host)
       return { host, session }
     } catch (error) {
       const failure = toFailure(error)
       this.#silentHosts[failure.problem === 'silent' ? 'add' : 'delete'](host)
-      // It has been set up again, and may be promoted.
-      if (failure.problem === 'standby') this.#outdatedHosts.delete(host)
+      if (failure.problem === 'standby') this.#standbyHosts.add(host)
       return { host, failure }
     }
   }
@@ -140,26 +142,34 @@ export class ServerSelector<Session extends ServerSession> {
   /** Tries all hosts at once, except that of `first`. */
   async #attemptAll(first: Attempt<Session> | undefined): Promise<Attempt<Session>[]> {
     const { clock, hosts } = this.#ports
-    const attempts: Attempt<Session>[] = []
+    const attempts = new Map<number, Attempt<Session>>()
     const enough = Promise.withResolvers<void>()
     const awaited = new Set([...hosts.keys()].filter((host) => !this.#silentHosts.has(host)))
-    let timer: ReturnType<Clock['after']> | undefined
+    const retries = new Map<number, Timer>()
+    let deadline: Timer | undefined
     let isLate = false
+    const start = (host: number): void => void this.#attempt(host).then(add)
     const add = (attempt: Attempt<Session>): void => {
+      const { host, failure } = attempt
       if (isLate) return attempt.session?.destroy()
-      awaited.delete(attempt.host)
-      if (attempts.push(attempt) === hosts.length) enough.resolve()
-      else if (awaited.size === 0 && attempts.some(({ session }) => session))
-        timer ??= clock.after(silentHostWaitMs, enough.resolve)
+      awaited.delete(host)
+      if (attempts.set(host, attempt).size === hosts.length) return enough.resolve()
+      if (failure?.problem === 'away' || failure?.problem === 'standby')
+        retries.set(
+          host,
+          clock.after(retryMs, () => start(host)),
+        )
+      if (awaited.size === 0 && attempts.values().some(({ session }) => session))
+        deadline ??= clock.after(silentHostWaitMs, enough.resolve)
     }
     for (const host of hosts.keys()) {
       if (host === first?.host) add(first)
-      else void this.#attempt(host).then(add)
+      else start(host)
     }
     await enough.promise
     isLate = true
-    timer?.cancel()
-    return attempts.sort((one, other) => one.host - other.host)
+    for (const timer of [deadline, ...retries.values()]) timer?.cancel()
+    return [...attempts.values()].sort((one, other) => one.host - other.host)
   }
 
   /** Closes the sessions of `attempts`, except that of the result. */
@@ -186,6 +196,8 @@ export class ServerSelector<Session extends ServerSession> {
   ): Promise<Candidate<Session>[]> {
     const { currentReader: reader, hosts } = this.#ports
     const current = this.#current
+    // A review has not tried the host of the server that was left in the meantime.
+    if (isReview && current === undefined) throw new DatabaseFailure('away', 'no server is current')
     const candidates = new Map<string, Candidate<Session>>()
     for (const { host, session } of attempts) {
       if (session === undefined) continue
@@ -223,6 +235,9 @@ export class ServerSelector<Session extends ServerSession> {
     // If the journals are equal, no leader has used another server, so the node stays where it is.
     const chosen =
       complete.length === 1 ? complete[0] : complete.find(({ id }) => id === this.#current?.id)
+    // The comparison says nothing about a third server that does not answer.
+    if (chosen !== undefined && candidates.every(({ host }) => host !== this.#last?.host))
+      await this.#refuseIfOutdated(chosen)
     const hosts = candidates.map(({ host }) => names[host]!).sort()
     const current = chosen && names[chosen.host]
     this.#conflict = { hosts, current, seenAtMs: clock.monotonic() }
@@ -240,25 +255,27 @@ export class ServerSelector<Session extends ServerSession> {
 
   /** An old primary must not be used merely because the current one is restarting. */
   async #refuseIfOutdated({ id, host, reader }: Candidate<Session>): Promise<void> {
-    const isOutdated = this.#outdatedHosts.has(host) || this.#outdatedIds.includes(id)
-    if (!isOutdated || (await hasReached(reader, this.progress))) return
+    const last = this.#last ?? { id, host }
+    // If one of these lacks commits, they are lost, and the journal reports that.
+    const isSuccessor = id === last.id || host === last.host || this.#standbyHosts.has(host)
+    if (isSuccessor && !this.#outdatedIds.includes(id)) return
+    if (await hasReached(reader, this.progress)) return
     throw new DatabaseFailure(
       'away',
-      `only ${this.#ports.hosts[host]} accepts writes, and it is an old primary that lacks commits; start the current primary, or restart the nodes if that is lost`,
+      `only ${this.#ports.hosts[host]} accepts writes, and it lacks commits, as an old primary does; start the current primary, or restart the nodes if that is lost`,
     )
   }
 
   #select({ id, host }: Server): void {
     if (id !== this.#current?.id) this.#leave()
-    if (this.#lastHost !== undefined) this.#outdatedHosts.add(this.#lastHost)
-    this.#outdatedHosts.delete(host)
+    if (this.#last !== undefined) this.#markOutdated(this.#last)
+    this.#standbyHosts.delete(host)
     this.#outdatedIds = this.#outdatedIds.filter((one) => one !== id)
-    this.#current = { id, host }
-    this.#lastHost = host
+    this.#current = this.#last = { id, host }
   }
 
   #markOutdated({ id, host }: Server): void {
-    this.#outdatedHosts.add(host)
+    this.#standbyHosts.delete(host)
     this.#outdatedIds = [...new Set([id, ...this.#outdatedIds])].slice(0, maxOutdatedIds)
   }
 
