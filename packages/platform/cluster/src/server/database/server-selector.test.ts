@@ -166,6 +166,12 @@ describe('with one primary', () => {
     }
   })
 
+  it('remembers that the former primary has become the standby at a switchover', async () => {
+    const fixture = await start(createServer('a', 3), 'standby')
+    await fixture.change('standby', createServer('b', 5)).connect()
+    assert.equal(await fixture.change(createServer('c', 4), 'away').connect(), 'c')
+  })
+
   it('names the most telling problem if all hosts fail', async () => {
     assert.equal(await new Fixture('standby', 'noConnections').connect(), 'noConnections')
     assert.equal(await new Fixture('denied', 'away').connect(), 'denied')

@@ -242,7 +242,10 @@ export class ServerSelector<Session extends ServerSession> {
     const current = chosen && names[chosen.host]
     this.#conflict = { hosts, current, seenAtMs: clock.monotonic() }
     if (chosen !== undefined) {
-      for (const other of candidates) if (other !== chosen) this.#markOutdated(other)
+      for (const { id, host } of candidates.filter((other) => other !== chosen)) {
+        this.#standbyHosts.delete(host)
+        this.#markOutdated(id)
+      }
       return chosen
     }
     this.#leave()
@@ -268,14 +271,13 @@ export class ServerSelector<Session extends ServerSession> {
 
   #select({ id, host }: Server): void {
     if (id !== this.#current?.id) this.#leave()
-    if (this.#last !== undefined) this.#markOutdated(this.#last)
+    if (this.#last !== undefined) this.#markOutdated(this.#last.id)
     this.#standbyHosts.delete(host)
     this.#outdatedIds = this.#outdatedIds.filter((one) => one !== id)
     this.#current = this.#last = { id, host }
   }
 
-  #markOutdated({ id, host }: Server): void {
-    this.#standbyHosts.delete(host)
+  #markOutdated(id: string): void {
     this.#outdatedIds = [...new Set([id, ...this.#outdatedIds])].slice(0, maxOutdatedIds)
   }
 
