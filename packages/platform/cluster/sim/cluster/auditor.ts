@@ -6,8 +6,10 @@
 import { hash53 } from '@settee/kit'
 import { ByteReader } from '@settee/wire/internal'
 import { decodeCheckpoint } from '../../src/core/checkpoint.ts'
-import type { Tables, Write } from '../../test/support/core/tables.ts'
 import { decodeRecords } from '../../src/protocol/batch.ts'
+import { RowAuditor } from './row-auditor.ts'
+import { stepRows } from './row-commands.ts'
+import type { Storage, StorageWrite as Write } from './storage.ts'
 import { leaseMs, streams, type World } from './world.ts'
 
 /** What the auditor reads of a node. */
@@ -25,6 +27,8 @@ interface Entry {
   readonly epoch: number
   /** The hash of each stream after this batch. */
   readonly states: Readonly<Record<string, { readonly hash: number; readonly index: number }>>
+  /** The rows that have a reference after this batch. */
+  rows: ReadonlySet<number>
   isDurable: boolean
   lostAtMs?: number
 }
@@ -36,6 +40,7 @@ export function stepHash(hash: number, command: number, index: number): number {
 export class Auditor {
   /** All nodes that have led, in the order of their terms. */
   readonly leaders: AuditedNode[] = []
+  readonly rows: RowAuditor
   checkpointCount = 0
   /**
    * Until this time, a wrong suspicion or a reported loss may let two nodes think that they lead.
@@ -55,13 +60,15 @@ export class Auditor {
 
   constructor(world: World) {
     this.#world = world
+    this.rows = new RowAuditor(world)
     const states = Object.fromEntries(streams.map((name) => [name, { hash: 0, index: 0 }]))
-    this.#log = [{ number: 0, writer: '', epoch: 0, states, isDurable: true }]
+    this.#log = [{ number: 0, writer: '', epoch: 0, states, rows: new Set(), isDurable: true }]
   }
 
-  onLogged(write: Write, writer: string, { lease }: Tables): void {
+  onLogged(write: Write, writer: string, { lease }: Storage): void {
     const [world, { name, batch }, { epoch }] = [this.#world, write, lease]
-    if (name !== 'beat') world.note(`${writer}: ${name} ${batch?.number ?? ''} in epoch ${epoch}`)
+    if (name !== 'beat')
+      world.note(`${writer}: ${name} ${batch?.number ?? write.row ?? ''} in epoch ${epoch}`)
     if (name === 'claim') this.#onClaim(writer, lease.leader)
     if (name === 'reportLoss')
       this.guessedUntilMs = Math.max(this.guessedUntilMs, world.nowMs + leaseMs)
@@ -71,10 +78,19 @@ export class Auditor {
     const isAlone = lease.leader === writer && (before.epoch < epoch || before.writer === writer)
     world.check(isAlone, 'one writer for each epoch', `${writer} writes in epoch ${epoch}`)
     const states = { ...before.states }
-    const entry = { number: batch.number, writer, epoch, states, isDurable: false }
+    const entry = {
+      number: batch.number,
+      writer,
+      epoch,
+      states,
+      rows: before.rows,
+      isDurable: false,
+    }
     decodeRecords(batch.bytes, (stream, record) => {
       const index = states[stream]!.index + 1
-      const hash = stepHash(states[stream]!.hash, new ByteReader(record).u32(), index)
+      const command = new ByteReader(record).u32()
+      const hash = stepHash(states[stream]!.hash, command, index)
+      entry.rows = stepRows(entry.rows, command)
       states[stream] = { hash, index }
       this.#byHash.set(hash, entry)
     })
@@ -101,6 +117,7 @@ export class Auditor {
 
   onLost(write: Write): void {
     const entry = this.#entries.get(write)
+    this.rows.onLost(write)
     this.#hasLostLease ||= write.name === 'claim' && !this.#world.isSynchronous
     if (entry === undefined) return
     this.#world.count(entry.isDurable ? 'batches lost, confirmed' : 'batches lost, in doubt')
@@ -109,7 +126,8 @@ export class Auditor {
     this.#log.splice(entry.number)
   }
 
-  onCommit({ name }: Write, tables: Tables): void {
+  onCommit({ name }: Write, tables: Storage): void {
+    if (name === 'append' || name === 'removeRow') this.checkRows(tables)
     const { checkpoint } = tables.lease
     if (checkpoint !== this.#checkpoint) {
       this.checkpointCount++
@@ -120,6 +138,10 @@ export class Auditor {
     const isWhole =
       tables.batch(number)?.sum === sum && snapshots.every((one) => tables.part(one, 0))
     this.#world.check(isWhole, 'the checkpoint is complete', `that of batch ${number}`)
+  }
+
+  checkRows(primary: Storage): void {
+    this.rows.check(this.#log.at(-1)!.rows, primary)
   }
 
   onState({ id, journal }: AuditedNode, hash: number): void {

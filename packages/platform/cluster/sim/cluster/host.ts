@@ -1,15 +1,18 @@
 /** The machine of a node, which survives restarts: its folder, options, network and supervisor. */
 import type { DurablePosition } from '../../src/core/reading.ts'
 import type { Auditor } from './auditor.ts'
+import type { DatabaseHosts } from './database-hosts.ts'
 import type { Database } from './database.ts'
 import type { NodeHost } from './node-host.ts'
 import { Node } from './node.ts'
+import { Process } from './process.ts'
 import type { World } from './world.ts'
 
 export class Host implements NodeHost {
   readonly world: World
   readonly auditor: Auditor
   readonly database: Database
+  readonly databaseHosts: DatabaseHosts
   node: Node
   testimony: DurablePosition | undefined
   acceptedLoss = 0
@@ -21,19 +24,32 @@ export class Host implements NodeHost {
   readonly #name: string
   #incarnation = 1
 
-  constructor(name: string, world: World, auditor: Auditor, database: Database) {
+  constructor(
+    name: string,
+    world: World,
+    auditor: Auditor,
+    database: Database,
+    databaseHosts: DatabaseHosts,
+  ) {
     this.#name = name
     this.world = world
     this.auditor = auditor
     this.database = database
-    this.node = new Node(this, `${name}1`)
+    this.databaseHosts = databaseHosts
+    this.node = new Node(new Process(this, `${name}1`), `${name}1`)
   }
 
+  /** Starts the next node, in a new process if that of the last one has ended. */
   startAfter(downMs: number): void {
-    this.world.queue.after(
-      downMs,
-      () => (this.node = new Node(this, `${this.#name}${++this.#incarnation}`)),
-    )
+    this.world.queue.after(downMs, () => {
+      const id = `${this.#name}${++this.#incarnation}`
+      const { process } = this.node
+      this.node = new Node(process.hasEnded ? new Process(this, id) : process, id)
+    })
+  }
+
+  restart(): void {
+    this.node.kill(0)
   }
 
   /**
@@ -53,6 +69,6 @@ export class Host implements NodeHost {
 
   pause(forMs: number): void {
     this.disrupt(forMs)
-    this.node.freezer.freeze(forMs)
+    this.node.process.freezer.freeze(forMs)
   }
 }

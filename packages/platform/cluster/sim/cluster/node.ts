@@ -5,53 +5,54 @@ import {
   type Replica,
   type StateMachine,
 } from '@settee/journal/internal'
-import { isSetteeError, messageOf, processLogger, sleep, type Clock } from '@settee/kit'
-import { Freezer } from '@settee/sim/freezer'
+import { isSetteeError, sleep, type Clock } from '@settee/kit'
 import type { Engine } from '../../src/core/engine.ts'
-import { engineOver } from '../../test/support/core/tables.ts'
+import { findProblem } from '../../src/server/database/failure.ts'
 import { SharedJournal } from '../../src/server/journal/shared-journal.ts'
 import { stepHash } from './auditor.ts'
-import { Link } from './link.ts'
+import { openEngine } from './link.ts'
 import type { NodeHost } from './node-host.ts'
+import type { Process } from './process.ts'
+import { stepRows } from './row-commands.ts'
+import { RowUser } from './row-user.ts'
 import { leaseMs, streams } from './world.ts'
 
-/** The fraction by which a clock may run fast or slow. */
-const maxDrift = 0.08
+/** The stream that has the references to rows. */
+const rowStream = 'usual'
 
 export class Node {
   readonly id: string
   readonly host: NodeHost
-  readonly freezer: Freezer
+  readonly process: Process
   readonly clock: Clock
   readonly journal: SharedJournal
   readonly hashes: Record<string, number> = {}
+  readonly rowUser: RowUser
+  /** The rows that the state refers to. */
+  rows: ReadonlySet<number> = new Set()
   phase: 'starting' | 'running' | 'stopping' | 'gone' = 'starting'
   /** Calls that are not answered yet. */
   openCount = 0
   hasAcknowledged = false
   readonly #replicas: readonly Replica<number, number>[]
 
-  constructor(host: NodeHost, id: string) {
+  constructor(process: Process, id: string) {
+    const { host } = process
     const { world, auditor } = host
-    const originMs = world.chance.pick([0, 1e9]) - world.nowMs
-    const rate = 1 + world.chance.between(-maxDrift, maxDrift)
+    const clock: Clock = {
+      ...process.clock,
+      after: (delayMs, run) => process.clock.after(delayMs, () => this.phase === 'gone' || run()),
+    }
     this.id = id
     this.host = host
-    this.freezer = new Freezer({
-      now: () => NaN,
-      monotonic: () => (originMs + world.nowMs) * rate,
-      // As with setTimeout, no timer is shorter than 1 ms.
-      after: (delayMs, run) =>
-        world.queue.after(Math.max(delayMs, 1) / rate, () => this.phase === 'gone' || run()),
-    })
-    const clock = (this.clock = this.freezer.clock)
-    const logLine = (logged: unknown): void => world.note(`${id}: ${messageOf(logged)}`)
+    this.process = process
+    this.clock = clock
     this.journal = new SharedJournal({
       id,
       clock,
       leaseMs,
       secret: '',
-      log: { ...processLogger, info: logLine, warn: logLine },
+      log: process.log,
       checkpointBytes: world.checkpointBytes,
       acceptedLoss: host.acceptedLoss,
       watermark: {
@@ -59,19 +60,21 @@ export class Node {
         write: (seen) => (host.testimony = seen),
         close() {},
       },
-      openEngine: () => this.#openEngine(),
+      openEngine: (user) => this.#openEngine(user),
       defer: (work) => work(),
       isBehind: () => world.nowMs < host.behindUntilMs,
       onLeaseView() {},
       onLead: () => {
         auditor.leaders.push(this)
         auditor.checkLeases()
+        world.spawn(this.rowUser.run())
       },
       onEnded: (error) => this.#onEnded(error),
     })
     this.#replicas = streams.map((name) =>
       createReplica({ journal: this.journal.journal(name), machine: this.#machineOf(name), clock }),
     )
+    this.rowUser = new RowUser(this)
     this.#start().catch((error: Error) => this.#onEnded(error))
   }
 
@@ -80,7 +83,7 @@ export class Node {
   }
 
   get isAwake(): boolean {
-    return this.phase === 'running' && !this.freezer.isFrozen
+    return this.phase === 'running' && !this.process.freezer.isFrozen
   }
 
   propose(stream: number, command: number, options: ProposeOptions = {}): void {
@@ -103,6 +106,17 @@ export class Node {
     replica.propose(command, onApplied, options)
   }
 
+  /** Resolves when a command of `row-commands.ts` is acknowledged. */
+  submit(command: number): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#replicas[streams.indexOf(rowStream)]!.propose(command, (error, hash) => {
+        if (error !== undefined) return reject(error)
+        this.host.auditor.onAcknowledged(this, hash!)
+        resolve()
+      }),
+    )
+  }
+
   confirm(): void {
     const judge = this.host.auditor.onConfirm(this)
     this.openCount++
@@ -114,14 +128,13 @@ export class Node {
 
   /** @param downMs the time until the node restarts. */
   kill(downMs: number): void {
-    if (this.phase === 'gone') return
-    this.phase = 'gone'
-    this.host.world.note(`${this.id} is gone`)
-    this.host.startAfter(downMs)
+    this.process.hasEnded = true
+    this.#end(downMs)
   }
 
-  stop(downMs: number): void {
-    if (this.phase === 'stopping') return
+  /** @param rejoins keeps the process, with what it knows of the database. */
+  stop(downMs: number, rejoins = false): void {
+    if (this.phase === 'stopping' || this.phase === 'gone') return
     const { world } = this.host
     this.phase = 'stopping'
     this.clock.after(3 * leaseMs, () => world.check(false, 'a stop ends', this.id))
@@ -129,21 +142,30 @@ export class Node {
       for (const replica of this.#replicas) await replica.stop()
       await this.journal.stop()
       world.check(this.openCount === 0, 'every call is answered', this.id)
-      this.kill(downMs)
+      if (rejoins) this.#end(downMs)
+      else this.kill(downMs)
     }
     world.spawn(stop())
+  }
+
+  #end(downMs: number): void {
+    if (this.phase === 'gone') return
+    this.phase = 'gone'
+    this.host.world.note(`${this.id} is gone`)
+    this.host.startAfter(downMs)
   }
 
   async #start(): Promise<void> {
     await this.journal.start()
     for (const replica of this.#replicas) await replica.start()
     await this.journal.join(this.id)
+    this.process.hasJoined = true
     if (this.phase === 'starting') this.phase = 'running'
   }
 
-  async #openEngine(): Promise<Engine> {
+  async #openEngine(user: 'member' | 'checkpoint'): Promise<Engine> {
     await sleep(this.host.world.chance.between(0, 30), this.clock)
-    return engineOver(new Link(this))
+    return openEngine(this.process.owner, user, this.id)
   }
 
   #onEnded(error: Error): void {
@@ -160,7 +182,8 @@ export class Node {
       database.ship()
       this.host.acceptedLoss = Number(loss[1])
     }
-    this.stop(this.phase === 'starting' || loss ? 500 : 0)
+    const isRefused = !this.process.hasJoined && (findProblem(error) ?? 'silent') !== 'silent'
+    this.stop(this.phase === 'starting' || loss ? 500 : 0, loss === null && !isRefused)
   }
 
   #machineOf(name: string): StateMachine<number, number> {
@@ -173,9 +196,16 @@ export class Node {
     return {
       encode: (command, writer) => writer.u32(command),
       decode: (reader) => reader.u32(),
-      apply: (command, index) => become(stepHash(hashes[name]!, command, index)),
-      snapshot: () => Buffer.from(String(hashes[name])),
-      restore: (bytes) => void become(Number(Buffer.from(bytes).toString())),
+      apply: (command, index) => {
+        this.rows = stepRows(this.rows, command)
+        return become(stepHash(hashes[name]!, command, index))
+      },
+      snapshot: () => Buffer.from([hashes[name], ...(name === rowStream ? this.rows : [])].join()),
+      restore: (bytes) => {
+        const [hash, ...rows] = Buffer.from(bytes).toString().split(',').map(Number)
+        if (name === rowStream) this.rows = new Set(rows)
+        become(hash!)
+      },
     }
   }
 }

@@ -1,9 +1,10 @@
 /**
  * Runs one seed with two or three nodes under load. The phases are: faults, a fault-free period,
- * truncation of the log, one timed takeover, and convergence of all nodes.
+ * work beside an old primary, truncation of the log, one timed takeover, and convergence of all nodes.
  */
 import type { SeedResult } from '@settee/sim/seeded-world'
 import { Auditor } from './auditor.ts'
+import { DatabaseHosts } from './database-hosts.ts'
 import { Database } from './database.ts'
 import { Host } from './host.ts'
 import type { Node } from './node.ts'
@@ -27,22 +28,28 @@ class Life {
   readonly #world: World
   readonly #auditor: Auditor
   readonly #database: Database
+  readonly #databaseHosts: DatabaseHosts
   readonly #hosts: readonly Host[]
   #goal = 'time passes'
-  #idleUntilMs = 0
   #commandCount = 0
 
   constructor(world: World) {
     this.#world = world
     this.#auditor = new Auditor(world)
     this.#database = new Database(world, this.#auditor)
+    this.#databaseHosts = new DatabaseHosts(world, this.#database)
     this.#hosts = ['a', 'b', 'c']
       .slice(0, world.chance.pick([2, 3, 3]))
-      .map((name) => new Host(name, world, this.#auditor, this.#database))
+      .map((name) => new Host(name, world, this.#auditor, this.#database, this.#databaseHosts))
     // Random timing alone rarely hits a checkpoint or a takeover.
     this.#database.onCommit = ({ name }) => {
       if (name === 'append' || !world.strikes('failovers', 0.02)) return
       world.queue.after(world.chance.between(0, 20), () => this.#failOver())
+    }
+    // Nor does it often leave a commit that only the old primary has.
+    this.#database.onLogged = ({ name }) => {
+      if (world.isSynchronous && world.strikes('failovers', name === 'beat' ? 0.03 : 0.004))
+        world.queue.after(0, () => this.#failOver())
     }
   }
 
@@ -63,7 +70,7 @@ class Life {
       this.#disruptAll()
       await world.pause(400)
     }
-    await this.#until('all converge', () => this.#isSettled())
+    await this.#recover()
     const checkpointCount = auditor.checkpointCount + 3
     await this.#until('the log is bounded', () => {
       const { batches, parts } = this.#database.primary
@@ -72,14 +79,36 @@ class Life {
     })
     await this.#until('all converge', () => this.#isSettled())
     await this.#timeTakeover()
-    this.#idleUntilMs = Infinity
+    world.idleUntilMs = Infinity
     await this.#until(
       'all converge',
       () => this.#isSettled() && this.#nodes.every((node) => auditor.hasAll(node)),
     )
     await this.#until('every call is answered', () => this.#nodes.every((one) => !one.openCount))
+    await this.#until('the report of a second primary ends', () => this.#countConflicts() === 0)
     auditor.checkLosses()
     this.#goal = ''
+  }
+
+  /** If the journals show which primary is current, work must resume without the operator. */
+  async #recover(): Promise<void> {
+    const [world, databaseHosts] = [this.#world, this.#databaseHosts]
+    if (!databaseHosts.hasProof) databaseHosts.fence()
+    await this.#until('all converge', () => this.#isSettled())
+    const settledMs = world.nowMs
+    await this.#until('the leader can use its tables', () =>
+      this.#nodes.some(({ rowUser }) => rowUser.succeededAtMs >= settledMs),
+    )
+    await this.#until(
+      'a second primary is reported',
+      () => !databaseHosts.oldPrimary || this.#countConflicts() === this.#hosts.length,
+    )
+    if (databaseHosts.oldPrimary) world.count('recoveries beside an old primary')
+    databaseHosts.fence()
+  }
+
+  #countConflicts(): number {
+    return this.#nodes.filter(({ process }) => process.owner.selector.conflict).length
   }
 
   #isSettled(): boolean {
@@ -103,11 +132,11 @@ class Life {
 
   /** Clients send requests to every node that thinks it leads. */
   readonly #ask = (): void => {
-    const { chance, queue, nowMs } = this.#world
+    const { chance, queue, nowMs, idleUntilMs } = this.#world
     queue.after(chance.between(0, chance.pick([5, 120, 120])), this.#ask)
     this.#auditor.checkLeases()
     for (const { node } of this.#hosts) {
-      if (nowMs < this.#idleUntilMs || !node.isAwake || !node.isLeading) continue
+      if (nowMs < idleUntilMs || !node.isAwake || !node.isLeading) continue
       if (chance.happens(0.2)) node.confirm()
       while (chance.happens(0.6)) {
         const stream = chance.happens(0.02) ? 2 : chance.pick([0, 0, 1])
@@ -136,12 +165,14 @@ class Life {
   #disruptAll(): void {
     const [world, database] = [this.#world, this.#database]
     const forMs = world.chance.between(0, world.chance.pick([1000, 6000]))
-    if (world.chance.happens(0.1)) this.#idleUntilMs = world.nowMs + forMs / 2
+    if (world.chance.happens(0.1)) world.idleUntilMs = world.nowMs + forMs / 2
     if (world.strikes('absent standbys', 0.03)) {
       database.standbyAwayUntilMs = world.nowMs + forMs
       world.disrupt(forMs)
     } else if (world.strikes('failovers', 0.02)) {
       this.#failOver()
+    } else if (world.strikes('restarts', 0.02)) {
+      database.restart()
     } else if (world.nowMs > database.standbyAwayUntilMs && world.chance.happens(0.2))
       database.ship()
   }
@@ -149,7 +180,7 @@ class Life {
   /** The only node that knows of the last commits may die with the primary. */
   #failOver(): void {
     const world = this.#world
-    this.#database.failOver()
+    if (!this.#databaseHosts.failOver()) return
     const leader = this.#nodes.find(({ isLeading }) => isLeading)
     if (leader && world.strikes('kills', 0.6))
       this.#kill(leader, world.chance.pick([0, 6000]), true)

@@ -5,12 +5,14 @@ import { SeededWorld } from '@settee/sim/seeded-world'
 const faults = [
   'kills', 'stops', 'pauses', 'partitions', 'slow nodes', 'wrong guesses', 'nodes behind', 'failovers',
   'absent standbys', 'lost statements', 'late statements', 'lost answers', 'commits without standby',
+  'restarts',
 ] as const
 
 export const leaseMs = 1500
-/** The timeout of a statement, as in `connection.ts`. */
+/** The timeout of a statement, as in `owner.ts`. */
 export const timeoutMs = 5000
 export const streams = ['busy', 'usual', 'quiet'] as const
+export const journalName = 'main'
 const stormMs = 12_000
 
 export class World extends SeededWorld<(typeof faults)[number]> {
@@ -19,6 +21,8 @@ export class World extends SeededWorld<(typeof faults)[number]> {
   readonly checkpointBytes = this.chance.pick([100, 600, 2500])
   /** Until this time, the database or a wrong suspicion may depose a leader. */
   disruptedUntilMs = 0
+  /** Until this time, the leader gets no work. */
+  idleUntilMs = 0
 
   constructor(seed: number) {
     super(seed, 'cluster', faults, stormMs)
