@@ -287,6 +287,15 @@ describe('while the current primary restarts', () => {
     assert.equal(await fixture.change(createServer('old', 3)).connect(), 'away')
   })
 
+  it('refuses a host that was a standby before it went away', async () => {
+    for (const isReviewed of [true, false]) {
+      const fixture = await start('standby', createServer('a', 5))
+      fixture.change('away', createServer('b', 5))
+      await (isReviewed ? fixture.selector.review() : fixture.connect())
+      assert.equal(await fixture.change(createServer('old', 3), 'away').connect(), 'away')
+    }
+  })
+
   it('refuses the newer of two old primaries', async () => {
     const fixture = await start('away', 'away', createServer('new', 9))
     fixture.change(createServer('older', 3), createServer('old', 5), 'away')

@@ -121,6 +121,7 @@ export class ServerSelector<Session extends ServerSession> {
     if (current === undefined || this.#ports.hosts.length === 1) return
     const others = [...this.#ports.hosts.keys()].filter((host) => host !== current.host)
     const attempts = await Promise.all(others.map((host) => this.#attempt(host)))
+    this.#forgetAbsentStandbys(attempts)
     // A failure of the current server is left to the next call of `connect`.
     const chosen = await this.#decideInTurn(attempts, true).catch(() => undefined)
     chosen?.session?.destroy()
@@ -179,6 +180,7 @@ export class ServerSelector<Session extends ServerSession> {
       try {
         chosen = await this.#choose(await this.#listCandidates(attempts, isReview))
         this.#select(chosen)
+        this.#forgetAbsentStandbys(attempts)
         return chosen
       } finally {
         for (const { session } of attempts) if (session !== chosen?.session) session?.destroy()
@@ -275,6 +277,12 @@ export class ServerSelector<Session extends ServerSession> {
     this.#standbyHosts.delete(host)
     this.#outdatedIds = this.#outdatedIds.filter((one) => one !== id)
     this.#current = this.#last = { id, host }
+  }
+
+  /** A standby that has gone may have been promoted and replaced unnoticed. */
+  #forgetAbsentStandbys(attempts: readonly Attempt<Session>[]): void {
+    for (const { host, failure } of attempts)
+      if (failure !== undefined && failure.problem !== 'standby') this.#standbyHosts.delete(host)
   }
 
   #markOutdated(id: string): void {
