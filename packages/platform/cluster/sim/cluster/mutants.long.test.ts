@@ -4,7 +4,8 @@ import { loadSimulation, mutants } from './mutants.ts'
 import { simulateSeed } from './simulate.ts'
 
 /** Seeds that have shown the rare bugs run first, which only saves time. */
-const seeds = new Set([5, 63, 16, 18, 58, 70, ...Array.from({ length: 1000 }, (_, i) => i + 1)])
+const knownSeeds = [1, 2, 7, 12, 26, 34, 14, 22, 31, 36, 49, 93, 96, 121, 136, 169, 531]
+const seeds = new Set([...knownSeeds, ...Array.from({ length: 1000 }, (_, i) => i + 1)])
 
 for (const [name, [, , , invariant]] of Object.entries(mutants)) {
   it(`the deliberate bug ${name} breaks "${invariant}"`, async () => {

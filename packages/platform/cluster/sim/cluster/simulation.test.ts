@@ -14,6 +14,8 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
     'takeovers from a live leader',
     'losses accepted',
     'early commands abandoned',
+    'rounds with rows',
+    'old primaries',
   ]
   assert.deepEqual(
     hard.filter((name) => !met.includes(name)),
