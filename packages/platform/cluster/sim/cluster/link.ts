@@ -33,9 +33,13 @@ export function openEngine(
   return {
     ...engine,
     reserve: (onReady) => connection.reserve(onReady),
+    hasServerChanged: () => connection.hasServerChanged(),
     async readLease(number) {
       const view = await engine.readLease(number)
-      owner.noteProgress(journalName, { epoch: view.epoch, last: view.last - 1 })
+      owner.noteProgress(journalName, {
+        epoch: view.epoch,
+        last: Math.max(view.acknowledged, view.last - 1),
+      })
       return view
     },
     async append(fence, batch) {

@@ -101,6 +101,7 @@ export class Process implements SessionOwner {
       dialect: dialect as Dialect,
       health: new DatabaseHealth(clock, 'db'),
       generation: 0,
+      isMonitored: false,
       pool: new SessionPool({
         clock,
         maxConnections: host.world.chance.pick([minConnections, defaultMaxConnections]),

@@ -95,6 +95,8 @@ export interface Engine {
    * waiting. If not, `onReady` is called when it will.
    */
   reserve?(onReady: () => void): boolean
+  /** Whether the next call will reject, because the server has changed since the last one. */
+  hasServerChanged?(): boolean
   /** Rejects the calls in progress and all later calls. */
   close(): void
 }

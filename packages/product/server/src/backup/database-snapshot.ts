@@ -30,6 +30,11 @@ export class DatabaseSnapshot implements AsyncDisposable {
     this.#session = session
   }
 
+  /** Why the snapshot may be that of an old primary. */
+  get doubt(): string | undefined {
+    return this.#session.findDoubt()
+  }
+
   /** Connects, and resolves with whether the journal exists. */
   exists(): Promise<boolean> {
     return this.#explain(async () => (await this.#session.engine.findSecret()) !== undefined)

@@ -5,7 +5,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { CopySessions, createNodeCopySessions } from '@settee/cluster/internal/backup'
 import { locateJournals } from '@settee/cluster/internal/partitions'
-import type { Secret } from '@settee/kit/internal'
+import { processLogger, type Secret } from '@settee/kit/internal'
 import { readJournalIds, whilePaused } from '@settee/scheduler/internal/backup'
 import { scheduler, schedulerOf } from '@settee/scheduler/internal/module'
 import { serverError } from '../errors.ts'
@@ -65,6 +65,8 @@ export async function readDatabases(
   const main = (await connectAll(sessions, [0], () => url, resources))[0]!
   await main.begin()
   await main.checkLoss(gaps)
+  if (main.doubt !== undefined)
+    processLogger.warn(`${main.doubt}; make sure that the backup is read from the current primary`)
   const state = await main.read()
   const journalIds = readJournalIds(state.cut)
   if (journalIds === undefined) return state

@@ -15,7 +15,7 @@ const texts: Readonly<Record<CauseKind, Text>> = {
     'has no connection left',
     'Raise the limit of the server, the user or the pooler, or lower --cluster.database-connections',
   ],
-  databaseUnreachable: ['cannot be reached', 'Check the server and the network'],
+  databaseUnreachable: ['cannot be used', 'The nodes resume when the primary is back'],
   databaseRefuses: ['refuses statements', "See the server's log"],
   databaseHangs: ['does not answer in time', 'Check its locks, its disk and its standby'],
   databaseBusy: [

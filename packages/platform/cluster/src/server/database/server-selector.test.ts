@@ -302,3 +302,23 @@ describe('while the current primary restarts', () => {
     assert.equal(await fixture.connect(), 'away')
   })
 })
+
+it('a doubt names the hosts that may have the current primary', async () => {
+  const server = createServer('a', 9)
+  for (const [other, doubt] of [
+    ['standby', undefined],
+    ['away', 'db0 is used, and db1 cannot be checked'],
+    [createServer('b', 2), 'db0 is used, but db1 accepts writes too'],
+  ] as const) {
+    const fixture = new Fixture(server, other)
+    assert.equal(await fixture.connect(), 'a')
+    assert.equal(fixture.selector.doubt, doubt)
+  }
+})
+
+it('a refused login names its host, and no standby', async () => {
+  const { selector, clock } = new Fixture('noConnections', 'standby')
+  const refused = assert.rejects(selector.connect(), { message: /^db0: [^;]*$/ })
+  await pass(clock, 100)
+  await refused
+})

@@ -73,6 +73,8 @@ export class ServerSelector<Session extends ServerSession> {
   #last: Server | undefined
   #conflict: (Conflict & { readonly seenAtMs: number }) | undefined
   readonly #silentHosts = new Set<number>()
+  /** The hosts whose last answer did not say whether they are a primary. */
+  readonly #absentHosts = new Set<number>()
   /** The hosts that were last known as standbys. Any other one may have an old primary. */
   readonly #standbyHosts = new Set<number>()
   /** The servers that were replaced, or that have lost a comparison. */
@@ -92,6 +94,19 @@ export class ServerSelector<Session extends ServerSession> {
   get conflict(): Conflict | undefined {
     const ageMs = this.#ports.clock.monotonic() - (this.#conflict?.seenAtMs ?? -Infinity)
     return ageMs < conflictMemoryMs ? this.#conflict : undefined
+  }
+
+  /** Why the current server may be an old primary; undefined if all other hosts are standbys. */
+  get doubt(): string | undefined {
+    const { hosts } = this.#ports
+    const current = this.#current && hosts[this.#current.host]
+    const others = this.conflict?.hosts.filter((name) => name !== current) ?? []
+    if (others.length > 0)
+      return `${current} is used, but ${others.join(' and ')} accepts writes too`
+    const absent = [...this.#absentHosts].map((host) => hosts[host])
+    return absent.length > 0
+      ? `${current} is used, and ${absent.join(' and ')} cannot be checked`
+      : undefined
   }
 
   /** Call this when the current server has not answered, so that `connect` does not wait for it. */
@@ -131,10 +146,12 @@ export class ServerSelector<Session extends ServerSession> {
     try {
       const session = await this.#ports.open(host, host === this.#last?.host)
       this.#silentHosts.delete(host)
+      this.#absentHosts.delete(host)
       return { host, session }
     } catch (error) {
       const failure = toFailure(error)
       this.#silentHosts[failure.problem === 'silent' ? 'add' : 'delete'](host)
+      this.#absentHosts[failure.problem === 'standby' ? 'delete' : 'add'](host)
       if (failure.problem === 'standby') this.#standbyHosts.add(host)
       return { host, failure }
     }
@@ -209,7 +226,7 @@ export class ServerSelector<Session extends ServerSession> {
     }
     if (candidates.size === 0) {
       if (hosts.length > 1) this.#conflict = undefined
-      throw combineFailures(attempts)
+      throw combineFailures(attempts, hosts)
     }
     if (current === undefined) return [...candidates.values()]
     // A second name of the current server is no reason to change the host.
@@ -267,7 +284,7 @@ export class ServerSelector<Session extends ServerSession> {
     if (await hasReached(reader, this.progress)) return
     throw new DatabaseFailure(
       'away',
-      `only ${this.#ports.hosts[host]} accepts writes, and it lacks commits, as an old primary does; start the current primary, or restart the nodes if that is lost`,
+      `only ${this.#ports.hosts[host]} accepts writes, and it lacks commits, as an old primary does; start the current primary at ${this.#ports.hosts[last.host]}, or restart the nodes if that is lost`,
     )
   }
 
@@ -296,8 +313,18 @@ export class ServerSelector<Session extends ServerSession> {
   }
 }
 
-function combineFailures(attempts: readonly Attempt<unknown>[]): DatabaseFailure {
+function combineFailures(
+  attempts: readonly Attempt<unknown>[],
+  hosts: readonly string[],
+): DatabaseFailure {
   const failures = attempts.flatMap(({ failure }) => failure ?? [])
   const problem = problemOrder.find((one) => failures.some((failure) => failure.problem === one))
-  return new DatabaseFailure(problem ?? 'away', failures.map(({ message }) => message).join('; '))
+  // If the primary has refused the login, it does not matter that the other hosts are standbys.
+  const isRefusal = problem !== undefined && problem !== 'silent'
+  const messages = attempts.flatMap(({ host, failure }) => {
+    if (failure === undefined || (isRefusal && failure.problem === 'standby')) return []
+    const isNamed = hosts.length === 1 || failure.message.includes(hosts[host]!)
+    return isNamed ? failure.message : `${hosts[host]}: ${failure.message}`
+  })
+  return new DatabaseFailure(problem ?? 'away', messages.join('; '))
 }

@@ -53,6 +53,10 @@ export class EngineConnection {
     return this.#reserved?.isWaiting !== true
   }
 
+  hasServerChanged(): boolean {
+    return (this.#generation ?? this.owner.generation) !== this.owner.generation
+  }
+
   /** For a transaction: after a failure, a new connection would run statements outside of it. */
   endAtFailure(): void {
     this.#endsAtFailure = true
@@ -106,8 +110,8 @@ export class EngineConnection {
   }
 
   #checkGeneration(): void {
-    const { generation } = this.owner
-    if (generation !== (this.#generation ??= generation))
+    this.#generation ??= this.owner.generation
+    if (this.hasServerChanged())
       throw new DatabaseFailure('away', 'its server has restarted, or another one has taken over')
   }
 

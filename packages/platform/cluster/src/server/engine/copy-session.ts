@@ -22,6 +22,8 @@ export interface CopySession extends AsyncDisposable {
    * @returns false if the table of waiting work must not be read, because it did not exist then.
    */
   readonly beginSnapshot: () => Promise<boolean>
+  /** Returns why the server may be an old primary. Call it after a statement. */
+  readonly findDoubt: () => string | undefined
   /** Returns the number of the last batch as it is now, outside of the snapshot. */
   readonly readLastBatch: () => Promise<number>
 }
@@ -68,6 +70,7 @@ export class CopySessions {
         }),
       tables,
       beginSnapshot: () => (shared.snapshot ??= beginSnapshot(shared, tables)),
+      findDoubt: () => owner.selector.doubt,
       readLastBatch: () => readLastBatch(place),
       [Symbol.asyncDispose]: async () => resources.dispose(),
     }

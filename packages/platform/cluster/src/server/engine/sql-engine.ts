@@ -205,8 +205,8 @@ export class SqlEngine implements Engine {
     if (!row['is_primary']) throw this.#connection.fail(demotedFailure())
     const view = toLeaseView(row)
     this.#minBatchNumber = view.first
-    // The last batch may be unconfirmed.
-    this.#connection.owner.noteProgress(this.#cluster, { epoch: view.epoch, last: view.last - 1 })
+    const last = Math.max(view.acknowledged, view.last - 1)
+    this.#connection.owner.noteProgress(this.#cluster, { epoch: view.epoch, last })
     return view
   }
 
@@ -254,6 +254,10 @@ export class SqlEngine implements Engine {
 
   reserve(onReady: () => void): boolean {
     return this.#connection.reserve(onReady)
+  }
+
+  hasServerChanged(): boolean {
+    return this.#connection.hasServerChanged()
   }
 
   async append({ epoch, leader }: Fence, { number, sum, bytes }: Batch): Promise<boolean> {

@@ -152,6 +152,18 @@ it('a batch that is not written shows in the age of the oldest flush', async () 
   assert.equal(readSeconds(), 0)
 })
 
+it('nothing is written beside the journal until the leader has noticed a new server', async () => {
+  let hasChanged = false
+  const openEngine = async () => ({
+    ...instantEngine(new Tables()),
+    hasServerChanged: () => hasChanged,
+  })
+  const { journal } = await open(new Tables(), { openEngine })
+  assert.deepEqual(journal.fence, { leader: 'me', epoch: 1, last: 0, problem: undefined })
+  hasChanged = true
+  assert.equal(journal.fence.problem, 'its server has changed')
+})
+
 it('the lease is renewed while a batch waits for a connection, and the batch takes later records', async () => {
   const tables = new Tables()
   const connection = { isFree: false, onReady() {} }

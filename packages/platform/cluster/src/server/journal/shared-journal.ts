@@ -100,7 +100,11 @@ export class SharedJournal implements JournalGroup, StreamLog {
   /** What a write beside the journal must find in the lease. */
   get fence(): WriteFence {
     const leader = this.epoch > 0 ? this.#options.id : undefined
-    return { leader, epoch: this.#seenEpoch, last: this.batch, problem: this.databaseProblem }
+    // Until the leader has claimed the lease on a new server, nothing shows that it is the current one.
+    const change =
+      this.#member && this.#engine.hasServerChanged?.() ? 'its server has changed' : undefined
+    const problem = this.databaseProblem ?? change
+    return { leader, epoch: this.#seenEpoch, last: this.batch, problem }
   }
 
   get allowsEarly(): boolean {
