@@ -4,9 +4,11 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import type { JournalCut } from '@settee/journal/internal'
-import { reservedCheckpoint } from './core/reading.ts'
+import { contradictsWatermark } from './core/checkpoint.ts'
+import { findLoss, reservedCheckpoint } from './core/reading.ts'
 import { CopySessions } from './server/engine/copy-session.ts'
 import type { SqlEngine } from './server/engine/sql-engine.ts'
+import { readWatermark } from './server/journal/commit-watermark.ts'
 import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
 import type { Node } from './server/node.ts'
 
@@ -19,6 +21,17 @@ export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
 /** Returns sessions that use the connections of this node, which must have a database. */
 export function createNodeCopySessions({ cluster }: Pick<AppContext, 'cluster'>): CopySessions {
   return new CopySessions((cluster as Node).databases)
+}
+
+/** Describes the commits that a stopped node with this folder has seen, and the journal lacks. */
+export async function findUnrecordedLoss(
+  engine: SqlEngine,
+  dir: string,
+): Promise<string | undefined> {
+  const watermark = readWatermark(dir, (await engine.findSecret()) ?? '')
+  if (watermark === undefined) return undefined
+  const view = await engine.readLease(watermark.number)
+  return (view.loss === '' && findLoss(view, watermark, contradictsWatermark)) || undefined
 }
 
 /** Creates a journal on which no node starts until {@link writeCut} has filled it. Throws like that. */

@@ -62,10 +62,9 @@ export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance
   }
 }
 
-/** Whether the incident is about a node that is unfit because it cannot use the main database. */
-function hasDatabaseCause(node: NodeView, { kind, values }: Omit<Incident, 'module'>): boolean {
-  const peer = node.peers.find((one) => one.isReachable && one.address === values['address'])
-  return kind === 'troubled' && explainsJournal(peer?.causes ?? [], 0)
+/** Whether the incident is about a node that is not ready because of the main database. */
+function hasDatabaseCause(node: NodeView, { kind }: Omit<Incident, 'module'>): boolean {
+  return kind === 'troubled' && explainsJournal(node.databaseCauses, 0)
 }
 
 function findUnfitLeader({ fitness, self: { address } }: NodeView): Omit<Incident, 'module'>[] {

@@ -39,17 +39,15 @@ export async function verify(
       'a restore into this journal did not finish; run the same settee restore command again',
     )
   }
-  const { history, first, last } = view
-  let { loss } = view
-  const hasDiverged =
-    watermark.number >= first
-      ? view.sum !== watermark.sum
-      : contradictsWatermark?.(view.checkpoint, watermark)
-  if (loss === '' && history <= watermark.history && hasDiverged) {
-    const currentState =
-      last < watermark.number ? `ends at ${last}` : 'has another one in its place'
-    loss = `it had confirmed batch ${watermark.number}, and now ${currentState}`
-    await engine.reportLoss(history, loss)
+  const { history } = view
+  const loss = view.loss || findLoss(view, watermark, contradictsWatermark)
+  if (loss !== view.loss) {
+    await engine.reportLoss(history, loss).catch((error: unknown) => {
+      // An old primary waits for its former standby.
+      if (isEngineUnavailable(error))
+        error.message += `; it lacks commits (${loss}), which cannot be recorded there`
+      throw error
+    })
   }
   if (loss === '') return view
   throw clusterError(
@@ -58,6 +56,25 @@ export async function verify(
       'promoted; bring the former primary back, or continue without these decisions with ' +
       `--cluster.accept-loss ${history + 1} and then check "settee incidents"`,
   )
+}
+
+/**
+ * Describes the commits that the journal lacks; returns an empty string if it has the watermark.
+ * @param view was read with the watermark's batch number.
+ */
+export function findLoss(
+  view: LeaseView,
+  watermark: DurablePosition,
+  contradictsWatermark?: (checkpoint: string, watermark: DurablePosition) => boolean,
+): string {
+  const { history, first, last } = view
+  const hasDiverged =
+    watermark.number >= first
+      ? view.sum !== watermark.sum
+      : contradictsWatermark?.(view.checkpoint, watermark)
+  if (history > watermark.history || !hasDiverged) return ''
+  const currentState = last < watermark.number ? `ends at ${last}` : 'has another one in its place'
+  return `it had confirmed batch ${watermark.number}, and now ${currentState}`
 }
 
 /**

@@ -149,8 +149,9 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   /** Why clients should use another node; undefined if this node is ready. */
   get notReadyReason(): string | undefined {
-    const { leader, self, journals } = this
-    if (journals.databaseProblem !== undefined) return journals.databaseProblem
+    const { leader, self } = this
+    const databaseProblem = this.#describeDatabaseProblem()
+    if (databaseProblem !== undefined) return databaseProblem
     // A rolling restart must not stop the next node before this one can vote.
     const raftProblem = this.raft?.describe().problem
     if (raftProblem) return raftProblem
@@ -183,6 +184,18 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   get isStoppedByDatabase(): boolean {
     const hasLeader = this.epoch > 0 ? this.isCurrent : this.#leadingPeer?.isReachable === true
     return !hasLeader && explainsJournal(this.databases.listCauses(), 0)
+  }
+
+  /** A follower may still read a journal that its leader cannot write. */
+  #describeDatabaseProblem(): string | undefined {
+    const { databaseProblem } = this.journals
+    const leader = this.#leadingPeer
+    const isLeaderFailing = leader?.isReachable === true && leader.problem !== ''
+    if (databaseProblem === undefined && !isLeaderFailing) return undefined
+    const causes = databaseProblem === undefined ? leader!.causes : this.databases.listCauses()
+    const cause = causes.find((one) => explainsJournal([one], 0))
+    if (cause === undefined || databaseProblem?.includes(cause.problem)) return databaseProblem
+    return `${databaseProblem ?? 'the leader cannot use the journal'} (${cause.problem})`
   }
 
   get #leadingPeer(): Peer | undefined {
@@ -247,6 +260,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const { ctx, url } = this.#options
     const others = ctx.settings.values['partition.journals'] as Secret | undefined
     await nameAllLossFlags(error, this.databases, url.reveal(), others?.reveal() ?? '')
+    const { doubt } = this.place!.owner.selector
+    if (doubt !== undefined) error.message += `. First check which server is current: ${doubt}`
   }
 
   async stop(): Promise<void> {

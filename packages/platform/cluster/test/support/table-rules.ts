@@ -42,6 +42,7 @@ export function checkTables(url: string): void {
     })
   })
   checkSharing(url)
+  checkLostConnections(url)
 }
 
 function checkSharing(url: string): void {
@@ -96,7 +97,9 @@ function checkSharing(url: string): void {
     end.resolve()
     await Promise.all(refusals)
   })
+}
 
+function checkLostConnections(url: string): void {
   test('a statement fails at once when its server is replaced', async () => {
     await using fixture = new JournalFixture(url)
     const relay = await fixture.relay()

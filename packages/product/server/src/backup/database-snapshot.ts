@@ -4,7 +4,7 @@
  * partitions in one database share that transaction.
  */
 import type { CopySession, CopySessions } from '@settee/cluster/internal/backup'
-import { readCut, readCutDespiteLoss } from '@settee/cluster/internal/backup'
+import { findUnrecordedLoss, readCut, readCutDespiteLoss } from '@settee/cluster/internal/backup'
 import { nameLossFlag } from '@settee/cluster/internal/partitions'
 import type { JournalCut } from '@settee/journal/internal'
 import { isSetteeError } from '@settee/kit/internal'
@@ -58,6 +58,17 @@ export class DatabaseSnapshot implements AsyncDisposable {
       const database = this.partition === 0 ? 'database' : `database of partition ${this.partition}`
       gaps.add(`the backup lacks the decisions that the ${database} has lost (${loss})`, error)
     })
+  }
+
+  /** Refuses a journal that lacks commits which the node with this folder has seen. Call it before `begin`. */
+  async checkFolder(dir: string, gaps: Gaps): Promise<void> {
+    const loss = await this.#explain(() => findUnrecordedLoss(this.#session.engine, dir))
+    if (loss === undefined) return
+    const refusal = serverError(
+      'SETTEE_BACKUP_REFUSED',
+      `the database lacks commits that the node of ${dir} has seen (${loss}), as an old primary does; start the current primary`,
+    )
+    gaps.add(`the backup lacks the decisions that the database has lost (${loss})`, refusal)
   }
 
   /** Whether a node has written to the journal since {@link begin}. */

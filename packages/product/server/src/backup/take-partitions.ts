@@ -53,9 +53,11 @@ export async function readRunningPartitions(
  * Reads a cluster directly from its databases. Nothing can pause its partitions, so their journals
  * must not change until all positions are fixed.
  *
+ * @param dir the folder of a stopped node, or an empty string.
  * @param others the value of `--partition.journals`.
  */
 export async function readDatabases(
+  dir: string,
   url: string,
   others: string,
   gaps: Gaps,
@@ -63,6 +65,7 @@ export async function readDatabases(
 ): Promise<ClusterState> {
   const sessions = new CopySessions()
   const main = (await connectAll(sessions, [0], () => url, resources))[0]!
+  if (dir !== '') await main.checkFolder(dir, gaps)
   await main.begin()
   await main.checkLoss(gaps)
   if (main.doubt !== undefined)

@@ -168,7 +168,7 @@ async function readCluster(
 ): Promise<ClusterState> {
   if (isRaftUrl(url))
     return { cut: await readRaftCut(dir, (text) => void gaps.texts.push(String(text))) }
-  return readDatabases(url, partitionJournals, gaps, resources)
+  return readDatabases(dir, url, partitionJournals, gaps, resources)
 }
 
 function withRetries<Result>(

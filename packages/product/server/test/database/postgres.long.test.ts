@@ -7,6 +7,7 @@ import { startPostgresPair } from '@settee/databases/standby'
 import { startPooler } from '@settee/test-support/pooler'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
+import { takeOffline } from '../../src/backup/index.ts'
 import { connect, install, listIncidents, readMetric } from './installation.ts'
 import { untilNoIncident, untilOnlyIncident } from './installation.ts'
 import { testConnectionLimit, testTooFewConnections } from './rules.ts'
@@ -63,16 +64,44 @@ test('without its synchronous standby a node says why it hangs, and uses no more
   const pair = await startPostgresPair({ isSynchronous: true })
   servers.push(pair)
   const route = (url: string) => url.replace('@', `@127.0.0.1:${pair.standby.port},`)
-  const site = await install(t, pair.primary.url, { route, settings: { 'cluster.lease': '3s' } })
+  const site = await install(t, pair.primary.url, {
+    route,
+    nodeCount: 2,
+    settings: { 'cluster.lease': '3s' },
+  })
   await site.work(20)
   await site.untilTablesAreUsed()
   await pair.holdBack()
   await untilOnlyIncident(site.node, 'databaseHangs', /commits wait for a synchronous standby/)
-  await until(() => site.node.context.notReadyReasons().length > 0)
-  assert.ok((await site.count(site.sessions)) <= 12)
+  for (const { context } of site.nodes)
+    await until(() => context.notReadyReasons()[0]?.message.includes('a synchronous standby'))
+  assert.ok((await site.count(site.sessions)) <= 24)
   await pair.resume()
   await untilNoIncident(site.node)
   await site.finish()
+})
+
+test('neither a backup nor a node takes an old primary for the current one, if a folder knows better', async (t) => {
+  const pair = await startPostgresPair({ isSynchronous: true })
+  servers.push(pair)
+  const route = (url: string) => url.replace(/\/\w+$/, `,127.0.0.1:${pair.standby.port}$&`)
+  const site = await install(t, pair.primary.url, { route })
+  await pair.failOver()
+  await site.work(10)
+  await site.finish()
+  const dir = site.node.dataDir!
+  await site.node.stop()
+  await pair.standby.kill()
+  await pair.primary.killAndRestart()
+  const backUp = (acceptIncomplete: boolean) =>
+    Array.fromAsync(takeOffline(dir, site.cluster.url, { acceptIncomplete }))
+  await assert.rejects(
+    backUp(false),
+    /lacks commits that the node of .* has seen .*accept-incomplete/,
+  )
+  assert.ok((await backUp(true)).length > 0)
+  // It still waits for its former standby.
+  await assert.rejects(site.cluster.start(0), /it lacks commits .* cannot be recorded there/)
 })
 
 test('two primaries that each have writes of their own stop all work, until one is stopped', async (t) => {

@@ -28,7 +28,10 @@ export function testConnectionLimit(url: string, limit: number, settings = {}): 
     }
     // The server may still list the backup's connection when its successor has been opened.
     const excess = counts.filter((count) => count > limit)
-    assert.ok(Math.max(...counts) > 2 && Math.max(...counts) <= limit + 1, String(new Set(counts)))
+    assert.ok(
+      Math.max(...counts) > 2 && Math.max(...counts) <= limit + 1,
+      [...new Set(counts)].join(),
+    )
     assert.ok(excess.length < counts.length / 20, `${excess.length} of ${counts.length}`)
     assert.ok((await readMetric(site.node, 'settee_cluster_database_connections')) <= limit)
   })

@@ -37,17 +37,21 @@ interface SharedConnection {
 
 /** A statement may delete or commit gigabytes, or wait for the rollback of a killed restore. */
 const timeoutMs = 10 * 60_000
+/** A node only reads pieces, and refuses other backups while one hangs. */
+const nodeTimeoutMs = 60_000
 /** A database ends a transaction that is idle for long. */
-const keepAliveMs = 30_000
+const keepAliveMs = 15_000
 
 /** The sessions of one backup or restore. */
 export class CopySessions {
   readonly #databases: Databases
+  readonly #timeoutMs: number
   readonly #connections = new Map<DatabaseOwner, SharedConnection>()
 
   /** @param databases those of the node. Without them, no connection outlives its work. */
   constructor(databases?: Databases) {
     this.#databases = databases ?? new Databases()
+    this.#timeoutMs = databases === undefined ? timeoutMs : nodeTimeoutMs
     if (databases === undefined) this.#databases.close()
   }
 
@@ -77,7 +81,12 @@ export class CopySessions {
   }
 
   #connect(owner: DatabaseOwner): SharedConnection {
-    const options = { kind: 'copy', timeoutMs, subject: undefined, isExclusive: true } as const
+    const options = {
+      kind: 'copy',
+      timeoutMs: this.#timeoutMs,
+      subject: undefined,
+      isExclusive: true,
+    } as const
     const shared = { connection: new EngineConnection(owner, options), sessionCount: 0 }
     this.#connections.set(owner, shared)
     return shared

@@ -6,7 +6,15 @@
  * The file is called `witness`, as in all releases.
  */
 import { hash } from 'node:crypto'
-import { closeSync, constants, mkdirSync, openSync, readFileSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { messageOf, refuseNewerMarker, type LogFunction } from '@settee/kit/internal'
 import type { DurablePosition } from '../../core/reading.ts'
@@ -34,10 +42,8 @@ export function createFileWatermark(dir: string, warn: LogFunction): CommitWater
       refuseNewerMarker(path, line, newerFormatError)
       // A power loss can leave an unflushed file empty or filled with zeros.
       if (line.replaceAll('\0', '') === '') return undefined
-      const [, storedJournalId, history, number, sum, term] =
-        /^(\w+) (\d+) (\d+) (\d+) (\d+) *$/.exec(line) ?? []
-      if (storedJournalId === journalId)
-        return { history: +history!, number: +number!, sum: +sum!, term: +term! }
+      const [storedJournalId, position] = parseLine(line)
+      if (storedJournalId === journalId) return position
       throw clusterError(
         'SETTEE_CLUSTER_OTHER_JOURNAL',
         `${dir} belongs to another journal than that of --journal, whose database may have been ` +
@@ -59,6 +65,13 @@ export function createFileWatermark(dir: string, warn: LogFunction): CommitWater
   }
 }
 
+/** Returns undefined unless the folder has a watermark of the journal with this secret. */
+export function readWatermark(dir: string, secret: string): DurablePosition | undefined {
+  if (!existsSync(join(dir, 'witness'))) return undefined
+  const [journalId, position] = parseLine(readFileSync(join(dir, 'witness'), 'latin1'))
+  return journalId === journalIdOf(secret) ? position : undefined
+}
+
 /**
  * For a journal whose identity is checked in another way. Each journal gets its own folder in `dir`,
  * so that a node that once had a wrong address can open the right journal afterwards.
@@ -73,6 +86,12 @@ export function createWatermarkPerJournal(dir: string, warn: LogFunction): Commi
     write: (position) => watermark?.write(position),
     close: () => watermark?.close(),
   }
+}
+
+function parseLine(line: string): [journalId: string | undefined, position: DurablePosition] {
+  const [, journalId, history, number, sum, term] =
+    /^(\w+) (\d+) (\d+) (\d+) (\d+) *$/.exec(line) ?? []
+  return [journalId, { history: +history!, number: +number!, sum: +sum!, term: +term! }]
 }
 
 function journalIdOf(secret: string): string {
