@@ -1,0 +1,9 @@
+// covers: server cluster journal scheduler
+/** A short part of the table of recoveries. The long tests have all of it. */
+import { recoveries } from './recoveries.ts'
+import { testRecoveries } from './table.ts'
+
+testRecoveries({ product: 'PostgreSQL', nodeCount: 1, partitionCount: 1 }, [
+  recoveries.restart,
+  recoveries.oldPrimary,
+])
