@@ -18,6 +18,16 @@ export interface RowFailure extends Owner {
 
 type Operation = 'read' | 'write' | 'remove'
 
+interface Outage {
+  readonly problem: string
+  readonly since: number
+  /**
+   * Whether the whole database was failing at the last attempt. Such an outage is over when the
+   * database is back, although the next attempt may come later.
+   */
+  readonly hasDatabaseCause?: boolean
+}
+
 const maxFailures = 100_000
 const maxIncidents = 50
 const maxLoggedFailures = 20
@@ -32,7 +42,7 @@ export class Failures {
   readonly #host: EvictionHost
   readonly #store: Pick<RowStore, 'isFailing'>
   readonly #count: (cause: RowProblem | 'table') => void
-  readonly #outages = new Map<Operation, { readonly problem: string; readonly since: number }>()
+  readonly #outages = new Map<Operation, Outage>()
   readonly #pending = new Set<{ readonly startedMs: number }>()
 
   constructor(host: EvictionHost, store: RowStore, count: (cause: RowProblem | 'table') => void) {
@@ -53,7 +63,12 @@ export class Failures {
       const problem = oneLine(messageOf(cause))
       const earlier = this.#outages.get(operation)
       if (earlier === undefined) this.#host.log.warn(describeOutage(problem))
-      this.#outages.set(operation, { problem, since: earlier?.since ?? this.#host.now })
+      const since = earlier?.since ?? this.#host.now
+      this.#outages.set(operation, {
+        problem,
+        since,
+        hasDatabaseCause: this.#store.isFailing === true,
+      })
       this.#count('table')
       throw jobError('SETTEE_JOB_BUSY', describeOutage(problem), { cause })
     } finally {
@@ -82,7 +97,8 @@ export class Failures {
   }
 
   *incidents(): Generator<Omit<Incident, 'module'>> {
-    const outage = this.#outages.values().next().value ?? this.#findSlowOperation()
+    const outage =
+      this.#outages.values().find((one) => !one.hasDatabaseCause) ?? this.#findSlowOperation()
     // An incident of the database names the cause once for all its users.
     if (outage !== undefined && !this.#store.isFailing) {
       const { problem, since } = outage
@@ -105,7 +121,7 @@ export class Failures {
     }
   }
 
-  #findSlowOperation(): { readonly problem: string; readonly since: number } | undefined {
+  #findSlowOperation(): Outage | undefined {
     const { now, steadyMs } = this.#host
     const elapsedMs = steadyMs - (this.#pending.values().next().value?.startedMs ?? steadyMs)
     if (elapsedMs < slowMs) return undefined
