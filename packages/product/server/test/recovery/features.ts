@@ -5,6 +5,7 @@ import { withBusinessKey } from '@settee/kit'
 import { consume, producer, topic } from '@settee/mq'
 import { job, jobs, schedule } from '@settee/scheduler'
 import { createTemporaryFolder } from '@settee/test-support/folder'
+import { onCleanUp } from '@settee/test-support/owner'
 import { tcc, transactions } from '@settee/tx'
 import type { TransactionDetail } from '@settee/tx/internal/api'
 import { Installation } from './installation.ts'
@@ -74,6 +75,7 @@ async function startTransactions(installation: Installation): Promise<Feature> {
       await beforeCommit?.()
     })
   const [tried, mayCommit] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  onCleanUp(installation.owner, () => mayCommit.resolve())
   let open: Promise<void>
   return {
     add: (id) => run(id, 60_000),

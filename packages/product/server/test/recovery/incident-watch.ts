@@ -11,12 +11,17 @@ export interface Sighting {
   /** Values of `performance.now()`. */
   readonly firstAtMs: number
   lastAtMs: number
+  /** The messages of the incidents that were in the same list, by `MODULE/KIND`. */
+  readonly others: Map<string, string>
 }
 
 const intervalMs = 400
 const requestTimeoutMs = 3000
 /** An incident of the database opens about 5 s after its cause begins. */
 const maxDelayMs = 40_000
+/** The incidents that a failure of the database could cause. */
+const symptoms =
+  /^(cluster\/(database|twoPrimaries|checkpoint)|job\/(table|journal)|partition\/|\w+\/archive)/
 
 export class IncidentWatch {
   /** By `MODULE/KIND`. */
@@ -45,6 +50,16 @@ export class IncidentWatch {
     return this.#installation.get<Incident[]>('/system/incidents', node, requestTimeoutMs)
   }
 
+  /** The incident was open, and no list had it twice or together with one of its symptoms. */
+  assertNamedOnce(kind: string): void {
+    const sighting = this.sightings.get(kind)
+    assert.ok(sighting, `the incidents were: ${[...this.sightings.keys()].join(', ')}`)
+    assert.deepEqual(
+      [...sighting.others].filter(([other]) => symptoms.test(other)),
+      [],
+    )
+  }
+
   async untilNone(): Promise<void> {
     await eventually('all incidents have ended', async () => {
       for (const node of this.#installation.nodes) {
@@ -56,13 +71,28 @@ export class IncidentWatch {
 
   async #watch(node: Node): Promise<void> {
     while (this.#isWatching) {
-      for (const incident of await this.list(node).catch(() => [])) {
-        const [key, atMs] = [`${incident.module}/${incident.kind}`, performance.now()]
-        const sighting = this.sightings.get(key) ?? { incident, firstAtMs: atMs, lastAtMs: atMs }
-        sighting.lastAtMs = atMs
-        this.sightings.set(key, sighting)
-      }
+      this.#record(await this.list(node).catch(() => []))
       await sleep(intervalMs)
     }
   }
+
+  #record(incidents: readonly Incident[]): void {
+    const atMs = performance.now()
+    for (const incident of incidents) {
+      const sighting = this.sightings.get(kindOf(incident)) ?? {
+        incident,
+        firstAtMs: atMs,
+        lastAtMs: atMs,
+        others: new Map(),
+      }
+      sighting.lastAtMs = atMs
+      this.sightings.set(kindOf(incident), sighting)
+      for (const other of incidents)
+        if (other !== incident) sighting.others.set(kindOf(other), other.message)
+    }
+  }
+}
+
+function kindOf({ module, kind }: Incident): string {
+  return `${module}/${kind}`
 }

@@ -24,8 +24,8 @@ export interface Recovery {
 export interface Fault {
   /** Causes the fault while clients work, and ends it as an operator would. */
   run(scenario: Scenario): Promise<void>
-  /** Runs after the features were used, and before their work is verified. */
-  conclude?(scenario: Scenario): Promise<void>
+  /** A check that ends a fault which lasts while the features are used. */
+  readonly conclusion?: { readonly name: string; run(scenario: Scenario): Promise<void> }
 }
 
 export interface Scenario {
@@ -165,16 +165,22 @@ function bringBackOldPrimary(database: Database): Fault {
       await database.run('CREATE DATABASE still_writable', '', old)
       await scenario.untilIncident()
     },
-    async conclude({ incidents }) {
-      try {
-        assert.deepEqual(await database.fingerprint(mainDatabase, old), tables)
-        await eventually('an incident still names both primaries', async () => {
-          const { message } = (await incidents.list()).find(({ kind }) => kind === 'twoPrimaries')!
-          for (const { port } of [old, database.current]) assert.match(message, RegExp(`:${port}`))
-        })
-      } finally {
-        await old.stop()
-      }
+    conclusion: {
+      name: 'the old primary has received no write, and is removed',
+      async run({ incidents }) {
+        try {
+          assert.deepEqual(await database.fingerprint(mainDatabase, old), tables)
+          await eventually('an incident still names both primaries', async () => {
+            const { message } = (await incidents.list()).find(
+              ({ kind }) => kind === 'twoPrimaries',
+            )!
+            for (const { port } of [old, database.current])
+              assert.match(message, RegExp(`:${port}`))
+          })
+        } finally {
+          await old.stop()
+        }
+      },
     },
   }
 }

@@ -58,8 +58,11 @@ class Run implements Scenario {
     try {
       await this.#leaveFirstWork()
       const times = await this.#runUnderLoad(fault)
-      await this.#checkFeatures(fault)
+      await this.#checkRecovery(fault)
+      await this.#checkFeatures('works', 'use')
+      await this.#conclude(fault)
       reportObservations(this.#t, this.#clients, this.incidents, times)
+      await this.#checkFeatures('nothing is lost', 'verify')
     } catch (error) {
       this.#hasFailed = true
       throw error
@@ -123,31 +126,30 @@ class Run implements Scenario {
     return { beganAtMs, endedAtMs }
   }
 
-  async #checkFeatures(fault: Fault): Promise<void> {
+  async #checkRecovery(fault: Fault): Promise<void> {
     const { incident } = this.#recovery
     await this.#check('no node has exited by itself', () => this.#assertNodesRun())
     if (incident !== undefined) {
-      await this.#check(`the incident ${incident} has named the cause`, () => {
-        const seen = [...this.incidents.sightings.keys()]
-        assert.ok(seen.includes(incident), `the incidents were: ${seen.join(', ')}`)
-      })
+      await this.#check(`the incident ${incident} names the cause once`, () =>
+        this.incidents.assertNamedOnce(incident),
+      )
     }
     // Before the features restart the nodes, which would end any incident.
-    if (fault.conclude === undefined) await this.#checkIncidentsEnd()
+    if (fault.conclusion === undefined) await this.#checkIncidentsEnd()
+  }
+
+  async #checkFeatures(title: string, step: 'use' | 'verify'): Promise<void> {
     for (const client of this.#clients) {
-      await this.#check(`${client.name}: works`, () =>
-        client.feature.use(client.listWork(this.#loss)),
+      await this.#check(`${client.name}: ${title}`, () =>
+        client.feature[step](client.listWork(this.#loss)),
       )
     }
-    if (fault.conclude !== undefined) {
-      await this.#check('the fault has done no harm', () => fault.conclude!(this))
-      await this.#checkIncidentsEnd()
-    }
-    for (const client of this.#clients) {
-      await this.#check(`${client.name}: nothing is lost`, () =>
-        client.feature.verify(client.listWork(this.#loss)),
-      )
-    }
+  }
+
+  async #conclude({ conclusion }: Fault): Promise<void> {
+    if (conclusion === undefined) return
+    await this.#check(conclusion.name, () => conclusion.run(this))
+    await this.#checkIncidentsEnd()
   }
 
   #checkIncidentsEnd(): Promise<void> {
