@@ -202,6 +202,26 @@ const rules: Record<string, (cluster: Cluster, stack: AsyncDisposableStack) => P
     assert.equal(leader.archive.tableProblems.write, undefined)
   },
 
+  async 'records that have waited for the whole database are not reported when it is back'({
+    startNode,
+    tables,
+  }) {
+    const leader = await startNode(true)
+    leader.add(1, 2)
+    await leader.archive.flush()
+    await tables.transaction(async (query) => {
+      await query('SELECT head FROM settee_archive WHERE cluster = ? FOR UPDATE', [tables.cluster])
+      leader.add(3, 4)
+      Object.defineProperty(tables, 'isFailing', { value: true, writable: true })
+      leader.clock.advance(20_000)
+      Object.assign(tables, { isFailing: false })
+      assert.equal(leader.archive.tableProblems.write, undefined)
+      leader.clock.advance(20_000)
+      assert.match(leader.archive.tableProblems.write!.message, /have waited/)
+    })
+    await until(() => leader.archive.unwritten().length === 0)
+  },
+
   async 'ids and journal indexes that a restore uses again are stored again'({
     startNode,
     storedIds,

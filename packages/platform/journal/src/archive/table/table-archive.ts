@@ -180,17 +180,19 @@ export class TableArchive<Item> {
   }
 
   readonly #onTimer = (): void => {
-    const { clock } = this.#options
+    const { clock, tables } = this.#options
     const nowMs = clock.monotonic()
     this.#timer = clock.after(intervalMs, this.#onTimer)
-    if (this.#backlog.start >= this.#mark.end) this.#mark = { end: this.#backlog.end, atMs: nowMs }
+    // The time in which the whole database fails does not count as a delay of the archive.
+    if (this.#backlog.start >= this.#mark.end || tables.isFailing)
+      this.#mark = { end: this.#backlog.end, atMs: nowMs }
     if (this.#backlog.isEmpty) this.#releasedAtMs = nowMs
     if (nowMs >= (this.#failure?.retryAtMs ?? 0)) void this.#run(false)
   }
 
   /** Never rejects. One round runs at a time, and the next follows at once if work remains. */
   #run(mustWrite: boolean): Promise<void> {
-    const { clock } = this.#options
+    const { clock, tables } = this.#options
     return (this.#running ??= this.#work(mustWrite).then(
       (hasMore) => {
         this.#running = this.#failure = undefined
@@ -199,7 +201,9 @@ export class TableArchive<Item> {
       (error: unknown) => {
         const { since = clock.now(), count = 0 } = this.#failure ?? {}
         const retryAtMs = clock.monotonic() + retryMs
-        this.#failure = { message: messageOf(error), since, count: count + 1, retryAtMs }
+        // A failure of the whole database would otherwise be reported between its end and the retry.
+        const ownCount = tables.isFailing ? 0 : count + 1
+        this.#failure = { message: messageOf(error), since, count: ownCount, retryAtMs }
         this.#running = undefined
       },
     ))
