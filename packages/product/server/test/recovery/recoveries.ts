@@ -30,7 +30,7 @@ export interface Fault {
 
 export interface Scenario {
   readonly incidents: IncidentWatch
-  /** Keeps the fault until the recovery's incident is open. */
+  /** Keeps the fault until the recovery's incident has been open for a few seconds. */
   untilIncident(): Promise<void>
   /** Puts the older copy in the place of the database that the recovery restores. */
   restore(): Promise<void>
@@ -163,7 +163,7 @@ function bringBackOldPrimary(database: Database): Fault {
       // Its commits would otherwise wait for a standby, which would hide a wrong write.
       if (database.isPostgres) await database.configure('synchronous_standby_names', '', old)
       await database.run('CREATE DATABASE still_writable', '', old)
-      await scenario.untilIncident()
+      await scenario.incidents.allowTimeFor('cluster/twoPrimaries')
     },
     conclusion: {
       name: 'the old primary has received no write, and is removed',

@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { sleep } from '@settee/kit'
 import { onCleanUp } from '@settee/test-support/owner'
 import { Client, type Loss } from './client.ts'
 import { startDatabase, type Product } from './database.ts'
@@ -21,6 +22,9 @@ export interface Topology {
   readonly nodeCount: number
   readonly partitionCount: number
 }
+
+/** A fault lasts this much longer than its incident needs to open, so that symptoms can appear. */
+const holdMs = 4000
 
 export function testRecoveries(topology: Topology, recoveries: readonly Recovery[]): void {
   const nodes = topology.nodeCount === 1 ? 'one node' : `${topology.nodeCount} nodes`
@@ -71,8 +75,9 @@ class Run implements Scenario {
     }
   }
 
-  untilIncident(): Promise<void> {
-    return this.incidents.allowTimeFor(this.#recovery.incident!)
+  async untilIncident(): Promise<void> {
+    await this.incidents.allowTimeFor(this.#recovery.incident!)
+    await sleep(holdMs)
   }
 
   async restore(): Promise<void> {
