@@ -202,7 +202,8 @@ async function restoreAll(installation: Installation, scenario: Scenario): Promi
     assert.equal(code, 3, stderr)
     assert.match(stderr, /has lost commits/)
   }
-  const error = (await firstExit).stderr.trim().split('\n').at(-1)!
+  // The other lines are the log, in JSON.
+  const [error] = /^settee: .*/m.exec((await firstExit).stderr)!
   scenario.note(`the first error: ${error}`)
   await installation.start(leader, findLossFlags(error))
 }
