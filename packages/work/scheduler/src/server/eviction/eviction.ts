@@ -41,6 +41,7 @@ const defaultHoldMs = 6000
 export class Eviction {
   readonly #host: EvictionHost
   readonly #hasStore: boolean
+  readonly #store: Pick<RowStore, 'isFailing'>
   readonly #failures: Failures
   readonly #reader: RowReader
   readonly #collector: RowCollector
@@ -53,6 +54,7 @@ export class Eviction {
   constructor(host: EvictionHost, options: EvictionOptions) {
     const { store = absentStore, meter, findEarlierNode, rowHolders, onLoaded } = options
     this.#host = host
+    this.#store = store
     this.#hasStore = options.store !== undefined
     const tuning = { ...defaultTuning, ...options.tuning }
     const measures = measureEviction(meter, () => this.#failures.rows.size)
@@ -115,6 +117,11 @@ export class Eviction {
   noteStub(job: Job, id?: number): void {
     if (id === undefined) queueMicrotask(() => this.#timers.sweep())
     else this.#waker.schedule({ job, id })
+  }
+
+  /** Whether the database of the table and the journal fails, which has an incident of its own. */
+  get isDatabaseFailing(): boolean {
+    return this.#store.isFailing === true
   }
 
   incidents(): Iterable<Omit<Incident, 'module'>> {
