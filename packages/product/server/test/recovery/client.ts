@@ -20,7 +20,7 @@ export interface Loss {
 
 /** Enough for each of three partitions to get some. */
 const roundSize = 8
-const pauseMs = 300
+const pauseMs = 500
 
 export class Client {
   readonly name: string

@@ -15,7 +15,7 @@ export interface Sighting {
   readonly others: Map<string, string>
 }
 
-const intervalMs = 400
+const intervalMs = 1000
 const requestTimeoutMs = 3000
 /** An incident of the database opens about 5 s after its cause begins. */
 const maxDelayMs = 40_000

@@ -13,7 +13,7 @@ import { features } from './features.ts'
 import { IncidentWatch } from './incident-watch.ts'
 import { Installation } from './installation.ts'
 import { copyDatabase } from './older-copy.ts'
-import { poll } from './poll.ts'
+import { eventually } from './poll.ts'
 import { mainDatabase, type Fault, type Recovery, type Scenario } from './recoveries.ts'
 import { reportLogs, reportObservations, type FaultTimes } from './report.ts'
 
@@ -115,9 +115,15 @@ class Run implements Scenario {
     const stop = new AbortController()
     onCleanUp(this.#t, () => stop.abort())
     const untilAllWork = (sinceMs: number) =>
-      poll('each feature accepts work', () =>
-        this.#clients.every(({ acknowledged }) => acknowledged.at(-1)!.atMs > sinceMs),
-      )
+      eventually('each feature accepts work', () => {
+        const idle = this.#clients.filter(
+          ({ acknowledged }) => acknowledged.at(-1)!.atMs <= sinceMs,
+        )
+        assert.deepEqual(
+          idle.map(({ name, errors }) => `${name}: ${errors.at(-1)}`),
+          [],
+        )
+      })
     const loads = this.#clients.map((client) => client.runLoad(stop.signal))
     await untilAllWork(performance.now())
     this.incidents.sightings.clear()
