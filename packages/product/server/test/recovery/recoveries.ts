@@ -134,6 +134,11 @@ export const recoveries = {
   },
 } satisfies Record<string, Recovery>
 
+/** Divides the recoveries between two files, each of which takes under ten minutes. */
+export function keepsDatabase({ hasStandby, restores }: Recovery): boolean {
+  return hasStandby !== true && restores === undefined
+}
+
 /** Stops a server and its child processes until the result is disposed. */
 function suspend(pid: number): Disposable {
   using stack = new DisposableStack()
