@@ -134,12 +134,11 @@ export const scheduler: Module = defineModule({
     const diskModule = ctx.modules.find(({ module }) => module.name === 'disk')
     const monitor = new JobMonitor(engine, diskModule?.instance.incidents !== undefined)
     const serve = connectAdmin(engine, monitor)
-    const listIncidents = () => [
-      ...monitor
-        .incidents()
-        .filter(({ kind }) => kind !== 'journal' || !engine.eviction.isDatabaseFailing),
-      ...engine.eviction.incidents(),
-    ]
+    const listIncidents = () => {
+      const hasDatabaseCause = engine.eviction.checkDatabaseFailure()
+      const own = monitor.incidents().filter(({ kind }) => kind !== 'journal' || !hasDatabaseCause)
+      return [...own, ...engine.eviction.incidents()]
+    }
     return {
       engine,
       leaderPorts: [{ name: 'job', host: config.host, port: config.port }],

@@ -38,6 +38,9 @@ export interface EvictionOptions {
 /** Longer than a `watch`, and than an operator's action waits for a worker. */
 const defaultHoldMs = 6000
 
+/** The time that a journal may need to accept writes again after its database is back. */
+const resumeMs = 15_000
+
 export class Eviction {
   readonly #host: EvictionHost
   readonly #hasStore: boolean
@@ -50,6 +53,7 @@ export class Eviction {
   readonly #timers: StubTimers
   readonly #refiller: Refiller
   #isRunning = false
+  #databaseFailedAtMs = -Infinity
 
   constructor(host: EvictionHost, options: EvictionOptions) {
     const { store = absentStore, meter, findEarlierNode, rowHolders, onLoaded } = options
@@ -119,9 +123,14 @@ export class Eviction {
     else this.#waker.schedule({ job, id })
   }
 
-  /** Whether the database of the table and the journal fails, which has an incident of its own. */
-  get isDatabaseFailing(): boolean {
-    return this.#store.isFailing === true
+  /**
+   * Whether the database of the table and the journal fails, which has an incident of its own, or was
+   * seen failing so recently that the journal may not have resumed yet.
+   */
+  checkDatabaseFailure(): boolean {
+    const { steadyMs } = this.#host
+    if (this.#store.isFailing) this.#databaseFailedAtMs = steadyMs
+    return steadyMs - this.#databaseFailedAtMs < resumeMs
   }
 
   incidents(): Iterable<Omit<Incident, 'module'>> {
