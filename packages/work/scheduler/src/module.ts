@@ -136,8 +136,8 @@ export const scheduler: Module = defineModule({
     const serve = connectAdmin(engine, monitor)
     const listIncidents = () => {
       const hasDatabaseCause = engine.eviction.checkDatabaseFailure()
-      const own = monitor.incidents().filter(({ kind }) => kind !== 'journal' || !hasDatabaseCause)
-      return [...own, ...engine.eviction.incidents()]
+      const all = [...monitor.incidents(), ...engine.eviction.incidents()]
+      return all.filter(({ kind }) => !hasDatabaseCause || (kind !== 'journal' && kind !== 'table'))
     }
     return {
       engine,
