@@ -82,6 +82,21 @@ test('a wait for a connection that the server refuses has that cause, and no oth
   assert.deepEqual(list(), ['databaseDenied: searches'])
 })
 
+test('a statement that always loses its connection is reported, although others succeed', () => {
+  const { clock, health, fail, succeed, list } = createHealth()
+  fail('a', 'away')
+  succeed('the journal')
+  assert.equal(health.isFailing, false)
+  for (let second = 0; second < 5; second++) {
+    clock.advance(1000)
+    fail('a', 'away')
+    succeed('the journal')
+  }
+  assert.deepEqual(list(), ['databaseRefuses: a'])
+  succeed('a')
+  assert.deepEqual(list(), [])
+})
+
 test('the causes of several nodes are one incident, on one line', () => {
   const [first, second] = [createHealth(), createHealth()]
   first.fail('partition 1', 'full')

@@ -50,6 +50,8 @@ interface Failing {
   /** The start of the first attempt and the end of the last one, in monotonic ms. */
   readonly firstMs: number
   readonly lastMs: number
+  /** The failure was about connecting, and the server has answered since. */
+  readonly isOver?: boolean
 }
 
 const causeKinds: Partial<Record<Problem, CauseKind>> = {
@@ -127,8 +129,9 @@ export class DatabaseHealth {
     if (this.#failing.size === 0) return
     this.#failing.delete(keyOf(statement))
     // A statement that has only shared the failure of a login, or lost its connection.
-    for (const [key, { kind }] of this.#failing)
-      if (key !== loginKey && isAboutConnecting(kind)) this.#failing.delete(key)
+    for (const [key, one] of this.#failing)
+      if (key !== loginKey && isAboutConnecting(one.kind) && !one.isOver)
+        this.#failing.set(key, { ...one, isOver: true })
   }
 
   onFailed(statement: Statement, failure: DatabaseFailure): void {
@@ -163,6 +166,7 @@ export class DatabaseHealth {
     const kind = causeKinds[error.problem]
     if (kind === undefined) return
     const earlier = this.#failing.get(key)
+    const isLost = kind === 'databaseUnreachable' && !this.#failing.has(loginKey)
     const lastMs = this.#clock.monotonic()
     const isContinued = earlier !== undefined && startedMs - earlier.lastMs < forgetAfterMs
     const firstMs = isContinued ? earlier.firstMs : startedMs
@@ -172,7 +176,16 @@ export class DatabaseHealth {
         this.#failing.set(otherKey, { ...other, lastMs })
     if (isContinued && earlier.kind === 'databaseFull' && kind === 'databaseUnreachable') return
     const problem = oneLine(error.message).slice(0, maxProblemLength)
-    this.#failing.set(key, { kind, problem, subject, firstMs, lastMs })
+    // A statement that loses its connection again and again, although others succeed.
+    const isRefused =
+      isContinued && isLost && (earlier.isOver || earlier.kind === 'databaseRefuses')
+    this.#failing.set(key, {
+      kind: isRefused ? 'databaseRefuses' : kind,
+      problem,
+      subject,
+      firstMs,
+      lastMs,
+    })
   }
 
   /** Includes the statements that hang, and those that have long waited for a connection. */
@@ -202,7 +215,7 @@ export class DatabaseHealth {
     }
     const isExplained = login !== undefined || nowMs - this.answeredAtMs < reportAfterMs
     return [
-      ...this.#failing.values(),
+      ...this.#failing.values().filter(({ isOver }) => !isOver),
       ...listOld(this.#listShortStatements(), 'databaseHangs', 'a statement has no answer yet'),
       ...(isExplained ? listOld(this.#waiting, wait.kind, wait.problem) : []),
     ]

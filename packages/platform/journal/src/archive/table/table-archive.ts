@@ -9,6 +9,7 @@
  * have lost those records. A node that is about to skip records that nobody has written notes a gap.
  */
 import { messageOf, type Clock, type Timer } from '@settee/kit/internal'
+import { hasProblem } from '../../tables/database.ts'
 import type { Tables, TableSchema } from '../../tables/tables.ts'
 import type { BlockStore, Problem } from '../block-store.ts'
 import type { Erasure } from '../erasure.ts'
@@ -45,6 +46,8 @@ const takeOverMs = 3000
 const slowMs = 15_000
 const retryMs = 1000
 const removalIntervalMs = 60_000
+/** After a lost connection, the views are created again sooner than that. */
+const viewRetryMs = 5000
 const maxBatchRecords = 4096
 const maxBatchBytes = 2 ** 23
 /** A list does not wait longer for the status of the archive. */
@@ -289,17 +292,19 @@ export class TableArchive<Item> {
     const { clock, tables, isOff } = this.#options
     const isAbsent = isOff && !(await tables.has(this.#recordSchema))
     const store = isAbsent ? undefined : await this.#open()
+    let pauseMs = removalIntervalMs
     try {
       if (!isOff) await tables.prepare(this.#viewSchema)
       this.viewProblem = undefined
     } catch (error) {
+      if (hasProblem(error, 'away')) pauseMs = viewRetryMs
       this.viewProblem = {
         message: messageOf(error),
         since: this.viewProblem?.since ?? clock.now(),
       }
     }
     const hasMore = (await store?.removeBefore(this.#cutoff())) ?? false
-    if (!hasMore) this.#maintainAtMs = clock.monotonic() + removalIntervalMs
+    if (!hasMore) this.#maintainAtMs = clock.monotonic() + pauseMs
     return hasMore
   }
 
