@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { openCopySession, openEngine } from '@settee/cluster/internal/backup'
+import { CopySessions, openCopySession, openEngine } from '@settee/cluster/internal/backup'
 import { TestCluster } from '@settee/cluster/internal/testing'
 import { shareMysqlFamily, sharePostgres, uniqueDatabaseName } from '@settee/databases/shared'
 import { rowSchema } from '@settee/journal/internal/tables-backup'
@@ -80,7 +80,7 @@ test('MySQL gets its table of rows while a backup is running', async () => {
   const url = await createMysqlDatabase()
   await using session = await openCopySession(url)
   await session.engine.prepare('secret')
-  await using snapshot = await openSnapshot(0, url)
+  await using snapshot = await openSnapshot(new CopySessions(), 0, url)
   await snapshot.begin()
   await session.tables.prepare(rowSchema)
   const { rows = [] } = await snapshot.read()
