@@ -102,7 +102,8 @@ for (const [name, startServer] of Object.entries(otherServers)) {
 
     await other.kill()
     await work.run([0, 1, 2])
-    const { message } = await findIncident(nodes[0]!, 'partition/3', /partition 3/i)
+    const id = `cluster/databaseUnreachable/${other.url.replace(/\/\/.*@/, '//')}`
+    const { message } = await findIncident(nodes[0]!, id, /This delays partition 3/)
     assert.ok(!message.includes(other.password), message)
     await work.run([0, 1, 2])
 

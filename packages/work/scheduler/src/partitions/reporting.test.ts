@@ -25,9 +25,13 @@ it('a message that has failed for a minute is an incident', () => {
 it('a partition that has a leader and takes no definitions is an incident', () => {
   const clock = createManualClock()
   const problems = [undefined, 'the disk is full']
+  let failingPartition = 0
   const incidents = new PartitionIncidents({
     ctx: { clock },
-    host: { directory: { leaders: [{}, {}], nodes: [] } as never },
+    host: {
+      directory: { leaders: [{}, {}], nodes: [] } as never,
+      hasDatabaseCause: (partition) => partition === failingPartition,
+    },
     layout: { ...emptyLayout, journalIds: ['', 'a'] },
     wantedCount: 2,
     findGrowthObstacle: () => undefined,
@@ -40,6 +44,10 @@ it('a partition that has a leader and takes no definitions is an incident', () =
   }
   assert.deepEqual(listAfter(14_000), [])
   assert.deepEqual(listAfter(1000), ['partitionOutdated'])
+  failingPartition = 1
+  assert.deepEqual(listAfter(15_000), [])
+  failingPartition = 0
+  assert.deepEqual(listAfter(15_000), ['partitionOutdated'])
   problems.pop()
   assert.deepEqual(listAfter(0), [])
 })
