@@ -28,7 +28,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'checkpoint-is-ahead': ['server/journal/checkpoints', 'if (!this.needsDurableState) this', 'this', 'followers show only what is durable'],
   'lingers-for-ever': ['server/journal/shared-journal', '() => this.expedite())', '() => {})', 'every call is answered'],
   'forgets-waiters': ['server/journal/shared-journal', 'done(notLeader())', 'void done', 'every call is answered'],
-  // The two faults of release 0.3.0.
+  // The fence of the tables, and the choice of the server.
   'fence-keeps-first-epoch': ['server/journal/shared-journal', 'epoch: this.#seenEpoch', 'epoch: this.epoch', 'the leader can use its tables',
     ['core/write-fence', 'lease.leader === fence.leader', 'lease.leader === fence.leader && lease.epoch === fence.epoch']],
   'connects-to-first-host': [selector, 'const isDirect =', `
