@@ -8,14 +8,16 @@
  *
  * `--processes N` runs N test processes at a time; the default is one per core, at most 8, and one
  * more for system and integration tests, which often wait for a timer or another process.
- * `--record` stores the durations of this run, by which later runs start the longest files first.
+ * `--files LIST` reads the paths of the files to run from LIST, one on each line. `--results FILE`
+ * appends a JSON line for each test file when its process has ended.
  */
 import './answer-help.ts'
-import { readFileSync } from 'node:fs'
+import type { ChildProcess } from 'node:child_process'
+import { appendFileSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { planJobs, readDurations, recordDurations } from './testing/schedule.ts'
+import { planJobs, readDurations } from './testing/schedule.ts'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
 import { defaultLimits, runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
 import { findTestFiles, selectFiles, tierCommands, type Tier } from './testing/tiers.ts'
@@ -28,7 +30,8 @@ const { values: flags, positionals: words } = parseArgs({
   options: {
     tier: { type: 'string', default: 'unit' },
     processes: { type: 'string' },
-    record: { type: 'boolean', default: false },
+    files: { type: 'string' },
+    results: { type: 'string' },
   },
   allowPositionals: true,
 })
@@ -44,8 +47,10 @@ if (!Number.isInteger(processLimit) || processLimit < 1) {
 if (!Object.hasOwn(tierCommands, flags.tier)) {
   refuse(`there is no tier "${flags.tier}"; choose one of: ${Object.keys(tierCommands).join(', ')}`)
 }
-const allFiles = findTestFiles()
-const { files, problems } = selectFiles(allFiles, flags.tier as Tier, words)
+const listed =
+  flags.files === undefined ? undefined : readFileSync(flags.files, 'utf8').split(/\r?\n/)
+const candidates = findTestFiles().filter((file) => listed?.includes(file) ?? true)
+const { files, problems } = selectFiles(candidates, flags.tier as Tier, words)
 if (problems.length > 0) refuse(problems.join('\n'))
 if (files.length === 0) refuse(`the tier "${flags.tier}" has no test file`)
 
@@ -60,12 +65,18 @@ if (isSlowerTier) {
 const { ServerProvider } = await import('@settee/databases/shared')
 const databases = new ServerProvider()
 const ended: FileResult[] = []
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.on(signal, () => {
+    for (const report of ended.flatMap((result) => result.reports)) console.log(`\nFAIL ${report}`)
+    console.log(`\nStopped by ${signal} after ${ended.length} of ${files.length} files.`)
+    process.exit(1)
+  })
+}
 try {
   await runJobs(
     planJobs(files, readDurations(), (file) => readFileSync(join(rootDirectory, file), 'utf8')),
   )
   await databases.stop()
-  if (flags.record) recordDurations(ended, allFiles)
   process.exitCode = summarize(ended)
 } catch (error) {
   if (!(error instanceof TestRunStopped)) throw error
@@ -83,10 +94,19 @@ function refuse(reason: string): never {
 async function runJobs(waiting: string[][]): Promise<void> {
   async function work(): Promise<void> {
     for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
-      await runTestFiles(job, printProgress, defaultLimits, (child) => databases.serve(child))
+      const serve = (child: ChildProcess): void => databases.serve(child)
+      const results = await runTestFiles(job, printProgress, defaultLimits, serve)
+      if (flags.results !== undefined) appendResults(flags.results, results)
     }
   }
   await Promise.all(Array.from({ length: processLimit }, work))
+}
+
+function appendResults(path: string, results: readonly FileResult[]): void {
+  const lines = results.map(({ file, passed, failed, durationMs }) => {
+    return `${JSON.stringify({ file, passed, failed, durationMs })}\n`
+  })
+  appendFileSync(path, lines.join(''))
 }
 
 function printProgress(result: FileResult): void {

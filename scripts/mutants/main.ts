@@ -6,6 +6,8 @@
  *
  * `--jobs N` tries N mutants at a time; the default is one per processor. `--verbose` names the
  * test that detected each mutant. A package's mutants.json can define further targets.
+ * `--shard I/N` tries only that part of the mutants, and fails if it alone has too many survivors
+ * for the whole run; `.ci/run` adds up the survivors of all shards.
  *
  * Each surviving mutant is printed. It means that a test is missing, that the code is unnecessary,
  * or that no test can detect it; list the last kind under "accepted" in mutants.json.
@@ -13,13 +15,14 @@
 import '../answer-help.ts'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { itemsOfShard, parseShard } from '../shard.ts'
 import { useTemporaryFolder } from '../testing/temporary-folder.ts'
 import { openRepository } from '../tidy/repository.ts'
 import { rootDirectory } from '../tool.ts'
 import { findReasons } from './accepted.ts'
 import { drawMutants, type Mutant } from './draw.ts'
 import { findMutants, findTests } from './packages.ts'
-import { acceptedSurvivors, targets } from './targets.ts'
+import { acceptedSurvivors, maxSurvivorsOf, targets } from './targets.ts'
 import {
   measureTests,
   testMutant,
@@ -28,7 +31,6 @@ import {
   type TestResult,
 } from './test-process.ts'
 
-const leastShare = 0.9
 /** A progress line is printed after this many mutants. Survivors are printed immediately. */
 const progressEvery = 20
 /**
@@ -51,6 +53,7 @@ async function main(): Promise<boolean> {
       count: { type: 'string', default: '200' },
       seed: { type: 'string', default: '1' },
       jobs: { type: 'string', default: String(availableParallelism()) },
+      shard: { type: 'string' },
       verbose: { type: 'boolean', default: false },
     },
     allowPositionals: true,
@@ -62,7 +65,8 @@ async function main(): Promise<boolean> {
   const repository = openRepository(rootDirectory)
   const mutants = packages.flatMap((name) => findMutants(repository, name))
   const reasons = findReasons(acceptedSurvivors, packages, mutants)
-  const drawn = drawMutants(mutants, count, values.seed)
+  const ofAllShards = drawMutants(mutants, count, values.seed)
+  const drawn = itemsOfShard(ofAllShards, parseShard(values.shard))
   console.log(`${drawn.length} of ${mutants.length} mutants of ${packages.join(', ')}`)
 
   useTemporaryFolder()
@@ -88,7 +92,7 @@ async function main(): Promise<boolean> {
     if (triedCount % progressEvery === 0) console.log(`${triedCount} of ${drawn.length}`)
     return caught?.outcome ?? 'passed'
   })
-  return summarize(outcomes)
+  return summarize(outcomes, maxSurvivorsOf(ofAllShards.length))
 }
 
 function parseCount(option: string, text: string): number {
@@ -145,12 +149,12 @@ function printMutant({ file, line, before, after }: Mutant, verdict: string): vo
 }
 
 /** Prints the summary, and returns whether enough mutants were detected. */
-function summarize(outcomes: readonly Outcome[]): boolean {
+function summarize(outcomes: readonly Outcome[], maxSurvivors: number): boolean {
   const countOf = (outcome: Outcome): number => outcomes.filter((one) => one === outcome).length
   const survivedCount = countOf('passed')
   const caughtCount = outcomes.length - survivedCount
   const share = caughtCount / outcomes.length
-  const isEnough = share >= leastShare
+  const isEnough = survivedCount <= maxSurvivors
   console.log(
     `\n${caughtCount} of ${outcomes.length} caught (${(share * 100).toFixed(1)} %), ` +
       `${countOf('hung')} of them because the tests did not end`,

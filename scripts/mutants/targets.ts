@@ -24,6 +24,11 @@ export interface AcceptedSurvivor extends Pick<Mutant, 'file' | 'before' | 'afte
   readonly reason: string
 }
 
+/** The tests must detect at least 90 % of the mutants. */
+export function maxSurvivorsOf(mutantCount: number): number {
+  return Math.floor(mutantCount / 10)
+}
+
 interface MutantsFile {
   readonly targets?: Readonly<Record<string, Target>>
   readonly accepted?: readonly AcceptedSurvivor[]

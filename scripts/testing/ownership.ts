@@ -9,7 +9,7 @@ import { importsOf } from '../tidy/source-text.ts'
 import { tierOf } from './tiers.ts'
 
 export interface SelectedCheck {
-  readonly kind: 'system' | 'integration' | 'sim' | 'interop'
+  readonly kind: 'system' | 'integration' | 'long' | 'sim' | 'interop'
   /** The path of a test file, or the name of a program. */
   readonly name: string
   readonly reason: string
@@ -48,7 +48,7 @@ export function selectChecks(
   const owners = new Set(sources.map(ownerOf))
   const tests = testFiles.flatMap((name): SelectedCheck[] => {
     const kind = tierOf(name)
-    if (kind !== 'system' && kind !== 'integration') return []
+    if (kind === 'unit') return []
     const reason = findTestReason(repository, name, changed, owners)
     return reason === undefined ? [] : [{ kind, name, reason }]
   })

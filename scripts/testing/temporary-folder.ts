@@ -10,7 +10,7 @@ import { join } from 'node:path'
  */
 export function useTemporaryFolder(): void {
   const folder = mkdtempSync(join(tmpdir(), 'settee-test-'))
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }))
   const databases = join(folder, 'databases')
   mkdirSync(databases)
   writeFileSync(join(databases, 'password'), randomBytes(18).toString('hex'), { mode: 0o600 })

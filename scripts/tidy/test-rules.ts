@@ -63,7 +63,7 @@ export function checkTestOwners(repository: Repository): Problem[] {
       }
       const needsOwners = interopProgram.test(path)
         ? !/export const (needsClones|isLongOnly) = true/.test(source)
-        : spansPackages.test(path) && ['system', 'integration'].includes(tierOf(path))
+        : spansPackages.test(path) && tierOf(path) !== 'unit'
       return needsOwners ? [`${path} names no owners`] : []
     })
 }

@@ -1,3 +1,4 @@
+// covers: shop tx at
 import { test } from 'node:test'
 import { killDuringPurchases } from './support/random-kills.ts'
 

@@ -1,3 +1,4 @@
+// covers: shop tx at xa
 import { test } from 'node:test'
 import { firstSeed, killAndAudit } from './support/mixed-kill.ts'
 

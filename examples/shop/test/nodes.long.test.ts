@@ -1,3 +1,4 @@
+// covers: shop cluster raft
 /**
  * Runs the shop on several nodes: through kills, pauses and partitions, a rolling restart, and the
  * failover of their database. The shop audits itself; these tests also check that each fault occurred.

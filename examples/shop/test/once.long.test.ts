@@ -1,3 +1,4 @@
+// covers: shop
 import { test } from 'node:test'
 import { assertRunPasses } from './support/bounded-run.ts'
 

@@ -2,7 +2,7 @@
  * End-to-end atomicity: the shop's processes are killed at random times during purchases, and in
  * the end every purchase is in all databases or in none.
  *
- * `KILL_ROUNDS` sets the number of kills.
+ * `KILL_ROUNDS` sets the number of kills, and `KILL_SEED` their order and times.
  */
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
@@ -25,9 +25,9 @@ interface Run {
   readonly longestPauseMs: number
 }
 
-/** `killCount` applies unless `KILL_ROUNDS` is set. */
 export async function killDuringPurchases(t: TestContext, usual: Run): Promise<void> {
-  const run = { ...usual, killCount: Number(process.env['KILL_ROUNDS'] ?? usual.killCount) }
+  const killCount = Number(process.env['KILL_ROUNDS'] ?? usual.killCount)
+  const run = { ...usual, killCount, seed: Number(process.env['KILL_SEED'] ?? usual.seed) }
   const { db, seed } = run
   const shop = await startShop({
     db,

@@ -1,3 +1,4 @@
+// covers: shop
 /** Whether the shop's processes are killed, by command and flag. The first kill is due after 20 s. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+// covers: kv
 /** Each command of `settee kv` that changes something is killed at each step, and then repeated. */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync } from 'node:fs'

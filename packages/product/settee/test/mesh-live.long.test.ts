@@ -1,3 +1,4 @@
+// covers: mesh
 /** Documents through upgrades, restarts and outages, and what operators see of them. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,3 +1,4 @@
+// covers: wire cluster
 /** Tests nodes with certificates that clients would reject. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// covers: gateway
 /** Many seeds of the faults between sites. In every second one, a site has two nodes. */
 import { after, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'

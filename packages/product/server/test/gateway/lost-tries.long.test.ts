@@ -1,3 +1,4 @@
+// covers: gateway
 /** A restored site reports its lost tries, whatever happens before its control plane can check them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// covers: settee docs
 /** Follows the whole tutorial with the packed product, and compares the outputs that the page shows. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

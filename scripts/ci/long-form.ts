@@ -1,0 +1,56 @@
+/**
+ * What `.ci/run --long` repeats or divides. When a check takes more than 15 minutes, give it more
+ * runs or shards here.
+ */
+
+export interface RepeatedTest {
+  readonly file: string
+  readonly env: Readonly<Record<string, string>>
+  /** Default 1. Each further run gets another `KILL_SEED`. */
+  readonly runCount?: number
+}
+
+/** Tests that run again with more kills or seeds. */
+export const repeatedTests: readonly RepeatedTest[] = [
+  { file: 'examples/shop/test/kill.long.test.ts', env: { KILL_ROUNDS: '50' }, runCount: 4 },
+  { file: 'examples/shop/test/mixed-kill.long.test.ts', env: { KILL_ROUNDS: '25' }, runCount: 8 },
+  {
+    file: 'packages/data/dbproxy/test/bank.integration.test.ts',
+    env: { KILL_ROUNDS: '50' },
+    runCount: 4,
+  },
+  { file: 'packages/data/dbproxy/test/bank.long.test.ts', env: { KILL_ROUNDS: '50' }, runCount: 4 },
+  { file: 'packages/data/kv/test/faults.integration.test.ts', env: { KILL_ROUNDS: '200' } },
+  { file: 'packages/data/kv/test/faults.long.test.ts', env: { KILL_ROUNDS: '200' } },
+  { file: 'packages/data/state/test/kill.long.test.ts', env: { KILL_ROUNDS: '200' } },
+  {
+    file: 'packages/product/server/test/gateway/topics-kill.long.test.ts',
+    env: { KILL_ROUNDS: '200' },
+  },
+  { file: 'packages/data/dbproxy/test/differential.test.ts', env: { DIFFERENTIAL_SEEDS: '6' } },
+  {
+    file: 'packages/data/dbproxy/test/differential.integration.test.ts',
+    env: { DIFFERENTIAL_SEEDS: '6' },
+  },
+  {
+    file: 'packages/transactions/at/src/postgres/undo-property.system.test.ts',
+    env: { UNDO_SEEDS: '220' },
+  },
+]
+
+/** Beside all integration tests. */
+export const testsOnMariadb: readonly string[] = ['packages/data/dbproxy/test/bank.long.test.ts']
+
+/** Beside the tests that the short form repeats there. */
+export const testsOnPlainMachine: readonly string[] = [
+  'packages/product/settee/test/install/init.test.ts',
+]
+
+/** Further runs of the shop's audit, with their flags. */
+export const shopRuns: Readonly<Record<string, readonly string[]>> = {
+  'once, PostgreSQL': ['--db', 'postgres', '--mesh', '--python'],
+  'once, with Java': ['--java'],
+}
+
+/** The programs that run in more than one shard. */
+export const shardCounts: Readonly<Record<string, number>> = {}

@@ -1,0 +1,55 @@
+/** The checks that a run has not started, and the choice of the next step. */
+import type { Durations } from '../testing/schedule.ts'
+import { expectSeconds, queues, type Check, type Queue } from './check.ts'
+import { groupByProcess } from './shards.ts'
+import type { Step } from './steps.ts'
+
+export interface PendingOptions {
+  readonly durations: Durations
+  readonly readText: (file: string) => string
+  /** They start last in their queue, so that they do not use up the time of every resumed run. */
+  readonly failedBefore: ReadonlySet<Check>
+}
+
+export class PendingChecks {
+  #checks: readonly Check[]
+  readonly #options: PendingOptions
+
+  constructor(checks: readonly Check[], options: PendingOptions) {
+    const { durations, failedBefore } = options
+    const rankOf = (check: Check): number =>
+      failedBefore.has(check) ? 0 : expectSeconds(check, durations)
+    this.#checks = checks.toSorted((a, b) => rankOf(b) - rankOf(a))
+    this.#options = options
+  }
+
+  /** Removes and returns the longest step of `queue` that is expected to end within `seconds`. */
+  take(queue: Queue, seconds: number): Step | undefined {
+    const ofQueue = this.#checks.filter((check) => check.queue === queue)
+    for (const [name, ofStep] of Map.groupBy(ofQueue, ({ step }) => step)) {
+      const taken = new Set(this.#fit(ofStep, queues[queue].lanes, seconds))
+      if (taken.size === 0) continue
+      this.#checks = this.#checks.filter((check) => !taken.has(check))
+      return { name, command: ofStep[0]!.command, checks: [...taken] }
+    }
+    return undefined
+  }
+
+  /** Deals the step's processes to the lanes as the test runner will, and omits those that overrun. */
+  #fit(ofStep: readonly Check[], laneCount: number, seconds: number): Check[] {
+    const { durations, readText, failedBefore } = this.#options
+    const byName = ofStep.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    const hasFailed = (group: readonly Check[]): number =>
+      Number(group.every((check) => failedBefore.has(check)))
+    const lanes = new Array<number>(laneCount).fill(0)
+    return groupByProcess(byName, durations, readText)
+      .toSorted((a, b) => hasFailed(a) - hasFailed(b))
+      .flatMap((group) => {
+        const lane = lanes.indexOf(Math.min(...lanes))
+        const needed = group.reduce((sum, check) => sum + expectSeconds(check, durations), 0)
+        if (lanes[lane]! + needed > seconds) return []
+        lanes[lane]! += needed
+        return group
+      })
+  }
+}

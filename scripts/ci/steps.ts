@@ -1,0 +1,141 @@
+/** Runs the checks of one step in one command, and reads their outcomes. */
+import { randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { FileResult } from '../testing/test-run.ts'
+import type { Check, Command } from './check.ts'
+import type { Outcome } from './results.ts'
+import { runCommand, type Ending } from './run-command.ts'
+
+export interface Step {
+  readonly name: string
+  readonly command: Command
+  /** Empty for a step that installs something. */
+  readonly checks: readonly Check[]
+}
+
+export interface StepOptions {
+  /** Stops the step. Its unfinished checks then get no outcome. */
+  readonly signal?: AbortSignal
+  /** After this time the step has hung, and its unfinished checks fail. */
+  readonly limitSeconds: number
+  readonly isBackground?: boolean
+}
+
+export interface EndedStep extends Step, Ending {
+  readonly isStopped: boolean
+  readonly passed: number
+  readonly failed: number
+  readonly outcomes: readonly Outcome[]
+}
+
+/** Owns the temporary folder of a run. */
+export class StepRunner implements Disposable {
+  readonly #root: string
+  readonly #folder = mkdtempSync(join(tmpdir(), 'settee-ci-'))
+  #stepCount = 0
+
+  constructor(root: string) {
+    this.#root = root
+    for (const name of ['private', 'templates']) mkdirSync(this.#path(name), { mode: 0o700 })
+    writeFileSync(this.#path('templates/password'), randomBytes(18).toString('hex'))
+  }
+
+  async run(step: Step, options: StepOptions): Promise<EndedStep> {
+    const { signal = new AbortController().signal, limitSeconds, isBackground = false } = options
+    const prefix = this.#path(String(++this.#stepCount))
+    const files = step.checks.flatMap(({ file }) => file ?? [])
+    const words = [...step.command.words]
+    if (files.length > 0) {
+      writeFileSync(`${prefix}.files`, files.join('\n'))
+      words.push(`--files=${prefix}.files`, `--results=${prefix}.jsonl`)
+    }
+    const limit = AbortSignal.timeout(Math.ceil(limitSeconds * 1000))
+    const ending = await runCommand(words, {
+      cwd: this.#root,
+      env: this.#environmentOf(step.command),
+      logFile: `${prefix}.log`,
+      signal: AbortSignal.any([signal, limit]),
+      isBackground,
+    })
+    const isStopped = signal.aborted && ending.exitCode !== 0
+    const hung = limit.aborted ? `\nThe step has not ended within ${limitSeconds} s.\n` : ''
+    const whole = readWholeOutcome(step.name, ending, isBackground)
+    const outcomes =
+      files.length > 0
+        ? readFileOutcomes(step.checks, `${prefix}.jsonl`, isStopped ? undefined : whole)
+        : [whole].filter(() => !isStopped)
+    const sum = (key: 'passed' | 'failed'): number =>
+      outcomes.reduce((total, outcome) => total + outcome[key], 0)
+    const counts = { passed: sum('passed'), failed: sum('failed') }
+    return { ...step, ...ending, ...counts, output: ending.output + hung, isStopped, outcomes }
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 })
+  }
+
+  #environmentOf({ env, isPlain }: Command): NodeJS.ProcessEnv {
+    const plain = {
+      LANG: undefined,
+      LC_ALL: undefined,
+      TZ: 'Asia/Kolkata',
+      TMPDIR: this.#path('private'),
+    }
+    return {
+      ...process.env,
+      // A result must not depend on the variables with which a contributor has replayed a failure.
+      ...Object.fromEntries(tuningVariables.map((name) => [name, undefined])),
+      XDG_STATE_HOME: this.#path('state'),
+      // Database servers copy their first files from here; see tools/databases/src/server.ts.
+      ...(isPlain === true ? plain : { DATABASE_TEMPLATES: this.#path('templates') }),
+      ...env,
+    }
+  }
+
+  #path(name: string): string {
+    return join(this.#folder, name)
+  }
+}
+
+const tuningVariables = [
+  ['KILL_ROUNDS', 'KILL_SECONDS', 'KILL_SEED', 'UNDO_SEEDS'],
+  ['DIFFERENTIAL_SEED', 'DIFFERENTIAL_SEEDS', 'DATABASE_MYSQL_FLAVOUR'],
+].flat()
+
+/** A command without a closing line counts as one test. */
+function readWholeOutcome(check: string, ending: Ending, isBackground: boolean): Outcome {
+  const lines = [...ending.output.matchAll(/^(\d+) passed, (\d+) failed(?:, (\d+) survived)?/gm)]
+  const [, passed = ending.exitCode === 0 ? 1 : 0, failed = 0, survived] = lines.at(-1) ?? []
+  // In the background, the time on the clock is mostly that of waiting for the CPU.
+  const seconds = Math.min(ending.wallSeconds, isBackground ? ending.cpuSeconds : Infinity)
+  return {
+    check,
+    passed: Number(passed),
+    failed: Math.max(Number(failed), ending.exitCode === 0 ? 0 : 1),
+    ...(survived === undefined ? {} : { survived: Number(survived) }),
+    seconds: Math.round(seconds),
+  }
+}
+
+/** @param whole what the test runner has said about all files; undefined if it was stopped. */
+function readFileOutcomes(checks: readonly Check[], path: string, whole?: Outcome): Outcome[] {
+  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
+  const results = lines.map((line) => JSON.parse(line) as FileResult)
+  const byFile = new Map(results.map((result) => [result.file, result]))
+  // If the runner has failed without naming a file, no file of it counts as passed.
+  const isUnexplained =
+    whole !== undefined &&
+    whole.failed > 0 &&
+    byFile.size === checks.length &&
+    results.every(({ failed }) => failed === 0)
+  return checks.flatMap(({ name: check, file }) => {
+    const result = isUnexplained ? undefined : byFile.get(file!)
+    if (result === undefined) {
+      return whole === undefined ? [] : { check, passed: 0, failed: 1, seconds: 0 }
+    }
+    const { passed, failed, durationMs } = result
+    return { check, passed, failed, seconds: Math.round(durationMs / 100) / 10 }
+  })
+}
