@@ -2,7 +2,7 @@
  * `npm run setup:integration`: installs what integration tests and interop runs need beyond
  * `npm ci`, on Debian. It installs the Debian packages if it runs as root, and otherwise prints the
  * command. It also installs the ORMs, other releases of the database drivers, and MySQL 8.4, which
- * Debian lacks. Then it installs Helm, kubectl, Compose and KCL, and runs each
+ * Debian lacks. Then it installs Helm, kubectl, Compose, KCL and actionlint, and runs each
  * `interop/suites/PROGRAM/install.ts`.
  */
 import './answer-help.ts'
@@ -129,7 +129,10 @@ async function installMysql(): Promise<number> {
 /** Runs the installers of the deployment tools and of the interop programs. They use micromamba. */
 function runInstallers(): number[] {
   const installers = globSync(
-    ['tools/test-support/src/{deploy,kcl,monitoring}-tools.ts', 'interop/suites/*/install.ts'],
+    [
+      'tools/test-support/src/{deploy,kcl,monitoring,workflow}-tools.ts',
+      'interop/suites/*/install.ts',
+    ],
     { cwd: rootDirectory },
   )
   return installers.map((file) => {

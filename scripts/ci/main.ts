@@ -31,10 +31,11 @@ import type { Check } from './check.ts'
 import { listChangedChecks, listLongChecks, listShortChecks } from './checks.ts'
 import { readOptions, selectByName, type Options } from './options.ts'
 import * as report from './report.ts'
-import { appendResults, findStatuses, isLeft, readResults, type Status } from './results.ts'
+import { appendResults, findStatuses, isLeft, readResults } from './results.ts'
+import type { Outcome, Status } from './results.ts'
 import { runChecks } from './run-checks.ts'
 import { selectShard } from './shards.ts'
-import type { EndedStep } from './steps.ts'
+import type { EndedStep, Step } from './steps.ts'
 import { identifyTree, resultsFolder } from './tree.ts'
 import { judgeRun } from './verdict.ts'
 
@@ -116,10 +117,10 @@ async function run(): Promise<void> {
       seconds: options.seconds - elapsedSeconds(),
       signal: interruption.signal,
       onStart: (step) => console.log(report.formatStart(step, durations)),
+      onOutcomes: keepResults,
       onEnd(step) {
         steps.push(step)
         console.log(report.formatStep(step))
-        if (step.checks.length > 0) keepResults(step)
       },
     })
   }
@@ -132,7 +133,7 @@ async function run(): Promise<void> {
 }
 
 /** A result is kept only if the files that its check reads are still those of the run's start. */
-function keepResults({ name, checks, outcomes }: EndedStep): void {
+function keepResults({ name, checks }: Step, outcomes: readonly Outcome[]): void {
   const now = identifyTree(root)
   const valid = checks.filter(
     ({ readsProse }) => now.source === tree.source && (!readsProse || now.prose === tree.prose),

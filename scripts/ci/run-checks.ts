@@ -8,6 +8,7 @@
  */
 import { expectSeconds, queues, type Check, type Command, type Queue } from './check.ts'
 import { PendingChecks, type PendingOptions } from './pending.ts'
+import type { Outcome } from './results.ts'
 import { killAfterMs } from './run-command.ts'
 import { StepRunner, type EndedStep, type Step } from './steps.ts'
 
@@ -19,6 +20,7 @@ export interface RunOptions extends PendingOptions {
   readonly seconds: number
   readonly signal: AbortSignal
   readonly onStart: (step: Step) => void
+  readonly onOutcomes: (step: Step, outcomes: readonly Outcome[]) => void
   readonly onEnd: (step: EndedStep) => void
 }
 
@@ -104,7 +106,10 @@ class Run {
       const expected = awaited.reduce((sum, check) => sum + expectSeconds(check, durations), 0)
       const limitSeconds = Math.max(minHangSeconds, Math.ceil(4 * expected))
       onStart(step)
-      onEnd(await this.#runner.run(step, { signal: this.#signal, limitSeconds, isBackground }))
+      const onOutcomes = (outcomes: readonly Outcome[]): void =>
+        this.#options.onOutcomes(step, outcomes)
+      const options = { signal: this.#signal, limitSeconds, isBackground, onOutcomes }
+      onEnd(await this.#runner.run(step, options))
     }
   }
 }

@@ -21,6 +21,8 @@ export interface StepOptions {
   /** After this time the step has hung, and its unfinished checks fail. */
   readonly limitSeconds: number
   readonly isBackground?: boolean
+  /** Gets each outcome once, and that of a test file while the step's other files still run. */
+  readonly onOutcomes?: (outcomes: readonly Outcome[]) => void
 }
 
 export interface EndedStep extends Step, Ending {
@@ -29,6 +31,9 @@ export interface EndedStep extends Step, Ending {
   readonly failed: number
   readonly outcomes: readonly Outcome[]
 }
+
+/** The interval in which the results of test files are collected, in ms. */
+const collectMs = 5000
 
 /** Owns the temporary folder of a run. */
 export class StepRunner implements Disposable {
@@ -51,6 +56,14 @@ export class StepRunner implements Disposable {
       writeFileSync(`${prefix}.files`, files.join('\n'))
       words.push(`--files=${prefix}.files`, `--results=${prefix}.jsonl`)
     }
+    const reported = new Set<string>()
+    function report(outcomes: readonly Outcome[]): void {
+      const fresh = outcomes.filter((outcome) => !reported.has(JSON.stringify(outcome)))
+      for (const outcome of fresh) reported.add(JSON.stringify(outcome))
+      if (fresh.length > 0) options.onOutcomes?.(fresh)
+    }
+    const collect = (): void => report(readFileOutcomes(step.checks, `${prefix}.jsonl`))
+    const collecting = setInterval(collect, collectMs)
     const limit = AbortSignal.timeout(Math.ceil(limitSeconds * 1000))
     const ending = await runCommand(words, {
       cwd: this.#root,
@@ -58,7 +71,7 @@ export class StepRunner implements Disposable {
       logFile: `${prefix}.log`,
       signal: AbortSignal.any([signal, limit]),
       isBackground,
-    })
+    }).finally(() => clearInterval(collecting))
     const isStopped = signal.aborted && ending.exitCode !== 0
     const hung = limit.aborted ? `\nThe step has not ended within ${limitSeconds} s.\n` : ''
     const whole = readWholeOutcome(step.name, ending, isBackground)
@@ -66,9 +79,11 @@ export class StepRunner implements Disposable {
       files.length > 0
         ? readFileOutcomes(step.checks, `${prefix}.jsonl`, isStopped ? undefined : whole)
         : [whole].filter(() => !isStopped)
+    report(outcomes)
     const sum = (key: 'passed' | 'failed'): number =>
       outcomes.reduce((total, outcome) => total + outcome[key], 0)
-    const counts = { passed: sum('passed'), failed: sum('failed') }
+    // An installation counts only if it fails.
+    const counts = { passed: step.checks.length > 0 ? sum('passed') : 0, failed: sum('failed') }
     return { ...step, ...ending, ...counts, output: ending.output + hung, isStopped, outcomes }
   }
 
@@ -119,7 +134,7 @@ function readWholeOutcome(check: string, ending: Ending, isBackground: boolean):
   }
 }
 
-/** @param whole what the test runner has said about all files; undefined if it was stopped. */
+/** @param whole what the test runner has said about all files; undefined unless it has ended by itself. */
 function readFileOutcomes(checks: readonly Check[], path: string, whole?: Outcome): Outcome[] {
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
   const results = lines.map((line) => JSON.parse(line) as FileResult)

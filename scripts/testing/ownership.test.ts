@@ -24,13 +24,15 @@ function repositoryOf(all: Record<string, string>) {
   return { files: Object.keys(all).toSorted(), read: (path: string) => all[path] }
 }
 
-const ofMq = [`${mq}/test/kill.test.ts`, `${mq}/test/limits.test.ts`, queue, 'replication']
+const soak = `${mq}/test/soak.long.test.ts`
+const ofMq = [`${mq}/test/kill.test.ts`, `${mq}/test/limits.test.ts`, soak, queue, 'replication']
 
 for (const [changed, expected] of [
   [`${mq}/src/core/topic.ts`, ofMq],
   [`${mq}/src/protocol/frames.ts`, [...ofMq, 'rocketmq']],
   [`${mq}/README.md`, []],
   [`${mq}/test/limits.test.ts`, [`${mq}/test/limits.test.ts`]],
+  [soak, [soak]],
   [`${mq}/test/support/ports.ts`, [`${mq}/test/kill.test.ts`]],
   ['packages/product/console/web/app.tsx', [queue]],
   ['packages/product/server/src/backup.ts', []],
