@@ -30,6 +30,8 @@ export interface Command {
   readonly env?: Readonly<Record<string, string | undefined>>
   /** Whether it runs without a locale, in a time zone far from UTC, and with a private TMPDIR. */
   readonly isPlain?: boolean
+  /** Whether its database servers copy their first files; see tools/databases/src/server.ts. */
+  readonly usesTemplates?: boolean
 }
 
 export interface Check {

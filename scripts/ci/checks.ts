@@ -25,7 +25,7 @@ const mutantCount = 200
 
 export function listShortChecks(checkout: Checkout): Check[] {
   return [
-    ...listCommonChecks(checkout),
+    ...listChecksOfBothForms(checkout),
     ...listPrograms(checkout, 'interop')
       .filter(({ isLongOnly }) => !isLongOnly)
       .map((program) => shortInterop(checkout, program)),
@@ -37,7 +37,7 @@ export function listShortChecks(checkout: Checkout): Check[] {
 export function listLongChecks(checkout: Checkout, firstSeed: number): Check[] {
   const onMariadb = [...filesOf(checkout, 'integration'), ...longForm.testsOnMariadb]
   return [
-    ...listCommonChecks(checkout),
+    ...listChecksOfBothForms(checkout),
     ...filesOf(checkout, 'long').map((file) => testCheck(checkout, file)),
     ...onMariadb.map((file) =>
       testCheck(checkout, file, 'MariaDB', { env: { DATABASE_MYSQL_FLAVOUR: 'mariadb' } }),
@@ -71,7 +71,7 @@ export function listChangedChecks(checkout: Checkout, selected: readonly Selecte
   ]
 }
 
-function listCommonChecks(checkout: Checkout): Check[] {
+function listChecksOfBothForms(checkout: Checkout): Check[] {
   const { repository, testFiles } = checkout
   const audit = shopRun('once, plain machine', ['--db', 'sharded', '--mesh', '--python'])
   return [
@@ -178,7 +178,8 @@ function longInterop(checkout: Checkout, program: Program): Check[] {
 function interopCheck(checkout: Checkout, program: Program, name: string, form: string): Check {
   const check = npmRun(name, 'peers', 'interop', program.name, form)
   const build = { words: [...check.command.words, '--build'] }
-  return { ...check, build, readsProse: readsProse(checkout.repository, program.file) }
+  const command = { ...check.command, usesTemplates: true }
+  return { ...check, command, build, readsProse: readsProse(checkout.repository, program.file) }
 }
 
 function listMutantChecks(): Check[] {

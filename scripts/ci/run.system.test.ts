@@ -6,8 +6,8 @@ import * as fs from 'node:fs'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
-import { createTemporaryFolder } from '../../tools/test-support/src/folder.ts'
-import { until } from '../../tools/test-support/src/until.ts'
+import { createTemporaryFolder } from '@settee/test-support/folder'
+import { until } from '@settee/test-support/until'
 import { rootDirectory } from '../tool.ts'
 
 const passing = "import { test } from 'node:test'\ntest('passes', () => {})\n"

@@ -91,7 +91,7 @@ export class StepRunner implements Disposable {
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 })
   }
 
-  #environmentOf({ env, isPlain }: Command): NodeJS.ProcessEnv {
+  #environmentOf({ env, isPlain, usesTemplates }: Command): NodeJS.ProcessEnv {
     const plain = {
       LANG: undefined,
       LC_ALL: undefined,
@@ -103,8 +103,8 @@ export class StepRunner implements Disposable {
       // A result must not depend on the variables with which a contributor has replayed a failure.
       ...Object.fromEntries(tuningVariables.map((name) => [name, undefined])),
       XDG_STATE_HOME: this.#path('state'),
-      // Database servers copy their first files from here; see tools/databases/src/server.ts.
-      ...(isPlain === true ? plain : { DATABASE_TEMPLATES: this.#path('templates') }),
+      ...(isPlain === true && plain),
+      ...(usesTemplates === true && { DATABASE_TEMPLATES: this.#path('templates') }),
       ...env,
     }
   }

@@ -5,7 +5,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
-import { findActionlint } from '../../tools/test-support/src/workflow-tools.ts'
+import { findActionlint } from '@settee/test-support/workflow-tools'
 import { rootDirectory } from '../tool.ts'
 
 interface Job {
