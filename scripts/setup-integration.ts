@@ -33,7 +33,6 @@ const installCommand = `apt-get update && apt-get install -y --no-install-recomm
 
 /** Programs that may be installed in any way, each with the Debian package that provides it. */
 const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
-  go: ['golang-go', 'builds the Go clients of the interop runs'],
   java: ['openjdk-17-jdk-headless', 'runs the Seata clients and servers of the interop runs'],
   mvn: ['maven', 'builds the Java side of the interop runs'],
   pip3: ['python3-pip', 'installs the Python clients of Nacos and RocketMQ for the interop runs'],
@@ -45,6 +44,7 @@ const projects = ['orms', 'drivers/lowest', 'drivers/newest', 'drivers/too-old']
 // A failed step does not stop the others, so that one run reports everything that is missing.
 const statuses = [
   installDebianPackages(),
+  checkGo(),
   ...projects.map(installProject),
   await installMysql(),
   ...runInstallers(),
@@ -77,6 +77,16 @@ function installDebianPackages(): number {
   const environment = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
   const result = spawnSync('sh', ['-c', command], { stdio: 'inherit', env: environment })
   return result.status ?? 1
+}
+
+/** Debian 12 has Go 1.19. From 1.21 on, Go downloads the version that a module asks for. */
+function checkGo(): number {
+  const { stdout } = spawnSync('go', ['version'], { encoding: 'utf8' })
+  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) >= 21) return 0
+  console.log(
+    'missing: Go 1.21 or later, which builds the Go peers. Install it from https://go.dev/dl',
+  )
+  return 1
 }
 
 function installProject(name: string): number {

@@ -9,14 +9,14 @@
  * `--processes N` runs N test processes at a time; the default is one per core, at most 8, and one
  * more for system and integration tests, which often wait for a timer or another process.
  * `--files LIST` reads the paths of the files to run from LIST, one on each line. `--results FILE`
- * appends a JSON line for each test file when its process has ended.
+ * appends a JSON line for each test file.
  */
 import './answer-help.ts'
-import type { ChildProcess } from 'node:child_process'
-import { appendFileSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { appendFileRecords, type FileRecord } from './testing/results-file.ts'
 import { planJobs, readDurations } from './testing/schedule.ts'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
 import { defaultLimits, runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
@@ -65,8 +65,14 @@ if (isSlowerTier) {
 const { ServerProvider } = await import('@settee/databases/shared')
 const databases = new ServerProvider()
 const ended: FileResult[] = []
+/** When each file that is running has started, in ms. */
+const running = new Map<string, number>()
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.on(signal, () => {
+    const stopped = { passed: 0, failed: 0, skipped: 0, isStopped: true } as const
+    for (const [file, startMs] of running) {
+      keepResults([{ ...stopped, file, durationMs: performance.now() - startMs }])
+    }
     for (const report of ended.flatMap((result) => result.reports)) console.log(`\nFAIL ${report}`)
     console.log(`\nStopped by ${signal} after ${ended.length} of ${files.length} files.`)
     process.exit(1)
@@ -93,20 +99,26 @@ function refuse(reason: string): never {
 
 async function runJobs(waiting: string[][]): Promise<void> {
   async function work(): Promise<void> {
-    for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
-      const serve = (child: ChildProcess): void => databases.serve(child)
-      const results = await runTestFiles(job, printProgress, defaultLimits, serve)
-      if (flags.results !== undefined) appendResults(flags.results, results)
-    }
+    for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) await runJob(job)
   }
   await Promise.all(Array.from({ length: processLimit }, work))
 }
 
-function appendResults(path: string, results: readonly FileResult[]): void {
-  const lines = results.map(({ file, passed, failed, durationMs }) => {
-    return `${JSON.stringify({ file, passed, failed, durationMs })}\n`
-  })
-  appendFileSync(path, lines.join(''))
+/** A failure is kept at once. A success must wait, because the process can still fail to end. */
+async function runJob(job: readonly string[]): Promise<void> {
+  function onFile(result: FileResult): void {
+    running.delete(result.file)
+    const next = job[job.indexOf(result.file) + 1]
+    if (next !== undefined) running.set(next, performance.now())
+    if (result.failed > 0) keepResults([result])
+    printProgress(result)
+  }
+  running.set(job[0]!, performance.now())
+  keepResults(await runTestFiles(job, onFile, defaultLimits, (child) => databases.serve(child)))
+}
+
+function keepResults(records: readonly FileRecord[]): void {
+  if (flags.results !== undefined) appendFileRecords(flags.results, records)
 }
 
 function printProgress(result: FileResult): void {

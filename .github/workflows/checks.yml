@@ -24,12 +24,21 @@ jobs:
       # The checks install Debian's packages, and create network namespaces.
       image: node:22-bookworm
       options: --init --privileged
+      env:
+        # The checkout belongs to the runner's user, and the container runs as root.
+        GIT_CONFIG_COUNT: '1'
+        GIT_CONFIG_KEY_0: safe.directory
+        GIT_CONFIG_VALUE_0: '*'
     steps:
       - uses: actions/checkout@v5
         with:
           # The tests install earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -70,3 +70,15 @@ export function expectWallSeconds(checks: readonly Check[], durations: Durations
     return sum + expectSeconds(check, durations) / queues[check.queue].lanes
   }, 0)
 }
+
+/** @param stopped the seconds after which checks were stopped; they need clearly more than that. */
+export function raiseDurations(
+  checks: readonly Check[],
+  durations: Durations,
+  stopped: ReadonlyMap<string, number>,
+): Durations {
+  const raised = checks
+    .filter(({ name }) => stopped.has(name))
+    .map((one) => [one.name, Math.max(expectSeconds(one, durations), 1.5 * stopped.get(one.name)!)])
+  return { ...durations, ...(Object.fromEntries(raised) as Durations) }
+}

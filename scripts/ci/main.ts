@@ -1,7 +1,7 @@
 /**
  * `bash .ci/run [--long] [NAME...] [OPTION...]`: runs `npm run check`, the unit, system and
- * integration tests, and the short form of each interop program and simulation. It needs Debian,
- * and as root it installs what the checks need. The last line is `N passed, N failed`.
+ * integration tests, and the short form of each interop program and simulation. It needs Debian, Go
+ * and micromamba, and as root it installs the rest. The last line is `N passed, N failed`.
  *
  * `--long`            Runs everything: also the long tests, more kills and seeds, MariaDB, the full
  *                   interop programs, Kubernetes, mutants, benchmarks and the manual's site.
@@ -27,16 +27,16 @@ import { readDurations, recordDurations } from '../testing/schedule.ts'
 import { findTestFiles } from '../testing/tiers.ts'
 import { openRepository } from '../tidy/repository.ts'
 import { rootDirectory as root } from '../tool.ts'
-import type { Check } from './check.ts'
+import { raiseDurations, type Check } from './check.ts'
 import { listChangedChecks, listLongChecks, listShortChecks } from './checks.ts'
 import { readOptions, selectByName, type Options } from './options.ts'
 import * as report from './report.ts'
-import { appendResults, findStatuses, isLeft, readResults } from './results.ts'
-import type { Outcome, Status } from './results.ts'
+import { appendResults, findStatuses, findStopped, isLeft, readResults } from './results.ts'
+import type { Outcome, Result, Status } from './results.ts'
 import { runChecks } from './run-checks.ts'
-import { selectShard } from './shards.ts'
+import { describePlan, selectShard } from './shards.ts'
 import type { EndedStep, Step } from './steps.ts'
-import { identifyTree, resultsFolder } from './tree.ts'
+import { identifyTree, resultsFolder, stampTree, type Tree } from './tree.ts'
 import { judgeRun } from './verdict.ts'
 
 const installation = {
@@ -54,6 +54,8 @@ const readText = (file: string): string => checkout.repository.read(file)!
 const firstSeed = 1 + Number.parseInt(tree.source.slice(0, 7), 16)
 
 const { options, all, selected } = readCommandLine()
+const stampsAtStart = new Map<Step, Tree>()
+if (options.shard.count > 1) console.log(describePlan(options.shard, durations))
 if (options.action === 'record') record()
 else if (options.action === 'status') printStatus()
 else await run()
@@ -86,7 +88,9 @@ function readStatuses(): Map<Check, Status> {
 }
 
 function record(): void {
-  const passed = readResults(folder, console.error).filter(({ failed }) => failed === 0)
+  const passed = readResults(folder, console.error).filter(
+    (one) => one.passed > 0 && one.failed === 0,
+  )
   const known = [...listShortChecks(checkout), ...listLongChecks(checkout, firstSeed)]
   const seconds = new Map(passed.map((result) => [result.check, result.seconds]))
   recordDurations(seconds, new Set(known.map(({ name }) => name)))
@@ -106,18 +110,26 @@ async function run(): Promise<void> {
   const interruption = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(signal, () => interruption.abort())
+  process.stdout.on('error', () => interruption.abort())
   const steps: EndedStep[] = []
+  const stored = readResults(folder, () => {})
+  const stopped = findStopped(stored, tree)
+  const isDeferred = (check: Check): boolean =>
+    options.action === 'resume' && (before.get(check) === 'failed' || stopped.has(check.name))
   if (checks.length > 0) {
     await runChecks(checks, {
       root,
       installation,
-      durations,
+      durations: raiseDurations(checks, durations, stopped),
       readText,
-      failedBefore: new Set(checks.filter((check) => before.get(check) === 'failed')),
+      deferred: new Set(checks.filter(isDeferred)),
       seconds: options.seconds - elapsedSeconds(),
       signal: interruption.signal,
-      onStart: (step) => console.log(report.formatStart(step, durations)),
-      onOutcomes: keepResults,
+      onStart(step) {
+        stampsAtStart.set(step, stampTree(root))
+        console.log(report.formatStart(step, durations))
+      },
+      onOutcomes: (step, outcomes) => keepResults(step, outcomes, stored.at(-1)),
       onEnd(step) {
         steps.push(step)
         console.log(report.formatStep(step))
@@ -132,18 +144,20 @@ async function run(): Promise<void> {
   process.exitCode = verdict.hasPassed && !interruption.signal.aborted ? 0 : 1
 }
 
-/** A result is kept only if the files that its check reads are still those of the run's start. */
-function keepResults({ name, checks }: Step, outcomes: readonly Outcome[]): void {
-  const now = identifyTree(root)
-  const valid = checks.filter(
-    ({ readsProse }) => now.source === tree.source && (!readsProse || now.prose === tree.prose),
+/** A result is kept only if the files that its check reads have been those of the run's start. */
+function keepResults(step: Step, outcomes: readonly Outcome[], latest: Result | undefined): void {
+  const [content, stamps, before] = [identifyTree(root), stampTree(root), stampsAtStart.get(step)!]
+  const isSame = (kind: keyof Tree): boolean =>
+    content[kind] === tree[kind] && stamps[kind] === before[kind]
+  const valid = step.checks.filter(
+    (one) => isSame('source') && (!one.readsProse || isSame('prose')),
   )
-  if (valid.length < checks.length) {
-    console.log(`Files have changed during the run, so results of ${name} are not kept.`)
-  }
-  const names = new Set(valid.map((check) => check.name))
+  const names = new Set(valid.map(({ name }) => name))
   const kept = outcomes.filter(({ check }) => names.has(check))
-  appendResults(join(folder, 'local.jsonl'), tree, kept)
+  if (kept.length < outcomes.length) {
+    console.log(`Files have changed during the run, so results of ${step.name} are not kept.`)
+  }
+  appendResults(join(folder, 'local.jsonl'), tree, kept, latest)
 }
 
 function elapsedSeconds(): number {

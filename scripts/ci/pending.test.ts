@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import type { Check } from './check.ts'
 import { PendingChecks } from './pending.ts'
 
-function createPending(checks: Check[], durations: Record<string, number>, failed: Check[] = []) {
-  const options = { durations, readText: () => '', failedBefore: new Set(failed) }
+function createPending(checks: Check[], durations: Record<string, number>) {
+  const options = { durations, readText: () => '' }
   const pending = new PendingChecks(checks, options)
   return (seconds: number) => pending.take('long', seconds)?.checks.map(({ name }) => name)
 }
@@ -12,13 +12,11 @@ function createPending(checks: Check[], durations: Record<string, number>, faile
 const program = (name: string) => ({ name, step: name, queue: 'long' }) as Check
 const longTest = (name: string) => ({ name, step: 'long', queue: 'long', file: name }) as Check
 
-test('the longest check that fits starts first, and one that has failed starts last', () => {
-  const checks = ['short', 'failed', 'longest', 'medium'].map(program)
-  const take = createPending(checks, { short: 10, failed: 90, longest: 500, medium: 80 }, [
-    checks[1],
-  ])
-  const taken = [take(100), take(100), take(100), take(100), take(500), take(Infinity)]
-  assert.deepEqual(taken, [['medium'], ['short'], ['failed'], undefined, ['longest'], undefined])
+test('the longest check that fits starts first', () => {
+  const checks = ['short', 'longest', 'medium'].map(program)
+  const take = createPending(checks, { short: 10, longest: 500, medium: 80 })
+  const taken = [take(100), take(100), take(100), take(500), take(Infinity)]
+  assert.deepEqual(taken, [['medium'], ['short'], undefined, ['longest'], undefined])
 })
 
 test('a step gets the test files that two processes can finish in time', () => {

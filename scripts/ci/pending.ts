@@ -7,8 +7,6 @@ import type { Step } from './steps.ts'
 export interface PendingOptions {
   readonly durations: Durations
   readonly readText: (file: string) => string
-  /** They start last in their queue, so that they do not use up the time of every resumed run. */
-  readonly failedBefore: ReadonlySet<Check>
 }
 
 export class PendingChecks {
@@ -16,10 +14,8 @@ export class PendingChecks {
   readonly #options: PendingOptions
 
   constructor(checks: readonly Check[], options: PendingOptions) {
-    const { durations, failedBefore } = options
-    const rankOf = (check: Check): number =>
-      failedBefore.has(check) ? 0 : expectSeconds(check, durations)
-    this.#checks = checks.toSorted((a, b) => rankOf(b) - rankOf(a))
+    const secondsOf = (check: Check): number => expectSeconds(check, options.durations)
+    this.#checks = checks.toSorted((a, b) => secondsOf(b) - secondsOf(a))
     this.#options = options
   }
 
@@ -37,19 +33,15 @@ export class PendingChecks {
 
   /** Deals the step's processes to the lanes as the test runner will, and omits those that overrun. */
   #fit(ofStep: readonly Check[], laneCount: number, seconds: number): Check[] {
-    const { durations, readText, failedBefore } = this.#options
+    const { durations, readText } = this.#options
     const byName = ofStep.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    const hasFailed = (group: readonly Check[]): number =>
-      Number(group.every((check) => failedBefore.has(check)))
     const lanes = new Array<number>(laneCount).fill(0)
-    return groupByProcess(byName, durations, readText)
-      .toSorted((a, b) => hasFailed(a) - hasFailed(b))
-      .flatMap((group) => {
-        const lane = lanes.indexOf(Math.min(...lanes))
-        const needed = group.reduce((sum, check) => sum + expectSeconds(check, durations), 0)
-        if (lanes[lane]! + needed > seconds) return []
-        lanes[lane]! += needed
-        return group
-      })
+    return groupByProcess(byName, durations, readText).flatMap((group) => {
+      const lane = lanes.indexOf(Math.min(...lanes))
+      const needed = group.reduce((sum, check) => sum + expectSeconds(check, durations), 0)
+      if (lanes[lane]! + needed > seconds) return []
+      lanes[lane]! += needed
+      return group
+    })
   }
 }

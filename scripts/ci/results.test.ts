@@ -21,6 +21,8 @@ for (const [description, runs, expected] of [
   ['a run on another source', [{ source: 'other' }], 'not run'],
   ['a failure on another source', [{}, { source: 'other', failed: 1 }], 'passed'],
   ['a run before a change to prose', [{ prose: 'other' }], 'passed'],
+  ['a run whose tests were all skipped', [{ passed: 0, skipped: 2 }], 'not run'],
+  ['a stopped run after a failure', [{ failed: 1 }, { passed: 0, isStopped: true }], 'failed'],
   ['a failure after a success', [{}, { failed: 1 }], 'failed'],
   ['a success after a failure', [{ failed: 1 }, {}], 'flaky'],
 ] as const) {
@@ -58,6 +60,7 @@ test('only a run with a time limit may leave checks, and it must finish one', ()
   assert.deepEqual(judgeRun(checks, steps, new Map(), true), expected)
   assert.equal(judgeRun(checks, steps, new Map(), false).hasPassed, false)
   assert.equal(judgeRun(checks, [], new Map(), true).hasPassed, false)
+  assert.equal(judgeRun(checks, steps, new Map([[checks[1], 'failed']]), true).hasPassed, false)
   assert.equal(judgeRun([], [], new Map(), true).hasPassed, true)
 })
 
@@ -71,6 +74,15 @@ test('the results of all files count in the order of their times, however a file
     results.map(({ check }) => check),
     ['1', '2', '3'],
   )
+})
+
+test('a new failure wins over a success from a machine whose clock is ahead', (t) => {
+  const folder = createTemporaryFolder(t)
+  const ahead = resultOf('a', { endedAt: '2999-01-01' })
+  writeFileSync(join(folder, 'other.jsonl'), JSON.stringify(ahead))
+  const failure = { check: 'a', passed: 0, failed: 1, seconds: 1 }
+  appendResults(join(folder, 'local.jsonl'), tree, [failure], ahead)
+  assert.deepEqual(statusesOf([checkOf('a')], readResults(folder, assert.fail)), ['failed'])
 })
 
 test('an incomplete line is reported, and damages no later result', (t) => {

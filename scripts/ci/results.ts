@@ -12,6 +12,9 @@ export interface Outcome {
   /** Numbers of tests. A check without tests counts as one. */
   readonly passed: number
   readonly failed: number
+  readonly skipped?: number
+  /** Present if the run ended before the check did, after `seconds`. */
+  readonly isStopped?: true
   /** The number of mutants that no test has detected. */
   readonly survived?: number
   readonly seconds: number
@@ -25,8 +28,16 @@ export interface Result extends Outcome, Tree {
 /** The size in bytes after which a file replaces its predecessor. It holds about 20 long runs. */
 const maxFileBytes = 8 * 2 ** 20
 
-export function appendResults(file: string, tree: Tree, outcomes: readonly Outcome[]): void {
-  const endedAt = new Date().toISOString()
+/** @param latest the latest known result, which may come from a machine whose clock is ahead. */
+export function appendResults(
+  file: string,
+  tree: Tree,
+  outcomes: readonly Outcome[],
+  latest?: Result,
+): void {
+  const endedAt = new Date(
+    Math.max(Date.now(), Date.parse(latest?.endedAt ?? '1970') + 1),
+  ).toISOString()
   const lines = outcomes.map((outcome) => JSON.stringify({ ...outcome, ...tree, endedAt }))
   mkdirSync(dirname(file), { recursive: true })
   if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) > maxFileBytes) {
@@ -74,7 +85,8 @@ export function findStatuses(
   tree: Tree,
 ): Map<Check, Status> {
   const ofSource = Map.groupBy(
-    results.filter(({ source }) => source === tree.source),
+    // A check that was stopped, or whose tests were all skipped, has not run.
+    results.filter(({ source, passed, failed }) => source === tree.source && passed + failed > 0),
     ({ check }) => check,
   )
   const runsOf = ({ name, readsProse }: Check): Result[] =>
@@ -88,6 +100,15 @@ export function findStatuses(
       return [check, runs.some(({ failed }) => failed > 0) ? 'flaky' : 'passed']
     }),
   )
+}
+
+/** The checks whose latest attempt on this source was stopped, with its duration in seconds. */
+export function findStopped(results: readonly Result[], { source }: Tree): Map<string, number> {
+  const latest = new Map(
+    results.filter((one) => one.source === source).map((one) => [one.check, one]),
+  )
+  const stopped = latest.values().filter(({ isStopped }) => isStopped === true)
+  return new Map(stopped.map(({ check, seconds }) => [check, seconds]))
 }
 
 /**

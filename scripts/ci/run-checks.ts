@@ -14,6 +14,8 @@ import { StepRunner, type EndedStep, type Step } from './steps.ts'
 
 export interface RunOptions extends PendingOptions {
   readonly root: string
+  /** Checks that run after all others, so that they do not use up the time of every resumed run. */
+  readonly deferred: ReadonlySet<Check>
   /** What the checks need, in this order. The time limit of the run does not interrupt these. */
   readonly installation: Readonly<Record<'prepare' | 'tools' | 'setup', Command>>
   /** The time after which the run must have ended; Infinity for no limit. */
@@ -36,7 +38,7 @@ class Run {
   readonly #checks: readonly Check[]
   readonly #options: RunOptions
   readonly #runner: StepRunner
-  readonly #pending: PendingChecks
+  #pending: PendingChecks
   readonly #endMs: number
   readonly #signal: AbortSignal
 
@@ -44,7 +46,10 @@ class Run {
     this.#checks = checks
     this.#options = options
     this.#runner = runner
-    this.#pending = new PendingChecks(checks, options)
+    this.#pending = new PendingChecks(
+      checks.filter((check) => !options.deferred.has(check)),
+      options,
+    )
     const usableMs = Math.max(Math.floor(options.seconds * 1000) - killAfterMs - 1000, 0)
     this.#endMs = performance.now() + usableMs
     const limits = usableMs === Infinity ? [] : [AbortSignal.timeout(usableMs)]
@@ -69,6 +74,8 @@ class Run {
     await this.#drain('compute')
     await background
     await this.#drain('alone')
+    this.#pending = new PendingChecks([...this.#options.deferred], this.#options)
+    for (const queue of Object.keys(queues) as Queue[]) await this.#drain(queue)
   }
 
   async #install(name: keyof RunOptions['installation']): Promise<void> {

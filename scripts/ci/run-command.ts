@@ -26,9 +26,18 @@ export const killAfterMs = 9000
 
 /**
  * The shell outlives a SIGTERM until the command has ended. It then writes the CPU time of its
- * children to descriptor 3, which Node cannot read by itself.
+ * children to descriptor 3, which Node cannot read by itself. If this process dies, that descriptor
+ * reaches its end, and a second shell ends the command.
  */
-const timed = 'trap : TERM; "$@" 3>&-; code=$?; times >&3; exit $code'
+const timed = `
+  { read -r _ <&3; trap '' TERM; kill -TERM 0; sleep ${killAfterMs / 1000}; kill -KILL 0; } &
+  watcher=$!
+  trap : TERM
+  "$@" 3>&-
+  code=$?
+  kill $watcher 2>/dev/null
+  times >&3
+  exit $code`
 /** Linux shares CPU time among sessions before it looks at the priority of their processes. */
 const lowestPriority = '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; set -- nice -n 19 "$@"; '
 

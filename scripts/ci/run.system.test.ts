@@ -11,6 +11,7 @@ import { until } from '@settee/test-support/until'
 import { rootDirectory } from '../tool.ts'
 
 const passing = "import { test } from 'node:test'\ntest('passes', () => {})\n"
+const waiting = `${passing}test('waits', () => new Promise((done) => setTimeout(done, 300_000)))`
 const first = 'packages/work/a/test/first.long.test.ts'
 const second = 'packages/work/a/test/second.long.test.ts'
 /** While the file `hold` exists, it starts a process that ignores SIGTERM, and does not end. */
@@ -19,7 +20,7 @@ const held = `${passing}
   import { execSync } from 'node:child_process'
   test('is held', () => { if (existsSync('hold')) execSync('trap "" TERM; echo $$ >pid; exec sleep 300') })`
 
-function createCheckout(t: TestContext, files: Record<string, string>) {
+function createCheckout(t: TestContext, files: Record<string, string>, steps = ['long', 'check']) {
   const root = createTemporaryFolder(t)
   const write = (path: string, content: string) => {
     fs.mkdirSync(dirname(join(root, path)), { recursive: true })
@@ -30,6 +31,7 @@ function createCheckout(t: TestContext, files: Record<string, string>) {
     fs.cpSync(join(rootDirectory, path), join(root, path), { recursive: true, filter })
   const scripts = {
     ...Object.fromEntries(['prepare', 'precheck', 'setup:integration'].map((one) => [one, 'true'])),
+    test: 'node scripts/test.ts',
     check: 'grep -q fine README.md',
     'test:long': 'node scripts/test.ts --tier long --processes 2',
   }
@@ -53,8 +55,11 @@ function createCheckout(t: TestContext, files: Record<string, string>) {
 
   function start(...args: string[]) {
     const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'))
-    const words = ['.ci/run', '--long', 'long', 'check', ...args]
-    const child = spawn('bash', words, { cwd: root, env: Object.fromEntries(variables) })
+    const words = ['.ci/run', '--long', ...steps, ...args]
+    const child = spawn('bash', words, {
+      cwd: root,
+      env: { ...Object.fromEntries(variables), FAULT_SEEDS: '7' },
+    })
     const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     const result = ended.then(([output, errors, [code]]) => ({ output: errors + output, code }))
     return Object.assign(result, { child })
@@ -116,16 +121,22 @@ test('the results of two shards on two machines add up', async (t) => {
 })
 
 test('--minutes stops a check that overruns, and does not count it as failed', async (t) => {
-  const { root, start, listLeft } = createCheckout(t, { [second]: held, hold: '' })
+  const { root, write, start, listLeft } = createCheckout(t, { [second]: held, hold: '' })
   const { output } = await start('--resume', '--minutes=0.75')
   assert.match(output, /=== long: stopped after[^]*, 1 skipped\n$/)
   assert.doesNotMatch(output, /has failed/)
   assert.deepEqual(await listLeft(), [`not run ${second}`])
   assert.equal(isRunning(fs.readFileSync(join(root, 'pid'), 'utf8')), false)
+  // The next run of that length does not try it again, and a longer one tries it last.
+  const again = await start('--resume', '--minutes=0.75')
+  assert.match(again.output, /second\.long\.test\.ts" needs more --minutes/)
+  assert.doesNotMatch(again.output, /--- long starts/)
+  fs.rmSync(join(root, 'hold'))
+  write('README.md', 'fine again')
+  assert.match((await start('--resume')).output, /=== check: exit code 0[^]*--- long starts/)
 })
 
 test('the result of a test file is stored while the others run, and outlasts Ctrl-C', async (t) => {
-  const waiting = `${passing}test('waits', () => new Promise((done) => setTimeout(done, 300_000)))`
   const { root, start, listLeft } = createCheckout(t, { [first]: passing, [second]: waiting })
   const run = start('--except=check')
   t.after(() => run.child.kill())
@@ -135,10 +146,32 @@ test('the result of a test file is stored while the others run, and outlasts Ctr
   assert.deepEqual(await listLeft(), ['not run check', `not run ${second}`])
 })
 
-test('a result is not kept if the source has changed while its check ran', async (t) => {
-  const editing = `${passing}import { writeFileSync } from 'node:fs'\nwriteFileSync('edit.ts', '')`
-  const { root, start, listLeft } = createCheckout(t, { [first]: editing })
-  assert.match((await start('--except=check')).output, /results of long are not kept/)
-  fs.rmSync(join(root, 'edit.ts'))
-  assert.deepEqual(await listLeft(), ['not run check', `not run ${first}`])
+test('a failure is stored although the process of its file is stopped later', async (t) => {
+  const [failing, later] = ['packages/work/a/src/a.test.ts', 'packages/work/a/src/b.test.ts']
+  const files = { [failing]: `${passing}test('fails', () => { throw 1 })`, [later]: waiting }
+  const { root, start, listLeft } = createCheckout(t, files, ['test'])
+  const run = start()
+  t.after(() => run.child.kill())
+  await until(() => fs.existsSync(join(root, '.ci/results/local.jsonl')))
+  run.child.kill('SIGTERM')
+  await run
+  assert.deepEqual(await listLeft(), [`not run ${later}`, `failed ${failing}`])
+})
+
+test('the processes of a step end when the run is killed', async (t) => {
+  const { root, start } = createCheckout(t, { [second]: held, hold: '' }, ['long'])
+  const run = start()
+  const path = join(root, 'pid')
+  const pid = await until(() => fs.existsSync(path) && fs.readFileSync(path, 'utf8'))
+  run.child.kill('SIGKILL')
+  await until(() => !isRunning(pid))
+})
+
+test('a result is not kept if a source was edited while its check ran, even if it is restored', async (t) => {
+  const editing = `${passing}import { writeFileSync } from 'node:fs'
+    writeFileSync('edited.ts', 'other'); writeFileSync('edited.ts', '')
+    test('gets no variable for replays', () => { if (process.env.FAULT_SEEDS) throw 1 })`
+  const { start, listLeft } = createCheckout(t, { [first]: editing, 'edited.ts': '' }, ['long'])
+  assert.match((await start()).output, /results of long are not kept[^]*\n2 passed, 0 failed\n$/)
+  assert.deepEqual(await listLeft(), [`not run ${first}`])
 })

@@ -1,4 +1,5 @@
 /** Divides checks among machines by their recorded durations. Each machine gets the same result. */
+import { hash } from 'node:crypto'
 import type { Shard } from '../shard.ts'
 import { planJobs, type Durations } from '../testing/schedule.ts'
 import { expectWallSeconds, type Check } from './check.ts'
@@ -22,6 +23,12 @@ export function selectShard(
     if (index === shard.number - 1) for (const check of group) selected.add(check)
   }
   return checks.filter((check) => selected.has(check))
+}
+
+/** Shards add up to the whole only if they were planned with the same durations. */
+export function describePlan({ number, count }: Shard, durations: Durations): string {
+  const digest = hash('sha256', JSON.stringify(durations)).slice(0, 8)
+  return `Shard ${number} of ${count}, planned with the durations ${digest}.`
 }
 
 /** Test files that share a process, and with it their set-up, stay together. */

@@ -1,9 +1,9 @@
 /** Runs the checks of one step in one command, and reads their outcomes. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { FileResult } from '../testing/test-run.ts'
+import { readFileRecords } from '../testing/results-file.ts'
 import type { Check, Command } from './check.ts'
 import type { Outcome } from './results.ts'
 import { runCommand, type Ending } from './run-command.ts'
@@ -16,7 +16,7 @@ export interface Step {
 }
 
 export interface StepOptions {
-  /** Stops the step. Its unfinished checks then get no outcome. */
+  /** Stops the step. Its running checks are then `isStopped`, and those after them get no outcome. */
   readonly signal?: AbortSignal
   /** After this time the step has hung, and its unfinished checks fail. */
   readonly limitSeconds: number
@@ -72,13 +72,14 @@ export class StepRunner implements Disposable {
       signal: AbortSignal.any([signal, limit]),
       isBackground,
     }).finally(() => clearInterval(collecting))
-    const isStopped = signal.aborted && ending.exitCode !== 0
+    // A program may answer a signal with exit code 0.
+    const isStopped = signal.aborted
     const hung = limit.aborted ? `\nThe step has not ended within ${limitSeconds} s.\n` : ''
-    const whole = readWholeOutcome(step.name, ending, isBackground)
+    const whole = readWholeOutcome(step.name, ending, isBackground, limit.aborted)
     const outcomes =
       files.length > 0
         ? readFileOutcomes(step.checks, `${prefix}.jsonl`, isStopped ? undefined : whole)
-        : [whole].filter(() => !isStopped)
+        : [isStopped ? { ...whole, passed: 0, failed: 0, isStopped } : whole]
     report(outcomes)
     const sum = (key: 'passed' | 'failed'): number =>
       outcomes.reduce((total, outcome) => total + outcome[key], 0)
@@ -99,9 +100,7 @@ export class StepRunner implements Disposable {
       TMPDIR: this.#path('private'),
     }
     return {
-      ...process.env,
-      // A result must not depend on the variables with which a contributor has replayed a failure.
-      ...Object.fromEntries(tuningVariables.map((name) => [name, undefined])),
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !tuning.test(name))),
       XDG_STATE_HOME: this.#path('state'),
       ...(isPlain === true && plain),
       ...(usesTemplates === true && { DATABASE_TEMPLATES: this.#path('templates') }),
@@ -114,13 +113,16 @@ export class StepRunner implements Disposable {
   }
 }
 
-const tuningVariables = [
-  ['KILL_ROUNDS', 'KILL_SECONDS', 'KILL_SEED', 'UNDO_SEEDS'],
-  ['DIFFERENTIAL_SEED', 'DIFFERENTIAL_SEEDS', 'DATABASE_MYSQL_FLAVOUR'],
-].flat()
+/** The variables with which a contributor replays a failure. They would shrink or change a check. */
+const tuning = /_(SEEDS?|ROUNDS)$|^(KILL|TEST)_|^(ARCHIVE_RECORD_MIB|DATABASE_MYSQL_FLAVOUR)$/
 
 /** A command without a closing line counts as one test. */
-function readWholeOutcome(check: string, ending: Ending, isBackground: boolean): Outcome {
+function readWholeOutcome(
+  check: string,
+  ending: Ending,
+  isBackground: boolean,
+  hasHung: boolean,
+): Outcome {
   const lines = [...ending.output.matchAll(/^(\d+) passed, (\d+) failed(?:, (\d+) survived)?/gm)]
   const [, passed = ending.exitCode === 0 ? 1 : 0, failed = 0, survived] = lines.at(-1) ?? []
   // In the background, the time on the clock is mostly that of waiting for the CPU.
@@ -128,7 +130,7 @@ function readWholeOutcome(check: string, ending: Ending, isBackground: boolean):
   return {
     check,
     passed: Number(passed),
-    failed: Math.max(Number(failed), ending.exitCode === 0 ? 0 : 1),
+    failed: Math.max(Number(failed), ending.exitCode === 0 && !hasHung ? 0 : 1),
     ...(survived === undefined ? {} : { survived: Number(survived) }),
     seconds: Math.round(seconds),
   }
@@ -136,21 +138,28 @@ function readWholeOutcome(check: string, ending: Ending, isBackground: boolean):
 
 /** @param whole what the test runner has said about all files; undefined unless it has ended by itself. */
 function readFileOutcomes(checks: readonly Check[], path: string, whole?: Outcome): Outcome[] {
-  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
-  const results = lines.map((line) => JSON.parse(line) as FileResult)
-  const byFile = new Map(results.map((result) => [result.file, result]))
+  const records = readFileRecords(path)
   // If the runner has failed without naming a file, no file of it counts as passed.
   const isUnexplained =
     whole !== undefined &&
     whole.failed > 0 &&
-    byFile.size === checks.length &&
-    results.every(({ failed }) => failed === 0)
+    records.size === checks.length &&
+    records.values().every(({ failed, isStopped }) => failed === 0 && isStopped === undefined)
   return checks.flatMap(({ name: check, file }) => {
-    const result = isUnexplained ? undefined : byFile.get(file!)
-    if (result === undefined) {
-      return whole === undefined ? [] : { check, passed: 0, failed: 1, seconds: 0 }
+    const record = records.get(file!)
+    const seconds = Math.round((record?.durationMs ?? 0) / 100) / 10
+    if (whole !== undefined && (record === undefined || record.isStopped || isUnexplained)) {
+      return { check, passed: 0, failed: 1, seconds }
     }
-    const { passed, failed, durationMs } = result
-    return { check, passed, failed, seconds: Math.round(durationMs / 100) / 10 }
+    if (record === undefined) return []
+    const { passed, failed, skipped, isStopped } = record
+    return {
+      check,
+      passed,
+      failed,
+      seconds,
+      ...(skipped > 0 && { skipped }),
+      ...(isStopped && { isStopped }),
+    }
   })
 }

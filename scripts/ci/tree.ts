@@ -1,7 +1,7 @@
 /** Identifies the content of a checkout, committed or not, in the same way on every machine. */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { statSync } from 'node:fs'
+import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import { isProse } from './prose.ts'
 
@@ -19,39 +19,52 @@ function isOutput(path: string): boolean {
 }
 
 export function identifyTree(root: string): Tree {
+  return digestFiles(listBlobs(root))
+}
+
+/** Digests of the times of modification. They also show an edit that has been undone since. */
+export function stampTree(root: string): Tree {
+  const paths = listFiles(root, '--cached', '--others', '--exclude-standard')
+  return digestFiles(new Map(paths.map((path) => [path, String(statOf(root, path)?.mtimeMs)])))
+}
+
+function digestFiles(values: ReadonlyMap<string, string>): Tree {
   const hashes = { source: createHash('sha256'), prose: createHash('sha256') }
-  const blobs = listBlobs(root)
-  for (const path of [...blobs.keys()].toSorted()) {
+  for (const path of [...values.keys()].toSorted()) {
     if (isOutput(path)) continue
-    hashes[isProse(path) ? 'prose' : 'source'].update(`${path}\0${blobs.get(path)}\0`)
+    hashes[isProse(path) ? 'prose' : 'source'].update(`${path}\0${values.get(path)}\0`)
   }
   const digest = (kind: keyof Tree): string => hashes[kind].digest('hex').slice(0, 16)
   return { source: digest('source'), prose: digest('prose') }
 }
 
-/** The git object id of each file that git tracks or would track. */
+/** The mode and git object id of each file that git tracks or would track. */
 function listBlobs(root: string): Map<string, string> {
-  const git = (words: readonly string[], input?: string): string =>
-    execFileSync('git', ['-c', 'safe.directory=*', ...words], {
-      cwd: root,
-      input,
-      encoding: 'utf8',
-      maxBuffer: 64 * 2 ** 20,
-    })
-  const list = (...flags: string[]): string[] =>
-    git(['ls-files', '-z', ...flags])
-      .split('\0')
-      .slice(0, -1)
-  const blobs = new Map(
-    list('--stage').map((line) => [line.slice(line.indexOf('\t') + 1), line.split(' ')[1]!]),
-  )
-  const changed = list('--modified', '--others', '--exclude-standard')
+  const staged = listFiles(root, '--stage').map((line) => /^(\S+ \S+) \d\t([^]*)/.exec(line)!)
+  const blobs = new Map(staged.map(([, blob, path]) => [path!, blob!]))
+  const changed = listFiles(root, '--modified', '--others', '--exclude-standard')
   for (const path of changed) blobs.delete(path)
-  const present = changed.filter(
-    (path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true,
-  )
+  const present = changed.filter((path) => statOf(root, path)?.isFile() === true)
   const input = present.map((path) => `${path}\n`).join('')
-  const ids = git(['hash-object', '--stdin-paths'], input).split('\n')
-  for (const [index, path] of present.entries()) blobs.set(path, ids[index]!)
+  const ids = runGit(root, ['hash-object', '--stdin-paths'], input).split('\n')
+  for (const [index, path] of present.entries()) {
+    const isExecutable = (statOf(root, path)!.mode & 0o100) !== 0
+    blobs.set(path, `${isExecutable ? '100755' : '100644'} ${ids[index]}`)
+  }
   return blobs
+}
+
+function statOf(root: string, path: string): Stats | undefined {
+  return statSync(join(root, path), { throwIfNoEntry: false })
+}
+
+function listFiles(root: string, ...flags: string[]): string[] {
+  return runGit(root, ['ls-files', '-z', ...flags])
+    .split('\0')
+    .slice(0, -1)
+}
+
+function runGit(cwd: string, words: readonly string[], input?: string): string {
+  const options = { cwd, input, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 } as const
+  return execFileSync('git', ['-c', 'safe.directory=*', ...words], options)
 }

@@ -19,21 +19,24 @@ export function judgeRun(
   statuses: ReadonlyMap<Check, Status>,
   hasTimeLimit: boolean,
 ): Verdict {
-  const outcomes = new Map(steps.flatMap((step) => step.outcomes).map((one) => [one.check, one]))
-  const skippedCount = checks.filter(({ name }) => !outcomes.has(name)).length
+  const ended = steps.flatMap((step) => step.outcomes).filter(({ isStopped }) => !isStopped)
+  const outcomes = new Map(ended.map((outcome) => [outcome.check, outcome]))
+  const left = checks.filter(({ name }) => !outcomes.has(name))
   const problems = new Set<string>()
-  for (const check of checks) {
+  for (const check of checks.filter((one) => statuses.get(one) === 'failed')) {
     const { survivors, name } = check
-    if (!survivors || statuses.get(check) !== 'failed' || outcomes.get(name)?.failed !== 0) continue
-    problems.add(`${survivors.total}: more than ${survivors.limit} mutants have survived.`)
+    if (!outcomes.has(name)) problems.add(`${name} has failed before, and was not repeated.`)
+    else if (survivors !== undefined && outcomes.get(name)!.failed === 0) {
+      problems.add(`${survivors.total}: more than ${survivors.limit} mutants have survived.`)
+    }
   }
-  if (skippedCount > 0 && !hasTimeLimit) problems.add('Some checks have not reported a result.')
-  else if (skippedCount > 0 && skippedCount === checks.length) {
-    problems.add('No check has ended within the time; give the run more --minutes.')
+  if (left.length > 0 && !hasTimeLimit) problems.add('Some checks have not reported a result.')
+  else if (left.length > 0 && left.length === checks.length) {
+    problems.add(`No check has ended in time. "${left[0]!.name}" needs more --minutes.`)
   }
   const passed = steps.reduce((sum, step) => sum + step.passed, 0)
   const failed = steps.reduce((sum, step) => sum + step.failed, problems.size)
-  const skipped = skippedCount > 0 ? `, ${skippedCount} skipped` : ''
-  const lines = [...problems, `\n${passed} passed, ${failed} failed${skipped}`]
-  return { hasPassed: failed === 0, text: lines.join('\n') }
+  const skipped = ended.reduce((sum, outcome) => sum + (outcome.skipped ?? 0), left.length)
+  const closingLine = `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`
+  return { hasPassed: failed === 0, text: [...problems, `\n${closingLine}`].join('\n') }
 }

@@ -33,6 +33,6 @@ function findDefaultBase(): string {
 /** Returns the output; undefined if git fails. */
 function runGit(...args: readonly string[]): string | undefined {
   const options = { cwd: rootDirectory, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 } as const
-  const { status, stdout } = spawnSync('git', args, options)
+  const { status, stdout } = spawnSync('git', ['-c', 'safe.directory=*', ...args], options)
   return status === 0 ? stdout : undefined
 }
