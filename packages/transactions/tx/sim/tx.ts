@@ -4,8 +4,7 @@
  */
 import { runSeeds } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
-import { loadSimulation } from './tx/load-core.ts'
-import { findMutant } from './tx/mutants/all.ts'
+import { loadSimulation, type Simulate } from './tx/load-core.ts'
 import { planSeed } from './tx/plan.ts'
 import { shrink } from './tx/shrink.ts'
 
@@ -14,20 +13,22 @@ export const seedCounts: SeedCounts = { short: 500, long: 2000 }
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {
   // Reports an unknown mutant before the workers start.
-  if (options.mutant !== undefined) findMutant(options.mutant)
+  const simulate = await loadSimulation(options.mutant)
   const worker = new URL('./tx/seed-worker.ts', import.meta.url)
   return runSeeds({
     ...options,
     name: 'tx',
     worker,
-    explain: (seed) => explain(seed, options.mutant),
+    explain: (seed) => explain(seed, simulate, options.mutant),
   })
 }
 
 /** Runs a failing seed again, smaller if it can be, and prints what happened. */
-async function explain(seed: number, mutantName: string | undefined): Promise<void> {
-  const mutant = mutantName === undefined ? undefined : findMutant(mutantName)
-  const simulate = await loadSimulation(mutant)
+async function explain(
+  seed: number,
+  simulate: Simulate,
+  mutantName: string | undefined,
+): Promise<void> {
   const plan = planSeed(seed)
   const small = await shrink(plan, simulate)
   const suffix = mutantName === undefined ? '' : ` --mutant ${mutantName}`

@@ -2,12 +2,13 @@
  * The code under simulation, as it is or with one deliberate bug. A bug is a patch of the real
  * source: one snippet, which must be there exactly once, is replaced while the module loads.
  * Modules with a bug are loaded under an address of their own, so many of them live in one process.
+ *
+ * A module that uses this one must export its bugs as `mutants`. `planted-bug.test.ts` finds these
+ * modules, and verifies that each snippet still matches the source.
  */
-import { readFileSync } from 'node:fs'
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { sep } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { assert } from '@settee/kit'
 import type { SeedResult } from './seeded-world.ts'
 
@@ -21,12 +22,28 @@ export interface Patch {
   readonly to: string
 }
 
-export interface PlantedBug {
+/** How the simulation detects a bug. Without `breaks` and `caughtBy`, any invariant counts. */
+export interface Detection {
+  /** The invariant that a seed must break. Seeds that break another one are passed over. */
+  readonly breaks?: string
+  /** The invariants that may report it. The test fails if a seed breaks another one. */
+  readonly caughtBy?: readonly string[]
+  /** Seeds that have shown the bug. The test tries them first, which only saves time. */
+  readonly knownSeeds?: readonly number[]
+}
+
+export interface PlantedBug extends Detection {
   readonly name: string
   readonly patches: readonly Patch[]
   /** The folders whose modules are loaded again for this bug, from the root of the repository. */
   readonly folders: readonly string[]
 }
+
+type PatchRow = readonly [file: string, from: string, to: string]
+type BugRow = readonly [
+  ...PatchRow,
+  details?: Detection & { readonly morePatches?: readonly PatchRow[] },
+]
 
 const key = 'mutant'
 const root = new URL('../../../../', import.meta.url).href
@@ -35,6 +52,7 @@ const loaded = new Map<string, PlantedBug>()
 /** Snippets that were replaced, by mutant. */
 const patchCounts = new Map<string, number>()
 let isHooked = false
+let packageFolders: readonly string[] | undefined
 
 /** The modules at `urls`; without a bug, as they are. */
 export async function importWith(
@@ -54,62 +72,76 @@ export async function importWith(
   return modules
 }
 
-type Mutants = Readonly<
-  Record<string, readonly [file: string, from: string, to: string, ...unknown[]]>
->
-
 /**
- * Loads `simulateSeed` of `sim/OF/simulate.ts` in the package OF.
- * @param mutants by name; each file is relative to that package's `src`, without the extension.
- * @param name the mutant to apply; undefined for the unchanged code.
+ * Turns a table of bugs by name into a list.
+ * @param packages are loaded again for each bug, as is the package of each patched file.
+ * @param table each file has no extension. It is relative to `src` of the first package, or starts
+ *   with its own package, as in `saga/src/core/events`.
  */
-export function importSimulation(
-  of: string,
-  mutants: Mutants,
-  name: string | undefined,
-): Promise<SimulateSeed> {
-  const folder = folderOf(of)
-  const url = `${root}${folder}sim/${of}/simulate.ts`
-  return importMutant(url, [folder], mutants, name, (file) => `${folder}src/${file}.ts`)
+export function defineBugs(
+  packages: readonly [string, ...string[]],
+  table: Readonly<Record<string, BugRow>>,
+): readonly PlantedBug[] {
+  return Object.entries(table).map(([name, [file, from, to, details = {}]]) => {
+    const { morePatches = [], ...detection } = details
+    const folders = new Set(packages.map(folderOf))
+    const patches = [[file, from, to] as const, ...morePatches].map((row) => {
+      const [, owner = packages[0], inSource] = /^(?:(\w+)\/src\/)?(.+)$/.exec(row[0])!
+      folders.add(folderOf(owner))
+      return { path: `${folderOf(owner)}src/${inSource}.ts`, from: row[1], to: row[2] }
+    })
+    return { name, patches, folders: [...folders], ...detection }
+  })
+}
+
+/** @throws if no bug has this name. */
+export function findBug<Bug extends { readonly name: string }>(
+  bugs: readonly Bug[],
+  name: string,
+): Bug {
+  const bug = bugs.find((one) => one.name === name)
+  if (bug !== undefined) return bug
+  const names = bugs.map((one) => one.name).join(', ')
+  throw new Error(`no mutant is called ${name}; there are ${names}`)
 }
 
 /**
- * Like {@link importSimulation}, for the module `url` and for bugs in any of `packages`.
- * @param mutants each file starts with its package, as in `saga/src/core/events`.
+ * Loads `simulateSeed` of the module `url`.
+ * @param name the bug to plant; undefined for the unchanged code.
  */
-export function importAcrossPackages(
+export async function importSimulation(
   url: string,
-  packages: readonly string[],
-  mutants: Mutants,
+  bugs: readonly PlantedBug[],
   name: string | undefined,
 ): Promise<SimulateSeed> {
-  const pathOf = (file: string): string =>
-    `${file.replace(/^(\w+)\//, (_, of: string) => folderOf(of))}.ts`
-  return importMutant(url, packages.map(folderOf), mutants, name, pathOf)
-}
-
-async function importMutant(
-  url: string,
-  folders: readonly string[],
-  mutants: Mutants,
-  name: string | undefined,
-  pathOf: (file: string) => string,
-): Promise<SimulateSeed> {
-  let bug: PlantedBug | undefined
-  if (name !== undefined) {
-    if (!Object.hasOwn(mutants, name)) {
-      throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
-    }
-    const [file, from, to] = mutants[name]!
-    bug = { name, patches: [{ path: pathOf(file), from, to }], folders }
-  }
-  const [module] = await importWith(bug, [url])
+  const [module] = await importWith(name === undefined ? undefined : findBug(bugs, name), [url])
   return (module as { simulateSeed: SimulateSeed }).simulateSeed
 }
 
+/**
+ * Returns the source of the file `path` with the bug's patches for it.
+ * @throws unless each of their snippets occurs exactly once.
+ */
+export function readPatched(
+  path: string,
+  { name, patches }: Pick<PlantedBug, 'name' | 'patches'>,
+): string {
+  let source = readFileSync(new URL(path, root), 'utf8')
+  for (const { from, to } of patches.filter((one) => one.path === path)) {
+    const count = source.split(from).length - 1
+    assert(count === 1, `mutant ${name}: its snippet is ${count} times in ${path}:\n${from}`)
+    source = source.replace(from, () => to)
+  }
+  return source
+}
+
 function folderOf(of: string): string {
-  const [home] = globSync(`packages/*/${of}`, { cwd: new URL(root) })
-  return `${home!.replaceAll(sep, '/')}/`
+  packageFolders ??= globSync('packages/*/*', { cwd: new URL(root) }).map(
+    (folder) => `${folder.replaceAll(sep, '/')}/`,
+  )
+  const folder = packageFolders.find((one) => one.endsWith(`/${of}/`))
+  assert(folder !== undefined, `there is no package ${of}`)
+  return folder
 }
 
 function hook(): void {
@@ -140,16 +172,9 @@ function mutantOf(url: string | undefined): string | null {
   return url?.includes(`?${key}=`) === true ? new URL(url).searchParams.get(key) : null
 }
 
-function patch(url: string, { name, patches }: PlantedBug): string {
-  const file = new URL(url)
-  file.search = ''
-  let source = readFileSync(fileURLToPath(file), 'utf8')
-  for (const { path, from, to } of patches) {
-    if (file.href !== root + path) continue
-    const count = source.split(from).length - 1
-    assert(count === 1, `mutant ${name}: its snippet is ${count} times in ${path}:\n${from}`)
-    source = source.replace(from, () => to)
-    patchCounts.set(name, (patchCounts.get(name) ?? 0) + 1)
-  }
-  return source
+function patch(url: string, bug: PlantedBug): string {
+  const path = url.slice(root.length, url.indexOf('?'))
+  const count = bug.patches.filter((one) => one.path === path).length
+  patchCounts.set(bug.name, (patchCounts.get(bug.name) ?? 0) + count)
+  return readPatched(path, bug)
 }

@@ -1,19 +1,24 @@
 /** Deliberate bugs, each with the invariant that it must break. */
-import { importSimulation, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string, invariant: string]>> = {
-  'ignores-checkpoint': ['core/recovery', 'return !this.#awaited.has(dataInfoId)', 'return true', 'no push is incomplete'],
-  'forgets-awaited': ['core/recovery', '[id, [...addressById]]', '[id, []]', 'no push is incomplete'],
-  'drops-dead-node-at-once': ['core/node-states', 'nodeState.silentMs > holdMs\n', 'nodeState.silentMs > 2000\n', 'no push is incomplete'],
-  'protects-unregistered': ['core/presence', "=== 'REGISTER' ? 'live' : 'withdrawn'", "=== 'REGISTER' ? 'live' : 'lost'", 'an unregistration is never hidden'],
-  'older-version-wins': ['core/node-states', 'versionDifference || ranks', '-versionDifference || ranks', 'all subscribers converge'],
-  'never-retries': ['server/node', 'pusher.check()', '', 'all subscribers converge'],
-  'leases-never-expire': ['server/leases', 'ageMs <= lease.expiresMs', 'true', 'all subscribers converge'],
-  'follows-the-clock': ['core/versions', 'this.#last = Math.max(this.#last, version)', 'return', 'versions only grow'],
-}
+export const mutants: readonly PlantedBug[] = defineBugs(['registry'], {
+  'ignores-checkpoint': ['core/recovery', 'return !this.#awaited.has(dataInfoId)', 'return true', { breaks: 'no push is incomplete' }],
+  'forgets-awaited': ['core/recovery', '[id, [...addressById]]', '[id, []]', { breaks: 'no push is incomplete' }],
+  'drops-dead-node-at-once': ['core/node-states', 'nodeState.silentMs > holdMs\n', 'nodeState.silentMs > 2000\n', { breaks: 'no push is incomplete' }],
+  'protects-unregistered': ['core/presence', "=== 'REGISTER' ? 'live' : 'withdrawn'", "=== 'REGISTER' ? 'live' : 'lost'", { breaks: 'an unregistration is never hidden' }],
+  'older-version-wins': ['core/node-states', 'versionDifference || ranks', '-versionDifference || ranks', { breaks: 'all subscribers converge' }],
+  'never-retries': ['server/node', 'pusher.check()', '', { breaks: 'all subscribers converge' }],
+  'leases-never-expire': ['server/leases', 'ageMs <= lease.expiresMs', 'true', { breaks: 'all subscribers converge' }],
+  'follows-the-clock': ['core/versions', 'this.#last = Math.max(this.#last, version)', 'return', { breaks: 'versions only grow' }],
+})
 
-/** @param name undefined: the code as it is. */
+/** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation('registry', mutants, name)
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

@@ -1,18 +1,4 @@
-import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { testMutants } from '@settee/sim/mutant-tests'
 import { loadSimulation, mutants } from './mutants.ts'
-import { simulateSeed } from './simulate.ts'
 
-/** Seeds that have shown the rare bugs run first, which only saves time. */
-const seeds = new Set([3, 15, 25, ...Array.from({ length: 1000 }, (_, i) => i + 1)])
-
-for (const [name, [, , , invariant]] of Object.entries(mutants)) {
-  it(`the deliberate bug ${name} breaks "${invariant}"`, async () => {
-    const simulate = await loadSimulation(name)
-    for (const seed of seeds) {
-      if ((await simulate(seed)).violation?.invariant !== invariant) continue
-      return assert.equal((await simulateSeed(seed)).explanation, '')
-    }
-    assert.fail(`it holds in ${seeds.size} seeds`)
-  })
-}
+testMutants(mutants, loadSimulation, { maxSeeds: 1000 })

@@ -2,10 +2,9 @@
 import { workerData } from 'node:worker_threads'
 import { serveSeeds } from '@settee/sim/seed-run'
 import { loadSimulation } from './load-core.ts'
-import { findMutant } from './mutants/all.ts'
 import { planSeed } from './plan.ts'
 
 const { mutant } = workerData as { readonly mutant: string | undefined }
-const simulate = await loadSimulation(mutant === undefined ? undefined : findMutant(mutant))
+const simulate = await loadSimulation(mutant)
 
 serveSeeds((seed) => simulate(planSeed(seed)))

@@ -1,10 +1,15 @@
 /**
  * Deliberate bugs. The simulation must catch each one; otherwise a passing run would prove nothing.
  */
-import { importSimulation, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'added-tag-is-filtered': ['server/tag-rollouts', 'unionOf([policy, selection])', 'policy'],
   'tags-are-lost-beside-a-filter': ['core/selection', 'filters ?? formatTagFilter(tags)', 'filters ?? []'],
   'filter-is-not-applied': ['server/dispatcher', '!selects(selection, message)', '!selects({ tags: selection.tags }, message)'],
@@ -23,9 +28,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'member, request)\n    await this.broker.store.durable()', 'member, request)'],
   'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false'],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)'],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation('mq', mutants, name)
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

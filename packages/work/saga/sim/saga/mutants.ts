@@ -1,8 +1,13 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['saga', 'scheduler'], {
   'no-record-no-compensation': ['saga/src/client/running-step', "if (decision !== 'ask') return decision", "return 'skip'"],
   'doubt-trusts-new-barrier': ['saga/src/core/unrecorded', 'release !== undefined &&', 'false &&'],
   'declared-error-retried-at-pivot': ['saga/src/core/step-failure', "return { status: 'unknown', error, isHopeless: true }", "return { status: 'unknown', error }"],
@@ -14,14 +19,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'retry-gets-no-grant': ['scheduler/src/server/eager-starts', " || verdict === 'duplicate'", ''],
   'poll-restarts-eager-run': ['scheduler/src/client/eager-run', 'if (isOwn) this', 'if (false) this'],
   'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importAcrossPackages(
-    import.meta.resolve('./simulate.ts'),
-    ['saga', 'scheduler'],
-    mutants,
-    name,
-  )
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

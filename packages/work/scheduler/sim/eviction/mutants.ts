@@ -1,10 +1,13 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importWith, type SimulateSeed } from '@settee/sim/planted-bug'
-
-const folder = 'packages/work/scheduler/'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'command-before-row': ['server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
   'evicts-despite-change': ['core/eviction/transitions', 'if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0', 'if (firing === undefined) return 0'],
   'forgets-signal-ids': ['core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
@@ -22,15 +25,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'archive-holds-no-rows': ['server/eviction/eviction', 'yield* listHeld()', 'yield* []'],
   'never-heals': ['server/eviction/waker', '    void this.#retry()\n', ''],
   'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
-export async function loadSimulation(name?: string): Promise<SimulateSeed> {
-  if (name !== undefined && !Object.hasOwn(mutants, name))
-    throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
-  const [file, from = '', to = ''] = mutants[name ?? ''] ?? []
-  const patches = [{ path: `${folder}src/${file}.ts`, from, to }]
-  const bug = name === undefined ? undefined : { name, patches, folders: [folder] }
-  const [module] = await importWith(bug, [new URL('./simulate.ts', import.meta.url).href])
-  return (module as { simulateSeed: SimulateSeed }).simulateSeed
+export function loadSimulation(name?: string): Promise<SimulateSeed> {
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { testMutants } from '@settee/sim/mutant-tests'
 import { loadSimulation, mutants } from './mutants.ts'
 
-testMutants(mutants, loadSimulation, 300)
+testMutants(mutants, loadSimulation, { maxSeeds: 300 })
 
 it('the same seed gives the same run', async () => {
   const simulate = await loadSimulation()

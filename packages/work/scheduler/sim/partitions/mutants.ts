@@ -1,8 +1,13 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'apply-ignores-ownership': ['scheduler/src/core/apply', '    if (!mayCreate(state, job, key)) return 0\n', ''],
   'owner-asks-nobody': ['scheduler/src/partitions/locator', 'return candidates.length === 0 ? index', 'return true ? index'],
   'asks-only-latest-owner': ['scheduler/src/core/partitions/layout', '  return owners\n', '  return owners.slice(0, 1)\n'],
@@ -24,11 +29,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
   'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false'],
   'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  const url = new URL('./simulate.ts', import.meta.url).href
-  const owner = mutants[name ?? '']?.[0].split('/')[0] ?? 'scheduler'
-  return importAcrossPackages(url, ['scheduler', owner], mutants, name)
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

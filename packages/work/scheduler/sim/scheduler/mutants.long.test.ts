@@ -1,18 +1,12 @@
 import { testMutants } from '@settee/sim/mutant-tests'
-import type { SimulateSeed } from '@settee/sim/planted-bug'
 import { loadSimulation, mutants } from './mutants.ts'
 
 /**
- * Only about one seed in 300 reveals this bug, so its search starts at a seed that is known to.
- * Any change to the size of journal records, even a reworded reason, changes which seeds do.
+ * Only about one seed in 300 reveals this bug. Any change to the size of journal records, even a
+ * reworded reason, changes which seeds do.
  */
-const { 'frequent-job-is-held': rareBug, ...otherBugs } = mutants
-const firstSeedForRareBug = 466
+const rareBugs = mutants.filter(({ name }) => name === 'frequent-job-is-held')
+const otherBugs = mutants.filter((bug) => !rareBugs.includes(bug))
 
-async function loadFromKnownSeed(name?: string): Promise<SimulateSeed> {
-  const simulate = await loadSimulation(name)
-  return (seed) => simulate(firstSeedForRareBug + seed - 1)
-}
-
-testMutants(otherBugs, loadSimulation, 150)
-testMutants({ 'frequent-job-is-held': rareBug }, loadFromKnownSeed, 1000)
+testMutants(otherBugs, loadSimulation, { maxSeeds: 150 })
+testMutants(rareBugs, loadSimulation, { maxSeeds: 1000 })

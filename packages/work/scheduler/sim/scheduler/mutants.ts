@@ -1,8 +1,13 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importSimulation, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'sent-before-durable': ['server/worker-registry', 'if (run.token !== token) continue', 'if (run.attempts.length === 0) continue'],
   'answered-before-durable': ['server/worker-registry', 'if (outcomes.length > 0) await writer.durable(', 'void ('],
   'lingering-end-answered': ['server/journal-writer', 'batch.batchWaiters.push({ resolve, reject })', 'if (batch.isUrgent) batch.batchWaiters.push({ resolve, reject }); else resolve(0)'],
@@ -18,7 +23,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'oldest-code-holds': ['server/catalog', 'other.startedMs - one.startedMs', 'one.startedMs - other.startedMs'],
   'edit-forgets-owed-times': ['core/reschedule', 'if (firstAt > now) return {', 'if (firstAt > 0) return {'],
   'deployment-loses-owed-time': ['core/reschedule', 'fireDueTimes(change, firstAt) ?? missDueTimes(change, firstAt)', '{ fires: [], cursor: firstAt - 1 }'],
-  'frequent-job-is-held': ['core/reschedule', 'periodMs >= minPeriodMs && periodMs < Infinity', 'periodMs < Infinity'],
+  'frequent-job-is-held': ['core/reschedule', 'periodMs >= minPeriodMs && periodMs < Infinity', 'periodMs < Infinity', { knownSeeds: [466] }],
   'missed-time-unreported': ['server/missed-times', 'if (isMissedByChange(firing)) this', 'if (false) this'],
   'suspects-run-together': ['core/suspects', "this.size === 0 && isolation === 'none'", 'true'],
   'edit-fires-again': ['core/apply', 'Math.max(cursor, job.firedAt)', 'cursor'],
@@ -35,9 +40,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'any-zone': ['core/roster', 'zone === profile.zone', 'true'],
   'snapshot-forgets-token': ['core/snapshot', 'state.leases.lastToken = body.lastToken', ''],
   'no-daylight-saving': ['core/time/next-times', '? everyOccurrence : firstOccurrence', '? everyOccurrence : everyOccurrence'],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation('scheduler', mutants, name)
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

@@ -1,4 +1,4 @@
 import { testMutants } from '@settee/sim/mutant-tests'
 import { loadSimulation, mutants } from './mutants.ts'
 
-testMutants(mutants, loadSimulation, 300)
+testMutants(mutants, loadSimulation, { maxSeeds: 300 })

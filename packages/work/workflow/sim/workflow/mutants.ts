@@ -1,8 +1,13 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import { importAcrossPackages, type SimulateSeed } from '@settee/sim/planted-bug'
+import {
+  defineBugs,
+  importSimulation,
+  type PlantedBug,
+  type SimulateSeed,
+} from '@settee/sim/planted-bug'
 
 // prettier-ignore
-export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'saga', 'scheduler'], {
   'called-before-saved': ['workflow/src/runner/run', '      await this.#save()\n      for (const call of instance.calls.splice(0)) void this.#calls.run(call)', 'for (const call of instance.calls.splice(0)) void this.#calls.run(call)\nawait this.#save()'],
   'recorded-step-runs-again': ['workflow/src/core/steps', 'else if (hasSucceeded(outcome)) this.#end', 'else if (hasSucceeded(outcome) && operation.attempts.length === 2) this.#ready.set(key, operation)\nelse if (hasSucceeded(outcome)) this.#end'],
   'lost-attempt-had-no-effect': ['workflow/src/core/steps', "{ status: 'unknown', error: lostAttemptMessage, retryMs: 0 }", "{ status: 'failed', error: 'the process ended' }"],
@@ -27,10 +32,9 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'eviction-drops-replies': ['scheduler/src/core/eviction/transitions', 'else if (!isCancelled) addSignal', 'else if (false) addSignal'],
   'evicted-without-row': ['scheduler/src/server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
   'eviction-forgets-signal-ids': ['scheduler/src/core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
-}
+})
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
 export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  const packages = ['workflow', 'saga', 'scheduler']
-  return importAcrossPackages(import.meta.resolve('./simulate.ts'), packages, mutants, name)
+  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
 }

@@ -1,4 +1,5 @@
 /** All deliberate bugs. */
+import type { PlantedBug } from '@settee/sim/planted-bug'
 import { carryMutants } from './carry-mutants.ts'
 import { clientMutants } from './client-mutants.ts'
 import { earlyMutants } from './early-mutants.ts'
@@ -8,7 +9,19 @@ import { modeMutants } from './mode-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { phaseTwoMutants } from './phase-two-mutants.ts'
 
-export const mutants: readonly Mutant[] = [
+/**
+ * The code that a mutant may patch: the coordinator, its client, its journal, and the models in
+ * this folder.
+ */
+const mutableFolders = [
+  'packages/transactions/tx/src/',
+  'packages/transactions/at/src/',
+  'packages/transactions/xa/src/',
+  'packages/platform/journal/src/',
+  'packages/transactions/tx/sim/tx/',
+]
+
+export const mutants: readonly (Mutant & PlantedBug)[] = [
   ...lockMutants,
   ...journalMutants,
   ...earlyMutants,
@@ -16,12 +29,4 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...modeMutants,
   ...carryMutants,
-]
-
-/** @throws when there is none of this name. */
-export function findMutant(name: string): Mutant {
-  const mutant = mutants.find((one) => one.name === name)
-  if (mutant !== undefined) return mutant
-  const names = mutants.map((one) => one.name).join(', ')
-  throw new Error(`no mutant is called ${name}; there are ${names}`)
-}
+].map((mutant) => ({ ...mutant, folders: mutableFolders }))

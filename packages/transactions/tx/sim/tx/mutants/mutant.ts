@@ -2,9 +2,9 @@
  * A deliberate bug, as a patch of the real source. The simulation must catch every one; otherwise
  * its passing on the real code would prove nothing.
  */
-import type { Patch } from '@settee/sim/planted-bug'
+import type { Detection, Patch } from '@settee/sim/planted-bug'
 
-export interface Mutant {
+export interface Mutant extends Detection {
   readonly name: string
   /** What the bug does. */
   readonly description: string
