@@ -1,3 +1,4 @@
+// covers: tx mq scheduler saga
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// covers: scheduler tx
 /** Tests what `enqueue` returns when it stores nothing, with a real control plane. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
