@@ -15,6 +15,7 @@ export const carryMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: lostMessage,
+    knownSeeds: [24],
   },
   {
     name: 'fallback-forgets-branches',
@@ -23,6 +24,7 @@ export const carryMutants: readonly Mutant[] = [
       { path: `${client}/held-branches.ts`, from: '? this.#branches : []', to: '? [] : []' },
     ],
     caughtBy: lostMessage,
+    knownSeeds: [24],
   },
   {
     name: 'carried-branches-not-journaled',

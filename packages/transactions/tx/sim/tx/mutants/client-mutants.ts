@@ -27,6 +27,7 @@ export const clientMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['the response matches the outcome'],
+    knownSeeds: [20],
   },
   {
     name: 'ends-are-forgotten',
@@ -40,6 +41,7 @@ export const clientMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['nothing durable is lost', 'acknowledged changes are kept'],
+    knownSeeds: [14],
   },
   {
     name: 'status-is-forgotten',
@@ -52,6 +54,7 @@ export const clientMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['a status agrees with the decision'],
+    knownSeeds: [92],
   },
   {
     name: 'begin-is-answered-first',
@@ -85,6 +88,7 @@ export const clientMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['the response matches the outcome'],
+    knownSeeds: [43],
   },
   {
     name: 'committed-before-undo-is-deleted',

@@ -17,12 +17,14 @@ export const earlyMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['a decision is final', ...comesBack],
+    knownSeeds: [24],
   },
   {
     name: 'ordered-end-is-early',
     description: 'the end of a branch with an order key is not flushed before the next confirm',
     patches: [{ path, from: `branch.marks.orderKey !== undefined`, to: `false` }],
     caughtBy: ['confirms keep their order', ...comesBack],
+    knownSeeds: [92],
   },
   {
     name: 'xa-end-is-early',

@@ -117,6 +117,7 @@ export const journalMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['everything ends', 'no commit after the timeout', 'no request waits for a free row'],
+    knownSeeds: [12],
   },
   {
     name: 'xid-is-given-again',

@@ -33,6 +33,7 @@ export const lockMutants: readonly Mutant[] = [
     description: 'a branch registers although another transaction holds a value that it awaits',
     patches: [{ path: `${core}/registrar.ts`, from: `, attempt.locks?.awaited`, to: `` }],
     caughtBy: ['no constraint rejects an undo'],
+    knownSeeds: [19],
   },
   {
     name: 'second-branch-owns-the-lock',
@@ -129,5 +130,6 @@ export const lockMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['no deadlock lasts'],
+    knownSeeds: [24],
   },
 ]

@@ -11,6 +11,7 @@ export const modeMutants: readonly Mutant[] = [
       { path: `${core}/transaction.ts`, from: ' || marks.reportsPhaseOne === true', to: '' },
     ],
     caughtBy: ['everything ends', 'phase two needs no operator', 'a breaker closes'],
+    knownSeeds: [15],
   },
   {
     name: 'try-succeeds-before-it-runs',
@@ -41,5 +42,6 @@ export const modeMutants: readonly Mutant[] = [
     description: 'an XA branch that is not found is not kept from being prepared later',
     patches: [{ path: xa, from: "await database.claim(branch, 'rolled back')", to: 'decision' }],
     caughtBy: ['all or nothing'],
+    knownSeeds: [67],
   },
 ]

@@ -125,6 +125,7 @@ export const phaseTwoMutants: readonly Mutant[] = [
       },
     ],
     caughtBy: ['a breaker closes', 'everything ends'],
+    knownSeeds: [24],
   },
   {
     name: 'broken-resource-is-never-asked',
