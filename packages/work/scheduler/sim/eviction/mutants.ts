@@ -9,7 +9,7 @@ import {
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'command-before-row': ['server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})"],
-  'evicts-despite-change': ['core/eviction/transitions', 'if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0', 'if (firing === undefined) return 0'],
+  'evicts-despite-change': ['core/eviction/transitions', 'if (firing === undefined || !canEvict(firing) || dueAtOf(firing) !== dueAt) return 0', 'if (firing === undefined) return 0', { knownSeeds: [17] }],
   'forgets-signal-ids': ['core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
   'starts-before-load': ['server/eviction/eviction', 'return this.#reader.isLoaded(firing)', 'return true'],
   'drops-inbox': ['core/eviction/transitions', 'else if (!isCancelled) addSignal', 'else if (false) addSignal'],
@@ -23,7 +23,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'collects-parts': ['server/eviction/row-collector', '!row.parts.some(({ write }) => write === writeId)', 'true'],
   'keeps-orphans': ['server/eviction/row-collector', 'if (keys.length > 0) await this.#check(keys)', ''],
   'archive-holds-no-rows': ['server/eviction/eviction', 'yield* listHeld()', 'yield* []'],
-  'never-heals': ['server/eviction/waker', '    void this.#retry()\n', ''],
+  'never-heals': ['server/eviction/waker', '    void this.#retry()\n', '', { knownSeeds: [55] }],
   'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
 })
 
