@@ -8,10 +8,10 @@ import {
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
-  'apply-ignores-ownership': ['scheduler/src/core/apply', '    if (!mayCreate(state, job, key)) return 0\n', ''],
+  'apply-ignores-ownership': ['scheduler/src/core/apply', '    if (!mayCreate(state, job, key)) return 0\n', '', { knownSeeds: [12] }],
   'owner-asks-nobody': ['scheduler/src/partitions/locator', 'return candidates.length === 0 ? index', 'return true ? index'],
   'asks-only-latest-owner': ['scheduler/src/core/partitions/layout', '  return owners\n', '  return owners.slice(0, 1)\n'],
-  'answers-before-layout': ['scheduler/src/partitions/locator', 'partition.layout.version >= version', 'partition.layout.version >= 1'],
+  'answers-before-layout': ['scheduler/src/partitions/locator', 'partition.layout.version >= version', 'partition.layout.version >= 1', { knownSeeds: [29] }],
   'filter-outlives-layout': ['scheduler/src/partitions/locator', 'filter !== undefined && filter.version >= version', 'filter !== undefined'],
   'filter-lacks-ids': ['scheduler/src/core/partitions/id-filter', 'if (isWanted(slotOfWord(first))) fingerprints.push(second)', ''],
   'gathered-asks-nobody': ['scheduler/src/partitions/locator', 'index === 0 || this.#filterOf', 'index !== 0 && this.#filterOf'],
@@ -22,12 +22,12 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'new-leader-ignores-outbox': ['scheduler/src/partitions/partition', '    this.relay.start()\n', ''],
   'keeps-receipts': ['scheduler/src/partitions/partition', '    this.relay.sweep()\n', ''],
   'snapshot-forgets-receipts': ['scheduler/src/core/partitions/snapshot', 'of receipts) {', 'of []) {'],
-  'runs-without-turn': ['scheduler/src/core/dispatcher', ' || waitsForTurn(this.#ports.state, job)', ''],
-  'turn-ignores-running': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.isCurrent'],
-  'turn-trusts-old-reports': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.runningCount === 0'],
+  'runs-without-turn': ['scheduler/src/core/dispatcher', ' || waitsForTurn(this.#ports.state, job)', '', { knownSeeds: [32] }],
+  'turn-ignores-running': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.isCurrent', { knownSeeds: [32] }],
+  'turn-trusts-old-reports': ['scheduler/src/core/partitions/revise', 'one.isCurrent && one.runningCount === 0', 'one.runningCount === 0', { knownSeeds: [13] }],
   'token-names-no-partition': ['scheduler/src/core/dispatcher', ' + (partition?.index ?? 0)', ''],
   'worker-takes-all': ['scheduler/src/client/partitions/worker-slots', 'return this.running.size < this.#concurrency && count < limit', 'return true'],
-  'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false'],
+  'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false', { knownSeeds: [16] }],
   'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
 })
 
