@@ -49,6 +49,11 @@ it('fails if the patch merely throws', async () => {
   await assert.rejects(search({}, { 1: 'TypeError', 2: 'a' }), /seed 1: TypeError/)
 })
 
+it('with `skipsErrors`, a seed in which the patch merely throws does not count', async () => {
+  assert.deepEqual(await search({}, { 1: 'TypeError', 2: 'a' }, { skipsErrors: true }), [1, 2])
+  await assert.rejects(search({}, { 1: 'TypeError' }, { skipsErrors: true }), /none of 4 seeds/)
+})
+
 it('fails if an invariant outside `caughtBy` reports the bug', async () => {
   assert.deepEqual(await search({ caughtBy: ['a', 'b'] }, { 2: 'b' }), [1, 2])
   await assert.rejects(search({ caughtBy: ['b'] }, { 1: 'a', 2: 'b' }), /seed 1: a/)

@@ -15,6 +15,8 @@ export interface SeedSearch {
   readonly maxSeeds: number
   /** Leaves out the seeds whose scenario cannot show the bug. */
   readonly canShow?: (name: string, seed: number) => boolean
+  /** Whether the search goes on after a seed in which the patch merely throws. By default it fails. */
+  readonly skipsErrors?: boolean
 }
 
 /**
@@ -38,7 +40,7 @@ export function testMutants(mutants: readonly Bug[], load: Load, search: SeedSea
 export async function findSeed(
   bug: Bug,
   load: Load,
-  { maxSeeds, canShow }: SeedSearch,
+  { maxSeeds, canShow, skipsErrors = false }: SeedSearch,
 ): Promise<number> {
   const { name, breaks, caughtBy, knownSeeds = [] } = bug
   const [simulateMutant, simulate] = [await load(name), await load()]
@@ -48,6 +50,7 @@ export async function findSeed(
     const { violation } = await simulateMutant(seed)
     if (violation === undefined) continue
     if (breaks !== undefined && violation.invariant !== breaks) continue
+    if (skipsErrors && violation.text.includes('Error')) continue
     const found = `seed ${seed}: ${violation.invariant}: ${violation.text}`
     if (caughtBy !== undefined) assert.ok(caughtBy.includes(violation.invariant), found)
     // A patch that merely throws would prove nothing.

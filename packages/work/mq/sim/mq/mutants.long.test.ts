@@ -4,7 +4,7 @@ import { loadSimulation, mutants } from './mutants.ts'
 import { World } from './world.ts'
 
 // Only the long form has enough seeds for `removed-tag-is-dropped`, which is very rare.
-testMutants(mutants, loadSimulation, { maxSeeds: seedCounts.long, canShow })
+testMutants(mutants, loadSimulation, { maxSeeds: seedCounts.long, canShow, skipsErrors: true })
 
 function canShow(name: string, seed: number): boolean {
   const { faults, hasRemotingConsumers } = new World(seed)

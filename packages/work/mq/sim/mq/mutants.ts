@@ -11,23 +11,23 @@ import {
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'added-tag-is-filtered': ['server/tag-rollouts', 'unionOf([policy, selection])', 'policy'],
-  'tags-are-lost-beside-a-filter': ['core/selection', 'filters ?? formatTagFilter(tags)', 'filters ?? []'],
+  'tags-are-lost-beside-a-filter': ['core/selection', 'filters ?? formatTagFilter(tags)', 'filters ?? []', { knownSeeds: [15] }],
   'filter-is-not-applied': ['server/dispatcher', '!selects(selection, message)', '!selects({ tags: selection.tags }, message)'],
-  'removed-tag-is-dropped': ['server/tag-rollouts', 'rollout.narrowAt = subscription.topic.end', 'rollout.narrowAt = 0'],
+  'removed-tag-is-dropped': ['server/tag-rollouts', 'rollout.narrowAt = subscription.topic.end', 'rollout.narrowAt = 0', { knownSeeds: [648] }],
   'suspects-come-together': ['server/dispatcher', 'this.#isolator.setAside(subscription, task)', 'false'],
   'lingering-ack-is-answered': ['server/broker', 'await this.store.durable(mayLinger)', 'if (!mayLinger) await this.store.durable()'],
   'recalled-id-stays-taken': ['server/duplicates', 'recent.find(endOf(name)) !== 0', 'true'],
   'hand-over-ends-before-flush': ['server/carried-messages', 'await broker.send(message)', 'broker.send(message).catch(() => {})'],
-  'remoting-commit-covers-other-queues': ['core/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))'],
+  'remoting-commit-covers-other-queues': ['core/commit-steps', 'progress.offsets.with(queue, offset)', 'progress.offsets.map((one) => Math.max(one, offset))', { knownSeeds: [12] }],
   'remoting-commit-acknowledges-retries': ['remoting/groups/committer', 'reader.deliveredTasks.has(task)', 'true'],
   'remoting-late-commit-rewinds': ['remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()'],
   'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= isReplaying ? -1 : subscription.moveCount', 'if (reader.queue >= 0) return false'],
-  'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]'],
+  'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]', { knownSeeds: [12] }],
   'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this'],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined"],
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'member, request)\n    await this.broker.store.durable()', 'member, request)'],
-  'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false'],
-  'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)'],
+  'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false', { knownSeeds: [540] }],
+  'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)', { knownSeeds: [16] }],
 })
 
 /** @param name the bug to plant; undefined loads the unchanged code. */
