@@ -53,4 +53,17 @@ export const shopRuns: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The programs that run in more than one shard. */
-export const shardCounts: Readonly<Record<string, number>> = {}
+export const shardCounts: Readonly<Record<string, number>> = {
+  'sim consensus': 4,
+  'sim kv': 4,
+  'sim partitions': 2,
+  'sim raft': 4,
+  'sim scheduler-eviction': 2,
+  'sim workflow': 2,
+  'mutants cluster': 4,
+  'mutants raft': 4,
+  'mutants saga': 4,
+  'mutants scheduler': 4,
+  'mutants tcc-xa': 4,
+  'mutants tx': 4,
+}
