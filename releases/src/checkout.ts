@@ -1,25 +1,36 @@
 /** Installs an earlier release from the history of this repository. */
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { createTemporaryFolder, rootDirectory, type TemporaryFolder } from './releases.ts'
 
 const run = promisify(execFile)
+const gitOptions = ['-c', 'safe.directory=*']
+
+/** Returns the full hash of a commit, branch or tag, or undefined if git does not know it. */
+export function resolveCommit(revision: string): string | undefined {
+  const words = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`]
+  const options = { cwd: rootDirectory, encoding: 'utf8' } as const
+  const { status, stdout, error } = spawnSync('git', [...gitOptions, ...words], options)
+  if (error !== undefined) throw error
+  return status === 0 ? stdout.trim() : undefined
+}
 
 /**
  * Unpacks `commit` and installs the runtime dependencies of its lock file. The checkout also gets a copy of
  * today's `releases/src`, whose imports of Settee then resolve to the earlier release.
- * `withTypes` adds the development dependencies, which the compiler needs.
+ * `withTypes` adds the development dependencies, which the compiler needs. `withBuildTools` also
+ * adds the optional ones, which have the native programs that build the package.
  */
 export async function checkOut(
   commit: string,
-  { withTypes = false } = {},
+  { withTypes = false, withBuildTools = false } = {},
 ): Promise<TemporaryFolder> {
   const folder = createTemporaryFolder()
   try {
     const archive = join(folder.path, 'source.tar')
-    const git = ['-c', 'safe.directory=*', 'archive', `--output=${archive}`, commit]
+    const git = [...gitOptions, 'archive', `--output=${archive}`, commit]
     await run('git', git, { cwd: rootDirectory }).catch((cause: unknown) => {
       const advice = 'in a shallow clone, run "git fetch --unshallow"'
       throw new Error(`git cannot read the commit "${commit}"; ${advice}`, { cause })
@@ -31,8 +42,8 @@ export async function checkOut(
     )
     const install = [
       'ci',
-      ...(withTypes ? [] : ['--omit=dev', '--omit=peer']),
-      '--omit=optional',
+      ...(withTypes || withBuildTools ? [] : ['--omit=dev', '--omit=peer']),
+      withBuildTools ? '--include=optional' : '--omit=optional',
       '--ignore-scripts',
     ]
     await run('npm', [...install, '--prefer-offline'], { cwd: folder.path, env })
