@@ -41,10 +41,11 @@ export function casesOf(
 }
 
 /** A metric's unit, and whether a higher value is the better one. */
-const metrics = {
+export const metrics = {
   opsPerSecond: { unit: 'op/s', higherIsBetter: true },
   opsPerCpuSecond: { unit: 'op/CPU s', higherIsBetter: true },
   cpuUsPerOp: { unit: 'us', higherIsBetter: false },
+  serverCpuUsPerOp: { unit: 'us', higherIsBetter: false },
   cpuUsBesideSql: { unit: 'us', higherIsBetter: false },
   addedCpuUs: { unit: 'us', higherIsBetter: false },
   minMs: { unit: 'ms', higherIsBetter: false },
@@ -248,6 +249,7 @@ export interface BenchProcess {
 /** A child process that {@link startProcess} has started. */
 export interface NodeProcess extends BenchProcess {
   readonly pid: number
+  isRunning(): boolean
   /**
    * Calls one of the `answers` that the child passed to {@link reportReady}. Make one call at a
    * time.
@@ -278,9 +280,11 @@ export async function startProcess(
   return {
     ready,
     pid: child.pid!,
+    isRunning: () => child.connected,
     ask,
     cpuUs: () => ask('cpuUs'),
     async stop() {
+      if (!child.connected) return
       const exited = once(child, 'exit')
       child.disconnect()
       await exited
@@ -382,7 +386,7 @@ export function createReport(name: string, options: BenchOptions): Report {
   }
 }
 
-function round(value: number): number {
+export function round(value: number): number {
   return Number(value.toPrecision(4))
 }
 

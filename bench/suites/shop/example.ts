@@ -3,26 +3,21 @@ import { startPostgres } from '@settee/databases/postgres'
 import { waitForDeliveries } from '@settee/example-shop/external-audit'
 import { waitForPendingWork } from '@settee/example-shop/pending-work'
 import { startShop, type Shop } from '@settee/example-shop/shop'
+import { addRows, buy, shopOptions } from '../../loads/support/purchases.ts'
 import { countJournalFlushes } from './counters.ts'
-import { ownParticipant, participantOf, participantOfPostgres, rowCount } from './system.ts'
+import { ownParticipant, participantOf, participantOfPostgres } from './system.ts'
 import type { System } from './system.ts'
-
-const firstRow = 1000
 
 export async function startExample(stack: AsyncDisposableStack): Promise<System> {
   const postgres = await startPostgres({ args: ['--fsync=on'] })
   stack.defer(() => postgres.stop())
   const shop = await startShop({
+    ...shopOptions,
     db: postgres.url,
-    isCalm: true,
-    purchaseTimeoutMs: 30_000,
-    ports: { http: 0, tx: 0, registry: 0, observe: 0 },
     onProgress: (message) => console.log(message),
   })
   stack.defer(() => shop.stop())
-  const rows = `FROM generate_series(${firstRow}, ${firstRow + rowCount - 1}) AS i`
-  await shop.databases.query('stock', `INSERT INTO stock SELECT 'product-' || i, 100, 1e6 ${rows}`)
-  await shop.databases.query('account', `INSERT INTO accounts SELECT 'user-' || i, 1e8 ${rows}`)
+  await addRows(shop)
   const controlPlane = participantOf('control plane', shop.controlPlane.nodes[0]!.pid)
   return {
     participants: [
@@ -31,15 +26,7 @@ export async function startExample(stack: AsyncDisposableStack): Promise<System>
       participantOfPostgres(postgres.pid, (text) => shop.databases.query('order', text)),
       ownParticipant,
     ],
-    buy(purchase) {
-      const row = firstRow + (purchase % rowCount)
-      const ids = {
-        orderId: `order-${purchase}`,
-        userId: `user-${row}`,
-        productId: `product-${row}`,
-      }
-      return shop.orders.purchase({ ...ids, quantity: 1, paymentDelayMs: 0 })
-    },
+    buy: (purchase) => buy(shop, purchase),
     settle: () => settle(shop),
   }
 }

@@ -5,7 +5,7 @@ import { reportReady } from '@settee/bench'
 import pg from 'pg'
 import { connectLink, listen, openLink, post, services } from './floor-link.ts'
 import type { Handlers, Service } from './floor-link.ts'
-import { rowCount } from './system.ts'
+import { rowCount } from '../../loads/support/purchases.ts'
 
 const [name, connectionString, portsJson] = process.argv.slice(2) as [Service, string, string]
 const ports = JSON.parse(portsJson) as Record<Service | 'server' | 'external', number>

@@ -13,7 +13,8 @@ import { eventually } from '@settee/interop/report'
 import pg from 'pg'
 import { postgresUndoLogDdl } from 'settee/at/postgres'
 import { connectLink, listen, post, services } from './floor-link.ts'
-import { ownParticipant, participantOf, participantOfPostgres, rowCount } from './system.ts'
+import { rowCount } from '../../loads/support/purchases.ts'
+import { ownParticipant, participantOf, participantOfPostgres } from './system.ts'
 import type { System } from './system.ts'
 
 type Ready = Record<'pid' | 'port' | 'webhookPort', number>

@@ -17,9 +17,6 @@ export interface Participant {
   countFlushes?(): Promise<number>
 }
 
-/** So many products and users exist that purchases rarely wait for each other's locks. */
-export const rowCount = 1000
-
 export function participantOf(name: string, pid: number): Participant {
   return { name, pids: () => [pid], cpuUs: () => cpuUsOf(pid) }
 }
