@@ -32,7 +32,7 @@ export interface ComparedRow extends Row, Partial<Judgement> {
   readonly ratioHigh?: number
 }
 
-export const exitCodes = { slower: 2, inconclusive: 3 } as const
+const exitCodes = { slower: 2, inconclusive: 3 } as const
 
 const judgedMetrics: readonly Metric[] = ['opsPerSecond', 'cpuUsPerOp', 'serverCpuUsPerOp']
 

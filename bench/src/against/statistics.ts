@@ -3,9 +3,9 @@
 /** A release has about 50 verdicts, so 95 % would raise a false alarm in most releases. */
 export const confidence = 0.99
 /** A difference counts only if the whole interval lies beyond this factor. */
-export const toleratedFactor = 1.02
+const toleratedFactor = 1.02
 /** "No difference" is inconclusive while the interval allows a slowdown by this factor. */
-export const relevantFactor = 1.1
+const relevantFactor = 1.1
 
 export type Verdict = 'slower' | 'faster' | 'no difference'
 

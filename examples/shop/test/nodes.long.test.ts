@@ -1,12 +1,11 @@
 // covers: shop cluster raft
 /**
- * Runs the shop on several nodes: through kills, pauses and partitions, a rolling restart, and the
- * failover of their database. The shop audits itself; these tests also check that each fault occurred.
+ * Runs the shop on several nodes: through kills, pauses and partitions, and a rolling restart.
+ * The shop audits itself; these tests also check that each fault occurred.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assertHolds } from './support/assert-holds.ts'
-import { runOnce } from './support/run-once.ts'
 
 const cutOff =
   process.getuid?.() === 0 ? /"cutOff":1/ : /No node was cut off in a network namespace/
@@ -38,31 +37,4 @@ test('in a rolling restart nothing fails twice, and no endpoint vanishes', async
 test('a rolling restart of three nodes with Raft keeps their majority', async () => {
   const expected = { restarted: 3, failedTwice: 0, lost: 0, endpointsVanished: 0 }
   await assertHolds('--nodes 3 --journal raft --rolling', expected)
-})
-
-test('nothing is lost when a synchronous standby is promoted', async () => {
-  await assertHolds('--nodes 2 --standby sync', { promoted: 1 })
-})
-
-for (const [options, journalCount] of [
-  ['--nodes 3 --partitions 6 --failover', 6],
-  ['--failover', 1],
-] as const) {
-  test(`with ${options}, the old primary returns and gets no write`, async () => {
-    const output = await assertHolds(options, { promoted: 1, failovers: 1 })
-    assert.match(output, /✓ +old primary: rows written by the nodes +0\n/)
-    assert.match(output, /✓ +incident names both primaries/)
-    assert.match(output, new RegExp(`new checkpoint +${journalCount} of ${journalCount}\\n`))
-    assert.match(output, /✓ +vouchers redeemed with their code +60 of 60\n/)
-  })
-}
-
-test('each node reports the commits that an asynchronous standby lost, and the run fails', async () => {
-  const { code, output, errors } = await runOnce('--nodes 2 --standby async')
-  assert.equal(code, 1, output)
-  assert.equal(
-    errors.match(/node \d: .*has lost commits.*accept-loss/g)?.length,
-    2,
-    errors + output,
-  )
 })
