@@ -1,9 +1,11 @@
 // covers: bench
 import assert from 'node:assert/strict'
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { readReleaseCommits } from '@settee/releases/published'
 import manifest from '../package.json' with { type: 'json' }
@@ -13,16 +15,29 @@ import type { ComparedRow } from '../src/against/results.ts'
 const metrics = ['opsPerSecond', 'cpuUsPerOp', 'serverCpuUsPerOp', 'p50Ms', 'p99Ms']
 const versions = { candidate: manifest.version, baseline: '0.3.0' }
 
-function bench(...words: string[]): SpawnSyncReturns<string> {
+async function bench(...words: string[]) {
   const main = join(import.meta.dirname, '../src/main.ts')
-  return spawnSync(process.execPath, [main, ...words], { encoding: 'utf8' })
+  const child = spawn(process.execPath, [main, ...words])
+  const [stdout, stderr, [status]] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'close'),
+  ])
+  return { status, stdout, stderr }
 }
 
 for (const name of listLoads()) {
   test(`${name} runs with the working tree and with 0.3.0, each with its own code`, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'settee-against-'))
     const file = join(folder.path, 'rows.json')
-    const { status, stdout, stderr } = bench(name, '--against', '0.3.0', '--quick', '--json', file)
+    const { status, stdout, stderr } = await bench(
+      name,
+      '--against',
+      '0.3.0',
+      '--quick',
+      '--json',
+      file,
+    )
     assert.equal(status, 0, stdout + stderr)
     const services = ['order', 'stock', 'account', 'shipping', 'mail'].map(
       (one) => `${one} service`,
@@ -51,7 +66,7 @@ for (const name of listLoads()) {
   })
 }
 
-test('a release without workflows, an unknown release and a wrong option are refused', () => {
+test('a release without workflows, an unknown release and a wrong option are refused', async () => {
   const refusals = [
     ['workflow --against 0.2.0 --candidate 0.3.0', /^0\.2\.0 lacks a feature .*defineWorkflow/m],
     ['tx --against 9.9.9', /neither a git commit nor one of the releases .*0\.3\.0/],
@@ -59,7 +74,7 @@ test('a release without workflows, an unknown release and a wrong option are ref
     ['tx --starts 4', /need --against/],
   ] as const
   for (const [words, message] of refusals) {
-    const { status, stderr } = bench(...words.split(' '))
+    const { status, stderr } = await bench(...words.split(' '))
     assert.equal(status, 1, stderr)
     assert.match(stderr, message)
   }
