@@ -27,6 +27,10 @@ export const repeatedTests: readonly RepeatedTest[] = [
     file: 'packages/product/server/test/gateway/topics-kill.long.test.ts',
     env: { KILL_ROUNDS: '200' },
   },
+  {
+    file: 'packages/product/server/test/gateway/faults.long.test.ts',
+    env: { FAULT_SEEDS: '21-40' },
+  },
   { file: 'packages/data/dbproxy/test/differential.test.ts', env: { DIFFERENTIAL_SEEDS: '6' } },
   {
     file: 'packages/data/dbproxy/test/differential.integration.test.ts',

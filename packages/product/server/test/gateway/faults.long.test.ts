@@ -1,10 +1,13 @@
 // covers: gateway
-/** Many seeds of the faults between sites. In every second one, a site has two nodes. */
+/**
+ * Many seeds of the faults between sites. In every second one, a site has two nodes.
+ * `.ci/run --long` repeats this file with the seeds 21 to 40.
+ */
 import { after, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'
 import { runFaults } from '../support/site-faults.ts'
 
-const [first, last = first] = (process.env['FAULT_SEEDS'] ?? '1-40').split('-').map(Number)
+const [first, last = first] = (process.env['FAULT_SEEDS'] ?? '1-20').split('-').map(Number)
 const database = await sharePostgres()
 after(() => database.stop())
 
