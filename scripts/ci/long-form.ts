@@ -40,6 +40,12 @@ export const repeatedTests: readonly RepeatedTest[] = [
     file: 'packages/transactions/at/src/postgres/undo-property.system.test.ts',
     env: { UNDO_SEEDS: '220' },
   },
+  ...['postgres', 'mysql', 'mariadb'].flatMap((dialect) =>
+    ['401-800', '801-1200', '1201-1600', '1601-2000'].map((seeds) => ({
+      file: `packages/transactions/at/test/generated-schemas/${dialect}.long.test.ts`,
+      env: { SCHEMA_SEEDS: seeds },
+    })),
+  ),
 ]
 
 /** Beside all integration tests. */

@@ -41,7 +41,13 @@ const plantedFaults = [
   ['a rollback that undoes nothing', keepChanges, /^a rollback has not restored/],
 ] as const
 
-export function testGeneratedSchemas(dialect: Dialect, seedCount: number): void {
+/** The seeds of the long tests. `.ci/run --long` repeats these tests with the seeds up to 2,000. */
+export const longSeeds: string = process.env['SCHEMA_SEEDS'] ?? '1-400'
+
+/** @param seeds the first and the last one, as in `1-30`. */
+export function testGeneratedSchemas(dialect: Dialect, seeds: string): void {
+  const [firstSeed, lastSeed] = seeds.split('-').map(Number) as [number, number]
+  assert.ok(firstSeed <= lastSeed, `the seeds must be a range such as 1-30, not "${seeds}"`)
   describe(`generated schemas on ${dialect}`, () => {
     let database: Database
     const seen = new Set<string>()
@@ -50,8 +56,8 @@ export function testGeneratedSchemas(dialect: Dialect, seedCount: number): void 
     })
     after(() => database?.[Symbol.asyncDispose]())
 
-    for (let first = 1; first <= seedCount; first += seedsPerTest) {
-      const last = Math.min(first + seedsPerTest - 1, seedCount)
+    for (let first = firstSeed; first <= lastSeed; first += seedsPerTest) {
+      const last = Math.min(first + seedsPerTest - 1, lastSeed)
       test(`seeds ${first} to ${last} commit as without Settee, and roll back completely`, async () => {
         for (let seed = first; seed <= last; seed++) {
           const failure = await runSeed(database, seed, { count: (event) => seen.add(event) })
@@ -67,7 +73,7 @@ export function testGeneratedSchemas(dialect: Dialect, seedCount: number): void 
 
     for (const [name, plantFault, problem] of plantedFaults) {
       test(`the checks notice ${name}`, async () => {
-        for (let seed = 1; seed <= seedCount; seed++) {
+        for (let seed = firstSeed; seed <= lastSeed; seed++) {
           const failure = await runSeed(database, seed, { plantFault })
           if (failure !== undefined && problem.test(failure.problem)) return
         }

@@ -1,4 +1,4 @@
 import { mysqlFlavour } from '@settee/databases/mysql-flavour'
 import { testGeneratedSchemas } from './cases.ts'
 
-testGeneratedSchemas(mysqlFlavour(), 30)
+testGeneratedSchemas(mysqlFlavour(), '1-30')

@@ -1,3 +1,3 @@
-import { testGeneratedSchemas } from './cases.ts'
+import { longSeeds, testGeneratedSchemas } from './cases.ts'
 
-testGeneratedSchemas('postgres', 2000)
+testGeneratedSchemas('postgres', longSeeds)

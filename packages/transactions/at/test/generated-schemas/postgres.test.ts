@@ -1,3 +1,3 @@
 import { testGeneratedSchemas } from './cases.ts'
 
-testGeneratedSchemas('postgres', 30)
+testGeneratedSchemas('postgres', '1-30')
