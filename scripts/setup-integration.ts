@@ -7,7 +7,7 @@
  */
 import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
-import { existsSync, globSync, rmSync } from 'node:fs'
+import { existsSync, globSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { findMysqld, mysqlFolder, startMysql } from '@settee/databases/mysql'
 import { rootDirectory } from './tool.ts'
@@ -91,6 +91,10 @@ function checkGo(): number {
 
 function installProject(name: string): number {
   const folder = join(import.meta.dirname, '../interop', name)
+  const changedMsOf = (file: string): number =>
+    statSync(join(folder, file), { throwIfNoEntry: false })?.mtimeMs ?? 0
+  // npm writes its list of packages last, so an interrupted installation counts as none.
+  if (changedMsOf('node_modules/.package-lock.json') > changedMsOf('package-lock.json')) return 0
   console.log(`npm ci in ${folder}`)
   // Under `npm run`, npm passes the omit=peer of our .npmrc on.
   const result = spawnSync('npm', ['ci', '--include=peer', '--no-audit', '--no-fund'], {
