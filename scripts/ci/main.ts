@@ -125,9 +125,9 @@ async function run(): Promise<void> {
       deferred: new Set(checks.filter(isDeferred)),
       seconds: options.seconds - elapsedSeconds(),
       signal: interruption.signal,
-      onStart(step) {
+      onStart(step, logFile) {
         stampsAtStart.set(step, stampTree(root))
-        console.log(report.formatStart(step, durations))
+        console.log(report.formatStart(step, logFile, durations))
       },
       onOutcomes: (step, outcomes) => keepResults(step, outcomes, stored.at(-1)),
       onEnd(step) {

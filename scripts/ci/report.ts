@@ -7,9 +7,9 @@ import type { EndedStep, Step } from './steps.ts'
 /** `--status` names the files of a step only up to this number, unless they have failed. */
 const maxNamedFiles = 12
 
-export function formatStart({ name, checks }: Step, durations: Durations): string {
+export function formatStart({ name, checks }: Step, logFile: string, durations: Durations): string {
   const files = checks.length > 1 ? `, ${describeWork(checks, durations)}` : ''
-  return `--- ${name} starts${files}`
+  return `--- ${name} starts${files}; output in ${logFile}`
 }
 
 export function formatStep(step: EndedStep): string {

@@ -21,7 +21,7 @@ export interface RunOptions extends PendingOptions {
   /** The time after which the run must have ended; Infinity for no limit. */
   readonly seconds: number
   readonly signal: AbortSignal
-  readonly onStart: (step: Step) => void
+  readonly onStart: (step: Step, logFile: string) => void
   readonly onOutcomes: (step: Step, outcomes: readonly Outcome[]) => void
   readonly onEnd: (step: EndedStep) => void
 }
@@ -82,8 +82,7 @@ class Run {
     if (this.#signal.aborted) return
     const { installation, signal, onStart, onEnd } = this.#options
     const step = { name, command: installation[name], checks: [] }
-    onStart(step)
-    onEnd(await this.#runner.run(step, { signal, limitSeconds: minHangSeconds }))
+    onEnd(await this.#runner.run(step, { signal, limitSeconds: minHangSeconds, onStart }))
   }
 
   /**
@@ -112,10 +111,9 @@ class Run {
       const awaited = isBackground ? this.#checks : step.checks
       const expected = awaited.reduce((sum, check) => sum + expectSeconds(check, durations), 0)
       const limitSeconds = Math.max(minHangSeconds, Math.ceil(4 * expected))
-      onStart(step)
       const onOutcomes = (outcomes: readonly Outcome[]): void =>
         this.#options.onOutcomes(step, outcomes)
-      const options = { signal: this.#signal, limitSeconds, isBackground, onOutcomes }
+      const options = { signal: this.#signal, limitSeconds, isBackground, onStart, onOutcomes }
       onEnd(await this.#runner.run(step, options))
     }
   }

@@ -32,7 +32,7 @@ function createCheckout(t: TestContext, files: Record<string, string>, steps = [
   const scripts = {
     ...Object.fromEntries(['prepare', 'precheck', 'setup:integration'].map((one) => [one, 'true'])),
     test: 'node scripts/test.ts',
-    check: 'grep -q fine README.md',
+    check: 'cat README.md',
     'test:long': 'node scripts/test.ts --tier long --processes 2',
   }
   const all = {
@@ -58,7 +58,11 @@ function createCheckout(t: TestContext, files: Record<string, string>, steps = [
     const words = ['.ci/run', '--long', ...steps, ...args]
     const child = spawn('bash', words, {
       cwd: root,
-      env: { ...Object.fromEntries(variables), FAULT_SEEDS: '7' },
+      env: {
+        ...Object.fromEntries(variables),
+        FAULT_SEEDS: '7',
+        npm_config_node_options: '--test-skip-pattern=fails',
+      },
     })
     const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     const result = ended.then(([output, errors, [code]]) => ({ output: errors + output, code }))
@@ -104,10 +108,17 @@ test('a resumed run repeats only what has not passed on this source and prose', 
   execFileSync('git', ['add', '--all'], { cwd: root })
   await start('--record')
   assert.deepEqual(await listLeft(), [])
+  execFileSync('git', ['update-index', '--assume-unchanged', 'README.md'], { cwd: root })
   write('README.md', 'fine, and longer')
   assert.deepEqual(await listLeft(), ['not run check'])
   write('packages/work/a/src/new.ts', '')
   assert.equal((await listLeft()).length, 3)
+})
+
+test('a program that has run no test fails', async (t) => {
+  const { start, listLeft } = createCheckout(t, { 'README.md': '0 passed, 0 failed\n' }, ['check'])
+  assert.equal((await start()).code, 1)
+  assert.deepEqual(await listLeft(), ['failed check'])
 })
 
 test('the results of two shards on two machines add up', async (t) => {

@@ -21,6 +21,8 @@ export interface StepOptions {
   /** After this time the step has hung, and its unfinished checks fail. */
   readonly limitSeconds: number
   readonly isBackground?: boolean
+  /** Gets the file that has the step's output while it runs. */
+  readonly onStart?: (step: Step, logFile: string) => void
   /** Gets each outcome once, and that of a test file while the step's other files still run. */
   readonly onOutcomes?: (outcomes: readonly Outcome[]) => void
 }
@@ -50,6 +52,7 @@ export class StepRunner implements Disposable {
   async run(step: Step, options: StepOptions): Promise<EndedStep> {
     const { signal = new AbortController().signal, limitSeconds, isBackground = false } = options
     const prefix = this.#path(String(++this.#stepCount))
+    options.onStart?.(step, `${prefix}.log`)
     const files = step.checks.flatMap(({ file }) => file ?? [])
     const words = [...step.command.words]
     if (files.length > 0) {
@@ -114,7 +117,8 @@ export class StepRunner implements Disposable {
 }
 
 /** The variables with which a contributor replays a failure. They would shrink or change a check. */
-const tuning = /_(SEEDS?|ROUNDS)$|^(KILL|TEST)_|^(ARCHIVE_RECORD_MIB|DATABASE_MYSQL_FLAVOUR)$/
+const tuning =
+  /_(SEEDS?|ROUNDS)$|^(KILL|TEST)_|^(ARCHIVE_RECORD_MIB|DATABASE_MYSQL_FLAVOUR|NPM_CONFIG_NODE_OPTIONS)$/i
 
 /** A command without a closing line counts as one test. */
 function readWholeOutcome(
@@ -127,10 +131,11 @@ function readWholeOutcome(
   const [, passed = ending.exitCode === 0 ? 1 : 0, failed = 0, survived] = lines.at(-1) ?? []
   // In the background, the time on the clock is mostly that of waiting for the CPU.
   const seconds = Math.min(ending.wallSeconds, isBackground ? ending.cpuSeconds : Infinity)
+  const hasPassed = ending.exitCode === 0 && !hasHung && Number(passed) > 0
   return {
     check,
     passed: Number(passed),
-    failed: Math.max(Number(failed), ending.exitCode === 0 && !hasHung ? 0 : 1),
+    failed: Math.max(Number(failed), hasPassed ? 0 : 1),
     ...(survived === undefined ? {} : { survived: Number(survived) }),
     seconds: Math.round(seconds),
   }

@@ -42,7 +42,11 @@ function digestFiles(values: ReadonlyMap<string, string>): Tree {
 function listBlobs(root: string): Map<string, string> {
   const staged = listFiles(root, '--stage').map((line) => /^(\S+ \S+) \d\t([^]*)/.exec(line)!)
   const blobs = new Map(staged.map(([, blob, path]) => [path!, blob!]))
-  const changed = listFiles(root, '--modified', '--others', '--exclude-standard')
+  // Git reports no change to a file with the flag assume-unchanged or skip-worktree.
+  const flagged = listFiles(root, '-v').flatMap((line) =>
+    /^[a-zS]/.test(line) ? line.slice(2) : [],
+  )
+  const changed = [...flagged, ...listFiles(root, '--modified', '--others', '--exclude-standard')]
   for (const path of changed) blobs.delete(path)
   const present = changed.filter((path) => statOf(root, path)?.isFile() === true)
   const input = present.map((path) => `${path}\n`).join('')

@@ -12,12 +12,14 @@ const texts: Record<string, string> = {
   [`${mq}/test/kill.test.ts`]: "import './support/nodes.ts'",
   [`${mq}/test/limits.test.ts`]: '',
   [`${mq}/test/soak.long.test.ts`]: '',
-  [`${mq}/test/support/nodes.ts`]: "import './ports.ts'",
+  [`${mq}/test/support/nodes.ts`]:
+    "import './ports.ts'\nfork(new URL('child.ts', import.meta.url))",
   [queue]: '// covers: mq console\n',
   [names]: '// covers: releases\n',
   'packages/product/console/src/api.ts': '',
   'interop/java/client/pom.xml': '',
   'interop/suites/rocketmq.ts': '// covers: mq java/client\n',
+  'interop/suites/spring.ts': "// covers: java/client\nimport './rocketmq/broker.ts'",
 }
 
 function repositoryOf(all: Record<string, string>) {
@@ -39,7 +41,10 @@ for (const [changed, expected] of [
   ['packages/transactions/tx/src/protocol/peer.ts', []],
   ['tools/sim/src/main.ts', ['replication']],
   ['interop/suites/rocketmq/run.ts', ['rocketmq']],
-  ['interop/java/client/pom.xml', ['rocketmq']],
+  ['interop/java/client/pom.xml', ['rocketmq', 'spring']],
+  ['interop/suites/rocketmq/broker.ts', ['rocketmq', 'spring']],
+  ['interop/suites/spring.ts', ['spring']],
+  [`${mq}/test/support/child.ts`, [`${mq}/test/kill.test.ts`]],
 ] as const) {
   test(`a change of ${changed} selects the checks that own it`, () => {
     const tests = Object.keys(texts).filter((path) => path.endsWith('.test.ts'))

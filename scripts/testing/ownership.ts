@@ -5,8 +5,8 @@
  */
 import { posix } from 'node:path'
 import { isTestFile, packageNameOf, type Repository } from '../tidy/repository.ts'
-import { importsOf } from '../tidy/source-text.ts'
 import { tierOf } from './tiers.ts'
+import { readUsedFiles } from './used-files.ts'
 
 export interface SelectedCheck {
   readonly kind: 'system' | 'integration' | 'long' | 'sim' | 'interop'
@@ -66,20 +66,9 @@ function findTestReason(
   const covered = declaredOwnersOf(repository.read(test)!) ?? [ownerOf(test)]
   const owner = covered.find((name) => owners.has(name))
   if (owner !== undefined) return `it covers ${owner}`
-  const support = listSupportFiles(repository, test).find((path) => changed.includes(path))
+  const used = readUsedFiles(repository, test)
+  const support = changed.find((path) => isTestFile(path) && used.has(path))
   return support === undefined ? undefined : `it uses ${support}`
-}
-
-/** The test support that a test reaches through relative imports. */
-function listSupportFiles(repository: Repository, test: string): string[] {
-  const reached = new Set([test])
-  for (const path of reached) {
-    for (const { specifier } of importsOf(repository.read(path) ?? '')) {
-      const target = posix.join(posix.dirname(path), specifier)
-      if (specifier.startsWith('.') && isTestFile(target)) reached.add(target)
-    }
-  }
-  return [...reached]
 }
 
 function selectSimulations(repository: Repository, owners: ReadonlySet<string>): SelectedCheck[] {
@@ -92,16 +81,17 @@ function selectSimulations(repository: Repository, owners: ReadonlySet<string>):
     })
 }
 
-/** An interop program runs if one of its own files has changed, or a protocol that it covers. */
+/** An interop program runs if a file that it owns or uses has changed, or a protocol that it covers. */
 function selectInterop(repository: Repository, changed: readonly string[]): SelectedCheck[] {
   return repository.files
     .filter((path) => /^interop\/suites\/[^/.]+\.ts$/.test(path))
     .flatMap((program) => {
       const name = posix.basename(program, '.ts')
       const covered = declaredOwnersOf(repository.read(program)!) ?? []
+      const used = readUsedFiles(repository, program)
       const cause = changed.find(
         (path) =>
-          path === program ||
+          (path.startsWith('interop/suites/') && used.has(path)) ||
           path.startsWith(`interop/suites/${name}/`) ||
           covered.some((owner) => path.startsWith(`interop/${owner}/`)) ||
           (protocolFile.test(path) && covered.includes(ownerOf(path))),
