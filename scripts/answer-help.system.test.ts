@@ -10,12 +10,14 @@ const { scripts } = JSON.parse(readFileSync(join(rootDirectory, 'package.json'),
 }
 
 test('with --help, each command prints its usage and does nothing else', () => {
-  for (const name of ['test', 'check', 'new', 'bench', 'interop', 'sim', 'mutants']) {
+  const page = readFileSync(join(rootDirectory, 'CONTRIBUTING.md'), 'utf8')
+  const listed = page.match(/(?<=^\| `npm run )[\w:]+/gm)!
+  for (const name of ['test', ...listed.filter((one) => scripts[one]!.startsWith('node '))]) {
     const [, file] = scripts[name]!.split(' ')
     const output = execFileSync(process.execPath, [join(rootDirectory, file!), '--help'], {
       encoding: 'utf8',
     })
-    assert.match(output, new RegExp(`^npm (run )?${name} (\\[|-- ).*: `))
+    assert.match(output, new RegExp(`^npm (run )?${name}( (\\[|-- ).*)?: `))
     assert.doesNotMatch(output, /^ \*|^import/m)
   }
 })

@@ -4,6 +4,7 @@
  * is derived from its manifest: it references the package's dependencies and excludes unpublished
  * files.
  */
+import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -87,14 +87,17 @@ test('names select steps and files by their beginning, and --except omits them',
   const select = (...args: string[]) => namesOf(selectByName(short, readOptions(args)))
   assert.deepEqual(select('sim s', '--except', 'sim sc'), ['sim saga', 'sim state'])
   assert.deepEqual(select('scripts/ci/checks'), ['scripts/ci/checks.test.ts'])
+  assert.deepEqual(select('./scripts/ci/checks'), ['scripts/ci/checks.test.ts'])
+  assert.deepEqual(select('--changed', '--except', 'long'), namesOf(short))
+  assert.deepEqual(select('interop/', '--except', 'interop'), select('interop/'))
   assert.throws(() => select('--except', 'simm'), /begins with "simm"[^]*\n {2}sim saga\n/)
 })
 
 for (const [args, message] of [
   ['--shard 0/2', /--shard must be I\/N/],
   ['--shard 3/2', /--shard must be I\/N/],
-  ['--minutes 0', /--minutes must be above 0/],
-  ['--minutes 10m', /--minutes must be above 0/],
+  ['--minutes 0', /--minutes must be a number above 0/],
+  ['--minutes 10m', /--minutes must be a number above 0/],
   ['--long --changed', /exclude each other/],
   ['--status --resume', /exclude each other/],
   ['--changed main sim', /one BASE/],

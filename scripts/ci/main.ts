@@ -7,8 +7,8 @@
  *                   interop programs, Kubernetes, mutants, benchmarks and the manual's site.
  * `--changed [BASE]`  Runs `npm run check`, `npm test`, the shop, and the slower checks that the
  *                   changes since BASE own.
- * `NAME...`           Selects the steps or test files whose names begin with NAME, such as `sim`,
- *                   'interop rpc' or `packages/work/mq`.
+ * `NAME...`           Selects the steps whose names begin with NAME, such as `sim` or 'interop rpc',
+ *                   or else the test files whose paths do, such as `packages/work/mq`.
  * `--except NAME`     Omits those. It can be repeated.
  * `--shard I/N`       Selects the Ith of N parts, which are balanced by the recorded durations.
  * `--resume`          Runs only the checks that have not yet passed on this tree.
@@ -36,7 +36,8 @@ import type { Outcome, Result, Status } from './results.ts'
 import { runChecks } from './run-checks.ts'
 import { describePlan, selectShard } from './shards.ts'
 import type { EndedStep, Step } from './steps.ts'
-import { identifyTree, resultsFolder, stampTree, type Tree } from './tree.ts'
+import { identifyTree, isOutput, kindOf, listEditedFiles, resultsFolder } from './tree.ts'
+import { stampTree, type Stamps, type Tree } from './tree.ts'
 import { judgeRun } from './verdict.ts'
 
 const installation = {
@@ -54,7 +55,7 @@ const readText = (file: string): string => checkout.repository.read(file)!
 const firstSeed = 1 + Number.parseInt(tree.source.slice(0, 7), 16)
 
 const { options, all, selected } = readCommandLine()
-const stampsAtStart = new Map<Step, Tree>()
+const stampsAtStart = new Map<Step, Stamps>()
 if (options.shard.count > 1) console.log(describePlan(options.shard, durations))
 if (options.action === 'record') record()
 else if (options.action === 'status') printStatus()
@@ -76,8 +77,9 @@ function listChecks({ form, base }: Options): Check[] {
   if (form === 'short') return listShortChecks(checkout)
   if (form === 'long') return listLongChecks(checkout, firstSeed)
   const changes = listChangedFiles(base)
-  console.log(`Files that have changed since ${changes.base}: ${changes.files.length}`)
-  const owned = selectChecks(checkout.repository, checkout.testFiles, changes.files)
+  const files = changes.files.filter((path) => !isOutput(path))
+  console.log(`Files that have changed since ${changes.base}: ${files.length}`)
+  const owned = selectChecks(checkout.repository, checkout.testFiles, files)
   for (const { kind, name, reason } of owned) console.log(`${kind} ${name}: ${reason}`)
   return listChangedChecks(checkout, owned)
 }
@@ -104,6 +106,7 @@ function printStatus(): void {
 }
 
 async function run(): Promise<void> {
+  const stamps = stampTree(root)
   const before = readStatuses()
   const checks = selected.filter((one) => options.action === 'run' || isLeft(before.get(one)!))
   console.log(`To run on the source ${tree.source}: ${report.describeWork(checks, durations)}`)
@@ -137,6 +140,9 @@ async function run(): Promise<void> {
     })
   }
   console.log(report.formatSummary(steps, elapsedSeconds()))
+  const edited = listEditedFiles(root, stamps)
+  if (edited.length > 0) console.log(report.formatEdited(edited))
+  if (interruption.signal.aborted) console.log('\nThe run was interrupted; continue with --resume.')
   const statuses = readStatuses()
   console.log(`\n${report.formatLeft(statuses, durations)}`)
   const verdict = judgeRun(checks, steps, statuses, options.seconds < Infinity)
@@ -146,9 +152,10 @@ async function run(): Promise<void> {
 
 /** A result is kept only if the files that its check reads have been those of the run's start. */
 function keepResults(step: Step, outcomes: readonly Outcome[], latest: Result | undefined): void {
-  const [content, stamps, before] = [identifyTree(root), stampTree(root), stampsAtStart.get(step)!]
+  const content = identifyTree(root)
+  const editedKinds = listEditedFiles(root, stampsAtStart.get(step)!).map(kindOf)
   const isSame = (kind: keyof Tree): boolean =>
-    content[kind] === tree[kind] && stamps[kind] === before[kind]
+    content[kind] === tree[kind] && !editedKinds.includes(kind)
   const valid = step.checks.filter(
     (one) => isSame('source') && (!one.readsProse || isSame('prose')),
   )

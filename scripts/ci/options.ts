@@ -43,7 +43,9 @@ export function readOptions(args: readonly string[]): Options {
   if (form === 'changed' && positionals.length > 1) throw new Error('--changed takes one BASE')
   const minutes = Number(values.minutes ?? Infinity)
   if (values.minutes !== undefined && !(minutes > 0 && minutes <= maxMinutes)) {
-    throw new Error(`--minutes must be above 0 and at most ${maxMinutes}, not "${values.minutes}"`)
+    throw new Error(
+      `--minutes must be a number above 0 and at most ${maxMinutes}, not "${values.minutes}"`,
+    )
   }
   return {
     form,
@@ -59,18 +61,18 @@ export function readOptions(args: readonly string[]): Options {
 /** @throws an error that lists the steps, if a prefix selects no check. */
 export function selectByName(
   checks: readonly Check[],
-  { wanted, unwanted }: Pick<Options, 'wanted' | 'unwanted'>,
+  { form, wanted, unwanted }: Options,
 ): Check[] {
-  const matches = ({ name, step }: Check, prefix: string): boolean =>
-    step.startsWith(prefix) || name.startsWith(prefix)
-  for (const prefix of [...wanted, ...unwanted]) {
-    if (checks.some((check) => matches(check, prefix))) continue
+  function findNamed(prefix: string): Check[] {
+    const ofSteps = checks.filter(({ step }) => step.startsWith(prefix))
+    if (ofSteps.length > 0) return ofSteps
+    const ofPath = checks.filter(({ name }) => name.startsWith(prefix.replace(/^\.\//, '')))
+    // The steps of `--changed` depend on the change, so `--except long` may find nothing to omit.
+    if (ofPath.length > 0 || form === 'changed') return ofPath
     const steps = [...new Set(checks.map(({ step }) => `  ${step}`))].join('\n')
     throw new Error(`No step and no test file begins with "${prefix}". The steps are:\n${steps}`)
   }
-  return checks.filter(
-    (check) =>
-      (wanted.length === 0 || wanted.some((prefix) => matches(check, prefix))) &&
-      !unwanted.some((prefix) => matches(check, prefix)),
-  )
+  const included = new Set(wanted.length === 0 ? checks : wanted.flatMap(findNamed))
+  const omitted = new Set(unwanted.flatMap(findNamed))
+  return checks.filter((check) => included.has(check) && !omitted.has(check))
 }

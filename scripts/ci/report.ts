@@ -56,6 +56,12 @@ function formatFailure({ name, output }: EndedStep): string {
   return `\n=== ${name} has failed\n${shown.join('\n')}`
 }
 
+export function formatEdited(paths: readonly string[]): string {
+  const named =
+    paths.slice(0, maxNamedFiles).join(', ') + (paths.length > maxNamedFiles ? ', …' : '')
+  return `\nThese files have changed during the run, which invalidates results: ${named}`
+}
+
 /** @param namesAll whether to name every test file that is left. */
 export function formatStatus(
   statuses: ReadonlyMap<Check, Status>,

@@ -154,6 +154,7 @@ test('the result of a test file is stored while the others run, and outlasts Ctr
   await until(() => fs.existsSync(join(root, '.ci/results/local.jsonl')))
   run.child.kill('SIGINT')
   assert.equal((await run).code, 1)
+  assert.match((await run).output, /interrupted; continue with --resume/)
   assert.deepEqual(await listLeft(), ['not run check', `not run ${second}`])
 })
 
@@ -183,6 +184,9 @@ test('a result is not kept if a source was edited while its check ran, even if i
     writeFileSync('edited.ts', 'other'); writeFileSync('edited.ts', '')
     test('gets no variable for replays', () => { if (process.env.FAULT_SEEDS) throw 1 })`
   const { start, listLeft } = createCheckout(t, { [first]: editing, 'edited.ts': '' }, ['long'])
-  assert.match((await start()).output, /results of long are not kept[^]*\n2 passed, 0 failed\n$/)
+  assert.match(
+    (await start()).output,
+    /results of long are not kept[^]*invalidates results: edited\.ts\n[^]*\n2 passed, 0 failed\n$/,
+  )
   assert.deepEqual(await listLeft(), [`not run ${first}`])
 })

@@ -14,7 +14,7 @@ export interface Tree {
 export const resultsFolder = '.ci/results'
 
 /** They follow from the results, so they must not invalidate them. */
-function isOutput(path: string): boolean {
+export function isOutput(path: string): boolean {
   return path.startsWith(`${resultsFolder}/`) || path === 'scripts/testing/durations.json'
 }
 
@@ -22,17 +22,30 @@ export function identifyTree(root: string): Tree {
   return digestFiles(listBlobs(root))
 }
 
-/** Digests of the times of modification. They also show an edit that has been undone since. */
-export function stampTree(root: string): Tree {
+/** The time of modification of each file. It also shows an edit that has been undone since. */
+export type Stamps = ReadonlyMap<string, number | undefined>
+
+export function stampTree(root: string): Stamps {
   const paths = listFiles(root, '--cached', '--others', '--exclude-standard')
-  return digestFiles(new Map(paths.map((path) => [path, String(statOf(root, path)?.mtimeMs)])))
+  return new Map(paths.map((path) => [path, statOf(root, path)?.mtimeMs]))
+}
+
+/** The files that have been written, added or deleted since `before`. */
+export function listEditedFiles(root: string, before: Stamps): string[] {
+  const now = stampTree(root)
+  const paths = [...new Set(before.keys()).union(now)]
+  return paths.filter((path) => !isOutput(path) && before.get(path) !== now.get(path))
+}
+
+export function kindOf(path: string): keyof Tree {
+  return isProse(path) ? 'prose' : 'source'
 }
 
 function digestFiles(values: ReadonlyMap<string, string>): Tree {
   const hashes = { source: createHash('sha256'), prose: createHash('sha256') }
   for (const path of [...values.keys()].toSorted()) {
     if (isOutput(path)) continue
-    hashes[isProse(path) ? 'prose' : 'source'].update(`${path}\0${values.get(path)}\0`)
+    hashes[kindOf(path)].update(`${path}\0${values.get(path)}\0`)
   }
   const digest = (kind: keyof Tree): string => hashes[kind].digest('hex').slice(0, 16)
   return { source: digest('source'), prose: digest('prose') }

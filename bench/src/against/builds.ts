@@ -47,7 +47,8 @@ export function findSource(name: string): Source {
       `Git does not have the release "${name}". Enter its commit in releases/README.md, or in a shallow clone run "git fetch --unshallow".`,
     )
   }
-  const names = [...releases.keys()].join(', ')
+  // The releases that are named by their commit are too old for a comparison.
+  const names = [...releases.keys()].filter((one) => one.includes('.')).join(', ')
   throw new Error(`"${name}" is neither a git commit nor one of the releases ${names}.`)
 }
 

@@ -3,6 +3,7 @@
  * of the console. It needs the Chromium that `npm run setup:integration` installs. The package ships
  * the pictures, so keep them few and small.
  */
+import '../../../scripts/answer-help.ts'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'

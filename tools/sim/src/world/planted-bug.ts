@@ -129,7 +129,10 @@ export function readPatched(
   let source = readFileSync(new URL(path, root), 'utf8')
   for (const { from, to } of patches.filter((one) => one.path === path)) {
     const count = source.split(from).length - 1
-    assert(count === 1, `mutant ${name}: its snippet is ${count} times in ${path}:\n${from}`)
+    assert(
+      count === 1,
+      `mutant ${name}: its snippet is ${count} times in ${path}; update the planted bug so that it matches once:\n${from}`,
+    )
     source = source.replace(from, () => to)
   }
   return source

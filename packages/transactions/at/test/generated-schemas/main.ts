@@ -10,15 +10,16 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string', default: '1' },
     reduce: { type: 'boolean' },
+    help: { type: 'boolean' },
   },
 })
 const dialect = (['postgres', 'mysql', 'mariadb'] as const).find((one) => one === positionals[0])
 const seeds = values.seed
   .split(',')
   .flatMap((first) => Array.from({ length: Number(values.seeds) }, (_, n) => Number(first) + n))
-if (dialect === undefined || seeds.length === 0 || !seeds.every(Number.isInteger)) {
+if (values.help || dialect === undefined || seeds.length === 0 || !seeds.every(Number.isInteger)) {
   console.error('usage: main.ts postgres|mysql|mariadb [--seed FIRST,…] [--seeds COUNT] [--reduce]')
-  process.exit(2)
+  process.exit(values.help ? 0 : 2)
 }
 
 await using database = await (dialect === 'postgres' ? openPostgres() : openMysql(dialect))
