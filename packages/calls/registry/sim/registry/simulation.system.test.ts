@@ -20,6 +20,10 @@ it('a connected provider outlasts the loss of its earlier connection, and versio
   for (const seed of [610, 636, 825]) assert.equal((await simulateSeed(seed)).explanation, '')
 })
 
+it('an unregistration wins on a node that is cut off after its clock was set back', async () => {
+  assert.equal((await simulateSeed(34_920_749)).explanation, '')
+})
+
 it('a seed can be run again', async () => {
   assert.deepEqual(await simulateSeed(3), await simulateSeed(3))
 })

@@ -130,6 +130,7 @@ export class Presence {
 
   stepTick(now: number): Datum[] {
     this.#now = now
+    this.#registry.versions.stepTick(now)
     const protection = this.#protection()
     for (const [dataInfoId, losses] of this.#losses) {
       losses.stepTick(protection)
