@@ -126,6 +126,9 @@ function printProgress(result: FileResult): void {
   const mark = result.failed === 0 ? 'ok  ' : 'FAIL'
   const count = String(result.passed + result.failed).padStart(5)
   console.log(`${mark} ${count} tests ${formatDuration(result)}`)
+  // The summary of the long tier can be an hour away.
+  if (flags.tier !== 'long') return
+  for (const report of result.reports) console.log(report.replaceAll(/^/gm, '    '))
 }
 
 function formatDuration({ durationMs, file }: FileResult): string {
