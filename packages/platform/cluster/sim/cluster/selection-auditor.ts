@@ -1,9 +1,11 @@
 /**
  * Judges which server one process chooses, from what its logins have found.
  *
- * No node can avoid an old primary in two cases, so operators must fence it:
+ * No node can avoid an old primary in three cases, so operators must fence it:
  *
  * - The current primary does not answer, and the old one has all that the process has seen.
+ * - The current primary does not answer, and the old one was a standby at the previous login. It
+ *   was promoted and replaced in between, and the process must use a promoted standby.
  * - The standby was asynchronous, and only the old primary has some confirmed commits.
  *
  * The first such write is counted, and the operator stops the old primary just before it takes
@@ -18,6 +20,8 @@ import { journalName, timeoutMs } from './world.ts'
 
 interface Login {
   readonly host: number
+  /** Whether the previous login on this host has found a standby. */
+  readonly wasStandby: boolean
   /** Set if it has reached a primary in time. */
   serverId?: string
 }
@@ -50,7 +54,8 @@ export class SelectionAuditor {
 
   async watchLogin(host: number, opening: Promise<Session>): Promise<Session> {
     const { world, databaseHosts } = this.#host
-    const [login, startedMs]: [Login, number] = [{ host }, world.nowMs]
+    const login: Login = { host, wasStandby: this.#outcomes.get(host) === 'standby' }
+    const startedMs = world.nowMs
     this.#logins.push(login)
     // Only the first wait for a silent host may cost a leader its lease.
     if (databaseHosts.find(host) === 'silent' && this.#outcomes.get(host) !== 'silent')
@@ -105,7 +110,9 @@ export class SelectionAuditor {
     const { epoch, last } = this.#progress.get(journalName) ?? { epoch: 0, last: 0 }
     const lease = server.storage.readLease(0)
     world.note(`${this.#name} connects to ${server.id}`)
-    if (hasMissedPrimary && lease.epoch >= epoch && lease.last >= last) this.#unavoidable = server
+    const hasAllSeen = lease.epoch >= epoch && lease.last >= last
+    const seemsPromoted = this.#logins.some((one) => one.serverId === server.id && one.wasStandby)
+    if (hasMissedPrimary && (hasAllSeen || seemsPromoted)) this.#unavoidable = server
   }
 
   #onRefusal({ problem, message }: DatabaseFailure, hasProof: boolean, wasStandby: boolean): void {

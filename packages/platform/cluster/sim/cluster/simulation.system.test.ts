@@ -23,6 +23,12 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
   )
 })
 
+it('a standby that was promoted and replaced between two logins needs the operator', async () => {
+  const { explanation, counts } = await simulateSeed(34_919_390)
+  assert.equal(explanation, '')
+  assert.ok('writes fenced by the operator, only it answered' in counts)
+})
+
 it('a seed can be run again', async () => {
   assert.deepEqual(await simulateSeed(4), await simulateSeed(4))
 })
