@@ -39,6 +39,14 @@ test('what a user can see follows from its privileges', () => {
   }
 })
 
+test('MariaDB shows triggers to a user who may change the table, and not to one who only reads it', () => {
+  const shows = (privileges: string): boolean =>
+    visibilityOf([`GRANT ${privileges} ON \`shop\`.* TO a`], 'shop', 'account', true).seesTriggers
+  for (const privileges of ['INSERT', 'SELECT, UPDATE', 'DELETE', 'TRIGGER', 'ALL PRIVILEGES'])
+    assert.ok(shows(privileges), privileges)
+  assert.ok(!shows('SELECT'))
+})
+
 test('wildcards apply only in grants on a schema, and `_` matches one character', () => {
   const shows = (on: string): boolean =>
     visibilityOf([`GRANT TRIGGER ON ${on} TO a`], 'a`b.c', 'account', false).seesTriggers

@@ -45,9 +45,12 @@ export function visibilityOf(
     )
     return matchingGrants.length > 0 && matchingGrants.every(({ isGranted }) => isGranted)
   }
+  const onlyReads =
+    hasPrivilege(/\bSELECT\b/, false) && !hasPrivilege(/\b(?:INSERT|UPDATE|DELETE)\b/, false)
   return {
     // MariaDB shows triggers to every user who may change the table.
-    seesTriggers: isMariadb || hasPrivilege(/\b(?:ALL PRIVILEGES|TRIGGER)\b/, false),
+    seesTriggers:
+      (isMariadb && !onlyReads) || hasPrivilege(/\b(?:ALL PRIVILEGES|TRIGGER)\b/, false),
     // The SELECT privilege is not enough to see foreign keys.
     seesAllTables: hasPrivilege(/\b(?:ALL PRIVILEGES|INSERT|UPDATE|DELETE|REFERENCES)\b/, true),
   }
