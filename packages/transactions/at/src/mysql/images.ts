@@ -203,7 +203,19 @@ function literalOf({ name, type }: Column, row: Row): string {
 
 const selectListOf = memoize((columns: readonly ImageColumn[]) => imageColumns(columns, 't'))
 
-/** Reads and locks the rows that match `condition`. */
+/**
+ * The table as `t`, for a locking read. A read by primary key names that index, because in a small
+ * table the server would otherwise scan and lock all rows.
+ * @param isByKey whether the condition selects the rows by the table's key.
+ */
+export function sourceOf({ sql, keyName, primaryKey }: Table, isByKey: boolean): string {
+  // Another key can be renamed, and the condition on a TIMESTAMP cannot use an index.
+  const canForce =
+    keyName === 'PRIMARY' && primaryKey.every(({ type }) => type.kind !== 'timestamp')
+  return isByKey && canForce ? `${sql} AS t FORCE INDEX (PRIMARY)` : `${sql} AS t`
+}
+
+/** Reads and locks the rows that match `condition`, which selects them by key. */
 export async function readImage(
   session: MysqlSession,
   table: Table,
@@ -212,7 +224,7 @@ export async function readImage(
 ): Promise<Image> {
   const list = selectListOf(columns)
   const { rows } = await session.run(
-    `SELECT ${list} FROM ${table.sql} AS t WHERE ${condition} FOR UPDATE`,
+    `SELECT ${list} FROM ${sourceOf(table, true)} WHERE ${condition} FOR UPDATE`,
   )
   return imageOf(table, columns, rows)
 }

@@ -35,6 +35,7 @@ import {
   keyCondition,
   keyOf,
   recordedColumns,
+  sourceOf,
   storedColumns,
   type Image,
 } from './images.ts'
@@ -60,6 +61,8 @@ interface Insert {
   readonly plan: InsertPlan
   readonly table: Table
   readonly rows: readonly InsertRow[]
+  /** The keys by which rows are found. */
+  readonly keys: readonly UniqueKey[]
   /**
    * For each row, the condition that finds it; undefined for a row that has only a generated key.
    */
@@ -85,7 +88,7 @@ export async function runInsert(
   const matches = rows.map((row) => matchOf(table, keys, row, isUpsert))
   const isAutoIncrementQuery = plan.source.kind === 'query' && matches.includes(undefined)
   const isInterleaved = isAutoIncrementQuery && (await mayInterleave(execution))
-  const insert = { execution, plan, table, rows, matches, isInterleaved }
+  const insert = { execution, plan, table, rows, keys, matches, isInterleaved }
   checkUniformKeys(insert)
   const assignedKey = triggerColumns(table, 'INSERT').find(({ isPrimaryKey }) => isPrimaryKey)
   if (assignedKey !== undefined && matches.includes(undefined)) throw refuseUnknown(assignedKey)
@@ -98,7 +101,7 @@ export async function runInsert(
       readChanges(insert, await execution.run(text), before),
     )
   }
-  const clockColumn = findClockColumn(insert, keys)
+  const clockColumn = findClockColumn(insert)
   if (clockColumn === undefined) return run()
   return withFixedClock(execution.session, 0, (isFixed) =>
     isFixed ? run() : Promise.reject(refuseUnknown(clockColumn)),
@@ -106,10 +109,7 @@ export async function runInsert(
 }
 
 /** A key column by which rows are found, and which gets the current time as its default. */
-function findClockColumn(
-  { rows, matches }: Insert,
-  keys: readonly UniqueKey[],
-): Column | undefined {
+function findClockColumn({ rows, keys, matches }: Insert): Column | undefined {
   if (matches[0] === undefined) return undefined
   for (const { columns } of keys) {
     for (const column of columns) {
@@ -205,21 +205,27 @@ function emptyImage(table: Table): Image {
 }
 
 /** Reads and locks the rows whose keys match the key values in the statement. */
-function readMatches({ execution, table, matches }: Insert): Promise<Image> {
+function readMatches({ execution, table, keys, matches }: Insert): Promise<Image> {
   const knownMatches = matches.filter((match) => match !== undefined)
   if (knownMatches.length === 0) return Promise.resolve(emptyImage(table))
   return readWhere(
     execution,
     table,
     knownMatches.flatMap((match, i) => (i === 0 ? match : [' OR ', ...match])),
+    keys.every(({ name }) => name === table.keyName),
   )
 }
 
-async function readWhere(execution: Execution, table: Table, condition: Fragment): Promise<Image> {
+async function readWhere(
+  execution: Execution,
+  table: Table,
+  condition: Fragment,
+  isByKey: boolean,
+): Promise<Image> {
   const columns = recordedColumns(table)
   const list = imageColumns(columns, 't')
   const { rows } = await runInternal(execution, [
-    `SELECT ${list} FROM ${table.sql} AS t WHERE `,
+    `SELECT ${list} FROM ${sourceOf(table, isByKey)} WHERE `,
     ...condition,
     ' FOR UPDATE',
   ])
@@ -234,7 +240,7 @@ async function readAfter(insert: Insert, result: StatementResult, before: Image)
   const matchedImage = await readMatches(insert)
   const missingRows = withoutKeys(table, before, matchedImage)
   if (missingRows.length === 0) return matchedImage
-  const movedImage = await readWhere(execution, table, [keyCondition(table, missingRows)])
+  const movedImage = await readWhere(execution, table, [keyCondition(table, missingRows)], true)
   return { ...matchedImage, rows: [...matchedImage.rows, ...movedImage.rows] }
 }
 
@@ -283,6 +289,8 @@ async function readAutoIncrementRows(insert: Insert, result: StatementResult): P
   const { execution, isInterleaved, rows, table } = insert
   if (result.affectedRows === 0) return emptyImage(table)
   const autoIncrementColumn = table.primaryKey.find(({ isAutoIncrement }) => isAutoIncrement)
+  // The conditions may lack the other columns of the key.
+  const isByKey = autoIncrementColumn === table.primaryKey[0]
   if (autoIncrementColumn === undefined) throw rowsNotFoundError(table)
   const firstId = await readFirstGeneratedId(execution, result)
   if (isInterleaved) {
@@ -295,9 +303,8 @@ async function readAutoIncrementRows(insert: Insert, result: StatementResult): P
       throw insert.plan.isReplace || insert.plan.onDuplicate
         ? unseenRowError(table)
         : concurrentChangeError(table)
-    return readWhere(execution, table, [
-      inCondition(quoteName(autoIncrementColumn.name), generatedIds),
-    ])
+    const condition = inCondition(quoteName(autoIncrementColumn.name), generatedIds)
+    return readWhere(execution, table, [condition], isByKey)
   }
   const step = BigInt(execution.state.autoIncrementIncrement)
   const conditions = rows.flatMap((row, i): Fragment => {
@@ -307,7 +314,7 @@ async function readAutoIncrementRows(insert: Insert, result: StatementResult): P
       .flatMap((column) => otherMatch(row, column))
     return [i === 0 ? '(' : ' OR (', ...idCondition, ...otherKeyConditions, ')']
   })
-  return readWhere(execution, table, conditions)
+  return readWhere(execution, table, conditions, isByKey)
 }
 
 function otherMatch(row: InsertRow, column: Column): Fragment {

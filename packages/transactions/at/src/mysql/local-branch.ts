@@ -116,6 +116,6 @@ export function invalidateTables({ tables }: AtEnvironment, error: unknown): voi
 }
 
 /**
- * The error numbers for an unknown database, column or table, and for a changed table definition.
+ * The error numbers for an unknown database, column, table or index, and for a changed definition.
  */
-const schemaErrors: ReadonlySet<number> = new Set([1049, 1054, 1146, 1412])
+const schemaErrors: ReadonlySet<number> = new Set([1049, 1054, 1146, 1176, 1412])
