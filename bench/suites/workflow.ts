@@ -18,7 +18,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await measureWaiting(report, options)
     return report.rows()
   }
-  const words = casesOf(options, [...usualCases, 'waiting', ...systemNames], [])
+  const words = casesOf(options, [...usualCases, 'waiting', ...systemNames], usualCases)
   const named = (all: readonly string[]): string[] => all.filter((one) => words.includes(one))
   const cases = words.every((one) => systemNames.includes(one)) ? usualCases : named(usualCases)
 
