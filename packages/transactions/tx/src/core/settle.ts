@@ -213,7 +213,8 @@ export function countFailure(state: CoordinatorState, failure: BranchFailure, no
   const { branch } = failure
   branch.status = failure.status
   branch.failureCount++
-  branch.failingSince ??= now
+  // After the clock was set back, a time in the future would hide the branch from the operator.
+  branch.failingSince = Math.min(branch.failingSince ?? now, now)
   branch.lastError = state.clip(failure.error)
 }
 

@@ -52,6 +52,12 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
   }
 })
 
+it('a branch that first failed while the clock was an hour ahead is listed as stuck', async () => {
+  const { violation, counts } = await simulate(planSeed(34_919_626))
+  assert.equal(violation, undefined)
+  assert.ok(counts.resolved > 0)
+})
+
 it('the same seed gives the same run', async () => {
   const [first, second] = [await simulate(planSeed(7)), await simulate(planSeed(7))]
   assert.deepEqual(first, second)
