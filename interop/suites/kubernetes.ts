@@ -3,8 +3,13 @@ import type { Suite } from '@settee/interop/suite'
 
 export const isLongOnly = true
 
+/** Each starts a cluster of its own. Together they are too long for one check of `.ci/run`. */
 export const testSets: Suite['testSets'] = {
-  cluster: () => import('./kubernetes/run.ts'),
+  shop: async () => (await import('./kubernetes/run.ts')).createTestSet(['postgres']),
+  others: async () =>
+    (await import('./kubernetes/run.ts')).createTestSet(['raft', 'mysql', 'kustomize']),
 }
+
+export const runsInTurn = true
 
 export const timeoutMinutes = 60

@@ -64,6 +64,7 @@ export const shopRuns: Readonly<Record<string, readonly string[]>> = {
 
 /** The programs that run in more than one shard. */
 export const shardCounts: Readonly<Record<string, number>> = {
+  'interop kubernetes': 2,
   'sim consensus': 4,
   'sim kv': 4,
   'sim partitions': 2,

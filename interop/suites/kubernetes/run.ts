@@ -12,13 +12,23 @@ import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { cacheFolder } from '@settee/interop/install'
 import type { Report } from '@settee/interop/report'
+import type { TestSet } from '@settee/interop/suite'
 import { createCgroups, hasCgroupV1, removeCgroups } from './cgroups.ts'
 import { readHostSettings } from './host-settings.ts'
 import { listImageBuilds } from './image-builds.ts'
 import { Images } from './images.ts'
 import { installTools } from './tools.ts'
 
-export async function runTestSet(report: Report): Promise<void> {
+/** @param groups names in `scenario-process.ts`. */
+export function createTestSet(groups: readonly string[]): TestSet {
+  return {
+    async runTestSet(report) {
+      if (groups.some((group) => report.isWanted(`${group}:`))) await runGroups(report, groups)
+    },
+  }
+}
+
+async function runGroups(report: Report, groups: readonly string[]): Promise<void> {
   if (process.getuid?.() !== 0) {
     throw new Error('this test needs root on Linux, because it starts a kubelet; run it with sudo')
   }
@@ -32,7 +42,7 @@ export async function runTestSet(report: Report): Promise<void> {
     // The databases run as another user.
     await chmod(folder, 0o755)
     await buildImages(report, new Images(cache), folder)
-    await runScenario(report, folder, programs)
+    await runScenario(report, folder, programs, groups)
   } finally {
     await rm(folder, { recursive: true, force: true })
     await report.group('machine').check('has the settings that it had before', async () => {
@@ -57,11 +67,16 @@ async function buildImages(report: Report, images: Images, folder: string): Prom
   }
 }
 
-async function runScenario(report: Report, folder: string, programs: string): Promise<void> {
+async function runScenario(
+  report: Report,
+  folder: string,
+  programs: string,
+  groups: readonly string[],
+): Promise<void> {
   const cgroups = createCgroups()
   const scenario = [process.execPath, join(import.meta.dirname, 'scenario-process.ts'), folder]
   const words = [join(import.meta.dirname, 'isolate.sh'), folder, ...cgroups, '--', ...scenario]
-  const child = spawn('bash', [...words, report.only], {
+  const child = spawn('bash', [...words, report.only, ...groups], {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { ...process.env, PATH: programs + delimiter + process.env['PATH'], TMPDIR: folder },
   })

@@ -1,6 +1,6 @@
 /**
- * Runs inside the namespaces of `isolate.sh`: starts Kubernetes, and runs all checks on it.
- * Usage: node scenario-process.ts FOLDER ONLY
+ * Runs inside the namespaces of `isolate.sh`: starts Kubernetes, and runs the groups on it.
+ * Usage: node scenario-process.ts FOLDER ONLY GROUP...
  */
 import { join } from 'node:path'
 import { Report } from '@settee/interop/report'
@@ -9,18 +9,21 @@ import { startDatabase } from './database.ts'
 import { listMysqlSteps, listRaftSteps } from './journal-steps.ts'
 import { listKustomizeSteps } from './kustomize-steps.ts'
 import { listShopSteps } from './shop-steps.ts'
-import { runSteps } from './steps.ts'
+import { runSteps, type Steps } from './steps.ts'
 
-const [folder = '', only = ''] = process.argv.slice(2)
+const [folder = '', only = '', ...groups] = process.argv.slice(2)
 const report = new Report(only)
 
 await startCluster(folder, join(folder, 'images'))
 const database = await startDatabase(folder)
 
-await runSteps(report, 'postgres', listShopSteps(folder, database))
-await runSteps(report, 'raft', listRaftSteps(folder))
-await runSteps(report, 'mysql', listMysqlSteps())
-await runSteps(report, 'kustomize', listKustomizeSteps(folder, database))
+const stepsByGroup: Readonly<Record<string, () => Steps>> = {
+  postgres: () => listShopSteps(folder, database),
+  raft: () => listRaftSteps(folder),
+  mysql: listMysqlSteps,
+  kustomize: () => listKustomizeSteps(folder, database),
+}
+for (const group of groups) await runSteps(report, group, stepsByGroup[group]!())
 
 const exitCode = report.summarize()
 if (process.env['KUBERNETES_KEEP'] !== 'true') process.exit(exitCode)
