@@ -7,7 +7,7 @@ import type { Release } from './release.ts'
 import type { Steps } from './steps.ts'
 
 const namespace = 'example'
-const services = ['orders', 'inventory']
+const services = ['example-orders', 'example-inventory']
 
 export function listProjectSteps(folder: string, release: Release): Steps {
   return {
@@ -26,7 +26,7 @@ export function listProjectSteps(folder: string, release: Release): Steps {
     },
     async 'its services stop gracefully'() {
       const status = '{.status.containerStatuses[0].lastState.terminated.exitCode}'
-      const pod = ['-n', namespace, 'inventory-0']
+      const pod = ['-n', namespace, 'example-inventory-0']
       await kubectl('exec', ...pod, '--', 'node', '-e', "process.kill(1, 'SIGTERM')")
       const exitCode = await waitUntil('the container has ended', () =>
         kubectl('get', 'pod', ...pod, `--output=jsonpath=${status}`),
