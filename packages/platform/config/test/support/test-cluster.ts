@@ -6,6 +6,7 @@ import type { TestContext } from 'node:test'
 import { createApp, defineModule, defineSettings, http, settingsOf } from '@settee/boot'
 import type { App, Change, Incident, ModuleInstance, RunningApp } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
+import { freePort } from '@settee/databases/free-port'
 import { createManualClock, messageOf, type Logger, type ResponseOf } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
@@ -76,7 +77,7 @@ export class TestCluster {
   /** Starts the control plane, or restarts it on the same port. */
   async startPlane(argv: readonly string[] = [], instance: ModuleInstance = {}): Promise<this> {
     await this.plane?.stop()
-    const port = new URL(this.url).port
+    const port = Number(new URL(this.url).port) || (await freePort())
     const app = this.#app('settee')
       .use(config)
       .use(nacos)
