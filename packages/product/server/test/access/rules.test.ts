@@ -101,9 +101,10 @@ describe('access', { concurrency: true }, () => {
     assert.equal(callAnonymously(app), denied)
     const isRefusal = ({ kind }: Incident) => kind === 'accessRefused'
     await until(async () => (await site.get<Incident[]>('/system/incidents')).some(isRefusal))
+    const changed = new Promise<void>((resolve) => app.context.access.onChange(resolve))
     await site.post('/access/rules/test', { values: { ...rules, mode: 'monitor' } })
     assert.ok(!(await site.get<Incident[]>('/system/incidents')).some(isRefusal))
-    await new Promise<void>((resolve) => app.context.access.onChange(resolve))
+    await changed
     assert.equal(callAnonymously(app), undefined)
     app.context.access.permission('readSecrets', 'order').check(undefined)
     // The response to this report is lost, so the process sends its batch again.
