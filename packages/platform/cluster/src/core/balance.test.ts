@@ -58,3 +58,18 @@ it('a node gets no partition whose journal it cannot use, unless no node can', (
   assert.deepEqual(first, { leader: 'a', standby: '' })
   assert.notEqual(second!.leader, '')
 })
+
+it('an odd partition stays with its leader, or else goes to the first node by name', () => {
+  for (const names of ['abc', 'acb']) {
+    assert.equal(plan(names, 2)[1]!.leader, 'b')
+    assert.equal(plan(names, 2, plan('ac', 2))[1]!.leader, 'c')
+  }
+})
+
+it('the partition of a failed node goes to its standby, which has the state', () => {
+  const previous = [
+    { leader: 'a', standby: '' },
+    { leader: 'd', standby: 'c' },
+  ]
+  assert.equal(plan('abc', 2, previous)[1]!.leader, 'c')
+})

@@ -19,6 +19,7 @@ it('a checkpoint keeps its format, and one of a newer release is refused', () =>
   assert.deepEqual(decodeCheckpoint(text), checkpoint)
   assert.deepEqual(decodeCheckpoint(''), { number: 0, sum: 0, snapshots: [] })
   assert.throws(() => decodeCheckpoint('{"format":2}'), { code: 'SETTEE_CLUSTER_NEWER_RELEASE' })
+  assert.throws(() => decodeCheckpoint('{"format":0}'), /has the format 0/)
 })
 
 it('a dropped batch must lie in the term of the leader that wrote it, as far as terms are kept', () => {

@@ -38,3 +38,9 @@ test('each step of a rotation is fit, and a step that was left out is not', () =
     assert.match(findMismatch(own, leader, [leader]) ?? '', problem)
   }
 })
+
+test('certificates are compared only if this node and the leader both report one', () => {
+  assert.equal(findMismatch(underRoot, undefined, []), undefined)
+  assert.equal(findMismatch(underRoot, node('a'), []), undefined)
+  assert.equal(findMismatch(node('a'), underRoot, []), undefined)
+})

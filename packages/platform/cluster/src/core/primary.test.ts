@@ -38,6 +38,8 @@ describe('findCompleteServers', () => {
     ['more batches against more renewals have diverged', createJournal(9), createJournal(5, 20), 'none'],
     ['a checkpoint may have replaced the batch of the other', truncate(createJournal(9), 7), createJournal(5), 'one'],
     ['an accepted loss outweighs further commits', createJournal(3).write(0, { history: 1 }), createJournal(9, 20), 'one'],
+    ['a batch is proof before the second renewal', createJournal(1, 1), createJournal(0, 1), 'one'],
+    ['a second renewal is proof before the first batch', createJournal(0, 2), createJournal(0, 0), 'one'],
     ['a journal that was only created has confirmed nothing', createJournal(5), new Tables(), 'one'],
   ]
   for (const [name, one, other, complete] of cases) {
@@ -61,6 +63,11 @@ describe('findCompleteServers', () => {
     const reader = createReader({ main: createJournal(9) })
     assert.deepEqual(await compare(createReader({}), reader), [1])
     assert.deepEqual(await compare(createReader({ main: createJournal(5) }, 'other'), reader), [])
+  })
+
+  it('does not miss a journal whose creation may be unconfirmed', async () => {
+    const reader = createReader({ main: createJournal(0, 1) })
+    assert.deepEqual(await compare(createReader({}), reader), [0, 1])
   })
 
   it('keeps the source of a writable replica while both advance', async () => {

@@ -94,3 +94,47 @@ test('a journal opens when all founders are ready, and never with half a backup'
   restored.apply({ op: 'beat', fence, acknowledged: 0, checkpoint: '{}' })
   assert.deepEqual([ready(restored, 'a'), restored.secret], [true, 'backup'])
 })
+
+function append(state: RaftState, number: number, sum: number, sizeBytes = 1): boolean {
+  const bytes = new Uint8Array(sizeBytes)
+  return state.apply({ op: 'append', fence, offset: 0, sizeBytes, number, sum, bytes })
+}
+
+test('a batch may be repeated, but not replaced, and may not leave a gap', () => {
+  const state = new RaftState()
+  assert.equal(append(state, 1, 7), true)
+  assert.equal(append(state, 1, 7), true)
+  assert.equal(append(state, 1, 8), false)
+  assert.equal(append(state, 3, 7), false)
+  assert.equal(state.apply({ op: 'beat', fence, acknowledged: 2 }), false)
+  assert.equal(state.readLease(0).last, 1)
+})
+
+test('a read ends at the requested batch, after 2,000 batches, or after 2 MiB', () => {
+  const [small, large] = [new RaftState(), new RaftState()]
+  for (let number = 1; number <= 2001; number++) append(small, number, number)
+  for (let number = 1; number <= 3; number++) append(large, number, number, 2 ** 20)
+  assert.equal(small.read(2, 5).length, 3)
+  assert.equal(small.read(0, 2001).length, 2000)
+  assert.equal(large.read(0, 3).length, 2)
+})
+
+test('a loss is reported once and accepted once, and only in the current history', () => {
+  const state = new RaftState()
+  assert.equal(state.apply({ op: 'acceptLoss', history: 0 }), false)
+  assert.equal(state.apply({ op: 'reportLoss', history: 0, loss: 'first' }), true)
+  assert.equal(state.apply({ op: 'reportLoss', history: 0, loss: 'second' }), false)
+  assert.equal(state.apply({ op: 'acceptLoss', history: 1 }), false)
+  assert.equal(state.lease.loss, 'first')
+  assert.equal(state.apply({ op: 'acceptLoss', history: 0 }), true)
+  assert.equal(state.apply({ op: 'reportLoss', history: 0, loss: 'late' }), false)
+  assert.partialDeepStrictEqual(state.lease, { history: 1, loss: '' })
+})
+
+test('a Raft snapshot has the parts of checkpoints, and is refused without its last item', () => {
+  const [state, copy] = [new RaftState(), new RaftState()]
+  state.apply({ op: 'writePart', ...key(1), part: 0, bytes: Uint8Array.of(1) })
+  assert.equal(copy.restore([...state.capture()].slice(0, -1)), false)
+  assert.equal(copy.restore(state.capture()), true)
+  assert.deepEqual(copy.readPart(key(1), 0), Uint8Array.of(1))
+})

@@ -85,3 +85,18 @@ for (const [what, code, batches] of [
 it('only an unavailable database is retried', () => {
   assert.deepEqual([away(''), outdated('')].map(isEngineUnavailable), [true, false])
 })
+
+it('the error names a loss that the database does not record', async () => {
+  const engine = { ...instantEngine(truncated()), reportLoss: () => Promise.reject(away('silent')) }
+  await assert.rejects(verify(engine, { number: 5, sum: 7, history: 1 }), {
+    code: 'SETTEE_CLUSTER_ENGINE_AWAY',
+    message: /silent; it lacks commits \(it had confirmed batch 5, and now ends at 4\)/,
+  })
+})
+
+it('a journal whose restore did not finish is refused', async () => {
+  const engine = instantEngine(new Tables().write(0, { checkpoint: '{"format":0}' }))
+  await assert.rejects(verify(engine, { number: 0, sum: 0, history: 0 }), {
+    code: 'SETTEE_CLUSTER_OTHER_JOURNAL',
+  })
+})

@@ -65,5 +65,6 @@ describe('fenceCheckpoints', () => {
   it('lets a follower read', async () => {
     const engine = fenceCheckpoints(instantEngine(createTables({ leader: 'b' })), () => fence)
     assert.deepEqual(await engine.readPart(key, 0), Uint8Array.of(1))
+    assert.deepEqual(await engine.read(0, 2), createTables().batches.slice(1, 3))
   })
 })
