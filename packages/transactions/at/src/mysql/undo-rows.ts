@@ -31,6 +31,12 @@ export interface RowChange {
 const maxInsertLength = 256 * 1024
 
 /**
+ * Fewer rows are deleted one by one. If a DELETE names a large part of a table, MariaDB scans and
+ * locks all rows, and the statement takes no index hint.
+ */
+const minDeleteRows = 100
+
+/**
  * The errors that another order of the rows may avoid: a duplicate key, an existing child row, and
  * a missing parent row.
  */
@@ -93,7 +99,7 @@ async function changeInAnyOrder(
 }
 
 /**
- * If the changes are all insertions or all deletions, tries to apply them with few statements.
+ * If the changes are all insertions, or many deletions, tries to apply them with few statements.
  * Returns whether that succeeded.
  */
 async function tryInBulk(
@@ -101,9 +107,9 @@ async function tryInBulk(
   changes: readonly RowChange[],
   apply: Apply,
 ): Promise<boolean> {
-  const isUniform =
-    changes.every(({ from }) => from === undefined) || changes.every(({ to }) => to === undefined)
-  if (!isUniform || changes.length < 2) return false
+  const isInsert = changes.length > 1 && changes.every(({ from }) => from === undefined)
+  const isDelete = changes.length >= minDeleteRows && changes.every(({ to }) => to === undefined)
+  if (!isInsert && !isDelete) return false
   await session.run('SAVEPOINT settee_undo')
   try {
     await apply(changes)
