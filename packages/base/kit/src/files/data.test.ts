@@ -86,6 +86,11 @@ describe('a file is refused with its name, the line and the cause', () => {
     ['yaml', 'a: &a [*a]', /:1:8: an alias needs a complete anchor/],
     ['yaml', 'a: *hunter2', /:1:4: an alias needs a complete anchor/],
     ['yaml', 'a: !hunter2 b', /:1:4: .* a tag is unknown/],
+    ['yaml', 'a:\n  - ! hunter2', /:2:5: a tag is unknown/],
+    ['yaml', 'a: [b, ! "hunter2"]', /:1:8: a tag is unknown/],
+    ['yaml', 'a: ! [b, c]', /:1:4: a tag is unknown/],
+    ['yaml', '! a: b', /:1:1: a tag is unknown/],
+    ['yaml', 'a: !', /:1:4: a tag is unknown/],
     ['yaml', 'a: !!binary aGk=', /:1:4: .* a tag is unknown/],
     ['yaml', 'a: {time} {path}', /:1:11: .* put a text that begins with a bracket/],
     ['yaml', 'a: |hunter2', /:1:\d+: this is not valid YAML/],
@@ -192,4 +197,9 @@ test('a file is read whole, and one that cannot be opened is an error', (t) => {
   assert.deepEqual(readDataFile(join(dir, 'a.json')).fields, { long })
   assert.throws(() => readDataFile(join(dir, 'b.json')), /b\.json cannot be read: ENOENT/)
   assert.throws(() => readDataFile(dir), /cannot be read: EISDIR/)
+})
+
+test('a ! in quotes, in a block or within a text stays text', () => {
+  const fields = read('a.yaml', 'a: "!"\nb: go ! now\nc: !!str 1\nd: |-\n  !')
+  assert.deepEqual(fields, { a: '!', b: 'go ! now', c: '1', d: '!' })
 })

@@ -13,6 +13,7 @@ const stackMargin = 2
 
 /** Text copied from a web page often contains such spaces, and YAML treats them as letters. */
 const unicodeSpaceMessage = 'there is a no-break or full-width space where YAML needs a plain space'
+const unknownTagMessage = 'a tag is unknown; put a text that begins with ! in quotes'
 
 const options = {
   schema: 'core',
@@ -71,7 +72,11 @@ function compose(yaml: typeof Yaml, source: Source): readonly Yaml.Document.Pars
 /** Stops at the limit of nesting, before the recursive composer could overflow the stack. */
 function* tokenize(yaml: typeof Yaml, source: Source): Generator<Yaml.CST.Token> {
   const parser = new yaml.Parser()
+  let isScalar = false
   for (const lexeme of new yaml.Lexer().lex(source.text)) {
+    // YAML reads `! name` as `name`, which would turn a denial in an access rule into a permission.
+    if (lexeme === '!' && !isScalar) source.refuse(parser.offset, unknownTagMessage)
+    isScalar = lexeme === yaml.CST.SCALAR
     yield* parser.next(lexeme)
     source.checkDepth(parser.stack.length - stackMargin, parser.offset)
   }
@@ -80,8 +85,7 @@ function* tokenize(yaml: typeof Yaml, source: Source): Generator<Yaml.CST.Token>
 
 /** Removes the source text that some parser messages quote, because that text may be a password. */
 function formatParserError({ code, message }: Yaml.YAMLError): string {
-  if (code === 'TAG_RESOLVE_FAILED')
-    return 'a tag is unknown; put a text that begins with ! in quotes'
+  if (code === 'TAG_RESOLVE_FAILED') return unknownTagMessage
   if (code === 'UNEXPECTED_TOKEN' && message.endsWith('at node end'))
     return 'a value continues after its end; put a text that begins with a bracket or a quote in quotes'
   return message.replace(/: .*/s, '')
