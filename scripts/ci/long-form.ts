@@ -71,10 +71,12 @@ export const shardCounts: Readonly<Record<string, number>> = {
   'sim raft': 4,
   'sim scheduler-eviction': 2,
   'sim workflow': 2,
-  'mutants cluster': 4,
-  'mutants raft': 4,
-  'mutants saga': 4,
-  'mutants scheduler': 4,
-  'mutants tcc-xa': 4,
+  // Each shard of mutants first measures all tests, so more shards cost more time in total.
+  'mutants saga': 2,
+  'mutants scheduler': 2,
+  'mutants tcc-xa': 2,
   'mutants tx': 4,
+  'bench mq': 2,
+  'bench scheduler': 3,
+  'bench workflow': 4,
 }
