@@ -7,12 +7,15 @@ export type SiteName = 'shop' | 'bank'
 
 /** The ends of the veth pair. These addresses are reserved for documentation. */
 export const addresses = { shop: '192.0.2.1', bank: '192.0.2.2' } as const
-/** Each site has its own namespace, so the ports are always free. */
+/**
+ * Each site has its own namespace. The ports, and Nacos's second one 1,000 higher, are below the
+ * range of `freePort`, from which the site's database takes its port.
+ */
 export const ports = {
-  http: 17_091,
-  tx: 18_091,
-  nacos: 18_848,
-  link: 18_443,
+  http: 12_091,
+  tx: 12_191,
+  nacos: 12_848,
+  link: 12_443,
   local: 12_300,
   java: 12_400,
 }

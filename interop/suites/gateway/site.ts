@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startProgram, type JavaProgram, type JsonObject } from '@settee/interop/java'
 import { until } from '@settee/test-support/until'
@@ -106,8 +106,17 @@ export class Site {
     const free = ['--registry.port=0', '--observe.port=0', '--registry.warm-up=0']
     const own = [`--data=${join(this.dir, 'data')}`, `--token=${this.#adminToken}`]
     this.#spawn('server', ['server', ...fixed, ...free, ...own, ...flags])
-    const answers = () => this.admin('/access/rules').then(Boolean, () => false)
-    await eventually(`the control plane of ${this.name} answers`, answers)
+    let lastError: unknown
+    const answers = (): Promise<boolean> =>
+      this.admin('/access/rules').then(Boolean, (error: unknown) => {
+        lastError = error
+        return false
+      })
+    await eventually('the control plane answers', answers).catch((cause: unknown) => {
+      const log = readFileSync(this.#logOf('server'), 'utf8').slice(-4000)
+      const problem = `the control plane of ${this.name} does not answer: ${String(lastError)}`
+      throw new Error(`${problem}\nIts log ends with:\n${log}`, { cause })
+    })
     await this.admin('/access/rules/site', { values: { mode: 'enforce', ...rules } })
   }
 
@@ -134,14 +143,21 @@ export class Site {
     await this.#killGateway()
   }
 
+  #logOf(logName: string): string {
+    return join(logDir, `${this.name}-${logName}.log`)
+  }
+
   /** Starts a command of `settee`, and returns a function that kills it. */
   #spawn(logName: string, words: readonly string[]): () => Promise<void> {
-    const log = openSync(join(logDir, `${this.name}-${logName}.log`), 'w')
+    const log = openSync(this.#logOf(logName), 'w')
     const command = [...this.namespace, process.execPath, launcher, ...words]
     // The sites use the same names and URLs, so they must not share their cached rules.
     const env = { ...process.env, HOME: this.dir, XDG_STATE_HOME: join(this.dir, 'state') }
     const child = spawn('nsenter', command, { cwd: this.dir, env, stdio: ['ignore', log, log] })
     closeSync(log)
+    child.once('exit', (code, signal) => {
+      if (!child.killed) console.error(`${this.name}'s ${logName} has ended with ${code ?? signal}`)
+    })
     const exited = once(child, 'exit')
     const kill = (): void => void child.kill('SIGKILL')
     const stop = async (): Promise<void> => {
