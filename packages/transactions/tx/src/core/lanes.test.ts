@@ -32,10 +32,12 @@ it('a lane whose branches are all confirmed accepts the full number again', () =
   const scenario = new Scenario()
   const driver = new PhaseTwo(scenario.state, { maxUnconfirmedPerLane: 1 })
   for (let round = 0; round < 2; round++) {
+    assert.equal(driver.lanes.isAnyFull!(), false)
     assert.equal(driver.lanes.shortageOf(branchOf('mails')), undefined)
     const xid = scenario.begin()
     const branchId = scenario.register(xid, branchOf('mails'))
     driver.handle(scenario.commit(xid).effects, scenario.now)
+    assert.equal(driver.lanes.isAnyFull!(), true)
     assert.notEqual(driver.lanes.shortageOf(branchOf('mails')), undefined)
     driver.handle(
       scenario.end(xid, branchId, BranchStatus.PhaseTwo_Committed).effects,

@@ -46,3 +46,15 @@ for (const [type, reportsPhaseOne, report, status] of [
     }
   })
 }
+
+it('a repeated commit is still vetoed when only the status of its transaction is remembered', () => {
+  const scenario = new Scenario({ maxFinishedTransactions: 1, maxRememberedEnds: 1 })
+  const xid = scenario.begin()
+  const branchId = scenario.register(xid, { type: BranchType.XA })
+  scenario.report(xid, branchId, BranchStatus.PhaseOne_Failed)
+  const first = scenario.commit(xid)
+  for (let count = 0; count < 2; count++) scenario.commit(scenario.begin())
+  const second = scenario.commit(xid)
+  assert.equal(second.status, first.status)
+  assert.match(second.veto!.explanation, /a branch did not report success/)
+})
