@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { catchUp, keepsTimes } from './catch-up.ts'
+import { catchUp, keepsTimes, splitDueTimes } from './catch-up.ts'
 import type { Definition } from './options.ts'
 import { Core, every } from '../../test/support/core/core.ts'
 
@@ -64,4 +64,16 @@ it('a resume catches up by default if no later firing would do the work', () => 
   ]
   const kept = given.map((one) => keepsTimes(new Core().define('pay', one)))
   assert.deepEqual(kept, [true, true, false])
+})
+
+it('a resume drops all due times, or those before the window of its catch-up', () => {
+  const job = new Core().define('pay', { fixedRateMs: 1000, catchUp: 'all', catchUpWindowMs: 6000 })
+  const split = (now: number, catchesUp: boolean) => splitDueTimes(job, every(1000), now, catchesUp)
+  const range = (from: number, to: number, count: number) => ({ from, to, count, isCapped: false })
+  assert.deepEqual(split(999, true), { dropped: null, caughtUp: null })
+  assert.deepEqual(split(9000, false), { dropped: range(1000, 9000, 9), caughtUp: null })
+  assert.deepEqual(split(9000, true), {
+    dropped: range(1000, 2000, 2),
+    caughtUp: range(3000, 9000, 7),
+  })
 })

@@ -16,3 +16,18 @@ it('a rebuilt firing has its job, its memory, and the trace of its last attempt'
     runs: [{ attempts: [{ endedAt: 20, ending: 'succeeded', traceId: 'abc' }] }],
   })
 })
+
+it('a rebuilt workflow has its result and its generation', () => {
+  const memory = {
+    entries: [],
+    signals: [],
+    summary: 's',
+    result: 'r',
+    generation: 2,
+    isContinued: true,
+  }
+  const job = { name: 'workflow:bill@1', app: 'shop', payload: '' }
+  const own = { id: 7, key: 'a', scheduledAt: 10, endedAt: 20, payload: '', traceId: '' }
+  const firing = makeEndedFiring({ ...own, ...memory, phase: 'succeeded', job })
+  assert.partialDeepStrictEqual(firing.memory, memory)
+})

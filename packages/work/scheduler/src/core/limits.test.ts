@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { defaultLimits, shortageOf } from './limits.ts'
+import { defaultLimits, hasMemoryPressure, shortageOf } from './limits.ts'
 import type { Definition } from './options.ts'
 import { Core } from '../../test/support/core/core.ts'
 
@@ -58,4 +58,13 @@ it('a job has 32 MiB of payloads by default', () => {
   assert.equal(shortageOf(core.state, defaultLimits, job), '')
   core.call('pay', { payload: 'x' })
   assert.notEqual(shortageOf(core.state, defaultLimits, job), '')
+})
+
+it('memory is under pressure above a sixteenth of the firings, or an eighth of the bytes', () => {
+  const core = new Core()
+  core.call('pay', { payload: 'x'.repeat(50) })
+  const limits = { maxJobs: 9, maxOpen: 16, maxOpenBytes: 400 }
+  assert.equal(hasMemoryPressure(core.state, limits), false)
+  assert.equal(hasMemoryPressure(core.state, { ...limits, maxOpen: 15 }), true)
+  assert.equal(hasMemoryPressure(core.state, { ...limits, maxOpenBytes: 399 }), true)
 })

@@ -84,3 +84,9 @@ it('a turn gets a holder while a new partition has never reported', () => {
   const { turns, minToken } = revise(vacant, jobs, reports)
   assert.deepEqual([turns[0]!.holder, minToken], [0, 64])
 })
+
+it('the follow-up of a job that was spread is placed too', () => {
+  const jobs = declare({ pay: { next: ['mail'] }, mail: { concurrency: 1 } })
+  const { families } = revise(revise(three, declare({ pay: {} })), jobs)
+  assert.partialDeepStrictEqual(families, [{ name: 'pay' }, { name: 'mail', isGathered: true }])
+})

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { Core } from '../../test/support/core/core.ts'
+import { endedPrefix } from '../protocol/durable.ts'
+import type { Content } from './commands.ts'
+import { longResults } from './long-commands.ts'
+import type { Run } from './state.ts'
+
+const job = 'workflow:w@1'
+const limits = { maxUnseen: 9, maxLength: 900 }
+
+function createFixture() {
+  const core = new Core()
+  core.define(job)
+  const find = (key: string) => core.state.durables.get(`workflow:w@/${key}`)!
+  const launch = (key: string, payload = '[1]', signalId?: string) => {
+    const signal = signalId ? { signalId, text: signalId, isAction: false, limits } : undefined
+    const origin = { job, cause: 'call', key, payload, trace: '', at: 0, priority: 0 } as const
+    return longResults[core.apply('launch', { ...origin, signal })]
+  }
+  const append = ({ offset: run, token }: Run, more: Partial<Content<'append'>>) => {
+    const progress = { seen: 0, wakeAt: 0, trouble: '', summary: undefined, result: undefined }
+    core.apply('append', {
+      run,
+      token,
+      from: 0,
+      entries: [],
+      effects: [],
+      limits,
+      ...progress,
+      ...more,
+    })
+  }
+  return { core, find, launch, append }
+}
+
+it('a repeated start says whether its input differs, or its workflow was cancelled', () => {
+  const { core, find, launch } = createFixture()
+  assert.equal(launch('a'), 'stored')
+  assert.equal(launch('a'), 'duplicate')
+  assert.equal(launch('a', '[2]'), 'different')
+  core.cancel(find('a'))
+  assert.equal(launch('a'), 'cancelled')
+})
+
+it('a start stores its signal once, and is refused if the workflow has ended', () => {
+  const { core, find, launch } = createFixture()
+  assert.equal(launch('a', '[1]', 'first'), 'stored')
+  assert.equal(launch('a', '[2]', 'first'), 'different')
+  assert.equal(launch('a', '[1]', 'second'), 'duplicate')
+  assert.deepEqual(
+    find('a').memory!.signals.map(({ text }) => text),
+    ['first', 'second'],
+  )
+  core.cancel(find('a'))
+  assert.equal(launch('a', '[1]', 'third'), 'closed')
+})
+
+it('a workflow cannot end with an incident while it has an unseen signal', () => {
+  const { core, find, launch, append } = createFixture()
+  launch('a', '[1]', 'signal')
+  const [run, trouble] = [core.start(find('a')), `${endedPrefix}}`]
+  append(run, { wakeAt: 5000, trouble: 'stuck' })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: 'stuck' })
+  append(run, { wakeAt: 5000, trouble })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 1, trouble: '' })
+  append(run, { wakeAt: 5000, trouble, seen: 1 })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble })
+})
+
+it('the summary, the result and the problem count towards the size of the histories', () => {
+  const { core, find, launch, append } = createFixture()
+  launch('a')
+  const before = core.state.long!.sizeBytes
+  append(core.start(find('a')), { summary: 's', result: 'rr', trouble: 'tttt' })
+  assert.equal(core.state.long!.sizeBytes - before, 7)
+})
+
+it('the oldest large result leaves memory when all exceed 64 Mi characters', () => {
+  const { core, find, launch, append } = createFixture()
+  const [keys, result] = [['a', 'b', 'c'], 'x'.repeat(2 ** 25)]
+  for (const key of keys) {
+    launch(key)
+    const run = core.start(find(key))
+    append(run, { result })
+    core.end(run)
+  }
+  assert.deepEqual(keys.filter(find), ['b', 'c'])
+  assert.equal(launch('a'), 'duplicate')
+})
