@@ -75,7 +75,7 @@ export const shardCounts: Readonly<Record<string, number>> = {
   'mutants saga': 2,
   'mutants scheduler': 2,
   'mutants tcc-xa': 2,
-  'mutants tx': 4,
+  'mutants tx': 2,
   'bench mq': 2,
   'bench scheduler': 3,
   'bench workflow': 4,
