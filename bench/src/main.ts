@@ -29,6 +29,8 @@ try {
   await main()
 } catch (error) {
   console.error(messageOf(error))
+  // A message such as "fetch failed" names neither the place nor the reason.
+  if (error instanceof Error && error.cause !== undefined) console.error(error.cause)
   process.exitCode = 1
 }
 
