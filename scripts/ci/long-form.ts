@@ -22,10 +22,11 @@ export const repeatedTests: readonly RepeatedTest[] = [
   { file: 'packages/data/dbproxy/test/bank.long.test.ts', env: { KILL_ROUNDS: '50' }, runCount: 4 },
   { file: 'packages/data/kv/test/faults.integration.test.ts', env: { KILL_ROUNDS: '200' } },
   { file: 'packages/data/kv/test/faults.long.test.ts', env: { KILL_ROUNDS: '200' } },
-  { file: 'packages/data/state/test/kill.long.test.ts', env: { KILL_ROUNDS: '200' } },
+  { file: 'packages/data/state/test/kill.long.test.ts', env: { KILL_ROUNDS: '100' }, runCount: 2 },
   {
     file: 'packages/product/server/test/gateway/topics-kill.long.test.ts',
-    env: { KILL_ROUNDS: '200' },
+    env: { KILL_ROUNDS: '100' },
+    runCount: 2,
   },
   {
     file: 'packages/product/server/test/gateway/faults.long.test.ts',
@@ -76,7 +77,10 @@ export const shardCounts: Readonly<Record<string, number>> = {
   'mutants scheduler': 2,
   'mutants tcc-xa': 2,
   'mutants tx': 2,
+  'bench boot': 2,
   'bench mq': 2,
+  'bench scale': 4,
   'bench scheduler': 3,
+  'bench tx': 3,
   'bench workflow': 4,
 }

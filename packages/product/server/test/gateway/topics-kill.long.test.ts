@@ -91,7 +91,7 @@ test('each message crosses once and in order while gateways and control planes a
     while (state.isKilling)
       await sender.send(orders, state.sentCount++, { orderKey: 'one' }).then(() => sleep(1))
   })()
-  const random = createSeededRandom(1)
+  const random = createSeededRandom(Number(process.env['KILL_SEED'] ?? 1))
   for (let round = 0; round < roundCount; round++) {
     await sleep(random.below(500))
     // The test runner ends a process that prints nothing for ten minutes.
