@@ -49,8 +49,8 @@ export class ControlPlane {
     ]
   }
 
-  async get<Answer>(path: string): Promise<Answer> {
-    const response = await fetch(`${this.url}/api/v1/${path}`)
+  async get<Answer>(path: string, init?: RequestInit): Promise<Answer> {
+    const response = await fetch(`${this.url}/api/v1/${path}`, init)
     const text = await response.text()
     assert.ok(response.ok, `${path}: ${text}`)
     return JSON.parse(text) as Answer

@@ -9,6 +9,11 @@ import type { Subject } from './control-plane.ts'
 
 /** Each client would report the restart. */
 const log = { ...processLogger, info() {}, warn() {} }
+/**
+ * While all clients register again, one turn of the server's event loop can outlast its keep-alive
+ * timeout. It would then reset a reused connection with the unread request.
+ */
+const ownConnection = { headers: { connection: 'close' } }
 
 export const registry: Subject = {
   usualCount: 10_000,
@@ -44,7 +49,7 @@ export const registry: Subject = {
       checkRestored: () =>
         until(async () => {
           await sleep(100)
-          const totals = await server.get<Record<string, number>>('registry/totals')
+          const totals = await server.get<Record<string, number>>('registry/totals', ownConnection)
           return totals['endpointCount']! >= count && totals['subscriberCount'] === serviceCount
         }),
     }
