@@ -194,3 +194,16 @@ it('an alias reaches phase two through the coordinator, and an invalid one is ig
   }
   assert.deepEqual(ended, [{ ...branch, alias }, branch])
 })
+
+it('a database holds a branch that is prepared there, or that has left its row', async () => {
+  const holds = (isPrepared: boolean, row?: Ending) => {
+    const { resource } = open({
+      isPrepared: async ({ xid, branchId }) => isPrepared && xid === 'x' && branchId === 1,
+      read: async () => row,
+    })
+    return resource.holdsBranch('x', 1)
+  }
+  assert.equal(await holds(true), true)
+  assert.equal(await holds(false, 'committed'), true)
+  assert.equal(await holds(false), false)
+})
