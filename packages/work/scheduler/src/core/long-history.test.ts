@@ -59,13 +59,13 @@ it('a start stores its signal once, and is refused if the workflow has ended', (
 it('a workflow cannot end with an incident while it has an unseen signal', () => {
   const { core, find, launch, append } = createFixture()
   launch('a', '[1]', 'signal')
-  const [run, trouble] = [core.start(find('a')), `${endedPrefix}}`]
+  const [run, ended] = [core.start(find('a')), `${endedPrefix}}`]
   append(run, { wakeAt: 5000, trouble: 'stuck' })
   assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: 'stuck' })
-  append(run, { wakeAt: 5000, trouble })
+  append(run, { wakeAt: 5000, trouble: ended })
   assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 1, trouble: '' })
-  append(run, { wakeAt: 5000, trouble, seen: 1 })
-  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble })
+  append(run, { wakeAt: 5000, trouble: ended, seen: 1 })
+  assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: ended })
 })
 
 it('the summary, the result and the problem count towards the size of the histories', () => {
