@@ -33,6 +33,7 @@ const installCommand = `apt-get update && apt-get install -y --no-install-recomm
 
 /** Programs that may be installed in any way, each with the Debian package that provides it. */
 const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
+  etcd: ['etcd-server', 'is a peer in the benchmarks of Raft, the registry and the configuration'],
   java: ['openjdk-17-jdk-headless', 'runs the Seata clients and servers of the interop runs'],
   mvn: ['maven', 'builds the Java side of the interop runs'],
   pip3: ['python3-pip', 'installs the Python clients of Nacos and RocketMQ for the interop runs'],
