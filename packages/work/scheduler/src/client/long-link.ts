@@ -1,4 +1,4 @@
-/** The client of long histories. Only a process that uses workflows loads it. */
+/** The client of long histories. Only a process that uses sagas or workflows loads it. */
 import { randomUUID } from 'node:crypto'
 import { isSetteeError } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'

@@ -259,6 +259,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       signalsLength: signalsLength + text.length + signalOverhead,
     })
     if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0)) fire(state, firing)
+    state.observer?.onSignal?.(firing)
     return 1
   },
 

@@ -195,7 +195,7 @@ export interface Observer {
   onFiring(firing: Firing): void
   /** An attempt has started, must stop, or has ended. */
   onRun(run: Run): void
-  /** A firing with a long history has a new signal. */
+  /** A durable firing has a new signal. */
   onSignal?(firing: Firing): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void

@@ -22,6 +22,10 @@ export interface LongHistoryApi {
   /**
    * Resolves as soon as the firing has more than `seen` signals, and otherwise after a few seconds.
    * Undefined if the run was lost. It writes nothing.
+   *
+   * It also serves the attempt of a saga. For a saga's token, a scheduler of 0.3.0 resolves with
+   * undefined at once, and an older one rejects with SETTEE_JOB_REFUSED. Neither affects the attempt
+   * or the connection, so the saga can poll with `save` instead.
    */
   listen(token: number, seen: number): Promise<LongReceipt | undefined>
   /** Like `watch`, but returns only the result, and follows the firing across `continue`. */

@@ -4,6 +4,7 @@ import { HandledRun, type Attempt, type Run } from '../client/run.ts'
 import { emptyCheckpoint } from '../../test/support/core/core.ts'
 import { maxEntriesLength, watchWaitMs, type Checkpoint } from '../protocol/durable.ts'
 import { TestCluster } from '../../test/support/server/cluster.ts'
+import { maxPayloadBytes } from '../protocol/worker-api.ts'
 
 const job = 'ship@1'
 
@@ -22,6 +23,8 @@ async function begin() {
     cluster,
     save: (worker: string, more: Partial<Checkpoint>) =>
       cluster.scheduler.durables.save(worker, attempt.start.token, { ...emptyCheckpoint, ...more }),
+    listen: (worker: string, seen: number) =>
+      cluster.scheduler.longHistories.attempts.listen(worker, attempt.start.token, seen, false),
     signal: (signalId: string, text = signalId, isAction = false) =>
       cluster.scheduler.durables.signal({ job: 'ship@2', id: 'one', signalId, text }, isAction),
     end: (more: Partial<Checkpoint>) => {
@@ -79,4 +82,19 @@ it('a watch is answered after its time, and at the end with the entries', async 
   assert.deepEqual(late, { hasEnded: true, entries: ['a'] })
   assert.deepEqual(await watch('one'), late)
   await assert.rejects(watch('two'), /"ship" with id "two" was not started/)
+})
+
+it('listen returns at a signal, after its wait and at the end, and writes nothing', async () => {
+  const { cluster, listen, signal, end } = await begin()
+  const largest = 'x'.repeat(maxPayloadBytes)
+  const [woken] = await Promise.all([listen('ann', 0), signal('a', largest)])
+  assert.equal(woken!.signalCount, 1)
+  assert.equal(woken!.signals[0]!.text, largest)
+  const lastWriteAt = cluster.scheduler.state.at
+  const [quiet] = await Promise.all([listen('ann', 1), cluster.pass(watchWaitMs)])
+  assert.deepEqual(quiet, { at: lastWriteAt + watchWaitMs, signals: [], signalCount: 1 })
+  assert.equal(cluster.scheduler.state.at, lastWriteAt)
+  assert.equal(await listen('bob', 0), undefined)
+  const [ended] = await Promise.all([listen('ann', 1), end({ seen: 1 })])
+  assert.equal(ended, undefined)
 })

@@ -1,6 +1,7 @@
 /** Divides a long history into pages that fit into a frame. */
 import { entryCountOf, signalCountOf, type LongFiring } from '../core/long-memory.ts'
 import { lengthOf } from '../core/memory.ts'
+import type { Memory } from '../core/state.ts'
 import type { HistoryPage, LongReceipt } from '../protocol/long-history.ts'
 
 /** The lengths are in characters, each of which takes up to 3 bytes. */
@@ -49,12 +50,12 @@ export function buildFirstPage(firing: LongFiring, at: number): HistoryPage {
 
 /** @param takesAnySize whether the first unseen signal is included even if it is large. */
 export function buildReceipt(
-  firing: LongFiring,
+  memory: Memory,
   at: number,
   seen: number,
   takesAnySize: boolean,
 ): LongReceipt {
-  return fillReceipt(firing, at, seen, new Budget(receiptLength, takesAnySize))
+  return fillReceipt(memory, at, seen, new Budget(receiptLength, takesAnySize))
 }
 
 function fillPage(
@@ -69,16 +70,11 @@ function fillPage(
     generation: memory.generation,
     entries: budget.take(memory.entries, entryIndex, (text) => text),
     entryCount: entryCountOf(memory),
-    ...fillReceipt(firing, at, signalIndex, budget),
+    ...fillReceipt(memory, at, signalIndex, budget),
   }
 }
 
-function fillReceipt(
-  { memory }: LongFiring,
-  at: number,
-  from: number,
-  budget: Budget,
-): LongReceipt {
+function fillReceipt(memory: Memory, at: number, from: number, budget: Budget): LongReceipt {
   const signals = budget.take(memory.signals, from, ({ text }) => text)
   // `at` promises that the attempt knows all earlier signals.
   const omittedAt = memory.signals[from + signals.length]?.at ?? at

@@ -60,7 +60,7 @@ export class LongAttempts {
     checkpoint: LongCheckpoint,
     rights = allRights,
   ): Promise<LongReceipt | undefined> {
-    const run = this.#findRun(worker, token)
+    const run = this.#findLongRun(worker, token)
     if (run === undefined) return undefined
     const { firing } = run
     checkCheckpoint(firing, checkpoint)
@@ -73,7 +73,7 @@ export class LongAttempts {
     const write = writer.submit('append', { ...content, token })
     if ((await this.#admission.during(cost, write)) === 0) return undefined
     await this.#scheduler.eviction.loadSignals(firing, checkpoint.seen)
-    return buildReceipt(firing, now, checkpoint.seen, false)
+    return buildReceipt(firing.memory, now, checkpoint.seen, false)
   }
 
   async read(
@@ -82,12 +82,16 @@ export class LongAttempts {
     entryIndex: number,
     signalIndex: number,
   ): Promise<HistoryPage | undefined> {
-    const run = this.#findRun(worker, token)
+    const run = this.#findLongRun(worker, token)
     if (run !== undefined) await this.#scheduler.eviction.load(run.firing)
     return run && buildPage(run.firing, this.#settledAt, entryIndex, signalIndex)
   }
 
-  /** @param takesAnySize false if the client reads a large signal with a separate request. */
+  /**
+   * Serves the attempt of any durable firing, also one without a long history.
+   *
+   * @param takesAnySize false if the client reads a large signal with a separate request.
+   */
   async listen(
     worker: string,
     token: number,
@@ -95,11 +99,12 @@ export class LongAttempts {
     takesAnySize = true,
   ): Promise<LongReceipt | undefined> {
     const firing = this.#findRun(worker, token)?.firing
-    if (firing !== undefined && signalCountOf(firing.memory) <= seen)
+    if (firing?.memory === undefined) return undefined
+    if (signalCountOf(firing.memory) <= seen)
       await this.#listeners.wait(firing, this.#scheduler.steadyMs)
-    if (firing !== undefined) await this.#scheduler.eviction.loadSignals(firing, seen)
-    const run = this.#findRun(worker, token)
-    return run && buildReceipt(run.firing, this.#settledAt, seen, takesAnySize)
+    await this.#scheduler.eviction.loadSignals(firing, seen)
+    if (this.#findRun(worker, token) === undefined) return undefined
+    return buildReceipt(firing.memory, this.#settledAt, seen, takesAnySize)
   }
 
   /** Call this before {@link conclude} if the checkpoint continues the firing. */
@@ -151,9 +156,14 @@ export class LongAttempts {
     return writer.isBusy ? state.at : now
   }
 
-  #findRun(worker: string, token: number): LongRun | undefined {
+  #findRun(worker: string, token: number): Run | undefined {
     const run = this.#scheduler.roster.members.get(worker)?.runs.get(token)
-    return run?.token === token && isLong(run.firing) ? (run as LongRun) : undefined
+    return run?.token === token ? run : undefined
+  }
+
+  #findLongRun(worker: string, token: number): LongRun | undefined {
+    const run = this.#findRun(worker, token)
+    return isLong(run?.firing) ? (run as LongRun) : undefined
   }
 
   #findShortage({ key, memory }: LongFiring, checkpoint: LongCheckpoint, usesReserve = false) {

@@ -21,7 +21,6 @@ import {
 } from '@settee/kit/internal'
 import { Dispatcher } from '../core/dispatcher.ts'
 import { Forecast } from '../core/forecast.ts'
-import { isLong } from '../core/long-memory.ts'
 import { idOfCall } from '../core/memory.ts'
 import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
@@ -447,7 +446,7 @@ export class Scheduler {
       if (run.phase !== 'leased') this.dispatcher.forget(run)
       else if (this.immediateStarts.confirm(run)) this.#workers.markGranted(run)
       else this.#workers.notify(run.consumer)
-      if (isLong(run.firing)) this.longHistories.attempts.notify(run.firing)
+      if (run.firing.memory !== undefined) this.longHistories.attempts.notify(run.firing)
       this.#measures.countRun(run)
     },
     onSignal: (firing) => this.longHistories.attempts.notify(firing),
