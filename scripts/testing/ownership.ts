@@ -21,6 +21,11 @@ const alwaysSelected: readonly string[] = [
   'releases/test/signatures.test.ts',
 ]
 
+/** The packages that do nothing by themselves, each with those whose checks run its code. */
+const testedThrough: Readonly<Record<string, readonly string[]>> = {
+  durable: ['saga', 'workflow', 'runtime'],
+}
+
 /** The code that other systems' clients and servers talk to. */
 const protocolFile =
   /^packages\/codecs\/|\/src\/(.+\/)?(protocol|bolt|dubbo|grpc|http1|http2|nacos|remoting|rocketmq|seata|sofa|wire|xds|xxl|zookeeper)\//
@@ -45,7 +50,9 @@ export function selectChecks(
 ): SelectedCheck[] {
   // A changed test runs by itself, and is no reason to run the others of its package.
   const sources = changed.filter((path) => !/\.test\.ts$|\/test\/support\//.test(path))
-  const owners = new Set(sources.map(ownerOf))
+  const owners = new Set(
+    sources.map(ownerOf).flatMap((name) => [name, ...(testedThrough[name] ?? [])]),
+  )
   const tests = testFiles.flatMap((name): SelectedCheck[] => {
     const kind = tierOf(name)
     if (kind === 'unit') return []

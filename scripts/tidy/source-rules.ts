@@ -81,6 +81,8 @@ const impure = new RegExp(
 )
 
 const pureEntries: ReadonlySet<string> = new Set([
+  '@settee/durable/internal/core',
+  '@settee/durable/internal/text',
   '@settee/kit/internal',
   '@settee/kit/internal/fields',
   '@settee/kit/internal/token-bucket',

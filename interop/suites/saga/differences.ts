@@ -1,5 +1,6 @@
 /** The intended differences between Settee and Seata. The manual gives the reasons. */
-import { isSucceededOrSkipped, undoSuffix } from '../../../packages/work/saga/src/core/saga-log.ts'
+import { undoSuffix } from '../../../packages/work/durable/src/core/step-key.ts'
+import { isSucceededOrSkipped } from '../../../packages/work/saga/src/core/saga-log.ts'
 import {
   canonical,
   type Round,

@@ -1,6 +1,7 @@
 /** The admin API of sagas, used by the console and the command line. */
 import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
+import { cursorField, versionFields, waitFields } from '@settee/durable/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -16,16 +17,6 @@ export const endings = ['succeeded', 'compensated', 'failed', 'abandoned'] as co
 export const groups = ['stuck', 'open', ...endings] as const
 export type Group = (typeof groups)[number]
 
-/** What the versions of sagas and of workflows share. */
-export const versionFields = {
-  version: string,
-  /** The application that orchestrates the saga; empty if none has declared it. */
-  app: string,
-  workerCount: number,
-  isPaused: boolean,
-  /** Number of sagas per group, and of the `waiting` ones. Only the last few thousand ended sagas are counted. */
-  counts: v.record(string, number),
-}
 export const DefinitionView = v.object({ saga: string, ...versionFields })
 export type DefinitionView = ShownBy<typeof DefinitionView>
 
@@ -64,12 +55,6 @@ export type Drawing = ShownBy<typeof Drawing>
 
 // prettier-ignore
 const status = v.picklist(['dead', 'troubled', 'queued', 'running', 'resting', 'compensating', 'unreadable', ...endings])
-
-/** What the waits of sagas and of workflows share. */
-export const waitFields = { step: string, event: string, since: number, until: instant }
-export type WaitView = Omit<SagaView['waits'][number], 'kind'> & {
-  readonly kind: SagaView['waits'][number]['kind'] | 'child'
-}
 
 export const SagaView = v.object({
   saga: string,
@@ -167,13 +152,6 @@ const saga = text('Name of the saga, as NAME or NAME@VERSION.')
 const ofSaga = { saga, id: text('Id of the saga, usually a business key.') }
 const json = (summary: string) => v.optional(text(summary, 32_768), '')
 const step = text('Name of the step, as "settee saga show" prints it.', 2000)
-/** The field `before` of a list of sagas or workflows. */
-export const cursorField = v.optional(
-  v.pipe(
-    text('The "next" value of a page; continues after that page.', 1200),
-    v.regex(/^((stuck|open)(\.\d+)+|ended\.\d+\.-?\d+)$/, 'must be the "next" value of a page'),
-  ),
-)
 const ofStep = v.strictObject({ ...ofSaga, step: v.optional(step) })
 /**
  * The result of an operator action. `followed` means that the action was applied, and `waiting`

@@ -1,12 +1,12 @@
 /** Loads and checks the files given to `settee saga check`. */
 import { relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { importSource } from '@settee/durable/internal/cli'
+import { badOption } from '@settee/durable/internal/core'
 import { dataFormatOf, messageOf } from '@settee/kit/internal'
 import type { Saga } from './client/define.ts'
 import { checkSaga, type Finding } from './core/check.ts'
 import type { Graph } from './core/graph.ts'
-import { badOption } from './errors.ts'
-import { importSource } from './family/import-source.ts'
 import type { Definition } from './seata/definition.ts'
 import { readDefinition, sagaOf } from './seata/state-machine.ts'
 

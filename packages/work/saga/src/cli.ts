@@ -5,12 +5,12 @@ import {
   readTimeRange,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
+import { renderDefinitions, renderPage, renderStart } from '@settee/durable/internal/cli'
 import { several } from '@settee/kit/internal'
 import type { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
 import { renderActionResult, renderDefinition } from './cli/render.ts'
 import { renderSaga, renderSagas, renderSentEvent } from './cli/render.ts'
-import { renderDefinitions, renderPage, renderStart } from './family/cli.ts'
 
 export const cli: ModuleCli<typeof sagaApi.methods> = {
   summary: 'Sagas: their definitions, progress and compensation.',

@@ -1,7 +1,9 @@
 /** The messages that saga logs store or that the console translates, by stable code. */
+import { stepMessages } from '@settee/durable/internal/text'
 import { defineMessageCatalog } from '@settee/kit/internal/messages'
 
 export const messageCatalog = defineMessageCatalog({
+  ...stepMessages.definitions,
   'saga.actionRefused': {
     text: 'the action was refused: {error}',
     former: ['the order was refused: {error}'],
@@ -15,11 +17,6 @@ export const messageCatalog = defineMessageCatalog({
     text: 'the saga has no unused events',
     former: ['it has no unused event'],
   },
-  'saga.eventDismissed': {
-    text: 'an operator dismissed the event',
-    former: ['an operator has dismissed it'],
-  },
-  'saga.invalidEvent': { text: 'the data of event "{event}" is invalid: {problem}' },
   'saga.notWaitingForEvent': {
     text: 'the saga is not waiting for event "{event}" at step "{key}", so the event was not delivered',
   },
@@ -32,15 +29,6 @@ export const messageCatalog = defineMessageCatalog({
     former: [
       'the step has happened or may have, but the barrier has no record of it; if it has happened, order compensate, which then runs the compensation, else skip',
     ],
-  },
-  'saga.undecided': {
-    text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it did not commit, retry this step, otherwise do the rest of the step manually and skip it',
-  },
-  'saga.undecidedBeforeUndo': {
-    text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it committed, retry this compensation, otherwise skip it',
-  },
-  'saga.transactionsUnrecorded': {
-    text: 'an earlier attempt ran more global transactions than could be recorded; if they may run again, retry this step, otherwise finish it manually and skip it',
   },
   'saga.compensationRequested': {
     text: 'an operator requested the compensation',

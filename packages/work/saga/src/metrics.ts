@@ -1,6 +1,6 @@
 /** The metrics of sagas. */
+import { durationBuckets, type KindMetrics } from '@settee/durable/internal/server'
 import { defineMetrics } from '@settee/kit/internal'
-import { durationBuckets, type KindMetrics } from './family/index.ts'
 
 export const metrics = defineMetrics({
   settee_saga_started_total: {

@@ -4,9 +4,9 @@
  */
 import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
+import { attachKind } from '@settee/durable/internal/server'
 import { sagaKind } from './admin/kind.ts'
 import { sagaApi } from './api.ts'
-import { attachKind } from './family/index.ts'
 
 /** Serves the admin API of sagas. It must come after the scheduler in the list of modules. */
 export const saga: Module = defineModule({

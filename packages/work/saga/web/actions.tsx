@@ -2,14 +2,13 @@
  * Buttons for the operator actions that are available now. Each dialog explains the consequences.
  */
 import { EraseButton, ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { undoSuffix } from '@settee/durable/internal/text'
+import { stepLabel, useFrozenInDialog } from '@settee/durable/internal/web'
 import { Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { Offer, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
 import { pageMessages } from './page-messages.ts'
-import { stepLabel } from './components.tsx'
-import { useFrozenInDialog } from './family/use-frozen.ts'
-import { undoSuffix } from './progress.ts'
 import { SendEvent } from './send-event.tsx'
 
 export function labelKeyOf(action: string, step: string) {
@@ -22,7 +21,7 @@ export function labelKeyOf(action: string, step: string) {
 export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode {
   const [{ offers, awaitedEvents = [] }, freeze] = useFrozenInDialog(detail)
   return (
-    <div className="head-row head-row-end saga-actions">
+    <div className="head-row head-row-end durable-actions">
       {awaitedEvents.map((awaited) => (
         <SendEvent key={awaited.step} detail={detail} awaited={awaited} onOpen={freeze} />
       ))}

@@ -1,11 +1,13 @@
 /** Draws a saga as boxes and arrows. Each status has a symbol and a label as well as a colour. */
 import { Label, Panel, useMessages } from '@settee/console/internal/web'
+import { undoSuffix } from '@settee/durable/internal/text'
+import { toneOf } from '@settee/durable/internal/web'
 import { useLayoutEffect, useMemo, useRef, type ReactNode } from 'react'
 import type { Drawing } from '../src/api.ts'
 import { layOut, type Box, type Layout } from './layout.ts'
 import { pageMessages } from './page-messages.ts'
-import { toneOf } from './components.tsx'
-import { isWithin, undoSuffix, type Progress, type Status, type Visit } from './progress.ts'
+import { isWithin, type Progress, type Status, type Visit } from './progress.ts'
+import './section.css'
 
 interface GraphProps {
   readonly drawing: Drawing
@@ -187,7 +189,7 @@ export function Findings({ findings }: Drawing): ReactNode {
   const { t } = useMessages(pageMessages)
   return findings.length === 0 ? null : (
     <Panel title={t('findings')}>
-      <ol className="stack saga-text">
+      <ol className="stack durable-text">
         {findings.map(({ rule, severity, message, values, position, betterOrder }, index) => (
           <li key={index}>
             <Label tone={severity === 'error' ? 'bad' : 'waiting'} title={rule}>

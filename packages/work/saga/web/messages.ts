@@ -1,34 +1,18 @@
 /** The saga messages that the overview needs. The others are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
+import { durableMessages, stepMessagesInChinese } from '@settee/durable/internal/web-messages'
 import { messageCatalog } from '../src/message-catalog.ts'
-import { statusLabels } from '../src/labels.ts'
 
 export const sagaMessages = defineMessages(
   {
+    ...durableMessages.en,
     nav: 'Sagas',
-    open: 'Open',
-    stuck: 'Stuck',
     'timeline.saga': 'Saga: {status}',
-    ...statusLabels,
   },
   {
+    ...durableMessages.zh,
     nav: 'Saga',
-    open: '未结束',
-    stuck: '受阻',
     'timeline.saga': 'Saga {status}',
-    'status.dead': '无法运行',
-    'status.troubled': '受阻',
-    'status.queued': '等待执行器',
-    'status.running': '运行中',
-    'status.resting': '等待中',
-    'status.compensating': '补偿中',
-    'status.unreadable': '无法读取',
-    'status.succeeded': '成功',
-    'status.compensated': '已补偿',
-    'status.failed': '失败',
-    'status.abandoned': '已放弃',
-    'status.unknown': '结果未知',
-    'status.skipped': '已跳过',
   },
   {
     'incident.troubled': 'Saga“{saga}”（{ids}）受阻：{reason}',
@@ -41,7 +25,6 @@ export const sagaMessages = defineMessages(
       '没有应用编排 Saga“{saga}”，仍有 {count} 个未结束；请运行该版本直至全部结束',
     'incident.full': '无法启动新的 Saga“{saga}”；请调高 --job.max-open 和 --job.max-open-size',
     'timeline.start': 'Saga 已启动',
-    'timeline.step': '步骤 {step}：{status}',
     'change.start': '启动了 {saga} {id}',
     'change.signal': '向 {saga} {id} 发送了 {event}',
     'change.forward': '请求推进 {saga} {id}',
@@ -53,22 +36,15 @@ export const sagaMessages = defineMessages(
     'change.abandon': '放弃了 {saga} {id}',
   },
   translateCatalog(messageCatalog, {
+    ...stepMessagesInChinese,
     'saga.actionRefused': '操作被拒绝：{error}',
     'saga.ended': 'Saga 已结束',
     'saga.endedWithProblem': 'Saga 已结束（{verdict}），但{error}',
     'saga.noUnusedEvents': 'Saga 没有未使用的事件',
-    'saga.eventDismissed': '运维人员已忽略该事件',
-    'saga.invalidEvent': '事件“{event}”的数据无效：{problem}',
     'saga.notWaitingForEvent': 'Saga 未在步骤“{key}”处等待事件“{event}”，因此事件未被投递',
     'saga.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
     'saga.unrecorded':
       '该步骤可能已生效，但屏障中没有记录；若已生效，请运行 settee saga compensate 撤销，否则请运行 settee saga skip',
-    'saga.undecided':
-      '全局事务“{name}”（{xid}）的结果未知；若未提交，请重试该步骤，否则请手动完成该步骤的其余工作并跳过它',
-    'saga.undecidedBeforeUndo':
-      '全局事务“{name}”（{xid}）的结果未知；若已提交，请重试该补偿，否则请跳过它',
-    'saga.transactionsUnrecorded':
-      '先前的尝试运行的全局事务过多，无法全部记录；若它们可以再次运行，请重试该步骤，否则请手动完成并跳过它',
     'saga.compensationRequested': '运维人员请求了补偿',
     'saga.cancelled': '应用取消了该 Saga：{reason}',
     'saga.stepFailed': '步骤“{key}”失败：{error}',

@@ -1,8 +1,9 @@
 /** The messages that only the saga pages use. */
-import { extendMessages } from '@settee/console/internal/messages'
+import { extendMessages, type Translate } from '@settee/console/internal/messages'
+import { entryLabels } from '@settee/durable/internal/text'
+import { durablePageMessages } from '@settee/durable/internal/web-page-messages'
 import type { Rule } from '../src/core/findings.ts'
 import { sagaMessages } from './messages.ts'
-import { entryLabels } from '../src/labels.ts'
 
 /** The findings in Chinese. The English texts come from the checker. */
 const findings: Readonly<Record<Rule, string>> = {
@@ -26,43 +27,19 @@ const findings: Readonly<Record<Rule, string>> = {
 export const pageMessages = extendMessages(
   sagaMessages,
   {
+    ...durablePageMessages.en,
+    'signal.hint':
+      'Step {step} receives the event "{event}" as if an application had sent it, and the saga continues. You cannot cancel this.',
     hint: 'Fixed steps that either all complete or are compensated',
     emptyTitle: 'No sagas yet',
     emptyHint: 'A saga appears here when an application orchestrates it.',
     noneInApplication: 'This application orchestrates no saga.',
-    definitions: 'Definitions',
-    definition: 'Definition',
     kept: 'The counts omit archived sagas',
-    app: 'Application',
-    workers: 'Workers',
-    paused: 'Paused',
-    all: 'All',
-    id: 'Id',
-    state: 'Status',
-    startedAt: 'Started',
-    endedAt: 'Ended',
-    where: 'Current step and reason',
-    none: 'None.',
-    search: 'Filter by id',
-    firstPage: 'First page',
-    nextPage: 'Next page',
-    onlyApp: 'Only the application "{app}" (remove)',
-    input: 'Input',
-    trace: 'Trace',
     unserved:
       'No application orchestrates this version now. The saga continues, and applies pending actions, when a worker connects.',
     isPaused: 'This version is paused. To resume it, run: settee job resume saga:{saga}',
     wasAbandoned:
       'An operator abandoned this saga. Steps that were completed and not compensated remain in effect.',
-    undoOf: 'compensation of {step}',
-    'wait.call': '{step} is running',
-    'wait.retry': '{step} is waiting for its next attempt',
-    'wait.sleep': '{step} is sleeping',
-    'wait.event': '{step} is waiting for event "{event}"',
-    'wait.child': '{step} is waiting for the child "{event}"',
-    'wait.person': '{step} needs an operator',
-    since: 'since {time} ({duration})',
-    until: 'until {time}',
     graph: 'Graph',
     noGraph: 'No application has declared the steps of this saga, or they cannot be read.',
     findings: 'Checker findings',
@@ -79,7 +56,6 @@ export const pageMessages = extendMessages(
     'status.reached': 'Reached',
     'status.timedOut': 'Timed out',
     'mark.noEvent': 'no "{event}"',
-    'mark.pivot': '◆ pivot',
     'mark.retriable': 'retriable',
     'mark.query': 'query',
     'mark.update': 'update',
@@ -102,20 +78,10 @@ export const pageMessages = extendMessages(
     later: 'Later entry',
     live: 'Now',
     ...entryLabels,
-    dismiss: 'Dismiss unused events',
-    'dismiss.hint':
-      'No step will handle these events. Handle them manually first, for example by refunding a late payment.',
-    signal: 'Send event "{event}"',
-    'signal.hint':
-      'Step {step} receives the event "{event}" as if an application had sent it, and the saga continues. You cannot cancel this.',
-    'signal.value': 'Data of the event, as JSON',
-    'signal.unrecorded':
-      'Leave it empty if the event has no data. The change log does not store it.',
     'signal.schema':
       "A worker validates the data with the event's schema. If the data is invalid, the saga keeps waiting.",
     'signal.noSchema':
       'This event has no schema, so Settee cannot validate the data. Wrong data can make later steps fail.',
-    revive: 'Resume',
     'revive.hint': 'The workers continue the saga from the end of its log. Fix the cause first.',
     forward: 'Retry {step}',
     'forward.hint':
@@ -127,53 +93,24 @@ export const pageMessages = extendMessages(
       '{step} has no compensation, and it is unknown whether it took effect. Check that first: you will be asked to undo it manually.',
     repeat: 'Retry {step}',
     'repeat.hint': 'The {step} is retried now. If it succeeds, the earlier steps are compensated.',
-    skip: 'Skip {step}',
     'skip.hint':
       'The saga continues as if {step} had succeeded. Skip it only if you have done it manually or it is not needed. You cannot cancel this.',
-    skipUndo: 'Skip {step}',
-    'skipUndo.hint':
-      'The {step} is marked as done. The changes of that step remain unless you have undone them manually. You cannot cancel this.',
-    result: 'Result, as JSON',
     'result.one': 'Later steps read it as {names}. If you leave it empty, they get no value.',
     'result.many':
       'An object with the keys {names}. If you leave it empty, later steps get no values.',
   },
   {
+    ...durablePageMessages.zh,
+    'signal.hint':
+      '步骤 {step} 将收到事件“{event}”，效果与应用发送相同，随后 Saga 继续执行。此操作无法撤回。',
     hint: '一组固定的步骤，要么全部完成，要么全部补偿',
     emptyTitle: '还没有 Saga',
     emptyHint: '应用开始编排某个 Saga 后，该 Saga 会显示在这里。',
     noneInApplication: '该应用没有编排任何 Saga。',
-    definitions: '定义',
-    definition: '定义',
     kept: '统计数不含已归档的 Saga',
-    app: '应用',
-    workers: '执行器',
-    paused: '已暂停',
-    all: '全部',
-    id: 'ID',
-    state: '状态',
-    startedAt: '开始时间',
-    endedAt: '结束时间',
-    where: '当前步骤与原因',
-    none: '无。',
-    search: '按 ID 筛选',
-    firstPage: '第一页',
-    nextPage: '下一页',
-    onlyApp: '仅限应用“{app}”（移除）',
-    input: '输入',
-    trace: '链路',
     unserved: '目前没有应用编排此版本。执行器连接后，Saga 才会继续并执行待处理的操作。',
     isPaused: '此版本已暂停。如需恢复，请运行：settee job resume saga:{saga}',
     wasAbandoned: '运维人员已放弃此 Saga。已完成且未补偿的步骤保持生效。',
-    undoOf: '{step} 的补偿',
-    'wait.call': '{step} 运行中',
-    'wait.retry': '{step} 等待下一次尝试',
-    'wait.sleep': '{step} 休眠中',
-    'wait.event': '{step} 等待事件“{event}”',
-    'wait.child': '{step} 等待子工作流“{event}”',
-    'wait.person': '{step} 需要运维人员处理',
-    since: '自 {time} 起（{duration}）',
-    until: '至 {time}',
     graph: '流程图',
     noGraph: '没有应用声明此 Saga 的步骤，或步骤无法读取。',
     findings: '检查结果',
@@ -190,7 +127,6 @@ export const pageMessages = extendMessages(
     'status.reached': '已到达',
     'status.timedOut': '已超时',
     'mark.noEvent': '未收到“{event}”',
-    'mark.pivot': '◆ 关键点',
     'mark.retriable': '可重试',
     'mark.query': '查询',
     'mark.update': '更新',
@@ -231,14 +167,8 @@ export const pageMessages = extendMessages(
     'entry.heard': '已执行 {name} 的操作：{action}',
     'entry.refused': '已拒绝 {name} 的操作：{action}',
     'entry.pending': '{name} 的操作正在等待执行器：{action}',
-    signal: '发送事件“{event}”',
-    'signal.hint':
-      '步骤 {step} 将收到事件“{event}”，效果与应用发送相同，随后 Saga 继续执行。此操作无法撤回。',
-    'signal.value': '事件数据（JSON）',
-    'signal.unrecorded': '事件没有数据时请留空。变更记录不会保存这些数据。',
     'signal.schema': '执行器会用事件的 schema 校验数据。数据无效时，Saga 继续等待。',
     'signal.noSchema': '此事件没有 schema，Settee 无法校验数据。错误的数据可能导致后续步骤失败。',
-    revive: '恢复',
     'revive.hint': '执行器将从 Saga 日志的末尾继续。请先排除原因。',
     forward: '重试 {step}',
     'forward.hint': '立即用相同的幂等键重试 {step}。成功后 Saga 继续执行。',
@@ -249,17 +179,13 @@ export const pageMessages = extendMessages(
       '{step} 没有补偿，且无法确定是否已生效。请先核实，之后您需要手动撤销该步骤。',
     repeat: '重试 {step}',
     'repeat.hint': '立即重试 {step}。成功后继续补偿更早的步骤。',
-    skip: '跳过 {step}',
     'skip.hint':
       'Saga 将视 {step} 为已成功并继续执行。仅在已手动完成或不再需要时跳过。此操作无法撤回。',
     'entry.refused.event': '未使用事件“{name}”',
-    dismiss: '忽略未使用的事件',
-    'dismiss.hint': '没有步骤会处理这些事件。请先手动处理，例如退还迟到的付款。',
-    skipUndo: '跳过 {step}',
-    'skipUndo.hint': '{step}将视为已完成。除非已手动撤销，该步骤的改动将保留。此操作无法撤回。',
-    result: '结果（JSON）',
     'result.one': '后续步骤通过 {names} 读取该结果。留空则后续步骤读不到任何值。',
     'result.many': '包含 {names} 的对象。留空则后续步骤读不到任何值。',
     ...findings,
   },
 )
+
+export type SagaTranslator = Translate<keyof typeof pageMessages.en>

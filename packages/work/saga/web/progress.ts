@@ -2,6 +2,7 @@
  * Derives the status of each state and edge from saga log entries. Passing only a prefix of the log
  * gives the status at an earlier time, which the replay uses.
  */
+import { undoSuffix } from '@settee/durable/internal/text'
 import type { EntryView, StateView } from '../src/api.ts'
 
 // prettier-ignore
@@ -20,8 +21,6 @@ export interface Progress {
   /** The state of the last entry. */
   readonly last: string
 }
-
-export const undoSuffix = '!undo'
 
 /**
  * @param isOver whether the saga is abandoned or dead, so that nothing runs, whatever the log

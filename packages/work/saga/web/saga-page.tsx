@@ -16,14 +16,14 @@ import {
   useMessages,
   type PageProps,
 } from '@settee/console/internal/web'
+import { StatusLabel, stepLabel, toneOf, Waits } from '@settee/durable/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { Drawing, EntryView, SagaDetail } from '../src/api.ts'
+import { Actions, labelKeyOf } from './actions.tsx'
 import { sagas } from './api.ts'
 import { Findings, Graph } from './graph.tsx'
-import { Actions, labelKeyOf } from './actions.tsx'
-import { pageMessages } from './page-messages.ts'
-import { stepLabel, StatusLabel, toneOf, Waits, type Translator } from './components.tsx'
+import { pageMessages, type SagaTranslator } from './page-messages.ts'
 import { progressOf } from './progress.ts'
 
 interface ReplayProps {
@@ -86,7 +86,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
     endedAt === null && detail.isPaused && t('isPaused', { saga }),
   ]
   return (
-    <div className="panel stack saga-text">
+    <div className="panel stack durable-text">
       <div className="head-row">
         <h1>{detail.id}</h1>
         <StatusLabel {...detail} />
@@ -231,14 +231,14 @@ function SagaLog({ entries, count, onCount }: ReplayProps): ReactNode {
     <Panel
       title={t('sagaLog')}
       aside={entries.length === 0 ? t('none') : aside}
-      className="saga-log saga-text"
+      className="saga-log durable-text"
     >
       <Timeline happenings={timelineItems} />
     </Panel>
   )
 }
 
-function describeEntry(t: Translator, { kind, step, name }: EntryView): string {
+function describeEntry(t: SagaTranslator, { kind, step, name }: EntryView): string {
   const [category, subtype = ''] = kind.split('.')
   const values = { step: stepLabel(t, step), name }
   const actionText = t.orElse(kind, `entry.${category}`, {

@@ -1,12 +1,10 @@
 /** The list of sagas, with the graph of the chosen definition, and their panel for an application. */
 import { Found, linkTo, useAnswer, type PageProps } from '@settee/console/internal/web'
+import { DefinitionsPage, InstanceList, VersionsPanel } from '@settee/durable/internal/web'
+import type { KindView } from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
 import { groups, type SagaView } from '../src/api.ts'
 import { sagas } from './api.ts'
-import { VersionsPanel } from './family/application-panel.tsx'
-import { DefinitionsPage } from './family/definitions-page.tsx'
-import { InstanceList } from './family/instance-list.tsx'
-import type { KindView } from './family/kind.ts'
 import { Findings, Graph } from './graph.tsx'
 import { pageMessages } from './page-messages.ts'
 

@@ -1,8 +1,8 @@
 /** The saga section of the console: status, history and operator actions. */
 import { ForkOutlined } from '@ant-design/icons'
 import { latePage, type Section } from '@settee/console/internal/web'
+import { CountsCard } from '@settee/durable/internal/web-card'
 import { sagas } from './api.ts'
-import { CountsCard } from './family/card.tsx'
 import { sagaMessages } from './messages.ts'
 
 const SagasPage = latePage(async () => (await import('./sagas-page.tsx')).SagasPage)

@@ -1,9 +1,9 @@
 /** The button that sends a waiting saga its event. */
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
+import { createSignalId, JsonField } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { AwaitedEvent, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
-import { createSignalId, JsonField } from './family/json-field.tsx'
 import { pageMessages } from './page-messages.ts'
 
 export function SendEvent(props: {

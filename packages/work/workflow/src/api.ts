@@ -1,8 +1,8 @@
 /** The admin API of workflows, used by the console and the command line. */
 import { countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
+import { cursorField, versionFields, waitFields } from '@settee/durable/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
-import { cursorField, versionFields, waitFields } from '@settee/saga/internal/api'
 import * as v from 'valibot'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]

@@ -6,8 +6,8 @@ import {
   readTimeRange,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
+import { renderDefinitions, renderPage, renderStart } from '@settee/durable/internal/cli'
 import { printable, several } from '@settee/kit/internal'
-import { renderDefinitions, renderPage, renderStart } from '@settee/saga/internal/family-cli'
 import type { workflowApi } from './api.ts'
 import { runBulk, splitIds } from './cli/bulk.ts'
 import { checkCommand } from './cli/check.ts'

@@ -1,6 +1,6 @@
 /** The metrics of workflows. */
+import { durationBuckets, type KindMetrics } from '@settee/durable/internal/server'
 import { defineMetrics } from '@settee/kit/internal'
-import { durationBuckets, type KindMetrics } from '@settee/saga/internal/family'
 
 export const metrics = defineMetrics({
   settee_workflow_started_total: {

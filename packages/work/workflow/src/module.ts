@@ -4,7 +4,7 @@
  */
 import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
-import { attachKind } from '@settee/saga/internal/family'
+import { attachKind } from '@settee/durable/internal/server'
 import { workflowKind } from './admin/kind.ts'
 import { workflowApi } from './api.ts'
 

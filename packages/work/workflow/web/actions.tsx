@@ -1,6 +1,11 @@
 /** The buttons for the actions on one workflow. Each dialog explains the consequences. */
 import { EraseButton, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { createSignalId, JsonField, stepLabel, useFrozenInDialog } from '@settee/saga/internal/web'
+import {
+  createSignalId,
+  JsonField,
+  stepLabel,
+  useFrozenInDialog,
+} from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { Offer, WorkflowDetail } from '../src/api.ts'
 import { linkToWorkflow, workflows } from './api.ts'
@@ -16,7 +21,7 @@ export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
   const [detail, onOpen] = useFrozenInDialog(props.detail)
   const takesEvents = detail.offers.some(({ action }) => action === 'terminate')
   return (
-    <div className="head-row head-row-end saga-actions">
+    <div className="head-row head-row-end durable-actions">
       {takesEvents ? <SendEvent detail={detail} onOpen={onOpen} /> : null}
       {detail.offers.map((offer) => (
         <OfferButton key={offer.action + offer.step} {...{ detail, offer, onOpen }} />

@@ -1,6 +1,6 @@
 /** The actions on the selected workflows of a list, or on all that match its filter. */
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { createSignalId, type ListFilter } from '@settee/saga/internal/web'
+import { createSignalId, type ListFilter } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import type { BulkResult, WorkflowView } from '../src/api.ts'
 import { linkToWorkflow, workflows } from './api.ts'
@@ -108,7 +108,11 @@ function Report({ items, next }: BulkResult): ReactNode {
   const refusals = items.filter(({ outcome }) => outcome === 'refused')
   const isWhole = refusals.length === 0 && next === null
   return (
-    <div role="status" className="toned-notice saga-text" data-tone={isWhole ? 'good' : 'waiting'}>
+    <div
+      role="status"
+      className="toned-notice durable-text"
+      data-tone={isWhole ? 'good' : 'waiting'}
+    >
       <p>
         {t('bulk.done', { done: items.length - refusals.length, refused: refusals.length })}{' '}
         {next === null ? null : t('bulk.more')}

@@ -1,6 +1,6 @@
 /** The fields that the dialogs for workflows share. */
 import { useMessages } from '@settee/console/internal/web'
-import { JsonField } from '@settee/saga/internal/web'
+import { JsonField } from '@settee/durable/internal/web'
 import { Input } from 'antd'
 import { useId, type ReactNode } from 'react'
 import { workflowMessages } from './messages.ts'

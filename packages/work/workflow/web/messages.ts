@@ -1,8 +1,8 @@
-/** The messages of the workflow pages. They add to those of sagas, and replace the ones that name sagas. */
+/** The messages of the workflow pages. */
 import { extendMessages, translateCatalog } from '@settee/console/internal/messages'
-import { pageMessages } from '@settee/saga/internal/web-messages'
-import { messageCatalog } from '../src/message-catalog.ts'
+import { durablePageMessages } from '@settee/durable/internal/web-page-messages'
 import { workflowLabels } from '../src/labels.ts'
+import { messageCatalog } from '../src/message-catalog.ts'
 
 const serverMessagesInChinese = {
   'incident.troubled': '工作流“{workflow}”（{ids}）受阻：{reason}',
@@ -32,7 +32,7 @@ const serverMessagesInChinese = {
 }
 
 const texts = extendMessages(
-  pageMessages,
+  durablePageMessages,
   {
     ...workflowLabels,
     nav: 'Workflows',

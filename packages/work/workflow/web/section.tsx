@@ -1,7 +1,7 @@
 /** The workflow section of the console. Its contract and its messages load with its pages. */
 import { RetweetOutlined } from '@ant-design/icons'
 import { lateMessages, latePage, type Section } from '@settee/console/internal/web'
-import { cardApiOf, CountsCard } from '@settee/saga/internal/web-card'
+import { cardApiOf, CountsCard } from '@settee/durable/internal/web-card'
 
 const api = cardApiOf('workflow')
 const loadList = () => import('./workflows-page.tsx')

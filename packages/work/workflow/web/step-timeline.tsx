@@ -1,6 +1,6 @@
 /** One page of a workflow's steps. Each has a bar on a shared time axis, and opens to its details. */
 import { Panel, Timeline, useMessages, useServerNow } from '@settee/console/internal/web'
-import { StatusLabel, toneOf } from '@settee/saga/internal/web'
+import { StatusLabel, toneOf } from '@settee/durable/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { StepView, WorkflowDetail } from '../src/api.ts'
@@ -87,7 +87,7 @@ function StepRow({ detail, step, axis }: StepProps & { readonly axis: Axis }): R
   const percentOf = (ms: number): string => `${(100 * ms) / Math.max(axis.end - axis.start, 1)}%`
   return (
     <div className="workflow-step" role="group" aria-label={step.step}>
-      <div className="workflow-name saga-text">
+      <div className="workflow-name durable-text">
         <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           {step.step}
         </button>
@@ -117,7 +117,7 @@ function StepRow({ detail, step, axis }: StepProps & { readonly axis: Axis }): R
       {isOpen ? (
         <StepDetails detail={detail} step={step} />
       ) : (
-        step.why && <p className="workflow-more quiet saga-text">{t.text(step.why)}</p>
+        step.why && <p className="workflow-more quiet durable-text">{t.text(step.why)}</p>
       )}
     </div>
   )
@@ -140,7 +140,7 @@ function StepDetails({ detail, step }: StepProps): ReactNode {
     })),
   )
   return (
-    <div className="workflow-more stack saga-text">
+    <div className="workflow-more stack durable-text">
       {happenings.length > 0 ? (
         <Timeline happenings={happenings} />
       ) : (

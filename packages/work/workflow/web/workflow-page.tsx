@@ -2,7 +2,7 @@
 import { BackLink, Facts, Found, Label, linkTo, Panel } from '@settee/console/internal/web'
 import { useAnswer, useMessages, useServerNow, useTitle } from '@settee/console/internal/web'
 import type { PageProps } from '@settee/console/internal/web'
-import { StatusLabel, stepLabel, titleOf, toneOf, Waits } from '@settee/saga/internal/web'
+import { StatusLabel, stepLabel, titleOf, toneOf, Waits } from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
 import type { WorkflowDetail } from '../src/api.ts'
 import { Actions } from './actions.tsx'
@@ -57,7 +57,7 @@ function Head({ detail }: DetailProps): ReactNode {
     endedAt === null && detail.isPaused && t('isPaused', { name: titleOf(detail) }),
   ]
   return (
-    <div className="panel stack saga-text">
+    <div className="panel stack durable-text">
       <div className="head-row">
         <h1>{detail.id}</h1>
         <StatusLabel status={status} messages={workflowMessages} />

@@ -1,7 +1,7 @@
 /** The list of workflows with its bulk actions, and their panel for an application. */
 import { useMessages, type PageProps } from '@settee/console/internal/web'
-import { DefinitionsPage, InstanceList, VersionsPanel } from '@settee/saga/internal/web'
-import type { KindView } from '@settee/saga/internal/web'
+import { DefinitionsPage, InstanceList, VersionsPanel } from '@settee/durable/internal/web'
+import type { KindView } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import { groups, type WorkflowView } from '../src/api.ts'
 import { linkToWorkflow, workflows } from './api.ts'

@@ -135,7 +135,7 @@ test('an action that comes too late is refused; from its incident a saga is repl
   await page.goto(`${url}/#/incidents`)
   await page.locator('.incidents li', { hasText: 'order-42' }).getByRole('link').click()
   await see(page, '✕ Failed', 'invoice')
-  assert.deepEqual(await page.locator('.saga-actions button').allTextContents(), [
+  assert.deepEqual(await page.locator('.durable-actions button').allTextContents(), [
     'Retry invoice',
     'Skip invoice',
   ])
@@ -228,5 +228,8 @@ test('a wait whose event did not come says so', async () => {
   await see(page, '✕ Timed out', 'courier')
   await see(page, 'no "arrived"', 'courier')
   await keepScreenshot(page, 'saga-timed-out')
-  assert.match((await page.locator('.saga-actions button').allInnerTexts()).join(), /^Erase[^,]*$/)
+  assert.match(
+    (await page.locator('.durable-actions button').allInnerTexts()).join(),
+    /^Erase[^,]*$/,
+  )
 })

@@ -2,8 +2,8 @@
  * Makes the runtime a worker of the scheduler for as long as the application has a worker. So a
  * replica without one takes no workflow, and the operator sees when no replica has one.
  */
+import { jobLimits } from '@settee/durable/internal'
 import { callWithContext, messageOf } from '@settee/kit/internal'
-import { jobLimits } from '@settee/saga/internal'
 import { HandledRun } from '@settee/scheduler/internal/durable'
 import { LongLink } from '@settee/scheduler/internal/long-history'
 import { createLink, Worker } from '@settee/scheduler/internal/managed'

@@ -3,10 +3,11 @@
  * on a copy of the saga log and without advancing the time, so that the engine's rules are not
  * duplicated here. Replaying the log does not call the application's functions.
  */
+import { undoSuffix } from '@settee/durable/internal/text'
 import type { Offer } from '../api.ts'
 import { decide, shapeOf } from '../core/engine.ts'
 import type { Flow, Graph, Outline } from '../core/graph.ts'
-import { SagaLog, undoSuffix, type Signal } from '../core/saga-log.ts'
+import { SagaLog, type Signal } from '../core/saga-log.ts'
 import type { Definition } from './definition.ts'
 
 type ActionRequest = Offer & { readonly action: NonNullable<Signal['order']> }

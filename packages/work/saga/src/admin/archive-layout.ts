@@ -1,9 +1,14 @@
 /** An ended saga as a row of the archive's table, the SQL views of those rows, and its erased form. */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { TableLayout } from '@settee/boot/internal/archive'
+import {
+  describeFiring,
+  erasedText,
+  firingColumns,
+  formatForView,
+  sizeOfFiring,
+} from '@settee/durable/internal/server'
 import { isErased, type Firing, type Remains } from '@settee/scheduler/internal/module'
-import { describeFiring, erasedText, firingColumns } from '../family/archive-row.ts'
-import { formatForView, sizeOfFiring } from '../family/archive-row.ts'
 import { readEntry } from './log-views.ts'
 import { outcomeOf } from './outcome.ts'
 

@@ -1,11 +1,16 @@
 /** Reads sagas for the queries of the client. */
+import {
+  defineClientQueries,
+  isOpen,
+  peekLive,
+  requireLive,
+  withHistory,
+} from '@settee/durable/internal/admin'
+import type { ClientAnswers, Row } from '@settee/durable/internal/admin'
+import type { SagaProgress } from '@settee/durable/internal/client'
+import type { Instances } from '@settee/durable/internal/server'
 import { maxSignalsLength } from '@settee/scheduler/internal/durable'
 import type { Firing } from '@settee/scheduler/internal/module'
-import type { SagaProgress } from '../client/client-types.ts'
-import { defineClientQueries, isOpen, type ClientAnswers } from '../family/client-queries.ts'
-import type { Instances } from '../family/index.ts'
-import { peekLive, requireLive, withHistory } from '../family/lookup.ts'
-import type { Row } from '../family/open-rows.ts'
 import { examineCancel } from './cancel.ts'
 import { outcomeOf } from './outcome.ts'
 import { awaitedEventsOf, sagaLogOf, waitsOf } from './views.ts'

@@ -5,29 +5,31 @@
 import { randomUUID } from 'node:crypto'
 import { writeValue } from '@settee/bolt/internal'
 import type { ApiCall } from '@settee/boot/internal'
+import {
+  callAll,
+  callOwner,
+  defineService,
+  eraseInstance,
+  findVersion,
+  hasEnded,
+  parseJsonOption,
+  requireLive,
+  routeById,
+} from '@settee/durable/internal/admin'
+import { badOption } from '@settee/durable/internal/core'
+import { hasUnhandledEvents, sanitize, splitName } from '@settee/durable/internal/server'
+import type { Instances, Monitor, Service } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { hash53, sleep } from '@settee/kit/internal'
-import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
+import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
-import { undoSuffix } from '../core/saga-log.ts'
-import { badOption } from '../errors.ts'
-import { routeById } from '../family/admin-routing.ts'
-import { eraseInstance } from '../family/erase.ts'
-import type { Instances } from '../family/index.ts'
-import { splitName } from '../family/kind.ts'
-import { hasEnded } from '../family/list.ts'
-import { requireLive } from '../family/lookup.ts'
-import type { Monitor } from '../family/monitor.ts'
-import { parseJsonOption } from '../family/parse-json.ts'
-import { hasUnhandledEvents, sanitize } from '../family/problem.ts'
-import { callAll, callOwner, defineService, type Service } from '../family/services.ts'
-import { findVersion } from '../family/versions.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
 import { refusalError, sagaKind } from './kind.ts'
-import { queryHandlers, showSaga, type Handlers } from './queries.ts'
 import { readEntry } from './log-views.ts'
+import { queryHandlers, showSaga, type Handlers } from './queries.ts'
 import { availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
 
 interface ActionRequest {

@@ -1,6 +1,7 @@
 /** Describes sagas to the code that they share with workflows. */
-import { badOption, sagaError } from '../errors.ts'
-import { createCodec, hasUnhandledEvents, type Kind } from '../family/index.ts'
+import { badOption } from '@settee/durable/internal/core'
+import { createCodec, hasUnhandledEvents, type Kind } from '@settee/durable/internal/server'
+import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { sagaMetrics } from '../metrics.ts'
 import { remainsOfSaga, sagaLayout } from './archive-layout.ts'

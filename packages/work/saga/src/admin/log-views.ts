@@ -3,14 +3,13 @@
  */
 import { inspect } from 'node:util'
 import { readValue } from '@settee/bolt/internal'
+import { erasedText, sanitize, unreadable } from '@settee/durable/internal/server'
 import { never, type StoredSignal } from '@settee/scheduler/internal/durable'
 import { isErased, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import type { EntryView } from '../api.ts'
 import { operatorActions, type Entry } from '../core/saga-log.ts'
-import { erasedText } from '../family/archive-row.ts'
 import { definitionOf } from './definition.ts'
-import { sanitize, unreadable } from '../family/problem.ts'
 
 const [key, why, optionalText] = [v.string(), v.string(), v.optional(v.string())]
 const at = v.pipe(v.number(), v.minValue(0), v.maxValue(never))

@@ -1,8 +1,8 @@
 /** Reads from a saga's log how it has ended. */
+import { sanitize } from '@settee/durable/internal/server'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { SagaView } from '../api.ts'
 import { readEntry } from './log-views.ts'
-import { sanitize } from '../family/problem.ts'
 
 type Outcome = Pick<SagaView, 'status' | 'why'>
 

@@ -1,16 +1,22 @@
 /** Read-only admin handlers. They parse only the logs of the sagas that they return. */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers, TimelineEvent } from '@settee/boot/internal'
+import {
+  defineService,
+  findInstance,
+  findOwnTimeline,
+  findTimeline,
+  findVersion,
+  isArchived,
+  listForOperator,
+  listOwnForOperator,
+  listVersions,
+  withHistory,
+} from '@settee/durable/internal/admin'
+import type { ListRequest } from '@settee/durable/internal/admin'
+import { pageOf, type Instances, type Service } from '@settee/durable/internal/server'
 import type { Firing } from '@settee/scheduler/internal/module'
 import { endings, type sagaApi, type SagaDetail } from '../api.ts'
-import { findInstance } from '../family/find-instance.ts'
-import type { Instances } from '../family/index.ts'
-import { pageOf } from '../family/kind.ts'
-import { isArchived, withHistory } from '../family/lookup.ts'
-import { findOwnTimeline, findTimeline, listForOperator } from '../family/queries.ts'
-import { listOwnForOperator, type ListRequest } from '../family/queries.ts'
-import { defineService, type Service } from '../family/services.ts'
-import { findVersion, listVersions } from '../family/versions.ts'
 import { definitionOf } from './definition.ts'
 import { sagaKind } from './kind.ts'
 import { entryViewsOf } from './log-views.ts'

@@ -1,6 +1,6 @@
 /** What the saga module of one partition can ask of the others. */
-import type { Service } from '../family/services.ts'
-import { sharedServices } from '../family/shared-services.ts'
+import { sharedServices } from '@settee/durable/internal/admin'
+import type { Service } from '@settee/durable/internal/server'
 import { sagaQueries } from './client-answers.ts'
 import { handlerServices } from './handlers.ts'
 import { queryServices } from './queries.ts'

@@ -1,17 +1,22 @@
 /** Builds the API view of one saga: its status and what it waits for. */
+import { hasEnded, traceIdOf } from '@settee/durable/internal/admin'
+import {
+  hasUnhandledEvents,
+  problemOf,
+  sanitize,
+  splitName,
+  unreadable,
+} from '@settee/durable/internal/server'
+import type { Monitor } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { never } from '@settee/scheduler/internal/durable'
 import { isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { AwaitedEvent, Offer, SagaDetail, SagaView } from '../api.ts'
-import { isSucceededOrSkipped, SagaLog, undoSuffix, type Slot } from '../core/saga-log.ts'
+import { isSucceededOrSkipped, SagaLog, type Slot } from '../core/saga-log.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import { definitionOf } from './definition.ts'
 import { createOffer, findAvailableActions } from './actions.ts'
+import { definitionOf } from './definition.ts'
 import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
-import { splitName } from '../family/kind.ts'
-import { hasEnded } from '../family/list.ts'
-import type { Monitor } from '../family/monitor.ts'
-import { traceIdOf } from '../family/queries.ts'
-import { hasUnhandledEvents, problemOf, sanitize, unreadable } from '../family/problem.ts'
 import { outcomeOf } from './outcome.ts'
 
 type Wait = SagaView['waits'][number]

@@ -6,9 +6,9 @@ import {
   usageError,
   type Command,
 } from '@settee/boot/internal/cli'
+import { exitAfterOutput } from '@settee/durable/internal/cli'
 import { parseConfig, several } from '@settee/kit/internal'
 import type { Checked } from '../check-files.ts'
-import { exitAfterOutput } from '../family/cli.ts'
 
 const options = {
   strict: booleanOption('Exit with 1 for warnings too, not only for errors.'),

@@ -8,11 +8,16 @@ import {
   quoteName,
 } from '@settee/boot/internal/cli'
 import { lineWidth, renderFields, renderTable } from '@settee/boot/internal/cli'
+import {
+  describeEntry,
+  describeOutcome,
+  describeStep,
+  describeWait,
+  describeWorkers,
+} from '@settee/durable/internal/cli'
+import { statusLabels } from '@settee/durable/internal/text'
 import { oneLine, wrapText, type ResponseOf } from '@settee/kit/internal'
 import type { EntryView, ActionResult, sagaApi, SagaDetail, SagaView } from '../api.ts'
-import { describeEntry, describeOutcome, describeStep } from '../family/cli.ts'
-import { describeWait, describeWorkers } from '../family/cli.ts'
-import { statusLabels } from '../labels.ts'
 
 type Methods = typeof sagaApi.methods
 type MethodResponse<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>

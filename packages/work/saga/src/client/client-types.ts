@@ -1,6 +1,8 @@
 /** The public types of the saga client. */
+import type { SagaEvent } from '@settee/durable/internal'
+import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
-import type { Saga, SagaEvent } from './define.ts'
+import type { Saga } from './define.ts'
 
 /**
  * See `sagas`. The functions can be destructured, and throw the errors of a job's `enqueue`.
@@ -74,14 +76,8 @@ export interface Sagas {
 }
 
 /** Options of {@link Sagas.list}. */
-export interface SagaListOptions {
+export interface SagaListOptions extends ListOptions {
   readonly status?: SagaStatus<unknown>['status'] | undefined
-  /** Lists only the sagas that are waiting for this event now. */
-  readonly awaitedEvent?: { readonly name: string } | undefined
-  /** From 1 to 1,000. Default 100. */
-  readonly limit?: number | undefined
-  /** The `next` of the previous page. */
-  readonly cursor?: string | undefined
 }
 
 /** The result of {@link Sagas.list}. */
@@ -100,14 +96,6 @@ export interface ListedSaga extends SagaProgress {
   readonly startedAt: Date
   /** Why the saga ended without success. */
   readonly reason?: string
-}
-
-/** Where a running saga is. A control plane of 0.2.0 does not report it. */
-export interface SagaProgress {
-  /** The steps that are running or waiting, such as `pay`, `both[1]/pay` or `pay!undo`. */
-  readonly steps?: readonly string[]
-  /** The names of the events that the saga is waiting for now. */
-  readonly awaitedEvents?: readonly string[]
 }
 
 /** `failed` means that nothing had to be compensated, and `cancelled` that an operator ended it. */

@@ -3,19 +3,16 @@
  */
 import type { AppContext, FromContext } from '@settee/boot/internal'
 import {
-  checkOptionNames,
-  describeError,
-  numberOption,
-  type BackoffOptions,
-} from '@settee/kit/internal'
-import type { StandardSchema } from '@settee/kit/internal'
+  checkEventData,
+  checkName,
+  findDefinitionProblem,
+  readStepOptions,
+} from '@settee/durable/internal'
+import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
+import { badOption, classifyFailure, maxErrorLength } from '@settee/durable/internal/core'
+import { checkOptionNames, describeError, numberOption } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
-import { classifyFailure } from '../core/step-failure.ts'
-import { badOption, maxErrorLength } from '../errors.ts'
-import { checkEventData } from './check-event.ts'
 import { readsOf } from './reads.ts'
-import { readStepOptions } from './step-options.ts'
-import type { Step } from './step.ts'
 
 /** A saga definition, created by {@link defineSaga} or from Seata's state language. */
 export interface Saga<Input = never, Results = unknown> {
@@ -39,17 +36,8 @@ export interface SagaOptions {
   readonly timeoutMs?: number
 }
 
-/** An event definition, created by {@link sagaEvent}. */
-export interface SagaEvent<Value> {
-  readonly name: string
-  readonly mayBeUnused?: boolean
-  readonly schema?: StandardSchema<Value>
-  /** Exists only for type inference, and is never set. */
-  readonly type?: Value
-}
-
 /** Options of {@link Steps.step}. */
-export interface StepOptions<Seen, Uses, Result> {
+export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
   /**
    * Does the work. Its result is stored (up to about 60 kB); Date, Map, Set, bigint and bytes keep
    * their types.
@@ -64,13 +52,6 @@ export interface StepOptions<Seen, Uses, Result> {
     step: Step<Uses>,
   ) => unknown
   /**
-   * What to do when the step has succeeded but the compensation's barrier has no record of the
-   * step. `compensate` runs the compensation; use this if the step may have run before a barrier
-   * was added to it. `skip` omits the compensation; use this if the step sometimes returns without
-   * calling its barrier. By default, Settee raises an incident and an operator decides.
-   */
-  readonly ifUnrecorded?: 'compensate' | 'skip'
-  /**
    * Required for a step without `compensate`. A `pivot` step may fail, but once it has taken
    * effect, the saga can no longer be compensated and can only go forward. A `retriable` step
    * always succeeds eventually. A `query` step changes nothing.
@@ -78,21 +59,6 @@ export interface StepOptions<Seen, Uses, Result> {
   readonly kind?: 'compensable' | 'pivot' | 'retriable' | 'query'
   /** Lets the checker verify that no credit comes before its debit. */
   readonly money?: 'debit' | 'credit'
-  /**
-   * After this many failed attempts, the saga is compensated. If a pivot step may have taken
-   * effect, the step instead keeps being retried and raises an incident. An error that the
-   * application has declared with `retryable: false` ends the attempts at once. Default 3.
-   */
-  readonly maxAttempts?: number
-  /**
-   * The `code` of each error that proves that the attempt had no effect, such as
-   * `['CARD_DECLINED']`. Such an error means the same as `refuse`. Does not apply to `compensate`.
-   */
-  readonly refusesOn?: readonly string[]
-  /** Pauses between attempts. Default: 1,000 ms, doubling up to ten minutes. */
-  readonly backoff?: Partial<BackoffOptions>
-  /** Time limit of one attempt, after which its outcome counts as unknown. Default 300,000. */
-  readonly timeoutMs?: number
 }
 
 type Seen<Input, Results> = { readonly input: Input } & Results
@@ -144,27 +110,6 @@ export function defineSaga<Input = void>(
     name, version, timeoutMs, recover: 'compensate', compensatesFailures: true, inputs: ['input'], variablesOf, start: '', states: [],
   }
   return new Steps(graph, () => undefined)
-}
-
-/**
- * Defines an event that sagas wait for, and the type of its data:
- * `sagaEvent<{ courier: string }>('pickedUp')`. A saga may accept an event that it will never wait
- * for, because the event is late or is a duplicate. Settee then raises an incident, unless
- * `mayBeUnused` is set. A `schema` validates the data when an application sends the event, and
- * again before the saga consumes it, which also covers the events that operators send.
- */
-export function sagaEvent<Value = void>(
-  name: string,
-  options: { readonly mayBeUnused?: boolean; readonly schema?: StandardSchema<Value> } = {},
-): SagaEvent<Value> {
-  checkName('an event', name)
-  checkOptionNames('sagaEvent()', options, { mayBeUnused: true, schema: true }, badOption)
-  const { mayBeUnused, schema } = options
-  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-    throw badOption(
-      `the schema of event "${name}" must be a Standard Schema, such as one of Valibot or Zod`,
-    )
-  return { name, ...(mayBeUnused === true && { mayBeUnused }), ...(schema && { schema }) }
 }
 
 /** The immutable builder of a saga. Each method returns a new builder. */
@@ -344,23 +289,6 @@ function namesOf({ states }: Flow): string[] {
     state.name,
     ...('flows' in state ? state.flows.flatMap(namesOf) : []),
   ])
-}
-
-function checkName(subject: string, name: string): void {
-  const problem = findDefinitionProblem(subject, name)
-  if (problem !== undefined) throw badOption(problem)
-}
-
-/** Returns what is wrong with a name or a version. */
-export function findDefinitionProblem(
-  subject: string,
-  name: string,
-  version = '1',
-): string | undefined {
-  if (typeof name !== 'string' || !/^\p{L}[\p{L}\p{N}_.-]{0,99}$/u.test(name))
-    return `the name of ${subject} must be a letter and up to 99 letters, digits or _ . -, not ${JSON.stringify(name)}`
-  if (/^[\w.-]{1,32}$/.test(version)) return undefined
-  return `version must be 1 to 32 letters, digits or _ . -, not "${version}"`
 }
 
 /** Returns the source position of the code that called a method of {@link Steps}. */

@@ -1,44 +1,21 @@
 /** `orchestrate`: the module that runs a saga in an application. */
 import { fromContext, type AppContext, type Module } from '@settee/boot/internal'
-import { checkOptionNames, hash53, longestTimerMs } from '@settee/kit/internal'
-import { schedule, type Handler, type ScheduleOptions } from '@settee/scheduler/internal'
+import { jobLimits, orchestrateOptionNames } from '@settee/durable/internal'
+import type { OrchestrateOptions } from '@settee/durable/internal'
+import { badOption } from '@settee/durable/internal/core'
+import { checkOptionNames, hash53 } from '@settee/kit/internal'
+import { schedule, type Handler } from '@settee/scheduler/internal'
 import { configOf, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
 import type { Flow } from '../core/graph.ts'
-import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
 import type { RunnerOptions, SagaRunner } from './saga-runner.ts'
-
-/**
- * The same options as for a job. Waiting sagas do not count towards any concurrency limit.
- * `workerConcurrency` defaults to 64.
- */
-export type OrchestrateOptions = Pick<ScheduleOptions, keyof typeof orchestrateOptionNames>
 
 /** Only a process that runs sagas loads the engine. */
 let loadedRunner: typeof SagaRunner | undefined
 
 async function loadRunner(): Promise<typeof SagaRunner> {
   return (loadedRunner = (await import('./saga-runner.ts')).SagaRunner)
-}
-
-export const orchestrateOptionNames = {
-  concurrency: true,
-  workerConcurrency: true,
-  priority: true,
-  zone: true,
-  labels: true,
-}
-
-/**
- * These limits of the job are generous because steps have their own limits. An attempt of the job
- * fails only when its process dies.
- */
-export const jobLimits: ScheduleOptions<never> = {
-  workerConcurrency: 64,
-  maxAttempts: 20,
-  backoff: { maxMs: 2000 },
-  timeoutMs: longestTimerMs,
 }
 
 /**

@@ -1,17 +1,23 @@
 /** The functions of `Sagas` other than `start`; client-types.ts describes them. */
 import { writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
+import type { SagaEvent } from '@settee/durable/internal'
+import { DurableClient } from '@settee/durable/internal/client'
+import type {
+  Branches,
+  Definition,
+  Delivery,
+  DurableKind,
+  Poll,
+  SignalOptions,
+} from '@settee/durable/internal/client'
 import { isSetteeError } from '@settee/kit/internal'
 import { checkPayload, linkOf, watchWaitMs } from '@settee/scheduler/internal/durable'
 import type { Graph, Variables } from '../core/graph.ts'
 import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
-import type { SagaListOptions, SagaPage, Sagas, SagaStatus } from './client-types.ts'
-import type { Saga, SagaEvent } from './define.ts'
-import { DurableClient, type SignalOptions } from './durable-client.ts'
-import type { Definition, DurableKind } from './durable-kind.ts'
-import type { Poll } from './durable-link.ts'
-import type { Branches, Delivery } from './outbox.ts'
+import type { ListedSaga, SagaListOptions, SagaPage, Sagas, SagaStatus } from './client-types.ts'
+import type { Saga } from './define.ts'
 import { readEntries } from './read-entries.ts'
 
 const sagaKind: DurableKind = {
@@ -94,7 +100,7 @@ export class SagaClient {
   }
 
   async list(saga: Saga, options: SagaListOptions = {}): Promise<SagaPage> {
-    const page = await this.#client.list(definitionOf(saga), options)
+    const page = await this.#client.list<ListedSaga['status']>(definitionOf(saga), options)
     return {
       ...page,
       items: page.items.map((one) => ({ ...one, startedAt: new Date(one.startedAt) })),

@@ -1,7 +1,8 @@
 /** Stores the notes of steps in the saga log, and reports when they are durable. */
 import { writeValue } from '@settee/bolt/internal'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { maxEntriesLength } from '@settee/scheduler/internal/durable'
-import { noteSuffix, undoSuffix, type Entry, type SagaLog } from '../core/saga-log.ts'
+import { noteSuffix, type Entry, type SagaLog } from '../core/saga-log.ts'
 
 /** The share of a saga's log that notes may take, in characters: about 500 transactions. */
 const maxNotesLength = 200_000

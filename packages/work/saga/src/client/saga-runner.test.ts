@@ -4,15 +4,15 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { writeValue } from '@settee/bolt/internal'
+import { refuse, sagaEvent } from '@settee/durable/internal'
 import { createManualClock, createSeededRandom, defineErrors, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, StoredSignal } from '@settee/scheduler/internal/durable'
 import { shapeOf } from '../core/engine.ts'
 import { sagaError } from '../errors.ts'
 import { packOutline, unpackOutline } from '../job.ts'
 import { stateMachine } from '../seata/index.ts'
-import { defineSaga, sagaEvent, type Saga } from './define.ts'
+import { defineSaga, type Saga } from './define.ts'
 import { SagaRunner } from './saga-runner.ts'
-import { refuse } from './step.ts'
 
 const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const

@@ -8,6 +8,9 @@
  */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
+import { maxErrorLength, type CallResult, type Problem } from '@settee/durable/internal/core'
+import { AttemptChannel, runAttempt, RunningStep } from '@settee/durable/internal/runner'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { describeError, isSetteeError } from '@settee/kit/internal'
 import type { Run } from '@settee/scheduler/internal'
 import {
@@ -26,15 +29,13 @@ import type {
 } from '@settee/scheduler/internal/durable'
 import { decide, shapeOf } from '../core/engine.ts'
 import { findWaitWithSchema } from '../core/events.ts'
-import type { Ending, Graph, Outcome, Variables, Wait } from '../core/graph.ts'
-import { SagaLog, undoSuffix, type Signal } from '../core/saga-log.ts'
-import type { Call, Problem } from '../core/pass.ts'
+import type { Ending, Graph, Variables, Wait } from '../core/graph.ts'
+import type { Call } from '../core/pass.ts'
+import { SagaLog, type Signal } from '../core/saga-log.ts'
 import { decideUnrecorded } from '../core/unrecorded.ts'
-import { maxErrorLength, sagaError } from '../errors.ts'
+import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import { AttemptChannel } from './attempt-channel.ts'
 import { readEntries } from './read-entries.ts'
-import { runAttempt, RunningStep } from './running-step.ts'
 import { SagaNotes } from './saga-notes.ts'
 
 export interface RunnerOptions extends Pick<AppContext, 'clock' | 'random' | 'tracer'> {
@@ -298,6 +299,7 @@ export class SagaRunner {
       clock,
       run: this.#attempt,
       decideUnrecorded: (hasCommitted) => this.#decideUnrecorded(call, hasCommitted),
+      describeUnrecorded: () => messageCatalog.format('saga.unrecorded'),
       notes: {
         list: () => this.#notes.list(key),
         add: (note) => this.#addNote(step, key, note),
@@ -326,7 +328,7 @@ export class SagaRunner {
     )
   }
 
-  #endStep(step: RunningStep, outcome: Outcome): void {
+  #endStep(step: RunningStep, outcome: CallResult): void {
     const call = this.#runningSteps.get(step)
     if (call === undefined) return
     this.#runningSteps.delete(step)
@@ -346,11 +348,11 @@ export class SagaRunner {
     this.#onOutcome?.()
   }
 
-  #classifyOutcome(step: RunningStep, call: Call, outcome: Outcome): Ending {
+  #classifyOutcome(step: RunningStep, call: Call, outcome: CallResult): Ending {
     const { key, action, variables } = call
     try {
       const { earlier } = this.#sagaLog.slots.get(key)!
-      const ending = step.amend(action.judge(outcome, variables, earlier))
+      const ending: Ending = step.amend(action.judge(outcome, variables, earlier))
       const error = ending.error && describeError(ending.error, maxErrorLength)
       const text = writeValue(error === undefined ? ending : { ...ending, error })!
       if (isTooLarge(text + key + ' '.repeat(100)))

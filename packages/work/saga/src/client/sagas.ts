@@ -1,11 +1,11 @@
 /** The saga client of any application. Only `start` is here; the rest is loaded with the client. */
 import type { AppContext } from '@settee/boot/internal'
+import type { Delivery } from '@settee/durable/internal/client'
 import { currentContext, remember, trackWork } from '@settee/kit/internal'
 import { findNewIdProblem, jobClientOf } from '@settee/scheduler/internal/durable'
 import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import type { Sagas } from './client-types.ts'
-import type { Delivery } from './outbox.ts'
 import type { SagaClient } from './saga-client.ts'
 
 const sagasKey = Symbol('sagas')

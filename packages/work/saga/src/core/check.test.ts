@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { defineSaga, sagaEvent, type Steps } from '../client/define.ts'
-import { readsOf } from '../client/reads.ts'
+import { sagaEvent } from '@settee/durable/internal'
 import {
   catching,
   choice,
@@ -16,6 +15,8 @@ import {
   type States,
 } from '../../test/support/seata/machines.ts'
 import { graphOf } from '../../test/support/seata/scripted-run.ts'
+import { defineSaga, type Steps } from '../client/define.ts'
+import { readsOf } from '../client/reads.ts'
 import { checkSaga } from './check.ts'
 import { rules } from './findings.ts'
 import type { Graph, Outline } from './graph.ts'

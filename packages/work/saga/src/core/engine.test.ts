@@ -3,13 +3,13 @@
  */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { defineSaga, sagaEvent, type Saga } from '../client/define.ts'
-import { refuse } from '../client/step.ts'
+import { refuse, sagaEvent } from '@settee/durable/internal'
+import { defineSaga, type Saga } from '../client/define.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decide, shapeOf, type Decision } from './engine.ts'
 import type { Graph, State } from './graph.ts'
-import { SagaLog, operatorActions, type Signal } from './saga-log.ts'
 import type { Call } from './pass.ts'
+import { SagaLog, operatorActions, type Signal } from './saga-log.ts'
 
 const run = (): void => {}
 const undoable = { run, compensate: run, maxAttempts: 1 }

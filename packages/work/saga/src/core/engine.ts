@@ -7,12 +7,14 @@
  *
  * A compensation, or a step after the pivot, must succeed and is retried when it fails.
  */
+import type { Problem } from '@settee/durable/internal/core'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { hash53 } from '@settee/kit/internal'
 import { messageCatalog } from '../message-catalog.ts'
 import { eventsKey, refuseOperatorEvents, unusedEventsProblem, unhandledEvents } from './events.ts'
 import type { Flow, Graph, Outline, Variables } from './graph.ts'
-import { undoSuffix, type Verdict } from './saga-log.ts'
-import { Pass, type Call, type EngineInput, type Problem } from './pass.ts'
+import { Pass, type Call, type EngineInput } from './pass.ts'
+import type { Verdict } from './saga-log.ts'
 import { mayHaveChangedData, Walk } from './walk.ts'
 
 export interface Decision {

@@ -2,9 +2,10 @@
  * Finds the events that a saga has accepted but will never consume. They raise an incident, unless
  * the worker can refuse them to the operator who sent them.
  */
+import type { Problem } from '@settee/durable/internal/core'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Flow, Wait } from './graph.ts'
-import type { EngineInput, Pass, Problem } from './pass.ts'
+import type { EngineInput, Pass } from './pass.ts'
 import type { Signal } from './saga-log.ts'
 
 /** The key of the `skip` action that dismisses unused events. No state can have this name. */

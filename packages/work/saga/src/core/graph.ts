@@ -2,6 +2,7 @@
  * The graph that the engine runs, built by `defineSaga` or from Seata's state language. Its JSON
  * form, without the functions, is the {@link Outline} that the checker and the console use.
  */
+import type { CallResult, StepEnding } from '@settee/durable/internal/core'
 
 export type Variables = Record<string, unknown>
 
@@ -15,7 +16,7 @@ export type Variables = Record<string, unknown>
 export type StepKind = 'compensable' | 'pivot' | 'retriable' | 'query' | 'update'
 
 /** Seata's SU, FA (the step certainly had no effect), UN and SK. */
-export type Status = 'succeeded' | 'failed' | 'unknown' | 'skipped'
+export type Status = StepEnding['status']
 
 export interface Graph extends Flow {
   readonly name: string
@@ -54,32 +55,13 @@ interface Named {
 }
 
 /** The outcome of an attempt, as stored in the saga log. The field names must not change. */
-export interface Ending {
-  readonly status: Status
+export interface Ending extends StepEnding {
   readonly writes?: Variables
-  /** Why the attempt failed. Without `next` or `retryMs`, the flow stops here. */
-  readonly error?: string
-  /** The state to continue at, if it is not the usual next state. */
+  /** The state to continue at, if it is not the usual next state. Without it, an error that is not retried stops the flow. */
   readonly next?: string
-  /** If set, the step is retried after this pause. */
-  readonly retryMs?: number
-  /** If true, the step is not retried automatically, but only by an operator action. */
-  readonly isHopeless?: boolean
   /** The index of the Retry rule that matched; each rule counts its own attempts. */
   readonly rule?: number
-  /** Set if the outcome is unknown and the attempt reached a barrier. */
-  readonly hasPassed?: true
-  /** Set if a compensation stopped because its barrier has no record of the step. */
-  readonly isUnrecorded?: true
-  /**
-   * Set if the attempt stopped because nobody knows whether this global transaction of an earlier
-   * attempt has committed. The step is then an incident: it is neither retried nor compensated
-   * until an operator acts.
-   */
-  readonly undecided?: string
 }
-
-export type Outcome = { readonly result: unknown } | { readonly error: unknown }
 
 /** A function of the application. */
 export interface Action {
@@ -95,7 +77,7 @@ export interface Action {
    * Classifies the outcome of an attempt.
    * @param earlier the outcomes of the previous attempts.
    */
-  readonly judge: (outcome: Outcome, variables: Variables, earlier: readonly Ending[]) => Ending
+  readonly judge: (outcome: CallResult, variables: Variables, earlier: readonly Ending[]) => Ending
 }
 
 export interface Task extends Named, Action {

@@ -1,6 +1,7 @@
 /**
  * One evaluation of a saga: collects new log entries, the steps to call, and the next wake time.
  */
+import { retryPolicy, type Problem } from '@settee/durable/internal/core'
 import { messageOf } from '@settee/kit/internal'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Action, Ending, Graph, Status, Variables } from './graph.ts'
@@ -33,29 +34,6 @@ export interface Call {
   readonly action: Action
   readonly variables: Variables
   readonly isFinal: boolean
-}
-
-/**
- * A problem that needs an operator. It is stored as JSON in a checkpoint, so the field names must
- * not change.
- */
-export interface Problem {
-  readonly key: string
-  /** The message. @format */
-  readonly sentence: string
-  /** For unused events: their indexes among the signals. */
-  readonly events?: readonly number[]
-}
-
-/**
- * A step that must succeed is first retried after 1 s. The delay doubles up to ten minutes, and
- * automatic retries end after about 15 hours.
- */
-export const retryPolicy = {
-  minMs: 1000,
-  maxMs: 600_000,
-  attemptsBeforeIncident: 5,
-  maxAttempts: 100,
 }
 
 export class Pass {

@@ -78,7 +78,6 @@ export interface Slot {
   readonly earlier: Ending[]
 }
 
-export const undoSuffix = '!undo'
 export const noteSuffix = '!note'
 const lostAttempt: Ending = {
   status: 'unknown',

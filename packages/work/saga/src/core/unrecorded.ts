@@ -4,8 +4,9 @@
  * before a deployment added the barrier or renamed the barrier call, or if `forget` has deleted the
  * record. The saga log shows whether any of these is possible.
  */
-import { undoSuffix, type SagaLog } from './saga-log.ts'
+import { undoSuffix } from '@settee/durable/internal/text'
 import type { Call } from './pass.ts'
+import type { SagaLog } from './saga-log.ts'
 
 /** Identifies the release of the application that runs a saga in this process. */
 export interface Release {

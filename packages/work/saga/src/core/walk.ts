@@ -3,6 +3,7 @@
  * where the log ends. The same code therefore continues a saga after a crash, after a week-long
  * wait, or right after the previous step.
  */
+import { undoSuffix } from '@settee/durable/internal/text'
 import { messageOf } from '@settee/kit/internal'
 import { messageCatalog } from '../message-catalog.ts'
 import type {
@@ -18,8 +19,8 @@ import type {
   Variables,
   Wait,
 } from './graph.ts'
-import { isSucceededOrSkipped, undoSuffix } from './saga-log.ts'
 import type { Call, Pass } from './pass.ts'
+import { isSucceededOrSkipped } from './saga-log.ts'
 
 /** A step or scope that has started and is not running now. */
 export interface VisitedStep {

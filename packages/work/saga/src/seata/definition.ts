@@ -1,6 +1,7 @@
 /**
  * Parses Seata's state language: the schema, the defaults, and the source position of each state.
  */
+import { badOption } from '@settee/durable/internal/core'
 import {
   dataFormatOf,
   editDistance,
@@ -11,7 +12,6 @@ import {
   type DataFile,
 } from '@settee/kit/internal'
 import * as v from 'valibot'
-import { badOption } from '../errors.ts'
 import { DesignerGraph, convertDesignerGraph } from './designer.ts'
 
 const name = v.pipe(v.string(), v.nonEmpty('must not be empty'))

@@ -2,9 +2,9 @@
  * Applies a state's Status, Output, Retry and Catch rules to its outcome, in the same way as
  * Seata's ServiceTaskHandlerInterceptor and SpringBeanServiceInvoker.
  */
+import { maxErrorLength, type CallResult } from '@settee/durable/internal/core'
 import { describeError } from '@settee/kit/internal'
-import type { Ending, Outcome, Status } from '../core/graph.ts'
-import { maxErrorLength } from '../errors.ts'
+import type { Ending, Status } from '../core/graph.ts'
 import type { StateJson } from './definition.ts'
 import {
   EngineExecutionException,
@@ -26,7 +26,7 @@ export class OutcomeRules {
    */
   readonly #fallbackStatus: Status
   readonly #rules: readonly (readonly [
-    fits: (outcome: Outcome) => boolean,
+    fits: (outcome: CallResult) => boolean,
     status: Status,
     isOfException: boolean,
   ])[]
@@ -52,7 +52,7 @@ export class OutcomeRules {
   }
 
   /** Classifies one call of a service. */
-  attempt(outcome: Outcome, earlierAttempts: readonly Ending[]): Ending {
+  attempt(outcome: CallResult, earlierAttempts: readonly Ending[]): Ending {
     const ending = this.#classifyAttempt(outcome, earlierAttempts)
     // Even if this attempt had no effect, an earlier attempt may have taken effect.
     const mayHaveEarlierEffect =
@@ -60,7 +60,7 @@ export class OutcomeRules {
     return mayHaveEarlierEffect ? { ...ending, status: this.#fallbackStatus } : ending
   }
 
-  #classifyAttempt(outcome: Outcome, earlierAttempts: readonly Ending[]): Ending {
+  #classifyAttempt(outcome: CallResult, earlierAttempts: readonly Ending[]): Ending {
     if ('result' in outcome)
       return this.#json.IsAsync ? { status: 'succeeded' } : this.result(outcome.result)
     const { error } = outcome
@@ -127,7 +127,7 @@ export class OutcomeRules {
     }
   }
 
-  #matchStatusRule(outcome: Outcome, onlyExceptions = false): Status | undefined {
+  #matchStatusRule(outcome: CallResult, onlyExceptions = false): Status | undefined {
     return this.#rules.find(
       ([matches, , isExceptionRule]) => (isExceptionRule || !onlyExceptions) && matches(outcome),
     )?.[1]
@@ -137,7 +137,7 @@ export class OutcomeRules {
     return matcherOf(names, this.#exceptions)(error)
   }
 
-  #compileRule(text: string): (outcome: Outcome) => boolean {
+  #compileRule(text: string): (outcome: CallResult) => boolean {
     const name = /^\$Exception[.{]([^}]+)\}?$/.exec(text)?.[1]
     if (name !== undefined)
       return (outcome) => 'error' in outcome && this.#matchesException([name], outcome.error)

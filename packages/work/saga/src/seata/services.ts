@@ -1,7 +1,7 @@
 /** Calls the application's service objects for a ServiceTask. */
 import { createHash } from 'node:crypto'
+import type { Step } from '@settee/durable/internal'
 import type { Logger } from '@settee/kit/internal'
-import type { Step } from '../client/step.ts'
 import type { Action } from '../core/graph.ts'
 import type { StateJson } from './definition.ts'
 import { EngineExecutionException } from './exceptions.ts'

@@ -1,6 +1,7 @@
 /** Creates a saga from Seata's state language. The manual lists the differences from Seata. */
 import { fileURLToPath } from 'node:url'
 import type { AppContext } from '@settee/boot/internal'
+import { badOption } from '@settee/durable/internal/core'
 import {
   checkOptionNames,
   durationRange,
@@ -10,7 +11,6 @@ import {
 } from '@settee/kit/internal'
 import { defineSaga, type Saga } from '../client/define.ts'
 import type { Graph, Variables } from '../core/graph.ts'
-import { badOption } from '../errors.ts'
 import { Compiler } from './compile.ts'
 import { withLocation, parseDefinition, type Definition } from './definition.ts'
 import { methodOf, type Services, type Uses } from './services.ts'

@@ -2,12 +2,12 @@
  * Generates a random saga, with a separate record of its step order so that the checker needs no
  * graph.
  */
+import { sagaEvent, type Step } from '@settee/durable/internal'
 import type { Handler } from '@settee/scheduler'
 import { HandledRun } from '@settee/scheduler/internal/durable'
 import type { Chance } from '@settee/sim/chance'
-import { defineSaga, sagaEvent, type Steps } from '../../src/client/define.ts'
+import { defineSaga, type Steps } from '../../src/client/define.ts'
 import { SagaRunner, type RunnerOptions } from '../../src/client/saga-runner.ts'
-import type { Step } from '../../src/client/step.ts'
 import type { Flow, Graph, Variables } from '../../src/core/graph.ts'
 import { jobNameOf } from '../../src/job.ts'
 

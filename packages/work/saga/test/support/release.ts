@@ -1,6 +1,6 @@
 /** Models one deployment of the application, and the barrier that its steps may use. */
+import type { Step } from '@settee/durable/internal'
 import { interceptBarrier, type BarrierInterceptor } from '@settee/scheduler/internal/durable'
-import type { Step } from '../../src/client/step.ts'
 
 export interface Release {
   /** Differs for each deployment that changes something. */

@@ -1,7 +1,7 @@
 /** The errors that simulated steps throw, and what each one means according to the manual. */
+import { refuse } from '@settee/durable/internal'
 import { defineErrors } from '@settee/kit'
 import type { Chance } from '@settee/sim/chance'
-import { refuse } from '../../src/client/step.ts'
 import type { Leaf } from './random-saga.ts'
 
 /** `final` ends the attempts with an unknown outcome, and `temporary` allows another attempt. */

@@ -1,5 +1,5 @@
 /** What the simulation observes about each workflow. The checkers see nothing else. */
-import type { Step } from '@settee/saga/internal'
+import type { Step } from '@settee/durable/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { World } from '../../../scheduler/test/support/simulation.ts'
 import type { Operation, StepStatement } from './program.ts'

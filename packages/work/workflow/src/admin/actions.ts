@@ -2,23 +2,20 @@
  * The actions of an operator on one workflow, except `terminate`. Most are stored as a signal, which
  * a worker then applies or refuses.
  */
+import { cancel, hasEnded, isOpen, requireLive } from '@settee/durable/internal/admin'
+import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
+import type { Instances, Monitor } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
-import {
-  hasUnhandledEvents,
-  sanitize,
-  type Instances,
-  type Monitor,
-} from '@settee/saga/internal/family'
-import { cancel, hasEnded, isOpen, requireLive } from '@settee/saga/internal/family-admin'
 import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
-import { undoSuffix, type Signal } from '../core/entries.ts'
+import type { Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { badOption, workflowError } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { encodeValue } from '../values.ts'
 import { examineCancel } from './cancel.ts'
 import { findRetryingSteps } from './detail.ts'
-import { messageCatalog } from '../message-catalog.ts'
 import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'

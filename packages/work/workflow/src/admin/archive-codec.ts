@@ -1,5 +1,5 @@
 /** The fields that the archive's record of a workflow has in addition to those of a saga. */
-import { createCodec } from '@settee/saga/internal/family'
+import { createCodec } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 
 /**

@@ -1,7 +1,13 @@
 /** An ended workflow as a row of the archive's table, the SQL view of those rows, and its erased form. */
 import type { TableLayout } from '@settee/boot/internal/archive'
-import { describeFiring, erasedText, firingColumns } from '@settee/saga/internal/family'
-import { formatForView, sizeOfFiring, splitName } from '@settee/saga/internal/family'
+import {
+  describeFiring,
+  erasedText,
+  firingColumns,
+  formatForView,
+  sizeOfFiring,
+  splitName,
+} from '@settee/durable/internal/server'
 import type { Firing, Remains } from '@settee/scheduler/internal/module'
 import { decodeResult, encodeResult, type Summary, type WorkflowResult } from '../core/summary.ts'
 import { decodeValue } from '../values.ts'

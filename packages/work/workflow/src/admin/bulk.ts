@@ -1,15 +1,15 @@
 /** Applies one action to many workflows. A refusal of one does not stop the others. */
 import { randomUUID } from 'node:crypto'
 import type { ApiCall } from '@settee/boot/internal'
+import { callOwner, defineService, parseJsonOption } from '@settee/durable/internal/admin'
+import type { Instances } from '@settee/durable/internal/server'
 import { messageOf, several } from '@settee/kit/internal'
-import type { Instances } from '@settee/saga/internal/family'
-import { callOwner, defineService, parseJsonOption } from '@settee/saga/internal/family-admin'
 import type { BulkResult } from '../api.ts'
 import { badOption } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { cancelWorkflow, createAction, dismiss, refusalError, retry, sendEvent } from './actions.ts'
 import type { Action, Outcome } from './actions.ts'
 import { workflowKind } from './kind.ts'
-import { messageCatalog } from '../message-catalog.ts'
 import { listWorkflows, type Handlers } from './queries.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
 

@@ -1,7 +1,7 @@
 /** Reads from a workflow's summary what has become of a cancellation. */
-import { sanitize, unreadable } from '@settee/saga/internal/family'
-import { isOpen, isRunning } from '@settee/saga/internal/family-admin'
-import type { CancelDecision, CancelState } from '@settee/saga/internal/family-admin'
+import { isOpen, isRunning } from '@settee/durable/internal/admin'
+import type { CancelDecision, CancelState } from '@settee/durable/internal/admin'
+import { sanitize, unreadable } from '@settee/durable/internal/server'
 import { hasSignal, type Firing } from '@settee/scheduler/internal/module'
 import type { Summary } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'

@@ -1,8 +1,8 @@
 /** Connects a workflow to its children, which may be in other partitions. */
 import { bootError } from '@settee/boot/internal'
+import { isStartUnsent, type Identity } from '@settee/durable/internal/admin'
+import { splitName, type Instances } from '@settee/durable/internal/server'
 import { sleep, systemClock } from '@settee/kit/internal'
-import { splitName, type Instances } from '@settee/saga/internal/family'
-import { isStartUnsent, type Identity } from '@settee/saga/internal/family-admin'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { Begin } from '../core/entries.ts'
 

@@ -1,14 +1,14 @@
 /** Reads workflows for the queries of the client. It needs only their summaries and results. */
-import { isSetteeError } from '@settee/kit/internal'
-import { problemOf, unreadable, type Instances } from '@settee/saga/internal/family'
-import type { ClientQueries } from '@settee/saga/internal/family-admin'
-import { defineClientQueries, findInstance, isOpen } from '@settee/saga/internal/family-admin'
 import {
+  defineClientQueries,
+  findInstance,
+  isOpen,
   requireLive,
   rowOf,
-  type ClientAnswers,
-  type Row,
-} from '@settee/saga/internal/family-admin'
+} from '@settee/durable/internal/admin'
+import type { ClientAnswers, ClientQueries, Row } from '@settee/durable/internal/admin'
+import { problemOf, unreadable, type Instances } from '@settee/durable/internal/server'
+import { isSetteeError } from '@settee/kit/internal'
 import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'

@@ -1,6 +1,6 @@
 /** Answers the queries of dapr/queries.ts. The scheduler has checked the access rules. */
-import { splitName, type Instances } from '@settee/saga/internal/family'
-import { isOpen } from '@settee/saga/internal/family-admin'
+import { isOpen } from '@settee/durable/internal/admin'
+import { splitName, type Instances } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
 import { joinSignal } from '../dapr/queries.ts'

@@ -1,8 +1,14 @@
 /** Finds the run of a Dapr workflow, and purges it together with its descendants. */
+import {
+  callOwner,
+  defineService,
+  eraseInstance,
+  isOpen,
+  peekLive,
+} from '@settee/durable/internal/admin'
+import type { Identity } from '@settee/durable/internal/admin'
+import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
-import type { Instances } from '@settee/saga/internal/family'
-import { callOwner, defineService, eraseInstance } from '@settee/saga/internal/family-admin'
-import { isOpen, peekLive, type Identity } from '@settee/saga/internal/family-admin'
 import { isErased, type Firing } from '@settee/scheduler/internal/module'
 import { History } from '../core/history.ts'
 import type { DaprQuery, PurgeResponse } from '../dapr/queries.ts'

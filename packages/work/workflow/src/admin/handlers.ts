@@ -1,8 +1,6 @@
 /** The admin API handlers of workflows, loaded on the first request. */
 import { randomUUID } from 'node:crypto'
 import type { ApiCall } from '@settee/boot/internal'
-import { several } from '@settee/kit/internal'
-import { splitName, type Instances } from '@settee/saga/internal/family'
 import {
   callOwner,
   defineService,
@@ -12,8 +10,9 @@ import {
   parseJsonOption,
   routeById,
   rowOf,
-  type Service,
-} from '@settee/saga/internal/family-admin'
+} from '@settee/durable/internal/admin'
+import { splitName, type Instances, type Service } from '@settee/durable/internal/server'
+import { several } from '@settee/kit/internal'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import type { ActionResult } from '../api.ts'
 import { badOption } from '../errors.ts'

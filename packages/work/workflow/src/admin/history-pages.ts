@@ -1,8 +1,16 @@
 /** Serves the open histories of one version in pages, for `settee workflow check`. */
+import {
+  callPartition,
+  defineService,
+  findVersion,
+  isOpen,
+  peekLive,
+  scanOpen,
+} from '@settee/durable/internal/admin'
+import type { Row } from '@settee/durable/internal/admin'
+import { splitName, unreadable } from '@settee/durable/internal/server'
+import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { messageOf } from '@settee/kit/internal'
-import { splitName, unreadable, type Instances, type Monitor } from '@settee/saga/internal/family'
-import { callPartition, defineService, findVersion } from '@settee/saga/internal/family-admin'
-import { isOpen, peekLive, scanOpen, type Row } from '@settee/saga/internal/family-admin'
 import { partitionOfFiring, type Job } from '@settee/scheduler/internal/module'
 import type { HistoryPart } from '../api.ts'
 

@@ -1,5 +1,5 @@
 /** Describes workflows to the code that they share with sagas. */
-import { hasUnhandledEvents, type Kind } from '@settee/saga/internal/family'
+import { hasUnhandledEvents, type Kind } from '@settee/durable/internal/server'
 import { endings } from '../api.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { workflowMetrics } from '../metrics.ts'

@@ -2,9 +2,9 @@
  * Finds the replies that a terminated workflow has missed. After a retry it adopts its children, and
  * would wait for ever for one whose end the scheduler no longer has in memory.
  */
+import { callOwner, defineService, isOpen } from '@settee/durable/internal/admin'
+import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
-import type { Instances } from '@settee/saga/internal/family'
-import { callOwner, defineService, isOpen } from '@settee/saga/internal/family-admin'
 import { encodeReply } from '@settee/scheduler/internal/long-history'
 import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { tagPrefixOf } from '../core/operation.ts'

@@ -1,5 +1,5 @@
 /** Reads a workflow's summary and result. Workers wrote them, so they may be unreadable. */
-import { sanitize, unreadable } from '@settee/saga/internal/family'
+import { sanitize, unreadable } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings, type WorkflowView } from '../api.ts'
 import { decodeResult, decodeSummary, type Summary } from '../core/summary.ts'

@@ -1,10 +1,16 @@
 /** The read-only admin handlers. Only those for a single workflow read a history. */
 import { bootError, type AdminHandlers, type TimelineEvent } from '@settee/boot/internal'
-import { pageOf, type Instances } from '@settee/saga/internal/family'
-import { defineService, findOwnTimeline, findTimeline } from '@settee/saga/internal/family-admin'
-import { listForOperator, listOwnForOperator, rowOf } from '@settee/saga/internal/family-admin'
-import { listVersions, type Row, type Service } from '@settee/saga/internal/family-admin'
-import type { ListRequest as FamilyListRequest } from '@settee/saga/internal/family-admin'
+import {
+  defineService,
+  findOwnTimeline,
+  findTimeline,
+  listForOperator,
+  listOwnForOperator,
+  listVersions,
+  rowOf,
+} from '@settee/durable/internal/admin'
+import type { ListRequest as FamilyListRequest, Row } from '@settee/durable/internal/admin'
+import { pageOf, type Instances, type Service } from '@settee/durable/internal/server'
 import type { Firing } from '@settee/scheduler/internal/module'
 import { endings, type workflowApi } from '../api.ts'
 import { badOption } from '../errors.ts'

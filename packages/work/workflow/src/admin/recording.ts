@@ -3,9 +3,9 @@
  * a history that was parsed recently is only extended.
  */
 import { setImmediate as turn } from 'node:timers/promises'
+import { findEnded, findInstance } from '@settee/durable/internal/admin'
+import type { Instances } from '@settee/durable/internal/server'
 import { messageOf, remember } from '@settee/kit/internal'
-import type { Instances } from '@settee/saga/internal/family'
-import { findEnded, findInstance } from '@settee/saga/internal/family-admin'
 import { callName, type Firing } from '@settee/scheduler/internal/module'
 import { readEntry, type Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'

@@ -1,5 +1,6 @@
 /** What the workflow module of one partition can ask of the others. */
-import { sharedServices, type Service } from '@settee/saga/internal/family-admin'
+import { sharedServices } from '@settee/durable/internal/admin'
+import type { Service } from '@settee/durable/internal/server'
 import { applyService } from './bulk.ts'
 import { workflowQueries } from './client-answers.ts'
 import { preparePurgeService } from './dapr-purge.ts'

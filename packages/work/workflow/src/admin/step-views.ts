@@ -1,9 +1,9 @@
 /** Turns the operations and signals of a history into API views. */
-import { problemOf, sanitize, splitName } from '@settee/saga/internal/family'
-import { isOpen } from '@settee/saga/internal/family-admin'
+import { isOpen } from '@settee/durable/internal/admin'
+import { problemOf, sanitize, splitName } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { Attempts, SignalView, StepView } from '../api.ts'
-import { undoSuffix } from '../core/entries.ts'
 import { viewOfOperation } from '../core/operation-views.ts'
 import type { AttemptView, OperationView } from '../core/operation-views.ts'
 import type { Recording } from './recording.ts'

@@ -3,10 +3,16 @@
  * cannot react to their end. If a leader fails in between, a repeated request ends the rest.
  */
 import { bootError } from '@settee/boot/internal'
+import {
+  callOwner,
+  defineService,
+  hasEnded,
+  isOpen,
+  peekLive,
+  requireLive,
+} from '@settee/durable/internal/admin'
+import { splitName, type Instances, type Monitor } from '@settee/durable/internal/server'
 import { messageOf, sleep, systemClock } from '@settee/kit/internal'
-import { splitName, type Instances, type Monitor } from '@settee/saga/internal/family'
-import { callOwner, defineService, hasEnded } from '@settee/saga/internal/family-admin'
-import { isOpen, peekLive, requireLive } from '@settee/saga/internal/family-admin'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { badOption } from '../errors.ts'
 import { endedError, type Action, type Outcome } from './actions.ts'

@@ -1,7 +1,6 @@
 /** Builds the API view of a workflow from its summary: its status and what it waits for. */
-import { problemOf, splitName, unreadable } from '@settee/saga/internal/family'
-import { hasEnded, isArchived, isOpen, isRunning } from '@settee/saga/internal/family-admin'
-import type { Row } from '@settee/saga/internal/family-admin'
+import { hasEnded, isArchived, isOpen, isRunning, type Row } from '@settee/durable/internal/admin'
+import { problemOf, splitName, unreadable } from '@settee/durable/internal/server'
 import { isOver } from '@settee/scheduler/internal/module'
 import type { WorkflowView } from '../api.ts'
 import type { OpenOperation, Summary } from '../core/summary.ts'

@@ -1,8 +1,8 @@
 /** Replays the open workflows of a control plane against the files of `settee workflow check`. */
 import { resolve } from 'node:path'
 import type { ApiClient } from '@settee/boot/internal/cli'
+import { importSource } from '@settee/durable/internal/cli'
 import { messageOf, several } from '@settee/kit/internal'
-import { importSource } from '@settee/saga/internal/family-cli'
 import { workflowApi, type HistoryPart } from '../api.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'

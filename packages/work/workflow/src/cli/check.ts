@@ -1,8 +1,8 @@
 /** `settee workflow check`. */
 import { connectionOptions, defineCommand, print, printJson } from '@settee/boot/internal/cli'
 import { quoteName, usageError, type Command } from '@settee/boot/internal/cli'
+import { exitAfterOutput } from '@settee/durable/internal/cli'
 import { oneLine, several } from '@settee/kit/internal'
-import { exitAfterOutput } from '@settee/saga/internal/family-cli'
 import type { Checked } from './check-files.ts'
 
 export const checkCommand: Command = defineCommand({

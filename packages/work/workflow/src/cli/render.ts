@@ -3,9 +3,15 @@ import { inspect } from 'node:util'
 import { readValue } from '@settee/bolt/internal'
 import { formatAge, formatInstant, formatLabel, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, renderFields, renderTable, section } from '@settee/boot/internal/cli'
+import {
+  describeEntry,
+  describeOutcome,
+  describeStep,
+  describeWait,
+  describeWorkers,
+} from '@settee/durable/internal/cli'
+import { statusLabels } from '@settee/durable/internal/text'
 import { oneLine, several } from '@settee/kit/internal'
-import { describeEntry, describeOutcome, describeStep } from '@settee/saga/internal/family-cli'
-import { describeWait, describeWorkers, statusLabels } from '@settee/saga/internal/family-cli'
 import type { ActionResult, BulkResult, StepView, ValueView } from '../api.ts'
 import type { WorkflowDetail, WorkflowView } from '../api.ts'
 import { workflowLabels } from '../labels.ts'

@@ -1,5 +1,6 @@
 /** The public types of the workflow client. */
-import type { SagaEvent, SagaListOptions, SagaProgress } from '@settee/saga/internal'
+import type { SagaEvent } from '@settee/durable/internal'
+import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import type { Workflow } from './workflow-types.ts'
 
@@ -107,7 +108,7 @@ export type WorkflowStatus<Result> =
     }
 
 /** Options of {@link Workflows.list}. */
-export interface WorkflowListOptions extends Omit<SagaListOptions, 'status'> {
+export interface WorkflowListOptions extends Omit<ListOptions, 'status'> {
   readonly status?: WorkflowStatus<unknown>['status'] | undefined
 }
 

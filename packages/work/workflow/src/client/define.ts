@@ -1,7 +1,7 @@
 /** `defineWorkflow`, `daprWorkflow` and `workflowEvent`. */
 import { isFromContext } from '@settee/boot/internal'
+import { findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
 import { checkOptionNames } from '@settee/kit/internal'
-import { findDefinitionProblem, sagaEvent } from '@settee/saga/internal'
 import { badOption } from '../errors.ts'
 import { daprPrefix } from '../job.ts'
 import type { Flow } from './flow-types.ts'

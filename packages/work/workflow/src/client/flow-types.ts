@@ -1,6 +1,6 @@
 /** The public types of `flow`, the first argument of a workflow's function. */
+import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
 import type { LogFields } from '@settee/kit/internal'
-import type { SagaEvent, Step, StepOptions } from '@settee/saga/internal'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
@@ -10,10 +10,7 @@ export interface WorkflowStep<Uses = undefined> extends Step<Uses> {
 }
 
 /** Options of {@link Flow.step}. Those that a saga's step has too mean the same. */
-export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Pick<
-  StepOptions<unknown, Uses, Result>,
-  'maxAttempts' | 'refusesOn' | 'backoff' | 'timeoutMs' | 'ifUnrecorded'
-> {
+export interface FlowStepOptions<Result = unknown, Uses = undefined> extends AttemptOptions {
   /**
    * Undoes the step if the workflow fails or is cancelled, and is retried until it succeeds. If the
    * step fails with an unknown outcome, it runs before the workflow's code gets the error, and

@@ -1,7 +1,7 @@
 /** The module that runs a workflow in an application. */
 import { fromContext, type AppContext, type Module } from '@settee/boot/internal'
+import { jobLimits, orchestrateOptionNames } from '@settee/durable/internal'
 import { checkOptionNames } from '@settee/kit/internal'
-import { jobLimits, orchestrateOptionNames } from '@settee/saga/internal'
 import { schedule, type Handler, type Run } from '@settee/scheduler/internal'
 import { configOf } from '@settee/scheduler/internal/durable'
 import { badOption } from '../errors.ts'

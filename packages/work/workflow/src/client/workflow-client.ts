@@ -1,9 +1,14 @@
 /** The functions of `Workflows`; client-types.ts describes them. */
 import type { AppContext } from '@settee/boot/internal'
+import type { SagaEvent } from '@settee/durable/internal'
+import { badInput, DurableClient, hasCause } from '@settee/durable/internal/client'
+import type {
+  Definition,
+  Delivery,
+  DurableKind,
+  SignalOptions,
+} from '@settee/durable/internal/client'
 import { checkOptionNames, checkQuietly, currentContext, remember } from '@settee/kit/internal'
-import type { SagaEvent } from '@settee/saga/internal'
-import { badInput, DurableClient, hasCause } from '@settee/saga/internal/client'
-import type { Definition, Delivery, DurableKind, SignalOptions } from '@settee/saga/internal/client'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import {
   checkConfirmed,
@@ -21,6 +26,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
+  ListedWorkflow,
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
@@ -147,7 +153,7 @@ export class WorkflowClient {
   }
 
   async list(workflow: Workflow, options: WorkflowListOptions = {}): Promise<WorkflowPage> {
-    const page = await this.#client.list(definitionOf(workflow), options)
+    const page = await this.#client.list<ListedWorkflow['status']>(definitionOf(workflow), options)
     const items = page.items.map((one) => ({
       ...decodeProgress(one),
       startedAt: new Date(one.startedAt),

@@ -1,7 +1,7 @@
 /** The public types of a workflow's definition. */
 import type { AppContext, FromContext, Module } from '@settee/boot/internal'
+import type { OrchestrateOptions } from '@settee/durable/internal'
 import type { StandardSchema } from '@settee/kit/internal'
-import type { OrchestrateOptions } from '@settee/saga/internal'
 import type { JobOptions } from '@settee/scheduler/internal'
 
 /** A workflow definition, created by `defineWorkflow`. */

@@ -1,7 +1,8 @@
 /** Applies or refuses cancellations and the actions of operators. */
+import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
-import { undoSuffix, type Signal } from './entries.ts'
+import type { Signal } from './entries.ts'
 import type { Mailbox } from './mailbox.ts'
 import { hasSucceeded, type Operation } from './operation.ts'
 import { findRetryPoints } from './retry-points.ts'

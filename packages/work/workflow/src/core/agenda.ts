@@ -1,6 +1,6 @@
 /** The working state that the parts of the decider share. All of it follows from the history. */
+import type { retryPolicy } from '@settee/durable/internal/core'
 import { MinHeap, Queue } from '@settee/kit/internal'
-import type { retryPolicy } from '@settee/saga/internal/step'
 import type { EntryData, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'

@@ -6,11 +6,10 @@
  *
  * The workflow's code receives `start`, `end` and `cancel`, and produces `begin`, `patch` and `close`.
  */
+import type { StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
 
 export const historyFormat = 1
-/** Appended to the key of a step, it gives the key of the step's compensation. */
-export const undoSuffix = '!undo'
 
 export type OperationKind = 'step' | 'sleep' | 'wait' | 'child' | 'start' | 'signal'
 /** `failed` means that the workflow failed with nothing to compensate. */
@@ -53,22 +52,9 @@ export interface DaprEntry {
 }
 
 /** How one attempt of a step or compensation ended. The value is its result or its error. */
-export interface Outcome {
+export interface Outcome extends StepEnding {
   readonly is: 'outcome'
   readonly key: string
-  /** `failed` means that the step certainly had no effect. An operator causes `skipped`. */
-  readonly status: 'succeeded' | 'failed' | 'unknown' | 'skipped'
-  readonly error?: string
-  /** If set, the step is retried after this pause. */
-  readonly retryMs?: number
-  /** Only an operator can retry it. */
-  readonly isHopeless?: boolean
-  /** The outcome is unknown, and the attempt reached a barrier. */
-  readonly hasPassed?: true
-  /** A compensation stopped because its barrier has no record of the step. */
-  readonly isUnrecorded?: true
-  /** Nobody knows whether a global transaction of the step has committed. An operator must decide. */
-  readonly undecided?: string
 }
 
 /** An operation has ended. The value is what the schema of an event returned. */

@@ -1,5 +1,6 @@
 /** The state that follows from a workflow's entries. It needs none of the workflow's code. */
-import { readEntry, undoSuffix, type Entry, type EntryOf } from './entries.ts'
+import { undoSuffix } from '@settee/durable/internal/text'
+import { readEntry, type Entry, type EntryOf } from './entries.ts'
 import { Operation } from './operation.ts'
 
 export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>

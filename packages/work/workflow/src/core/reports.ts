@@ -1,8 +1,8 @@
 /** Derives from a history what its checkpoints report: summary, result and problems with events. */
+import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Host } from './agenda.ts'
 import type { Decider } from './decider.ts'
-import { undoSuffix } from './entries.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
 import type { OpenOperation, Problem, Summary, WorkflowResult } from './summary.ts'

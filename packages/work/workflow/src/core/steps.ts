@@ -6,9 +6,10 @@
  *        └───┴─► unknown ─ last attempt ─► compensation ────► the code gets the error
  *                            └─ at or after a pivot ─► incident, and further attempts
  */
+import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
-import { undoSuffix, type EntryOf } from './entries.ts'
+import type { EntryOf } from './entries.ts'
 import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
 
 const lostAttemptMessage = 'the process ended while the step was running'

@@ -1,7 +1,6 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
+import { readStepOptions, type SagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
-import type { SagaEvent } from '@settee/saga/internal'
-import { readStepOptions } from '@settee/saga/internal/step'
 import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'

@@ -1,7 +1,7 @@
 /** Builds `flow`, the first argument of a workflow's function. */
 import { hash } from 'node:crypto'
+import type { SagaEvent } from '@settee/durable/internal'
 import { currentContext, currentWork, isSetteeError, type Random } from '@settee/kit/internal'
-import type { SagaEvent } from '@settee/saga/internal'
 import type { Flow } from '../client/flow-types.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'

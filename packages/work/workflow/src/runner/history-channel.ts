@@ -1,6 +1,6 @@
 /** Reads and appends to a history for one attempt. Each method returns all signals that it finds. */
+import { AttemptChannel } from '@settee/durable/internal/runner'
 import { sleep, type Clock, type LogFields, type Random } from '@settee/kit/internal'
-import { AttemptChannel } from '@settee/saga/internal/step'
 import { encodeJobTrace, type Attempt, type StoredSignal } from '@settee/scheduler/internal/durable'
 import type { LongCheckpoint, LongHistoryApi } from '@settee/scheduler/internal/long-history'
 import type { Driver } from './instance.ts'

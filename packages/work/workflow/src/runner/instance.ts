@@ -2,8 +2,8 @@
  * One generation of a workflow in a worker's memory: its history, its function and its decider. It
  * does no I/O, and can outlive the attempt that has loaded it.
  */
+import { retryPolicy } from '@settee/durable/internal/core'
 import type { LogFields, Random } from '@settee/kit/internal'
-import { retryPolicy } from '@settee/saga/internal/step'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
 import type { InternalWorkflow } from '../client/workflow-types.ts'

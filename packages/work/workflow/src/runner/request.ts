@@ -1,6 +1,5 @@
 /** An operation as the workflow's code has requested it. */
-import type { SagaEvent, Step } from '@settee/saga/internal'
-import type { StepSettings } from '@settee/saga/internal/step'
+import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
 import type { Begin } from '../core/entries.ts'
 import type { FlowPromise } from './flow-promise.ts'
 

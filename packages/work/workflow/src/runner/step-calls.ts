@@ -1,9 +1,10 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
+import { classifyFailure, type CallResult, type StepEnding } from '@settee/durable/internal/core'
+import { runAttempt, RunningStep, type StepNotes } from '@settee/durable/internal/runner'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { isSetteeError, Queue, type Clock, type Tracer } from '@settee/kit/internal'
-import { classifyFailure, runAttempt, RunningStep } from '@settee/saga/internal/step'
-import type { Ending, Outcome as CallOutcome, StepNotes } from '@settee/saga/internal/step'
 import type { Attempt } from '@settee/scheduler/internal/durable'
-import { undoSuffix, type EntryData } from '../core/entries.ts'
+import type { EntryData } from '../core/entries.ts'
 import { hasSucceeded } from '../core/operation.ts'
 import { workflowError } from '../errors.ts'
 import { decodeValue, encodeError, encodeValue } from '../values.ts'
@@ -142,7 +143,7 @@ export class StepCalls {
     }
   }
 
-  #end(step: RunningStep, outcome: CallOutcome): void {
+  #end(step: RunningStep, outcome: CallResult): void {
     const call = this.#running.get(step)
     if (call === undefined) return
     this.#running.delete(step)
@@ -157,7 +158,7 @@ export class StepCalls {
     this.#push({ entry, onRefused })
   }
 
-  #describe(step: RunningStep, call: Call, outcome: CallOutcome): EntryData {
+  #describe(step: RunningStep, call: Call, outcome: CallResult): EntryData {
     const { key, operation, code } = call
     const isUndo = key !== operation.key
     if ('result' in outcome) {
@@ -171,13 +172,18 @@ export class StepCalls {
     const { error } = outcome
     if (isUndo) return this.#describeFailure(step, call, error, { status: 'unknown' })
     const isNested = isSetteeError(error) && error.details['isNested'] === true
-    const ending: Ending = isNested
+    const ending: StepEnding = isNested
       ? { status: 'unknown', isHopeless: true }
       : classifyFailure(error, earlierOutcomesOf(call), code.policy)
     return this.#describeFailure(step, call, error, ending)
   }
 
-  #describeFailure(step: RunningStep, { key }: Call, error: unknown, ending: Ending): EntryData {
+  #describeFailure(
+    step: RunningStep,
+    { key }: Call,
+    error: unknown,
+    ending: StepEnding,
+  ): EntryData {
     const amended = step.amend({ error: describeThrown(error), ...ending })
     const fields = { id: step.id, step: key, attempt: step.attempt }
     this.#attempt.writeLog(amended.status === 'failed' ? 'info' : 'warn', error, fields)
@@ -192,7 +198,7 @@ export class StepCalls {
   }
 }
 
-function earlierOutcomesOf({ key, operation }: Call): Ending[] {
+function earlierOutcomesOf({ key, operation }: Call): StepEnding[] {
   const attempts = key === operation.key ? operation.attempts : operation.undoAttempts
   return attempts.flatMap(({ outcome }) => outcome ?? [])
 }

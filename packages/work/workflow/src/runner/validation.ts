@@ -1,6 +1,6 @@
 /** Applies the schemas of a workflow's input and of its events. */
+import { checkEventData } from '@settee/durable/internal'
 import type { StandardSchema } from '@settee/kit/internal'
-import { checkEventData } from '@settee/saga/internal/step'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { decodeValue, encodeInput } from '../values.ts'
 

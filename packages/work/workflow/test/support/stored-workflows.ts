@@ -3,8 +3,8 @@
  * that gives them anything else fails. Like the fixtures, they must not change.
  */
 import assert from 'node:assert/strict'
+import { refuse } from '@settee/durable/internal'
 import { isSetteeError } from '@settee/kit/internal'
-import { refuse } from '@settee/saga/internal'
 import { defineWorkflow, workflowEvent } from '../../src/client/define.ts'
 import type { Workflow } from '../../src/client/workflow-types.ts'
 

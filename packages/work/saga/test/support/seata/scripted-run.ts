@@ -1,14 +1,11 @@
 /** Runs a state machine on the pure engine, with services that answer from a script. */
 import type { AppContext } from '@settee/boot'
+import type { CallResult } from '@settee/durable/internal/core'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { decide, type Decision } from '../../../src/core/engine.ts'
-import type { Graph, Outcome, Variables } from '../../../src/core/graph.ts'
-import {
-  isSucceededOrSkipped,
-  SagaLog,
-  undoSuffix,
-  type Signal,
-} from '../../../src/core/saga-log.ts'
+import type { Graph, Variables } from '../../../src/core/graph.ts'
 import type { Call } from '../../../src/core/pass.ts'
+import { isSucceededOrSkipped, SagaLog, type Signal } from '../../../src/core/saga-log.ts'
 import { sagaError } from '../../../src/errors.ts'
 import { stateMachine, type StateMachineOptions } from '../../../src/seata/state-machine.ts'
 
@@ -95,7 +92,7 @@ export class ScriptedRun {
     throw new Error('the state machine does not stop')
   }
 
-  #make({ key, action, variables }: Call): Outcome {
+  #make({ key, action, variables }: Call): CallResult {
     const call = (...values: unknown[]) => {
       const n = this.calls.push([action.name, ...values])
       const storedSignal = this.#script[n - 1] ?? '.'

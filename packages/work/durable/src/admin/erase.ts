@@ -1,0 +1,83 @@
+/** Erases the data of all ended firings that have one id, in every partition that has owned it. */
+import { bootError } from '@settee/boot/internal'
+import { explainNotFound, findErasureObstacle, finishErasure } from '@settee/boot/internal/archive'
+import { isSetteeError } from '@settee/kit/internal'
+import { callName } from '@settee/scheduler/internal/module'
+import type { Instances } from '../server/attach-kind.ts'
+import { findEnded, hasEnded } from './list.ts'
+import { peekLive } from './lookup.ts'
+import { callAll, callPartition, defineService, listOwners, locate } from './services.ts'
+import type { Identity } from './services.ts'
+
+interface Erasure {
+  readonly isFound: boolean
+  /** Present if the partition certainly has no such firing, and has erased nothing. */
+  readonly absence?: string
+}
+
+const nothing = { entries: [], signals: [], summary: '', result: '' }
+
+export const eraseService = defineService('erase', eraseOwn)
+
+/** @returns whether a firing was found. Otherwise it may be in a gap of the archive. */
+export async function eraseInstance(
+  instances: Instances,
+  fullName: string,
+  id: string,
+): Promise<boolean> {
+  const { kind } = instances.monitor
+  const [name = ''] = fullName.split('@')
+  if (name === '' || id === '') throw kind.badOption(`give the name and the id of the ${kind.name}`)
+  const obstacle = findErasureObstacle(instances)
+  if (obstacle !== undefined) throw kind.refuseErasure(obstacle)
+  const identity = { name, id }
+  const owner = await locate(instances, identity)
+  const others = listOwners(instances, identity).filter((one) => one !== owner)
+  const eraseOthers = () => callAll(instances, eraseService, identity, others)
+  // The owner goes first, because it refuses if the id is open.
+  const first = await callPartition(instances, owner, eraseService, identity).catch(
+    async (error: unknown) => {
+      // This error tells the operator that the erasure is recorded.
+      if (isSetteeError(error, 'SETTEE_JOURNAL_ERASURE_PENDING')) await eraseOthers()
+      throw error
+    },
+  )
+  const erasures = [first, ...(await eraseOthers())]
+  if (erasures.every(({ absence }) => absence !== undefined))
+    throw bootError('SETTEE_HTTP_NOT_FOUND', first.absence!)
+  return erasures.some(({ isFound }) => isFound)
+}
+
+async function eraseOwn(instances: Instances, { name, id }: Identity): Promise<Erasure> {
+  const { monitor, archive } = instances
+  const { kind, scheduler } = monitor
+  const subject = `${kind.name} "${name}" with id "${id}"`
+  const fullId = callName(`${kind.name}:${name}@`, id)
+  // An ended firing whose evicted rows are lost cannot be read, but it can be erased.
+  const live = (await peekLive(monitor, name, id)) ?? scheduler.state.durables.get(fullId)
+  if (live !== undefined && !hasEnded(live))
+    throw kind.refuseErasure(
+      `${subject} is still open, so it cannot be erased; end it first, and dismiss its unused events`,
+    )
+  const page = live ? undefined : await findEnded(instances, { name, id, limit: 1 }, [])
+  const newest = live ?? page!.items[0]
+  if (
+    newest === undefined &&
+    page!.unreadable === undefined &&
+    (await archive.status()).gaps.length === 0
+  ) {
+    const error = await explainNotFound(archive, page!, `there is no ${subject}`)
+    if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
+    return { isFound: false, absence: error.message }
+  }
+  const count = await scheduler.writer.submit('erase', {
+    name: fullId,
+    firing: live?.id ?? 0,
+    endedAt: newest?.endedAt ?? 0,
+    remains: live === undefined ? nothing : kind.remainsOf(live),
+  })
+  if (count === 0)
+    throw kind.refuseErasure(`${subject} has just changed, and nothing was erased; try again`)
+  await finishErasure(archive)
+  return { isFound: newest !== undefined }
+}

@@ -1,0 +1,118 @@
+/**
+ * Finds a saga or workflow by its id, in the partition of that id. Stored records never move, so an
+ * ended one may be in the archive of a partition that has owned the id before.
+ */
+import { explainNotFound, RecordReader, RecordWriter } from '@settee/boot/internal/archive'
+import type { ArchivePage } from '@settee/boot/internal/archive'
+import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
+import { isSetteeError, messageOf } from '@settee/kit/internal'
+import type { Firing } from '@settee/scheduler/internal/module'
+import type { Instances } from '../server/attach-kind.ts'
+import type { Kind } from '../server/kind.ts'
+import { joinArchiveStatuses } from './list-pages.ts'
+import { findEnded, findInHistory } from './list.ts'
+import { peekLive, requireLive, withHistory } from './lookup.ts'
+import { rowOf } from './open-rows.ts'
+import { callAll, defineService, listOwners, ownPartitionOf, type Identity } from './services.ts'
+
+/** Chooses among the firings of one id. */
+export interface RunFilter {
+  readonly startedAt?: number | undefined
+  readonly generation?: number | undefined
+  readonly run?: number | undefined
+}
+
+type Search = Identity & RunFilter
+
+/** An ended firing in the format of the archive. */
+interface EncodedRecord {
+  /** In base64. */
+  readonly numbers: string
+  readonly texts: readonly string[]
+}
+
+type SearchResult = { readonly record: EncodedRecord } | { readonly archive: ArchiveStatus }
+
+export const findEndedService = defineService(
+  'findEnded',
+  async (instances, search: Search): Promise<SearchResult> => {
+    const { monitor, archive } = instances
+    const { firing, page } = await searchOwn(instances, search, (one) => !one.memory!.isTrimmed)
+    if (firing !== undefined) return { record: encodeRecord(monitor.kind, firing) }
+    await requireCertainty(instances, page)
+    return { archive: await archive.status() }
+  },
+)
+
+/**
+ * Finds the newest firing with this id, also in the archive. An id can have several: one for each
+ * generation of a workflow, and a new one once the scheduler has forgotten the id.
+ */
+export async function findInstance(
+  instances: Instances,
+  fullName: string,
+  id: string,
+  filter: RunFilter = {},
+): Promise<Firing> {
+  const { monitor, archive } = instances
+  const [name = ''] = fullName.split('@')
+  const live = await peekLive(monitor, name, id)
+  if (live !== undefined && isSelected(live, filter)) return live
+  const search = { ...filter, name, id }
+  const { firing, page } = await searchOwn(instances, search)
+  const partition = ownPartitionOf(instances)
+  // Only partition 0 can get an id back, so the own record of any other one is the newest.
+  if (firing !== undefined && partition > 0) return firing
+  const others = listOwners(instances, search).filter((one) => one !== partition)
+  if (firing === undefined && others.length > 0) await requireCertainty(instances, page)
+  const results = await callAll(instances, findEndedService, search, others)
+  const [newest] = results
+    .flatMap((one) => ('record' in one ? decodeRecord(monitor.kind, one.record) : []))
+    .concat(firing ?? [])
+    .sort((one, other) => other.endedAt - one.endedAt)
+  if (newest !== undefined) return newest
+  const absence = await requireLive(monitor, name, id).then(
+    () => `"${monitor.kind.name}:${name}" with id "${id}" has no such earlier run`,
+    messageOf,
+  )
+  const statuses = results.flatMap((one) => ('archive' in one ? one.archive : []))
+  const status = async () => joinArchiveStatuses([await archive.status(), ...statuses])
+  throw await explainNotFound({ status }, page, absence)
+}
+
+function isSelected({ id, scheduledAt, memory }: Firing, filter: RunFilter): boolean {
+  const { startedAt = scheduledAt, run = id, generation = memory!.generation } = filter
+  return startedAt === scheduledAt && run === id && generation === memory!.generation
+}
+
+/** @param usesCopy whether a firing in memory may take the place of its record. */
+async function searchOwn(
+  instances: Instances,
+  search: Search,
+  usesCopy: (firing: Firing) => boolean = () => true,
+): Promise<{ readonly firing: Firing | undefined; readonly page: ArchivePage<Firing> }> {
+  const { monitor } = instances
+  const { name, id } = search
+  const acceptsEnded = (firing: Firing): boolean => isSelected(firing, search)
+  const query = { name, id, acceptsEnded, limit: 1, needsHistory: true }
+  const page = await findEnded(instances, query, findInHistory(monitor, query).filter(usesCopy))
+  const [found] = name === '' || id === '' ? [] : page.items
+  return { firing: found && ((await withHistory(monitor, rowOf(found))) ?? found), page }
+}
+
+/** An older run from another partition must not be taken for the newest one. */
+async function requireCertainty({ archive }: Instances, page: ArchivePage<Firing>): Promise<void> {
+  const error = await explainNotFound(archive, page, '')
+  if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
+}
+
+function encodeRecord({ codec, layout }: Kind, firing: Firing): EncodedRecord {
+  const writer = new RecordWriter()
+  if (layout.write === undefined) codec.write(firing, writer)
+  else layout.write(firing, writer)
+  return { numbers: Buffer.from(writer.numbers).toString('base64'), texts: writer.texts }
+}
+
+function decodeRecord({ codec }: Kind, { numbers, texts }: EncodedRecord): Firing {
+  return codec.read(new RecordReader(Buffer.from(numbers, 'base64'), texts))
+}

@@ -1,0 +1,123 @@
+/** The list and the timeline, which the admin APIs of sagas and workflows share. */
+import { bootError, type TimelineEvent } from '@settee/boot/internal'
+import {
+  describeIncompleteSearch,
+  explainNotFound,
+  parseTimeRange,
+} from '@settee/boot/internal/archive'
+import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
+import { isSetteeError, readTrace } from '@settee/kit/internal'
+import type { Firing } from '@settee/scheduler/internal/module'
+import type { Instances, Service } from '../server/attach-kind.ts'
+import { joinArchiveStatuses, joinPages, listOwnPage } from './list-pages.ts'
+import type { Describe, OwnPage } from './list-pages.ts'
+import { findEnded, type ListQuery } from './list.ts'
+import { findLive } from './lookup.ts'
+import { callAll, defineService, listOwners } from './services.ts'
+
+export interface ListRequest extends Omit<ListQuery, 'since' | 'until'> {
+  readonly since?: string | undefined
+  readonly until?: string | undefined
+  readonly before?: string | undefined
+}
+
+interface OperatorPage<Item> extends OwnPage<Item> {
+  readonly archive: ArchiveStatus
+}
+
+/** The maximum number of ended firings of one partition in a timeline. */
+const maxTimelineFirings = 20
+
+/** Returns the part of one partition in the response of the method `list`. */
+export async function listOwnForOperator<Item>(
+  instances: Instances,
+  request: ListRequest,
+  describe: Describe<Item>,
+): Promise<OperatorPage<Item>> {
+  const query = { ...request, ...parseTimeRange(request, instances.monitor.scheduler.now) }
+  const page = await listOwnPage(instances, query, request.before, describe)
+  return { ...page, archive: await instances.archive.status() }
+}
+
+/** Returns the response of the method `list`. @param service calls {@link listOwnForOperator}. */
+export async function listForOperator<Request extends ListRequest, Item>(
+  instances: Instances,
+  service: Service<Request, OperatorPage<Item>>,
+  request: Request,
+) {
+  const { name, id, limit } = request
+  if (name !== '' && instances.monitor.jobs(name).length === 0) {
+    const absences = await callAll(instances, explainAbsenceService, name)
+    if (absences.every(Boolean)) throw bootError('SETTEE_HTTP_NOT_FOUND', absences[0]!)
+  }
+  const partitions = name && id ? listOwners(instances, { name, id }) : undefined
+  const pages = await callAll(instances, service, request, partitions)
+  const archive = joinArchiveStatuses(pages.map((page) => page.archive))
+  return { ...joinPages(pages, limit), archive }
+}
+
+/** Returns an empty text if the partition knows the name. Only the archive knows a removed one. */
+export const explainAbsenceService = defineService(
+  'explainAbsence',
+  async (instances, name: string): Promise<string> => {
+    const { monitor, archive } = instances
+    if (monitor.jobs(name).length > 0) return ''
+    const page = await findEnded(instances, { name, limit: 1 }, [])
+    if (page.items.length > 0) return ''
+    const error = await explainNotFound(archive, page, `there is no ${monitor.kind.name} "${name}"`)
+    if (!isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) throw error
+    return error.message
+  },
+)
+
+/** Returns the events of the firings of one partition whose id is `key`. */
+export async function findOwnTimeline(
+  instances: Instances,
+  key: string,
+  eventsOf: (firing: Firing) => TimelineEvent[] | Promise<TimelineEvent[]>,
+): Promise<TimelineEvent[]> {
+  const { monitor } = instances
+  const live = await findLive(monitor, monitor.jobs(), key)
+  const page = await findEnded(instances, { name: '', id: key, limit: maxTimelineFirings }, [])
+  const events: TimelineEvent[] = []
+  for (const firing of new Map([...page.items, ...live].map((one) => [one.id, one])).values())
+    events.push(...(await eventsOf(firing)))
+  return [...events, ...describeIncompleteSearch(page, monitor.kind.name, monitor.scheduler.now)]
+}
+
+/**
+ * Returns the events of all partitions, and an event for each one that has not answered.
+ * @param service calls {@link findOwnTimeline}.
+ */
+export async function findTimeline(
+  instances: Instances,
+  { name, run }: Service<string, TimelineEvent[]>,
+  key: string,
+): Promise<TimelineEvent[]> {
+  const { kind, scheduler } = instances.monitor
+  if (scheduler.peers === undefined) return run(instances, key)
+  const call = { name, request: key }
+  const { answers, missing } = await scheduler.peers.callEach<TimelineEvent[]>(kind.name, call)
+  const gaps = missing.map(({ partition, message }) => ({
+    at: scheduler.now,
+    kind: 'untold',
+    message: `the events of module "${kind.name}" in partition ${partition} could not be read`,
+    subject: kind.name,
+    why: `partition ${partition}: ${message}`,
+    values: { partition },
+    page: '/nodes',
+  }))
+  return [...answers.flatMap(({ response }) => response), ...gaps]
+}
+
+/**
+ * Returns the trace id of the caller that started the firing. If the caller had no trace, returns the
+ * trace id of its last run.
+ */
+export function traceIdOf({ trace, runs }: Firing): string {
+  try {
+    return readTrace(JSON.parse(trace) as Record<string, string>).span!.traceId
+  } catch {
+    return runs[0]?.attempts.at(-1)?.traceId ?? ''
+  }
+}

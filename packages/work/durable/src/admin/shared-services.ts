@@ -1,0 +1,16 @@
+/** The services that the saga and the workflow module both offer to other partitions. */
+import type { Service } from '../server/attach-kind.ts'
+import { keepService } from './client-queries.ts'
+import { eraseService } from './erase.ts'
+import { findEndedService } from './find-instance.ts'
+import { explainAbsenceService } from './queries.ts'
+import { findVersionService, listVersionsService } from './versions.ts'
+
+export const sharedServices: readonly Service[] = [
+  eraseService,
+  explainAbsenceService,
+  findEndedService,
+  findVersionService,
+  keepService,
+  listVersionsService,
+]

@@ -1,0 +1,13 @@
+/** What the commands of sagas and workflows share. */
+export { importSource } from './import-source.ts'
+export {
+  describeEntry,
+  describeOutcome,
+  describeStep,
+  describeWait,
+  describeWorkers,
+  exitAfterOutput,
+  renderDefinitions,
+  renderPage,
+  renderStart,
+} from './render.ts'

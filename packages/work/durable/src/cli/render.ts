@@ -1,0 +1,128 @@
+/** The output that the commands of sagas and of workflows share. */
+import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
+import { describeOmitted, formatArchiveStatus, formatInstant } from '@settee/boot/internal/cli'
+import { formatLabel, formatPairs, paragraphs } from '@settee/boot/internal/cli'
+import { quoteArgument, quoteName, renderTable } from '@settee/boot/internal/cli'
+import { oneLine } from '@settee/kit/internal'
+import type { VersionView, WaitView } from '../api.ts'
+import { undoSuffix } from '../core/step-key.ts'
+import { entryLabels } from '../labels.ts'
+import type { Kind } from '../server/kind.ts'
+
+type Noun = Kind['name']
+
+interface Page {
+  readonly count: number
+  readonly items: readonly unknown[]
+  readonly next?: string | null | undefined
+  readonly archive?: ArchiveStatus | undefined
+}
+
+export function renderDefinitions<Name extends Noun>(
+  noun: Name,
+  definitions: readonly (VersionView & Record<Name, string>)[],
+): string {
+  return renderTable(definitions, {
+    columns: {
+      [noun]: (one) => `${one[noun]}@${one.version}${one.isPaused ? ' (paused)' : ''}`,
+      app: (one) => one.app,
+      workers: (one) => one.workerCount,
+      instances: ({ counts }) =>
+        formatPairs(Object.fromEntries(Object.entries(counts).filter(([, count]) => count !== 0))),
+    },
+    empty: `No ${noun} is defined.`,
+  })
+}
+
+/** Adds to the table of a list what it omits. */
+export function renderPage(noun: Noun, table: string, page: Page, before?: string): string {
+  const { count, items, next, archive } = page
+  const hasNext = typeof next === 'string'
+  return paragraphs(
+    items.length === 0 && hasNext ? 'The search has found nothing so far.' : table,
+    before === undefined && describeOmitted(count - items.length, `--${noun} or --only`),
+    hasNext && `For the next page, add --before ${next}`,
+    formatArchiveStatus(archive).join('\n'),
+  )
+}
+
+export function renderStart(
+  noun: Noun,
+  name: string,
+  id: string,
+  { isNew, version, workerCount }: { isNew: boolean; version: string; workerCount: number },
+): string {
+  const outcome = isNew
+    ? `Started in version ${version}${workerCount === 0 ? ', which is waiting for a worker' : ''}.`
+    : 'Nothing was started: that id has already been used.'
+  return `${outcome} See: settee ${noun} show ${name} ${quoteArgument(id)}`
+}
+
+export function describeOutcome(noun: Noun, outcome: 'followed' | 'waiting'): string {
+  if (outcome === 'followed') return 'The action was carried out.'
+  return `The action is stored and is waiting for a worker, which may still refuse it. Check with settee ${noun} show.`
+}
+
+/** Returns the reasons why an open saga or workflow cannot run. */
+export function describeWorkers(
+  noun: Noun,
+  name: string,
+  detail: Pick<VersionView, 'version' | 'workerCount' | 'isPaused'> & { endedAt: number | null },
+): (string | false)[] {
+  const { version, workerCount, isPaused, endedAt } = detail
+  if (endedAt !== null) return []
+  return [
+    workerCount === 0 && 'No worker is running this version.',
+    isPaused &&
+      `This version is paused. To resume it: settee job resume ${noun}:${name}@${version}`,
+  ]
+}
+
+export function describeWait({ step, kind, event, since, until }: WaitView): string {
+  const waitTarget = {
+    call: 'its result',
+    retry: 'its next attempt',
+    sleep: 'its timer',
+    child: `the child ${quoteName(event)}`,
+    person: 'an operator',
+    event: `the event ${quoteName(event)}`,
+  }[kind]
+  const end = until === null ? '' : `, until ${formatInstant(until)}`
+  const subject = step.endsWith(undoSuffix)
+    ? `compensation of ${quoteName(step.slice(0, -undoSuffix.length))}`
+    : `step ${quoteName(step)}`
+  return oneLine(
+    `The ${subject} has been waiting for ${waitTarget} since ${formatInstant(since)}${end}.`,
+  )
+}
+
+export function describeStep(step: string): string {
+  return step.endsWith(undoSuffix) ? `compensation of ${step.slice(0, -undoSuffix.length)}` : step
+}
+
+export function describeEntry({
+  kind,
+  name,
+  step,
+}: Record<'kind' | 'name' | 'step', string>): string {
+  const [group = '', action = ''] = kind.split('.')
+  const values: Readonly<Record<string, string>> = {
+    name,
+    step: describeStep(step),
+    action: step === '' ? action : `${action} (${describeStep(step)})`,
+  }
+  // All operator actions share the label of their group.
+  const text = formatLabel(
+    entryLabels,
+    'entry',
+    `entry.${kind}` in entryLabels ? kind : group,
+  ).replaceAll(/\{(\w+)\}/g, (_placeholder, field: string) => values[field]!)
+  return group === 'end' && name !== '' ? `${text}; next: ${name}` : text
+}
+
+/** A checked module may have opened a pool, which would keep the process alive. */
+export async function exitAfterOutput(code: number): Promise<never> {
+  for (const stream of [process.stdout, process.stderr])
+    await new Promise((resolve) => stream.write('', resolve))
+  return process.exit(code)
+}

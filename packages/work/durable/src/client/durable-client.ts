@@ -1,0 +1,206 @@
+/** What the clients of sagas and workflows share: signals, cancellations, waiting and lists. */
+import { randomUUID } from 'node:crypto'
+import type { AppContext } from '@settee/boot/internal'
+import {
+  checkOptionNames,
+  checkQuietly,
+  currentContext,
+  longestTimerMs,
+  numberOption,
+  type SetteeError,
+} from '@settee/kit/internal'
+import { checkId, watchWaitMs } from '@settee/scheduler/internal/durable'
+import type { SagaEvent } from '../definition/event.ts'
+import { stepMessages } from '../message-catalog.ts'
+import { cursorPattern, maxListLimit, type Refusal, type Responses } from '../protocol/queries.ts'
+import { unlessAborted, withDeadline } from './deadline.ts'
+import { badInput, conflictError, type Definition, type DurableKind } from './durable-kind.ts'
+import { DurableLink, type Poll, type SignalCall } from './durable-link.ts'
+import { Outbox, type Branches, type Delivery } from './outbox.ts'
+
+export interface SignalOptions {
+  readonly signalId?: string | undefined
+}
+
+export interface ListOptions {
+  readonly status?: string | undefined
+  /** Lists only those that are waiting for this event now. */
+  readonly awaitedEvent?: { readonly name: string } | undefined
+  /** From 1 to 1,000. Default 100. */
+  readonly limit?: number | undefined
+  /** The `next` of the previous page. */
+  readonly cursor?: string | undefined
+}
+
+const listOptionNames = { status: true, awaitedEvent: true, limit: true, cursor: true }
+const waitRange = { min: 0, max: longestTimerMs, unit: 'ms' }
+const cancelWaitMs = 5000
+const maxReasonLength = 200
+
+export class DurableClient {
+  readonly link: DurableLink
+  readonly #ctx: AppContext
+  readonly #kind: DurableKind
+  readonly #outbox: Outbox
+  readonly #starts: ReadonlyMap<string, true>
+
+  /** @param starts has `XID NAME ID` of the instances that recent transactions have started. */
+  constructor(
+    ctx: AppContext,
+    kind: DurableKind,
+    branches: Branches,
+    starts: ReadonlyMap<string, true>,
+  ) {
+    this.#ctx = ctx
+    this.#kind = kind
+    this.link = new DurableLink(ctx, kind)
+    this.#outbox = new Outbox(ctx, this.link, branches)
+    this.#starts = starts
+  }
+
+  readonly badOption = (message: string): SetteeError => this.#kind.error('BAD_OPTION', message)
+
+  confirm(delivery: Delivery): Promise<void> {
+    return this.#outbox.confirm(delivery)
+  }
+
+  /** Validates and encodes an event. */
+  async buildSignal(
+    definition: Definition,
+    id: string,
+    event: SagaEvent<unknown>,
+    value: unknown,
+    signalId: string | undefined,
+  ): Promise<SignalCall> {
+    if (typeof event?.name !== 'string')
+      throw this.badOption(`signal() needs an event created by ${this.#kind.noun}Event()`)
+    const { problem } = event.schema ? await checkQuietly(event.schema, value, 'value') : {}
+    if (problem === undefined)
+      return this.#buildCall(definition, id, { event: event.name, value }, signalId, event)
+    const message = stepMessages.format('saga.invalidEvent', { event: event.name, problem })
+    throw badInput(this.#kind, message)
+  }
+
+  async signal(
+    definition: Definition,
+    id: string,
+    event: SagaEvent<unknown>,
+    value: unknown,
+    options: SignalOptions = {},
+  ): Promise<{ readonly isDuplicate?: true }> {
+    checkOptionNames('signal()', options, { signalId: true }, this.badOption)
+    const call = await this.buildSignal(definition, id, event, value, options.signalId)
+    if (currentContext().xid === undefined) {
+      const isNew = await this.link.signal(call)
+      // A generated id can be a duplicate only because this same call was retried.
+      return isNew || options.signalId === undefined ? {} : { isDuplicate: true }
+    }
+    const { refusal, isDuplicate } = await this.#addToTransaction(definition, call, event)
+    if (refusal !== undefined) throw this.#refusalError(definition, id, 'take the signal', refusal)
+    return isDuplicate ? { isDuplicate } : {}
+  }
+
+  async cancel(
+    definition: Definition,
+    id: string,
+    options: { readonly reason?: string } = {},
+  ): Promise<{ readonly outcome: 'accepted' | 'pending' }> {
+    checkOptionNames('cancel()', options, { reason: true }, this.badOption)
+    const { reason = 'no reason was given' } = options
+    if (typeof reason !== 'string' || reason.length > maxReasonLength)
+      throw badInput(this.#kind, `reason must be a string of at most ${maxReasonLength} characters`)
+    const order = { order: 'cancel', value: reason, by: this.#ctx.identity.name }
+    const call = this.#buildCall(definition, id, order)
+    const result: { refusal?: Refusal; isDuplicate?: true; outcome?: string } =
+      await (currentContext().xid === undefined
+        ? this.link.cancel(call, cancelWaitMs)
+        : this.#addToTransaction(definition, call))
+    if (result.refusal !== undefined)
+      throw this.#refusalError(definition, id, 'be cancelled', result.refusal)
+    return { outcome: result.isDuplicate || result.outcome === 'accepted' ? 'accepted' : 'pending' }
+  }
+
+  /** The wait of `result()`. */
+  async waitForEnd<End>(poll: Poll<End>, options: { readonly signal?: AbortSignal }): Promise<End> {
+    if (currentContext().xid !== undefined) {
+      throw this.badOption(
+        `a ${this.#kind.noun} starts only after the commit, so result() would wait forever; call it after tx.run has returned`,
+      )
+    }
+    checkOptionNames('result()', options, { signal: true }, this.badOption)
+    const { signal } = options
+    const watching = this.link.watch(poll, signal)
+    const end = await (signal ? unlessAborted(watching, signal) : watching)
+    if (end === undefined) throw signal!.reason
+    return end
+  }
+
+  /** The wait of `status()`. */
+  async waitBriefly<End>(
+    poll: Poll<End>,
+    options: { readonly waitMs?: number },
+    defaultWaitMs: number = watchWaitMs,
+  ): Promise<End | undefined> {
+    checkOptionNames('status()', options, { waitMs: true }, this.badOption)
+    const waitMs = numberOption('waitMs', options.waitMs, defaultWaitMs, waitRange, this.badOption)
+    if (waitMs === 0) return undefined
+    return withDeadline(this.#ctx.clock, waitMs, (deadline) =>
+      unlessAborted(this.link.watch(poll, deadline), deadline),
+    )
+  }
+
+  async list<Status>(
+    { job }: Definition,
+    options: ListOptions,
+  ): Promise<Responses<Status>['list']> {
+    const kind = this.#kind
+    checkOptionNames('list()', options, listOptionNames, this.badOption)
+    const { status, awaitedEvent, cursor, limit = 100 } = options
+    if (status !== undefined && !kind.statuses.includes(status))
+      throw badInput(kind, `status must be one of ${kind.statuses.join(', ')}`)
+    if (awaitedEvent !== undefined && typeof awaitedEvent?.name !== 'string')
+      throw this.badOption(`awaitedEvent must be an event created by ${kind.noun}Event()`)
+    if (cursor !== undefined && !cursorPattern.test(cursor))
+      throw badInput(kind, 'cursor must be the `next` of an earlier page')
+    if (!Number.isInteger(limit) || limit < 1 || limit > maxListLimit)
+      throw badInput(kind, `limit must be a whole number from 1 to ${maxListLimit}`)
+    const request = { status, event: awaitedEvent?.name, limit, cursor }
+    return (await this.link.query('list()', job, 'list', request)) as Responses<Status>['list']
+  }
+
+  /** Without an event, the call is a cancellation. */
+  #addToTransaction(
+    { name }: Definition,
+    call: SignalCall,
+    event?: SagaEvent<unknown>,
+  ): Promise<Responses['check']> {
+    return this.#outbox.add({
+      ...call,
+      isCancel: event === undefined,
+      mayBeUnused: event?.mayBeUnused === true,
+      followsStart: this.#starts.has(`${currentContext().xid} ${name} ${call.id}`),
+    })
+  }
+
+  /** Validates here, because a signal can no longer be refused after its transaction has committed. */
+  #buildCall(
+    { job }: Definition,
+    id: string,
+    signal: object,
+    signalId: string = randomUUID(),
+    event?: SagaEvent<unknown>,
+  ): SignalCall {
+    try {
+      checkId(signalId)
+      if (typeof id !== 'string' || currentContext().xid !== undefined) checkId(id)
+      return { job, id, signalId, text: this.#kind.encodeSignal(job, signal, event) }
+    } catch (error) {
+      return this.link.throwTranslated(error)
+    }
+  }
+
+  #refusalError({ name }: Definition, id: string, action: string, refusal: Refusal): SetteeError {
+    const message = `${this.#kind.noun} "${name}" with id "${id}" cannot ${action}: ${refusal.message}`
+    return conflictError(this.#kind, message, refusal.cause)
+  }
+}

@@ -1,0 +1,102 @@
+/** The client's requests to the control plane, by job name and id, with the errors of its kind. */
+import type { AppContext } from '@settee/boot/internal'
+import { isSetteeError, Queue, sleep, systemClock } from '@settee/kit/internal'
+import { linkOf, type DurableApi } from '@settee/scheduler/internal/durable'
+import type { Requests, Responses } from '../protocol/queries.ts'
+import { withDeadline } from './deadline.ts'
+import { translateError, type DurableKind } from './durable-kind.ts'
+
+export type SignalCall = Parameters<DurableApi['signal']>[0]
+
+/** Waits a few seconds for the end of a saga or workflow. */
+export type Poll<End> = () => Promise<End | undefined>
+
+const retryPauseMs = 200
+const cancelPoll = { minMs: 5, maxMs: 200 }
+/**
+ * The maximum number of concurrent watch requests. Further requests are queued, so that they do not
+ * block the requests of the worker.
+ */
+const maxWatches = 1024
+
+export class DurableLink {
+  readonly kind: DurableKind
+  readonly #ctx: AppContext
+  readonly #waiters = new Queue<() => void>()
+  #watchCount = 0
+
+  constructor(ctx: AppContext, kind: DurableKind) {
+    this.#ctx = ctx
+    this.kind = kind
+  }
+
+  readonly throwTranslated = (error: unknown): never => {
+    throw translateError(this.kind, error)
+  }
+
+  /** Returns false if the signal id is known. */
+  signal(call: SignalCall): Promise<boolean> {
+    return linkOf(this.#ctx).signal(call).catch(this.throwTranslated)
+  }
+
+  /** @param feature names the call if the control plane is too old for it. */
+  async query<Kind extends keyof Requests>(
+    feature: string,
+    job: string,
+    kind: Kind,
+    request: Requests[Kind],
+  ): Promise<Responses[Kind]> {
+    try {
+      const json = await linkOf(this.#ctx).query(job, JSON.stringify({ kind, ...request }))
+      return JSON.parse(json) as Responses[Kind]
+    } catch (cause) {
+      const isUnknown =
+        isSetteeError(cause, 'SETTEE_JOB_REFUSED') &&
+        /unknown to this server|^no module/.test(cause.message)
+      if (!isUnknown) return this.throwTranslated(cause)
+      const message = `${feature} needs a control plane of 0.3.0 or later with the ${this.kind.noun} module`
+      throw this.kind.error('UNSUPPORTED', message, { cause })
+    }
+  }
+
+  /** Stores a cancellation, and waits up to `waitMs` for a worker's decision. */
+  cancel({ job, ...request }: SignalCall, waitMs: number): Promise<Responses['cancel']> {
+    return withDeadline(this.#ctx.clock, waitMs, async (deadline) => {
+      for (let pauseMs = cancelPoll.minMs; ; pauseMs = Math.min(2 * pauseMs, cancelPoll.maxMs)) {
+        const decision = await this.query('cancel()', job, 'cancel', request)
+        if ('refusal' in decision || decision.outcome !== 'pending' || deadline.aborted)
+          return decision
+        // A worker decides without a manual clock having to move.
+        await sleep(pauseMs, systemClock)
+      }
+    })
+  }
+
+  /** Repeats `poll` until it returns the end. Returns undefined some time after `signal` aborts. */
+  async watch<End>(poll: Poll<End>, signal?: AbortSignal): Promise<End | undefined> {
+    while (signal?.aborted !== true) {
+      try {
+        const end = await this.#watchOnce(poll, signal)
+        if (end !== undefined) return end
+      } catch (error) {
+        if (!isSetteeError(error) || !error.retryable) this.throwTranslated(error)
+        await sleep(retryPauseMs, this.#ctx.clock)
+      }
+    }
+    return undefined
+  }
+
+  async #watchOnce<End>(
+    poll: Poll<End>,
+    signal: AbortSignal | undefined,
+  ): Promise<End | undefined> {
+    if (this.#watchCount++ >= maxWatches)
+      await new Promise<void>((resolve) => this.#waiters.push(resolve))
+    try {
+      return signal?.aborted ? undefined : await poll()
+    } finally {
+      this.#watchCount--
+      this.#waiters.shift()?.()
+    }
+  }
+}

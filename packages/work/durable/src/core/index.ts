@@ -1,0 +1,5 @@
+/** The pure rules and the errors that the engines share. */
+export { badOption, maxErrorLength, stepErrors } from '../errors.ts'
+export type { Problem } from './problem.ts'
+export type { CallResult, StepEnding } from './step-ending.ts'
+export { classifyFailure, retryPolicy } from './step-failure.ts'

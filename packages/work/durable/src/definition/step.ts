@@ -1,0 +1,47 @@
+/** The `Step` object that a step's function receives, and `refuse`. */
+import type { SetteeError } from '@settee/kit/internal'
+import type { Run } from '@settee/scheduler/internal'
+import { stepError } from '../errors.ts'
+
+/**
+ * One attempt of a step or of its compensation. Steps and compensations run at least once, so they
+ * may be repeated.
+ */
+export interface Step<Uses = undefined> extends Pick<Run, 'log' | 'fencingToken'> {
+  /** The id of the saga. */
+  readonly id: string
+  /** The value created by the saga's `using`. */
+  readonly uses: Uses
+  /** The number of this attempt, starting at 1. */
+  readonly attempt: number
+  /**
+   * Identical in every attempt, and different for the compensation. Use it for a barrier, or pass
+   * it to an external service.
+   */
+  readonly idempotencyKey: string
+  /**
+   * In a compensation, the idempotency key of its step. A barrier uses it to undo only work that
+   * was done, and to block the step if it arrives after its compensation.
+   */
+  readonly undoes: string | undefined
+  /**
+   * In a compensation, the names of the global transactions that its step has committed. Undefined
+   * in a step, and if the step has run more transactions than could be recorded.
+   */
+  readonly committedTransactions?: readonly string[] | undefined
+  /** Aborts when the step times out, or when this process no longer runs the saga. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Creates the error for a step that certainly had no effect and must not be retried. After any other
+ * error that the step does not list in `refusesOn`, the outcome is unknown, so the step is
+ * compensated if the saga fails.
+ *
+ * ```ts
+ * if (balance < amount) throw refuse('not enough money')
+ * ```
+ */
+export function refuse(reason: string): SetteeError {
+  return stepError('SETTEE_SAGA_REFUSED', reason)
+}

@@ -1,0 +1,9 @@
+/** What the definitions of sagas and workflows share. Nothing here is promised to users. */
+export { checkEventData } from './definition/check-event.ts'
+export { sagaEvent, type SagaEvent } from './definition/event.ts'
+export { jobLimits, orchestrateOptionNames } from './definition/job-options.ts'
+export type { OrchestrateOptions } from './definition/job-options.ts'
+export { checkName, findDefinitionProblem } from './definition/names.ts'
+export { readStepOptions } from './definition/step-options.ts'
+export type { AttemptOptions, StepSettings } from './definition/step-options.ts'
+export { refuse, type Step } from './definition/step.ts'

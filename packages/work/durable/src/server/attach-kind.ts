@@ -1,0 +1,93 @@
+/** The part of a control plane's module that sagas and workflows share, and that loads at its start. */
+import { leaderMeter, type AppContext, type ModuleInstance } from '@settee/boot/internal'
+import {
+  findArchiveIncidents,
+  type Archive,
+  type archiveSettings,
+} from '@settee/boot/internal/archive'
+import type { Config } from '@settee/kit/internal'
+import {
+  schedulerOf,
+  shareGauges,
+  shareIncidents,
+  type Firing,
+} from '@settee/scheduler/internal/module'
+import { createArchive } from './archive.ts'
+import { Counters } from './counters.ts'
+import { createCombiners } from './incidents.ts'
+import { isOfKind, type Kind } from './kind.ts'
+import { Monitor } from './monitor.ts'
+
+/** The open and the ended sagas, or the open and the ended workflows. */
+export interface Instances {
+  readonly monitor: Monitor
+  readonly archive: Archive<Firing>
+  readonly cluster: AppContext['cluster']
+}
+
+/** A function that the same module of another partition can call. Its values are copied as JSON. */
+export interface Service<Request = never, Response = unknown> {
+  /** @format */
+  readonly name: string
+  readonly run: (instances: Instances, request: Request) => Response | Promise<Response>
+}
+
+type Hooks = Required<
+  Pick<ModuleInstance, 'incidents' | 'recordOf' | 'leaderPorts' | 'start' | 'stop'>
+>
+
+/** The code of a kind that loads at its first use. */
+interface LazyCode {
+  /** Serves protocol/queries.ts. */
+  readonly answerQuery: (instances: Instances, job: string, text: string) => Promise<string>
+  readonly loadServices: () => Promise<{ readonly services: readonly Service[] }>
+}
+
+/** Connects the archive, metrics, incidents and client queries of a kind to the scheduler. */
+export function attachKind(
+  ctx: AppContext,
+  settings: Config<typeof archiveSettings>,
+  kind: Kind,
+  { answerQuery, loadServices }: LazyCode,
+): { readonly instances: Instances; readonly hooks: Hooks } {
+  const scheduler = schedulerOf(ctx)
+  const monitor = new Monitor(kind, scheduler, shareGauges(scheduler, leaderMeter(ctx)))
+  const archive = createArchive(ctx, settings, monitor)
+  const counters = new Counters(monitor, ctx.meter)
+  const instances = { monitor, archive, cluster: ctx.cluster }
+  const { state, durables } = scheduler
+  // The listeners of the other kind get the firings that are not of this kind.
+  const { onDurableEnqueued, onDurableEnded } = state
+  state.onDurableEnqueued = (firing) => {
+    if (isOfKind(kind, firing.job.name)) counters.countStart(firing)
+    else onDurableEnqueued?.(firing)
+  }
+  state.onDurableEnded = (firing) => {
+    if (!isOfKind(kind, firing.job.name)) return onDurableEnded?.(firing)
+    archive.add(firing)
+    counters.countEnd(firing)
+  }
+  durables.queryHandlers.set(`${kind.name}:`, (job, text) => answerQuery(instances, job, text))
+  let loading: ReturnType<typeof loadServices> | undefined
+  scheduler.services.set(kind.name, async ({ name, request }: { name: string; request: never }) => {
+    const service = (await (loading ??= loadServices())).services.find((one) => one.name === name)
+    if (service !== undefined) return service.run(instances, request)
+    throw kind.badOption(`the leader of a partition does not know the request ${name}`)
+  })
+  const listOwnIncidents = () => [
+    ...monitor.incidents(),
+    ...findArchiveIncidents(archive, kind.name, `/${kind.name}s`),
+  ]
+  const hooks: Hooks = {
+    incidents: shareIncidents(scheduler, kind.name, listOwnIncidents, createCombiners(kind)),
+    recordOf: ({ input: _input, value: _value, result: _result, ...rest }) =>
+      rest['dryRun'] === true ? null : rest,
+    leaderPorts: [],
+    async start() {
+      monitor.start()
+      counters.bindKnownNames()
+    },
+    stop: async () => monitor.stop(),
+  }
+  return { instances, hooks }
+}

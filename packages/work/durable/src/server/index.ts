@@ -1,0 +1,15 @@
+/** The part of a control plane's module that loads at its start. */
+export { createCodec } from './archive-codec.ts'
+export {
+  describeFiring,
+  erasedText,
+  firingColumns,
+  formatForView,
+  sizeOfFiring,
+} from './archive-row.ts'
+export { attachKind, type Instances, type Service } from './attach-kind.ts'
+export { durationBuckets } from './counters.ts'
+export { pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
+export { Monitor } from './monitor.ts'
+export { hasUnhandledEvents, problemOf, sanitize, unreadable } from './problem.ts'
+export { keepUndelivered } from './undelivered.ts'

@@ -1,0 +1,46 @@
+/** What the runner of a saga or workflow provides for one attempt of a step or compensation. */
+import type { Clock } from '@settee/kit/internal'
+import type { Attempt } from '@settee/scheduler/internal/durable'
+import type { StepEnding } from '../core/step-ending.ts'
+
+/**
+ * What the attempts of a step store for later attempts. Notes belong to the step's idempotency key,
+ * so they stay for as long as a step with that key can run again.
+ */
+export interface StepNotes {
+  /** The notes of earlier attempts, oldest first. A compensation also gets those of its step. */
+  list(): readonly unknown[]
+  /**
+   * Appends a note, which `writeValue` can encode, and resolves when it is durable. Rejects if the
+   * attempt has ended, or if this process no longer runs the saga or workflow.
+   */
+  add(note: unknown): Promise<void>
+  /** How many bytes all further notes may have. Default: no limit. */
+  readonly roomBytes?: () => number
+}
+
+export interface StepAttempt {
+  /** The id of the saga or workflow. */
+  readonly id: string
+  /** The step's key in logs and messages, such as `pay` or `pay!undo`. */
+  readonly key: string
+  readonly idempotencyKey: string
+  readonly undoes: string | undefined
+  readonly attempt: number
+  /** How the earlier attempts ended. Only `undecided` is read. */
+  readonly earlier: readonly Pick<StepEnding, 'undecided'>[]
+  readonly uses: unknown
+  readonly timeoutMs: number
+  readonly clock: Clock
+  readonly run: Attempt
+  /**
+   * Decides about a compensation whose barrier has no record of the step.
+   * @param hasCommitted whether a global transaction of the step has, or may have, committed.
+   */
+  readonly decideUnrecorded: (hasCommitted: boolean) => 'run' | 'skip' | 'ask'
+  /** Tells the operator what to do after `ask`. */
+  readonly describeUnrecorded: (key: string) => string
+  readonly notes: StepNotes
+  /** Whether `once(step, work)` returns the result of `work`, as in a step of a workflow. */
+  readonly returnsBarrierResult?: boolean
+}

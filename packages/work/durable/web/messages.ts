@@ -1,0 +1,44 @@
+/** The shared messages that the overview needs. The others are in `page-messages.ts`. */
+import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
+import { statusLabels } from '../src/labels.ts'
+import { stepMessages } from '../src/message-catalog.ts'
+
+export const stepMessagesInChinese = {
+  'saga.eventDismissed': '运维人员已忽略该事件',
+  'saga.invalidEvent': '事件“{event}”的数据无效：{problem}',
+  'saga.undecided':
+    '全局事务“{name}”（{xid}）的结果未知；若未提交，请重试该步骤，否则请手动完成该步骤的其余工作并跳过它',
+  'saga.undecidedBeforeUndo':
+    '全局事务“{name}”（{xid}）的结果未知；若已提交，请重试该补偿，否则请跳过它',
+  'saga.transactionsUnrecorded':
+    '先前的尝试运行的全局事务过多，无法全部记录；若它们可以再次运行，请重试该步骤，否则请手动完成并跳过它',
+}
+
+export const durableMessages = defineMessages(
+  {
+    open: 'Open',
+    stuck: 'Stuck',
+    ...statusLabels,
+  },
+  {
+    open: '未结束',
+    stuck: '受阻',
+    'status.dead': '无法运行',
+    'status.troubled': '受阻',
+    'status.queued': '等待执行器',
+    'status.running': '运行中',
+    'status.resting': '等待中',
+    'status.compensating': '补偿中',
+    'status.unreadable': '无法读取',
+    'status.succeeded': '成功',
+    'status.compensated': '已补偿',
+    'status.failed': '失败',
+    'status.abandoned': '已放弃',
+    'status.unknown': '结果未知',
+    'status.skipped': '已跳过',
+  },
+  {
+    'timeline.step': '步骤 {step}：{status}',
+  },
+  translateCatalog(stepMessages, stepMessagesInChinese),
+)

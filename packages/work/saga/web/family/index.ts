@@ -1,8 +1,0 @@
-/** The parts of the console's pages that sagas and workflows share. They load after the first page. */
-export { StatusLabel, stepLabel, toneOf, Waits } from '../components.tsx'
-export { VersionsPanel } from './application-panel.tsx'
-export { DefinitionsPage } from './definitions-page.tsx'
-export { InstanceList, type ListFilter } from './instance-list.tsx'
-export { createSignalId, JsonField } from './json-field.tsx'
-export { titleOf, useVersions, type KindView } from './kind.ts'
-export { useFrozenInDialog } from './use-frozen.ts'
