@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { basename, join } from 'node:path'
 import { lockCheckout } from './checkout-lock.ts'
 import { buildDemo } from './pack/demo.ts'
+import { writeEntryFiles } from './pack/entry-files.ts'
 import { listFiles } from './pack/folders.ts'
 import { readPackages } from './pack/packages.ts'
 import type { Workspace } from './tidy/repository.ts'
@@ -29,6 +30,7 @@ process.exitCode = build()
 
 function build(): number {
   using _lock = lockCheckout('build')
+  writeEntryFiles()
   mkdirSync(projectsDirectory, { recursive: true })
   for (const workspace of packages) {
     removeStaleOutput(workspace)

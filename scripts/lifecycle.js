@@ -34,11 +34,13 @@ function prepareCheckout() {
   const hasNodeLink = existsSync(join(root, 'node_modules', '.bin', 'node'))
   if (!hasNodeLink) run('npm rebuild --ignore-scripts', [], true)
   runScript('scripts/trim-modules.ts')
+  runScript('scripts/pack/entry-files.ts')
   runScript('packages/product/console/src/build-site.ts')
 }
 
 function packRoot() {
   if (!isInstalled) run('npm ci --include=dev --include=optional', [], true)
+  runScript('scripts/pack/entry-files.ts')
   runScript('packages/product/console/src/build-site.ts', '--required')
   runScript('scripts/build.ts', '--noCheck')
   runScript('scripts/pack/bundle.ts')
@@ -49,6 +51,7 @@ function packPackage() {
     process.stderr.write(`This package cannot be built and packed yet: run "npm ci" in ${root}\n`)
     process.exit(1)
   }
+  runScript('scripts/pack/entry-files.ts')
   if (here === join(root, 'packages', 'product', 'console')) {
     runScript('packages/product/console/src/build-site.ts', '--required')
   }

@@ -1,20 +1,17 @@
 /**
- * `npm run entries`: after a package has gained or lost an entry point or a dependency, brings the
- * re-exports `settee/NAME` and the dependencies of the single package up to date.
+ * `npm run entries`: after a change to the entry points or dependencies of a package, or to
+ * scripts/pack/deprecated-entries.yaml, updates the manifests of `settee` and of the root, and
+ * generates the files that only re-export.
  */
 import './answer-help.ts'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { deriveFiles, isEntryFile } from './pack/entries.ts'
-import { openRepository } from './tidy/repository.ts'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { deriveManifests } from './pack/entries.ts'
+import { writeEntryFiles } from './pack/entry-files.ts'
+import { openManifests } from './pack/packages.ts'
 import { rootDirectory } from './tool.ts'
 
-const repository = openRepository(rootDirectory)
-const derived = deriveFiles(repository)
-for (const path of repository.files) {
-  if (isEntryFile(path) && !derived.has(path)) rmSync(join(rootDirectory, path))
-}
-for (const [path, text] of derived) {
-  mkdirSync(dirname(join(rootDirectory, path)), { recursive: true })
+for (const [path, text] of deriveManifests(openManifests())) {
   writeFileSync(join(rootDirectory, path), text)
 }
+writeEntryFiles()

@@ -1,6 +1,6 @@
 /** Installs an earlier release from the history of this repository. */
 import { execFile, spawnSync } from 'node:child_process'
-import { cpSync } from 'node:fs'
+import { cpSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { createTemporaryFolder, rootDirectory, type TemporaryFolder } from './releases.ts'
@@ -47,6 +47,9 @@ export async function checkOut(
       '--ignore-scripts',
     ]
     await run('npm', [...install, '--prefer-offline'], { cwd: folder.path, env })
+    // Up to 0.3.0 the entry files were committed. Since then, a script of the installation writes them.
+    const generator = join(folder.path, 'scripts', 'pack', 'entry-files.ts')
+    if (existsSync(generator)) await run(process.execPath, [generator])
     for (const path of ['releases/package.json', 'releases/src']) {
       cpSync(join(rootDirectory, path), join(folder.path, path), { recursive: true })
     }

@@ -1,73 +1,50 @@
 /**
- * Derives the package `settee` from the manifests of the other packages:
+ * Derives two manifests from those of the other packages:
  *
- * - `settee/NAME` re-exports each `@settee/NAME` that is not internal, through a file in `src/entries`
- *   of the package `settee`. If its `src/deprecated-entries` has `NAME.ts`, that file is re-exported.
+ * - `settee` exports `settee/NAME` for each `@settee/NAME` that is not internal, and for its own
+ *   rows in the table of deprecated entry points.
  * - The root, which is packed as the single package, has the third-party dependencies of all
  *   packages. A database driver is an optional peer there.
  *
  * `npm run entries` writes these files, and `npm run check` fails if they are out of date.
  */
 import { isInternalEntry } from '../api/entry-points.ts'
-import type { Manifest, Problem, Repository, Workspace } from '../tidy/repository.ts'
-import { relativeSpecifier } from './folders.ts'
+import {
+  isGeneratedFile,
+  type Manifest,
+  type Problem,
+  type Repository,
+  type Workspace,
+} from '../tidy/repository.ts'
+import { deriveEntryFiles, readDeprecatedEntries } from './entry-files.ts'
 import { builtEntriesOf, packagesOf } from './packages.ts'
 
-const entriesFolder = 'packages/product/settee/src/entries'
-const aliasFolder = 'packages/product/settee/src/deprecated-entries'
 const ownManifest = 'packages/product/settee/package.json'
 
 type Ranges = Record<string, string>
 
-/** The text of every file that is derived, by its path from the root. */
-export function deriveFiles(repository: Repository): Map<string, string> {
+/** The text of both manifests, by their paths from the root. */
+export function deriveManifests(repository: Repository): Map<string, string> {
   const packages = packagesOf(repository)
   const scoped = packages.filter(({ manifest }) => manifest.name !== 'settee')
-  const sources = findSources(repository, scoped)
-  const names = [...sources.keys()]
+  const specifiers = [
+    ...scoped.flatMap(builtEntriesOf).flatMap(([name]) => (isInternalEntry(name) ? [] : name)),
+    ...[...readDeprecatedEntries(repository).keys()].filter((name) => name.startsWith('settee/')),
+  ]
+  const names = specifiers.map((specifier) => specifier.replace(/^@?settee\//, ''))
   const read = (path: string): Manifest => JSON.parse(repository.read(path)!) as Manifest
   return new Map([
-    ...names.map((name): [string, string] => [entryPathOf(name), entryText(sources.get(name)!)]),
     [ownManifest, manifestText(withEntries(read(ownManifest), scoped, names))],
     ['package.json', manifestText(withOutsideDependencies(read('package.json'), packages))],
   ])
 }
 
-/** The derived files are as `npm run entries` would write them. */
+/** The manifests and the generated files are as `npm run entries` would write them. */
 export function checkEntries(repository: Repository): Problem[] {
-  const derived = deriveFiles(repository)
+  const derived = new Map([...deriveManifests(repository), ...deriveEntryFiles(repository)])
   const stale = [...derived].filter(([path, text]) => repository.read(path) !== text)
-  const extra = repository.files.filter((path) => isEntryFile(path) && !derived.has(path))
+  const extra = repository.files.filter((path) => isGeneratedFile(path) && !derived.has(path))
   return [...stale.map(([path]) => path), ...extra].map((path) => `${path} is out of date`)
-}
-
-export function isEntryFile(path: string): boolean {
-  return path.startsWith(`${entriesFolder}/`)
-}
-
-/** The specifier that each `settee/NAME` re-exports, by NAME. */
-function findSources(repository: Repository, scoped: readonly Workspace[]): Map<string, string> {
-  const sources = new Map<string, string>()
-  for (const [specifier] of scoped.flatMap(builtEntriesOf)) {
-    if (!isInternalEntry(specifier)) sources.set(specifier.slice('@settee/'.length), specifier)
-  }
-  for (const path of repository.files.filter((file) => file.startsWith(`${aliasFolder}/`))) {
-    const name = path.slice(aliasFolder.length + 1, -'.ts'.length)
-    sources.set(name, relativeSpecifier(entryPathOf(name), path))
-  }
-  return sources
-}
-
-function entryPathOf(name: string): string {
-  return `${entriesFolder}/${name}.ts`
-}
-
-function entryText(specifier: string): string {
-  return `// Written by \`npm run entries\`.
-import '@settee/kit/internal/node-version'
-
-export * from '${specifier}'
-`
 }
 
 function manifestText(manifest: object): string {

@@ -5,11 +5,16 @@ import { workspacesOf, type Repository, type Workspace } from '../tidy/repositor
 import { rootDirectory } from '../tool.ts'
 
 export function readPackages(): Workspace[] {
-  const manifests = globSync('packages/*/*/package.json', { cwd: rootDirectory })
-  return packagesOf({
+  return packagesOf(openManifests())
+}
+
+/** A repository that lists only the manifests of the packages. */
+export function openManifests(root: string = rootDirectory): Repository {
+  const manifests = globSync('packages/*/*/package.json', { cwd: root })
+  return {
     files: manifests.map((path) => path.replaceAll(sep, '/')).toSorted(),
-    read: (path) => readFileSync(join(rootDirectory, path), 'utf8'),
-  })
+    read: (path) => readFileSync(join(root, path), 'utf8'),
+  }
 }
 
 export function packagesOf(repository: Repository): Workspace[] {

@@ -10,6 +10,7 @@ import {
 import { supportedEntries } from '../pack/supported-entries.ts'
 import {
   isAliasFile,
+  isGeneratedFile,
   isTestFile,
   packageFiles,
   type Problem,
@@ -61,9 +62,8 @@ export function checkDeprecatedEntries(repository: Repository): Problem[] {
     .flatMap((entryPoint) => {
       const { specifier, file } = entryPoint
       const names = [...api.exportsOf(entryPoint).keys()]
-      const isMarked = /\/(deprecated-entries|settee\/src\/entries)\//.test(file)
       return [
-        ...(isMarked || names.length === 0
+        ...(isGeneratedFile(file) || names.length === 0
           ? []
           : [`${specifier} is not supported, so its file belongs in deprecated-entries/`]),
         ...names

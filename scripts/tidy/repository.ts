@@ -1,11 +1,11 @@
 /**
- * The input of the tidy rules: the files that git tracks or would track, and the manifests of the
- * workspaces. A rule is a function from a {@link Repository} to problems, so a test can pass it a
- * repository made of strings.
+ * The input of the tidy rules: the files that git tracks or would track, the generated entry
+ * points, and the manifests of the workspaces. A rule is a function from a {@link Repository} to
+ * problems, so a test can pass it a repository made of strings.
  */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync, statSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { join, posix, sep } from 'node:path'
 
 export interface Repository {
   /** Paths from the root with forward slashes, sorted. */
@@ -45,6 +45,16 @@ export interface Workspace {
   readonly manifest: Manifest
 }
 
+/** The source folders that scripts/pack/entry-files.ts writes, and that git ignores. */
+export const generatedFolders: readonly string[] = [
+  'packages/*/*/{src,web}/deprecated-entries',
+  'packages/product/settee/src/entries',
+]
+
+export function isGeneratedFile(path: string): boolean {
+  return /\/(deprecated-entries|settee\/src\/entries)\//.test(path)
+}
+
 /** The repository on disk at `root`. */
 export function openRepository(root: string): Repository {
   // A clone that belongs to another user is safe here, because git only lists file names.
@@ -53,7 +63,9 @@ export function openRepository(root: string): Repository {
     ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'],
     { cwd: root, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 },
   )
-  const files = [...new Set(listing.split('\0'))]
+  const patterns = generatedFolders.map((folder) => `${folder}/**`)
+  const generated = globSync(patterns, { cwd: root }).map((path) => path.replaceAll(sep, '/'))
+  const files = [...new Set([...listing.split('\0'), ...generated])]
     .filter((path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile() === true)
     .toSorted()
   const texts = new Map<string, string>()

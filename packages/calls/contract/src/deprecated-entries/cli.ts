@@ -1,5 +1,0 @@
-/** The released names of the deprecated entry point `@settee/contract/cli`. Add none. */
-export {
-  /** @deprecated Not part of the supported API. */
-  cli,
-} from '../cli.ts'

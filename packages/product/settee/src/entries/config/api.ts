@@ -1,4 +1,0 @@
-// Written by `npm run entries`.
-import '@settee/kit/internal/node-version'
-
-export * from '@settee/config/api'
