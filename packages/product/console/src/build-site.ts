@@ -36,6 +36,7 @@ const sourcePatterns = [
   'packages/platform/observe/src/{alerts/former-names,core/readings,span-tree}.ts',
   'packages/sidecars/gateway/src/{config/names,sites/protocol,sites/try-periods,status/rows}.ts',
   'packages/transactions/tx/src/admin/manual-steps.ts',
+  'packages/work/durable/src/protocol/full-name.ts',
   'packages/work/scheduler/src/{deprecated,statuses}.ts',
 ]
 

@@ -10,6 +10,7 @@ import { IncidentNotices, Label, linkTo, Loaded, PageHead } from '@settee/consol
 import { Panel, RecordTable, useAnswer, useMessages } from '@settee/console/internal/web'
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
+import { matchesName, parseFullName } from '../src/protocol/full-name.ts'
 import type { SharedApi } from './api.ts'
 import type { Version } from './api.ts'
 import { groupLabel } from './components.tsx'
@@ -28,7 +29,7 @@ export function DefinitionsPage(props: DefinitionsProps): ReactNode {
   const { kind, fields, list } = props
   const { t } = useMessages(kind.messages)
   const chosen = fields[kind.name] ?? ''
-  const prefix = chosen === '' ? '' : `${chosen.split('@')[0]}@`
+  const chosenName = parseFullName(chosen).name
   return (
     <>
       {chosen === '' ? null : <BackLink to={linkTo(listPageOf(kind, ''))}>{t('nav')}</BackLink>}
@@ -50,7 +51,9 @@ export function DefinitionsPage(props: DefinitionsProps): ReactNode {
             <>
               <Definitions
                 kind={kind}
-                rows={versions.filter((one) => titleOf(one).startsWith(prefix))}
+                rows={versions.filter((one) =>
+                  matchesName(chosenName, parseFullName(titleOf(one))),
+                )}
               />
               {list}
               {props.children}

@@ -12,6 +12,7 @@ import { TimeRangePicker, useAnswer, useMessages, useServerNow } from '@settee/c
 import type { Column, PageProps } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { WaitView } from '../src/api.ts'
+import { matchesName, parseFullName } from '../src/protocol/full-name.ts'
 import type { SharedApi } from './api.ts'
 import type { Named } from './api.ts'
 import { groupLabel, StatusLabel, Waits } from './components.tsx'
@@ -108,7 +109,7 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
 /** Returns a function that counts a group. An earlier release does not count the waiting ones. */
 function useCounts(kind: KindView, name: string, app = ''): (group: string) => number | undefined {
   const versions = (useVersions(kind).data ?? [])
-    .filter((one) => name === '' || `${titleOf(one)}@`.startsWith(`${name}@`))
+    .filter((one) => matchesName(name, parseFullName(titleOf(one))))
     .filter((one) => app === '' || one.app === app)
   return (group) =>
     versions.some(({ counts }) => group in counts)

@@ -5,6 +5,7 @@ import { LongLink } from './client/long-link.ts'
 import type { LongHistoryApi } from './protocol/long-api.ts'
 
 export * from './protocol/long-history.ts'
+export { reusingPrefix, stagedRef } from './protocol/marked-text.ts'
 export { LongLink, type LongHistoryApi }
 
 /** Uses the application's connection to the scheduler. */

@@ -21,6 +21,7 @@ import { jobApi } from './api.ts'
 import { defaultEvictionLimits, defaultLimits, defaultLongLimits } from './core/limits.ts'
 import { incidentCombiners, JobMonitor } from './admin/monitor.ts'
 import type { Admin } from './admin/routing.ts'
+import { parseJobName } from './protocol/job-name.ts'
 import { createListener } from './server/listener.ts'
 import { adminService } from './server/partition-peers.ts'
 import { Scheduler, type SchedulerContext, type SchedulerLimits } from './server/scheduler.ts'
@@ -33,7 +34,9 @@ export { copyErased, isErased, type Remains } from './core/erase.ts'
 export { historyCompleteSince, historyOf } from './core/history.ts'
 export { resolveText } from './core/staging.ts'
 export { shortageOf } from './core/limits.ts'
-export { callName, hasSignal, isOver, isSaga } from './core/memory.ts'
+export { callName, splitCallName } from './core/call-ids.ts'
+export { hasSignal, isOver } from './core/memory.ts'
+export { formatJobName, isSaga, parseJobName } from './protocol/job-name.ts'
 export { partitionOfFiring } from './core/partitions/state.ts'
 export { isTerminated } from './core/long-signals.ts'
 export type { Firing, Job } from './core/state.ts'
@@ -123,7 +126,7 @@ export const scheduler: Module = defineModule({
   create(ctx, config) {
     const limits = limitsOf(config)
     const isSecondary = partitionIndexOf(ctx) > 0
-    const findEarlierNode = () => describeEarlierNode(ctx.cluster?.peers)
+    const findEarlierNode = (minor?: number) => describeEarlierNode(ctx.cluster?.peers, minor)
     const openRows: NonNullable<SchedulerContext['openRows']> = (replica) =>
       openRowStore(ctx, replica)
     const meter = leaderMeter(ctx)
@@ -144,7 +147,9 @@ export const scheduler: Module = defineModule({
       leaderPorts: [{ name: 'job', host: config.host, port: config.port }],
       ...lazyHandlers(jobApi, 'SETTEE_JOB_NOT_FOUND', serve),
       accessResources: {
-        listNames: { jobs: () => engine.state.jobs.keys().map((job) => job.split('@', 1)[0]!) },
+        listNames: {
+          jobs: () => engine.state.jobs.keys().map((job) => parseJobName(job).resource),
+        },
       },
       incidents: shareIncidents(engine, 'job', listIncidents, incidentCombiners),
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>

@@ -1,6 +1,6 @@
 /** The dialog that starts a workflow. */
 import { Choice, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { JsonField, titleOf, useVersions } from '@settee/durable/internal/web'
+import { JsonField, parseFullName, titleOf, useVersions } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import { linkToWorkflow, workflows } from './api.ts'
 import { TextField } from './fields.tsx'
@@ -10,7 +10,9 @@ import { workflowMessages } from './messages.ts'
 export function StartDialog({ chosen }: { readonly chosen: string }): ReactNode {
   const { t } = useMessages(workflowMessages)
   const versions = useVersions({ api: workflows }).data?.map(titleOf) ?? []
-  const names = [...new Set([chosen, ...versions.map((one) => one.split('@')[0]!)])].filter(Boolean)
+  const names = [...new Set([chosen, ...versions.map((one) => parseFullName(one).name)])].filter(
+    Boolean,
+  )
   const [draft, setDraft] = useState({ workflow: '', id: '', input: '' })
   const [existing, setExisting] = useState<{ workflow: string; id: string }>()
   if (versions.length === 0) return null

@@ -2,7 +2,8 @@
 import { bootError } from '@settee/boot/internal'
 import { explainNotFound, findErasureObstacle, finishErasure } from '@settee/boot/internal/archive'
 import { isSetteeError } from '@settee/kit/internal'
-import { callName } from '@settee/scheduler/internal/module'
+import { formatJobName, callName } from '@settee/scheduler/internal/module'
+import { parseFullName } from '../protocol/full-name.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import { findEnded, hasEnded } from './list.ts'
 import { peekLive } from './lookup.ts'
@@ -26,7 +27,7 @@ export async function eraseInstance(
   id: string,
 ): Promise<boolean> {
   const { kind } = instances.monitor
-  const [name = ''] = fullName.split('@')
+  const { name } = parseFullName(fullName)
   if (name === '' || id === '') throw kind.badOption(`give the name and the id of the ${kind.name}`)
   const obstacle = findErasureObstacle(instances)
   if (obstacle !== undefined) throw kind.refuseErasure(obstacle)
@@ -52,7 +53,7 @@ async function eraseOwn(instances: Instances, { name, id }: Identity): Promise<E
   const { monitor, archive } = instances
   const { kind, scheduler } = monitor
   const subject = `${kind.name} "${name}" with id "${id}"`
-  const fullId = callName(`${kind.name}:${name}@`, id)
+  const fullId = callName(formatJobName(kind.name, name), id)
   // An ended firing whose evicted rows are lost cannot be read, but it can be erased.
   const live = (await peekLive(monitor, name, id)) ?? scheduler.state.durables.get(fullId)
   if (live !== undefined && !hasEnded(live))

@@ -7,6 +7,7 @@ import type { ArchivePage } from '@settee/boot/internal/archive'
 import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
 import type { Firing } from '@settee/scheduler/internal/module'
+import { parseFullName } from '../protocol/full-name.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import type { Kind } from '../server/kind.ts'
 import { joinArchiveStatuses } from './list-pages.ts'
@@ -55,7 +56,7 @@ export async function findInstance(
   filter: RunFilter = {},
 ): Promise<Firing> {
   const { monitor, archive } = instances
-  const [name = ''] = fullName.split('@')
+  const { name } = parseFullName(fullName)
   const live = await peekLive(monitor, name, id)
   if (live !== undefined && isSelected(live, filter)) return live
   const search = { ...filter, name, id }

@@ -4,7 +4,8 @@
  * and the archive.
  */
 import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/internal/archive'
-import { historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
+import { parseJobName, historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
+import { matchesName, parseFullName } from '../protocol/full-name.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import { findLive } from './lookup.ts'
@@ -207,7 +208,13 @@ export function findEnded(
     matches: (one) => matchesEnded(monitor, one, query),
     live: history.filter(isAfterCursor).slice(0, limit + 1),
     texts: [id, text, name && `${kind.name}:${name}`, app, only ? kind.archiveHintOf(only) : ''],
-    columns: { name: name.split('@')[0], key: id, application: app, status: only, part: text },
+    columns: {
+      name: parseFullName(name).name,
+      key: id,
+      application: app,
+      status: only,
+      part: text,
+    },
     isAbridged: query.needsHistory !== true,
     limit,
     before,
@@ -230,7 +237,7 @@ function matchesUnended(row: Row, query: ListQuery): boolean {
 function matchesEnded({ kind }: Monitor, firing: Firing, query: ListQuery): boolean {
   const { name, only, since = 0, acceptsEnded } = query
   if (firing.endedAt < since || !matches(firing, query)) return false
-  if (name !== '' && !`${firing.job.name}@`.startsWith(`${kind.name}:${name}@`)) return false
+  if (!matchesName(name, parseJobName(firing.job.name))) return false
   if (acceptsEnded?.(firing) === false) return false
   return only === undefined || kind.outcomeOf(firing).status === only
 }

@@ -1,6 +1,6 @@
 /** Finds the versions of a saga or workflow, and its firings by id. */
 import { bootError } from '@settee/boot/internal'
-import { isRowError, type Firing, type Job } from '@settee/scheduler/internal/module'
+import { formatJobName, isRowError, type Firing, type Job } from '@settee/scheduler/internal/module'
 import { splitName } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import type { Row } from './open-rows.ts'
@@ -16,7 +16,7 @@ export function requireLive(
   name: string,
   id: string,
 ): Promise<Firing> {
-  return scheduler.durables.find(`${kind.name}:${name}@`, id)
+  return scheduler.durables.find(formatJobName(kind.name, name), id)
 }
 
 /** Like {@link requireLive}, for reading. Returns undefined if the scheduler has no such firing. */
@@ -25,7 +25,7 @@ export function peekLive(
   name: string,
   id: string,
 ): Promise<Firing | undefined> {
-  return scheduler.eviction.peek(`${kind.name}:${name}@`, id)
+  return scheduler.eviction.peek(formatJobName(kind.name, name), id)
 }
 
 /**

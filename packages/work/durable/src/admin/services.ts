@@ -2,7 +2,7 @@
  * Runs a function of the saga or workflow module in other partitions. Without partitions, each of
  * these calls runs it once, here.
  */
-import { callName } from '@settee/scheduler/internal/module'
+import { formatJobName, callName } from '@settee/scheduler/internal/module'
 import type { Instances, Service } from '../server/attach-kind.ts'
 
 export type { Service }
@@ -26,18 +26,18 @@ export function ownPartitionOf({ monitor }: Instances): number {
 
 /** Returns the partition that holds the id, or would take it. */
 export async function locate({ monitor }: Instances, { name, id }: Identity): Promise<number> {
-  return monitor.scheduler.peers?.locate(`${monitor.kind.name}:${name}@`, id) ?? 0
+  return monitor.scheduler.peers?.locate(formatJobName(monitor.kind.name, name), id) ?? 0
 }
 
 /** Returns the partitions that may have the id, in memory or in their archives. */
 export function listOwners({ monitor }: Instances, { name, id }: Identity): number[] {
-  return monitor.scheduler.peers?.listOwners(`${monitor.kind.name}:${name}@`, id) ?? [0]
+  return monitor.scheduler.peers?.listOwners(formatJobName(monitor.kind.name, name), id) ?? [0]
 }
 
 /** Whether a workflow of this partition has started this one, and that has yet to take effect. */
 export function isStartUnsent({ monitor }: Instances, { name, id }: Identity): boolean {
   const { kind, scheduler } = monitor
-  const queue = scheduler.state.partition?.queues.get(callName(`${kind.name}:${name}@`, id))
+  const queue = scheduler.state.partition?.queues.get(callName(formatJobName(kind.name, name), id))
   return queue?.values().some(({ message }) => message.kind === 'start') ?? false
 }
 

@@ -11,3 +11,4 @@ export {
   renderPage,
   renderStart,
 } from './render.ts'
+export { parseFullName } from '../protocol/full-name.ts'

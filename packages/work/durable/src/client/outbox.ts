@@ -5,6 +5,7 @@
  */
 import type { AppContext } from '@settee/boot/internal'
 import { hash53, isSetteeError, type Clock } from '@settee/kit/internal'
+import { parseJobName } from '@settee/scheduler/internal/durable'
 import type { SignalBranches } from '@settee/scheduler/internal/durable'
 import type { Refusal, Responses } from '../protocol/queries.ts'
 import { unlessAborted } from './deadline.ts'
@@ -57,7 +58,7 @@ export class Outbox {
     const { job, id, isCancel } = fields
     const checked = await this.#check(request)
     if (checked?.refusal !== undefined || checked?.isDuplicate) return checked
-    const name = job.split('@', 1)[0]!
+    const name = parseJobName(job).resource
     const awaitsStartUntil = checked ? 0 : Math.floor(this.#clock.now()) + startTimeoutMs
     const base64 = Buffer.from(await this.#branches.shorten(job, text)).toString('base64')
     const delivery: Delivery = { version, ...fields, text: base64, awaitsStartUntil }

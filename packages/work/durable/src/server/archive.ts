@@ -8,6 +8,8 @@ import {
 } from '@settee/boot/internal/archive'
 import type { Config } from '@settee/kit/internal'
 import {
+  parseJobName,
+  splitCallName,
   callName,
   copyErased,
   historyCompleteSince,
@@ -44,7 +46,7 @@ export function createArchive(
   replica.observe(archive)
   const { onDurableErased } = state
   state.onDurableErased = (erasure) => {
-    if (isOfKind(kind, erasure.subject)) archive.erase(erasure)
+    if (isOfKind(kind, splitCallName(erasure.subject).job)) archive.erase(erasure)
     else onDurableErased?.(erasure)
   }
   return archive
@@ -55,9 +57,8 @@ function createErasureCodec(kind: Kind): ErasureCodec<Firing> {
   return {
     subjectOf: ({ job, key }) => callName(job.name, key),
     locate(subject) {
-      const end = subject.indexOf('@')
-      if (!isOfKind(kind, subject)) return undefined
-      return { name: subject.slice(kind.name.length + 1, end), key: subject.slice(end + 2) }
+      const { job, key } = splitCallName(subject)
+      return isOfKind(kind, job) ? { name: parseJobName(job).name, key } : undefined
     },
     erase: (firing) => copyErased(firing, kind.remainsOf(firing)),
   }

@@ -1,7 +1,12 @@
 /** What the control plane's shared code must know about sagas or about workflows. */
 import type { RecordCodec, TableLayout } from '@settee/boot/internal/archive'
 import type { Counter, Histogram, Meter, SetteeError } from '@settee/kit/internal'
-import type { Firing, Job, Remains } from '@settee/scheduler/internal/module'
+import {
+  parseJobName,
+  type Firing,
+  type Job,
+  type Remains,
+} from '@settee/scheduler/internal/module'
 
 export interface Kind {
   /** Names the module and its archive. Jobs start with `NAME:`, and console pages with `/NAMEs`. */
@@ -38,16 +43,17 @@ export interface KindMetrics {
 }
 
 export function isOfKind({ name }: Kind, job: string): boolean {
-  return job.startsWith(`${name}:`) && job.includes('@')
+  return parseJobName(job).kind === name
 }
 
 /** Returns `NAME@VERSION`. */
-export function fullNameOf({ name }: Pick<Job, 'name'>): string {
-  return name.slice(name.indexOf(':') + 1)
+export function fullNameOf(job: Pick<Job, 'name'>): string {
+  const { name, version } = parseJobName(job.name)
+  return `${name}@${version}`
 }
 
 export function splitName(job: Pick<Job, 'name'>): Record<'name' | 'version', string> {
-  const [name = '', version = ''] = fullNameOf(job).split('@')
+  const { name, version } = parseJobName(job.name)
   return { name, version }
 }
 

@@ -3,8 +3,14 @@
  * definitions and stuck firings, so its cost does not grow with the number of waiting ones.
  */
 import { oneLine, type Meter, type Timer } from '@settee/kit/internal'
-import { isOver, incidentDelayMs, shortageOf } from '@settee/scheduler/internal/module'
+import {
+  parseJobName,
+  isOver,
+  incidentDelayMs,
+  shortageOf,
+} from '@settee/scheduler/internal/module'
 import type { Firing, Job, Scheduler } from '@settee/scheduler/internal/module'
+import { matchesName } from '../protocol/full-name.ts'
 import { describeStuck, describeUnserved, describeVersion } from './incidents.ts'
 import type { Finding, ModuleIncident } from './incidents.ts'
 import { fullNameOf, isOfKind, pageOf, type Kind } from './kind.ts'
@@ -58,9 +64,8 @@ export class Monitor {
       const names = jobs.keys().filter((name) => isOfKind(this.kind, name))
       this.#jobNameCache = { stamp: cacheKey, names: names.toArray() }
     }
-    const prefix = `${this.kind.name}:${nameFilter}@`
     return this.#jobNameCache.names
-      .filter((name) => nameFilter === '' || `${name}@`.startsWith(prefix))
+      .filter((name) => matchesName(nameFilter, parseJobName(name)))
       .map((name) => jobs.get(name)!)
   }
 

@@ -6,7 +6,7 @@
 import type { Incident } from '@settee/boot/internal'
 import { hash53, oneLine } from '@settee/kit/internal'
 import { stagedRef } from '@settee/scheduler/internal/long-history'
-import { resolveText, type Scheduler } from '@settee/scheduler/internal/module'
+import { formatJobName, resolveText, type Scheduler } from '@settee/scheduler/internal/module'
 import type { Requests } from '../protocol/queries.ts'
 import type { Kind } from './kind.ts'
 
@@ -21,7 +21,7 @@ export async function keepUndelivered(
   { id, signalId, text, cause }: Requests['keep'],
 ): Promise<void> {
   const hash = hash53(`${id} ${signalId}`).toString(36)
-  const job = `${kind.name}:${name}@`
+  const job = formatJobName(kind.name, name)
   // A repeated request finds the text unstaged, and its parts stored.
   const fullText = resolveText(scheduler.state, job, text)
   if (fullText === undefined) return

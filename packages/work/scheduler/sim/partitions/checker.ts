@@ -1,6 +1,6 @@
 /** Follows the durable commands of all partitions, and checks ids, tokens and limits across them. */
+import { callName } from '../../src/core/call-ids.ts'
 import type { Command, Content } from '../../src/core/commands.ts'
-import { callName } from '../../src/core/memory.ts'
 import { emptyLayout, indexOf, ownerOf } from '../../src/core/partitions/layout.ts'
 import { partitionOfFiring } from '../../src/core/partitions/state.ts'
 import type { Firing, Job, State } from '../../src/core/state.ts'

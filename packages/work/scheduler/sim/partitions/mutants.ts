@@ -8,13 +8,13 @@ import {
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
-  'apply-ignores-ownership': ['scheduler/src/core/apply', '    if (!mayCreate(state, job, key)) return 0\n', '', { knownSeeds: [12] }],
+  'apply-ignores-ownership': ['scheduler/src/core/apply', '  if (!mayCreate(state, job, key)) return 0\n', '', { knownSeeds: [12] }],
   'owner-asks-nobody': ['scheduler/src/partitions/locator', 'return candidates.length === 0 ? index', 'return true ? index'],
   'asks-only-latest-owner': ['scheduler/src/core/partitions/layout', '  return owners\n', '  return owners.slice(0, 1)\n'],
   'answers-before-layout': ['scheduler/src/partitions/locator', 'partition.layout.version >= version', 'partition.layout.version >= 1', { knownSeeds: [29] }],
   'filter-outlives-layout': ['scheduler/src/partitions/locator', 'filter !== undefined && filter.version >= version', 'filter !== undefined'],
   'filter-lacks-ids': ['scheduler/src/core/partitions/id-filter', 'if (isWanted(slotOfWord(first))) fingerprints.push(second)', ''],
-  'gathered-asks-nobody': ['scheduler/src/partitions/locator', 'index === 0 || this.#filterOf', 'index !== 0 && this.#filterOf'],
+  'gathered-asks-nobody': ['scheduler/src/partitions/locator', '!hasFilter || this.#filterOf', 'hasFilter && this.#filterOf'],
   'ignores-receipts': ['scheduler/src/core/partitions/messages', 'inbox.receipts.has(envelope.sequence) || ', ''],
   'ignores-settled': ['scheduler/src/core/partitions/messages', ' || inbox.isSettled(envelope.sequence)', ''],
   'forgets-unsettled': ['scheduler/src/partitions/message-relay', 'return { settledUpTo, unsettled }', 'return { settledUpTo, unsettled: [] }'],

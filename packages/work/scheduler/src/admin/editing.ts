@@ -4,7 +4,6 @@ import { differenceOf } from '@settee/boot/internal/api'
 import { checkOptionNames, hash32, messageOf } from '@settee/kit/internal'
 import type { Edited } from '../api.ts'
 import { findDueTimes } from '../core/catch-up.ts'
-import { managerOf } from '../core/memory.ts'
 import { decodePayload } from '../client/job.ts'
 import {
   checkName,
@@ -16,6 +15,7 @@ import {
 } from '../core/options.ts'
 import type { Job } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { describeAmbiguity } from '../time/cron-warning.ts'

@@ -1,12 +1,12 @@
 /** Admin API handlers of the scheduler, loaded on the first request. */
 import { randomBytes } from 'node:crypto'
 import { isDuration, parseDuration, several } from '@settee/kit/internal'
-import { isSaga, managerOf } from '../core/memory.ts'
 import { catchUp, keepsTimes, maxMissedCount } from '../core/catch-up.ts'
 import { historyOf } from '../core/history.ts'
 import { instantOf, hasSchedule } from '../core/options.ts'
 import { keyOf, type Job } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
+import { isSaga, managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { timetableOf } from '../time/timetable.ts'
 import { checkPayloadParses, calendarEditHandlers, jobEditHandlers } from './editing.ts'

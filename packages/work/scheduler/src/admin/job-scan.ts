@@ -2,8 +2,8 @@
  * Scans jobs and their open firings in slices, so that scheduling continues in between. The scan
  * sorts nothing, and keeps at most 500 items of each status.
  */
-import { managerOf } from '../core/memory.ts'
 import type { Firing, Job } from '../core/state.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { statusOf, scheduleStatusOf } from './status.ts'
 import { isWorse, statuses, type Status } from '../statuses.ts'

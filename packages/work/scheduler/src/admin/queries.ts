@@ -21,6 +21,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { statusFields } from '../deprecated.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import { JobScan, type Row } from './job-scan.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
 import { statusOfRun } from './status.ts'
@@ -188,7 +189,7 @@ function listProblemsFirst({ history }: State, views: Views, { jobs }: JobScan):
   const recentlyFailed = history
     .values()
     .flatMap((entries) => entries.slice(-1))
-    .filter(({ memory }) => memory === undefined)
+    .filter(({ job }) => !managerOf(job.name))
     .filter((last) => last.job.backlog === undefined && hasProblem(views.status(last)))
     .map(({ job }) => ({ job, firing: undefined }))
   return [
@@ -332,7 +333,7 @@ export function otherQueries(
   const { state, catalog, roster } = scheduler
   return {
     next({ when, limit, ...optionTexts }) {
-      const job = /[\s@*]/.test(when) ? undefined : catalog.jobOf(when)
+      const job = /^@|[\s*]/.test(when) ? undefined : catalog.jobOf(when)
       const edits = readOptions(optionTexts)
       const timing = job
         ? catalog.draft(when, edits).timing

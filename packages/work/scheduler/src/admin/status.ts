@@ -14,6 +14,7 @@ import {
   type Run,
   type State,
 } from '../core/state.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { isWorse, reasonTemplates, type Status, type WhyKind } from '../statuses.ts'
 
@@ -82,11 +83,11 @@ function waitingStatusOf(firing: Firing, now: number): Status {
 
 /**
  * Lateness is measured up to the start of the first shard. A follow-up job is never late, because
- * it inherits the scheduled time of its predecessor. A durable firing is never late either, because
- * it may have been suspended.
+ * it inherits the scheduled time of its predecessor. A saga or workflow is never late either,
+ * because it may have been suspended.
  */
-function isLate({ cause, scheduledAt, runs, memory }: Firing, now: number): boolean {
-  if (memory !== undefined) return false
+function isLate({ cause, scheduledAt, runs, job }: Firing, now: number): boolean {
+  if (managerOf(job.name)) return false
   return cause !== 'step' && (runs[0]?.attempts[0]?.startedAt ?? now) > scheduledAt + lateMs
 }
 

@@ -6,7 +6,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { isSetteeError, runRequest, type Clock } from '@settee/kit/internal'
 import { maxEagerLength, type EagerApi, type EagerRequest } from '../protocol/eager.ts'
 import type { EagerResponse } from '../protocol/eager.ts'
-import { hasLongHistory, stagedPrefix } from '../protocol/long-history.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
+import { isStaged } from '../protocol/marked-text.ts'
 import type { Call, EnqueueVerdict, Start } from '../protocol/worker-api.ts'
 import { LocalRun, type LocalEnd, type Owner } from './eager-run.ts'
 import type { EagerHooks, Worker } from './worker.ts'
@@ -132,7 +133,7 @@ export class EagerStarts implements EagerHooks, Owner {
   #mayRunAhead({ job, payload, at, delayMs }: Call): boolean {
     const backoff = this.#jobs.get(job)
     if (backoff === undefined || at + delayMs > 0 || payload.length > maxEagerLength) return false
-    if (payload.startsWith(stagedPrefix) || !this.worker.isQuiet) return false
+    if (isStaged(payload) || !this.worker.isQuiet) return false
     if (backoff.skipCount === 0) return this.#offsetMs !== undefined
     backoff.skipCount--
     return false

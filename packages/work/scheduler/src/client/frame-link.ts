@@ -18,12 +18,10 @@ import {
   type WatchResult,
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
 import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
 import { JobCaller } from './job-caller.ts'
 import type { LongLink } from './long-link.ts'
-
-/** The names of jobs with a long history, whose texts can be too large for the usual requests. */
-const longJob = /^workflow:.*@/
 
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
@@ -66,7 +64,7 @@ export class FrameLink implements Link {
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
-    if (longJob.test(call.job)) return this.#long().then((link) => link.check(call))
+    if (hasLongHistory(call.job)) return this.#long().then((link) => link.check(call))
     return this.#caller.bulk(exchanges.check, { ...call, trace: '' }, call.payload.length)
   }
 
@@ -75,7 +73,7 @@ export class FrameLink implements Link {
   }
 
   signal(signal: SignalCall): Promise<boolean> {
-    if (longJob.test(signal.job)) return this.#long().then((link) => link.signal(signal))
+    if (hasLongHistory(signal.job)) return this.#long().then((link) => link.signal(signal))
     return this.#caller.bulk(exchanges.signal, signal, signal.text.length)
   }
 

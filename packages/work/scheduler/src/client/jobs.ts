@@ -20,6 +20,7 @@ import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
 import type { SignalCall } from '../protocol/durable.ts'
+import { parseJobName } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
 import { encodeJobTrace } from './job-trace.ts'
@@ -220,7 +221,7 @@ function defineEnqueueBranch(
     cancel: (call) => signals.cancel?.(call as never),
     async confirm(call) {
       if ('signalId' in call) {
-        const [kind = ''] = call.job.split(':')
+        const { kind } = parseJobName(call.job)
         const confirm = signals.confirms.get(kind)
         if (confirm) return confirm(call as never)
         throw badOption(`call ${kind}s(ctx) while the application starts`)
@@ -250,7 +251,7 @@ function defineEnqueueBranch(
       if (contentHashes.set(key, contentHash).size > maxTrackedIds)
         contentHashes.delete(contentHashes.keys().next().value!)
     }
-    const requiredRight = ['enqueue', call.job.split('@', 1)[0]!] as const
+    const requiredRight = ['enqueue', parseJobName(call.job).resource] as const
     try {
       const summary = `enqueue ${call.job} as ${call.id}`
       await join(call, { summary, lane: call.job, requiredRight })

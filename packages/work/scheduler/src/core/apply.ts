@@ -5,6 +5,7 @@
  */
 import type { TaskOutcome } from '@settee/kit/internal'
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
+import { callName, familyCallName, idOfCall, idOfFamilyCall } from './call-ids.ts'
 import type { Content, Kind, JournalRecord } from './commands.ts'
 import { cancelStubs, evict, refill, wake } from './eviction/transitions.ts'
 import { erase } from './erase.ts'
@@ -27,7 +28,7 @@ import { longResults } from './long-commands.ts'
 import { isLong } from './long-memory.ts'
 import { post, replyToParents } from './long-signals.ts'
 import { launch, reopen } from './long-starts.ts'
-import { addSignalId, callName, extend, findDurableStub, hasSignal } from './memory.ts'
+import { addSignalId, extend, hasSignal } from './memory.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
@@ -66,7 +67,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   remove(state, { job: name }) {
     const job = state.jobs.get(name)
     if (job === undefined || job.backlog !== undefined) return 0
-    state.jobs.delete(name)
+    state.removeJob(name)
     removeFromHistory(state, job)
     job.isPaused = true
     return markJobChanged(state, job)
@@ -123,27 +124,14 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   },
 
   call(state, content) {
-    const { job, key, cause, at } = content
-    const name = callName(job, key)
-    const existingId =
-      state.recentCalls.get(name) ??
-      state.durables.get(name)?.id ??
-      findDurableStub(state, job, name)?.id
-    if (existingId !== undefined) return existingId
-    if (!mayCreate(state, job, key)) return 0
-    const firing = makeFiring(
-      ++state.lastFiringId,
-      state.jobOf(job),
-      cause,
-      at || state.at,
-      content,
-    )
-    state.recentCalls.set(name, firing.id)
-    addOpenFiring(state, firing)
-    if (firing.memory !== undefined) state.onDurableEnqueued?.(firing)
-    if (at > state.at) state.observer?.onFiring(firing)
-    else fire(state, firing)
-    return firing.id
+    const { job, key } = content
+    const name = familyCallName(job, key)
+    return idOfFamilyCall(state, job, name, key) ?? enqueue(state, name, content)
+  },
+
+  callSibling(state, content) {
+    const { job, key } = content
+    return idOfCall(state, job, key) ?? enqueue(state, callName(job, key), content)
   },
 
   due(state, { firing: id }) {
@@ -289,6 +277,19 @@ const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
   hopeless: 'dead',
   // The handler may still be running, so a retry could run concurrently with it.
   abandoned: 'dead',
+}
+
+/** @param name the key under which the enqueue id is remembered. */
+function enqueue(state: State, name: string, content: Content<'call'>): number {
+  const { job, key, cause, at } = content
+  if (!mayCreate(state, job, key)) return 0
+  const firing = makeFiring(++state.lastFiringId, state.jobOf(job), cause, at || state.at, content)
+  state.recentCalls.set(name, firing.id)
+  addOpenFiring(state, firing)
+  if (firing.memory !== undefined) state.onDurableEnqueued?.(firing)
+  if (at > state.at) state.observer?.onFiring(firing)
+  else fire(state, firing)
+  return firing.id
 }
 
 function markJobChanged(state: State, job: Job): number {

@@ -6,7 +6,7 @@ import { journalRecord, timing } from './commands.ts'
 import { defaultTiming } from './options.ts'
 import { causes, endings, firingPhases, State, stops } from './state.ts'
 import { contentOf } from '../../test/support/core/content.ts'
-import { liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
+import { Core, liveDurably, liveFully, liveResharded } from '../../test/support/core/core.ts'
 import { liveEvicted } from '../../test/support/core/evicted.ts'
 import { liveErased } from '../../test/support/core/erased.ts'
 import { liveLong } from '../../test/support/core/long.ts'
@@ -16,8 +16,18 @@ import { goldenPartitionCommands } from '../../test/support/core/partition-comma
 const read = (hex: string) => journalRecord.read(new ByteReader(Buffer.from(hex, 'hex')))
 
 it('each kind of command is encoded and decoded as in stored journals', () => {
+  const siblings = new Core()
+  siblings.apply('callSibling', {
+    job: 'a@b',
+    cause: 'call',
+    key: 'k',
+    payload: 'p',
+    trace: 't',
+    at: 2000,
+    priority: 9,
+  })
   const last = new Map<string, ReturnType<typeof read>>(
-    [liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
+    [siblings, liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
       .flatMap(({ records }) => records)
       .map((one) => [one.commands[0]!.kind, one]),
   )
@@ -57,7 +67,7 @@ it('a replay without an observer gives the same state', () => {
 })
 
 it('a command for a missing item or another version does nothing', () => {
-  const { define, calendar: _calendar, call: _call, ...rest } = goldenRecords
+  const { define, calendar: _calendar, call: _call, callSibling: _sibling, ...rest } = goldenRecords
   const { launch: _launch, stage: _stage, unstage: _unstage, ...others } = rest
   const cases = [
     [new State(4), Object.values(others)],

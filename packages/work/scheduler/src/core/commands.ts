@@ -63,6 +63,17 @@ const attempt = { run: uint, token: uint }
 /** A `firing` of 0 means all firings of the job. */
 const firings = { job: text, firing: uint }
 
+/** An enqueue. An `at` of 0 means now. */
+const call = struct({
+  job: text,
+  cause: oneOf(causes),
+  key: text,
+  payload: text,
+  trace: text,
+  at: uint,
+  priority: uint,
+})
+
 /** New kinds are added at the end. */
 const fields = {
   /** A command with a `version` applies only if the job has that version. */
@@ -80,16 +91,7 @@ const fields = {
     missedFrom: uint,
     missedTo: uint,
   }),
-  /** An enqueue. An `at` of 0 means now. */
-  call: struct({
-    job: text,
-    cause: oneOf(causes),
-    key: text,
-    payload: text,
-    trace: text,
-    at: uint,
-    priority: uint,
-  }),
+  call,
   due: struct({ firing: uint }),
   cancel: struct({ ...firings, isDeadOnly: flag }),
   retry: struct(firings),
@@ -105,6 +107,8 @@ const fields = {
   ...evictionCommandFields,
   erase: eraseFields,
   ...partitionCommandFields,
+  /** Like `call`, but the other jobs of the family may use the id too; see call-ids.ts. */
+  callSibling: call,
 }
 
 export type Kind = keyof typeof fields

@@ -1,5 +1,5 @@
 /** Rebuilds an ended durable firing outside the state, for an archive. */
-import { hasLongHistory } from '../protocol/long-history.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
 import { makeFiring, makeRun } from './firings.ts'
 import { makeLong } from './long-memory.ts'
 import { type Memory, makeJob, type Firing } from './state.ts'

@@ -10,19 +10,21 @@
  * that command is applied.
  */
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
-import { stagedPrefix } from '../protocol/long-history.ts'
+import { parseJobName } from '../protocol/job-name.ts'
+import { isStaged } from '../protocol/marked-text.ts'
+import { callName, idOfCall } from './call-ids.ts'
 import type { Command, Content } from './commands.ts'
 import { makeFiring, makeRun } from './firings.ts'
 import { hasUnseenSignal, isLong } from './long-memory.ts'
 import { judgeSignal } from './long-signals.ts'
 import { judgeStart } from './long-starts.ts'
-import { callName, hasSignal, idOfCall } from './memory.ts'
+import { hasSignal } from './memory.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import type { Firing, Job, Run, State } from './state.ts'
 
 /** The commands that can make a firing due at once. */
 export type Trigger = { [K in TriggerKind]: Command<K> }[TriggerKind]
-export type TriggerKind = 'call' | 'launch' | 'signal' | 'post'
+export type TriggerKind = 'call' | 'callSibling' | 'launch' | 'signal' | 'post'
 
 /** The commands of one journal record. */
 export interface PendingRecord {
@@ -136,7 +138,7 @@ export class Forecast {
         firing.memory.signalsLength < content.maxLength && !hasSignal(firing, content.signalId)
       return isStored ? firing : undefined
     }
-    if (kind !== 'call' && content.signal?.text.startsWith(stagedPrefix)) return undefined
+    if ((kind === 'launch' || kind === 'post') && isStaged(content.signal?.text)) return undefined
     const name = callName(content.job, content.key)
     if (kind === 'post') {
       const firing = state.durables.get(name)
@@ -146,16 +148,17 @@ export class Forecast {
     return this.#findNewFiring(kind, content)
   }
 
-  #findNewFiring(kind: 'call' | 'launch', content: Content<'call'>): Firing | undefined {
+  #findNewFiring(kind: TriggerKind, content: Content<'call'>): Firing | undefined {
     const state = this.#state
     const { key, payload, cause, at } = content
     const job = state.jobs.get(content.job)
     if (job === undefined || at !== 0 || !activatesAtOnce(job)) return undefined
+    // Another job of the family may have the id, or be about to take it.
+    if (kind === 'call' && parseJobName(job.name).isSibling) return undefined
     const isNew =
-      kind === 'call'
+      kind !== 'launch'
         ? idOfCall(state, job.name, key) === undefined
-        : !payload.startsWith(stagedPrefix) &&
-          judgeStart(state, job.name, key, payload) === 'stored'
+        : !isStaged(payload) && judgeStart(state, job.name, key, payload) === 'stored'
     if (!mayCreate(state, job.name, key)) return undefined
     return isNew ? makeFiring(0, job, cause, state.at, content) : undefined
   }

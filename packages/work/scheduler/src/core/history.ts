@@ -4,7 +4,7 @@
  * share one list.
  */
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
-import { hasLongHistory } from '../protocol/long-history.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { isLong, overheadBytes } from './long-memory.ts'
 import { indexDurable, lengthOf, unindexDurable } from './memory.ts'

@@ -1,5 +1,6 @@
 /** Applies a checkpoint of a long history, with its effects. */
-import { endedPrefix, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
+import { marksEnd, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
+import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { endFiringIfDone, updateMemory } from './firings.ts'
 import type { DecidedEffect } from './long-commands.ts'
@@ -9,7 +10,7 @@ import { signalCountOf, signalsFrom, sizeOfEntries } from './long-memory.ts'
 import type { LongFiring, LongMemory } from './long-memory.ts'
 import { addReply, addressOf, replyToParent, sendSignal } from './long-signals.ts'
 import { isIdFree, openChild, openLong } from './long-starts.ts'
-import { callName, extend, isOver } from './memory.ts'
+import { extend, isOver } from './memory.ts'
 import type { Message } from './partitions/commands.ts'
 import { send } from './partitions/outbox.ts'
 import { mustSend } from './partitions/ownership.ts'
@@ -66,7 +67,7 @@ function storeProgress(state: State, firing: LongFiring, content: Content<'appen
   const seen = Math.min(content.seen, signalCountOf(memory))
   updateMemory(state, firing, { seen, wakeAt, trouble, summary, result })
   // The work has not ended while a signal is unseen.
-  if (trouble.startsWith(endedPrefix) && hasUnseenSignal(memory))
+  if (marksEnd({ trouble }) && hasUnseenSignal(memory))
     updateMemory(state, firing, { wakeAt: 1, trouble: '' })
   if (isOver(firing)) replyToParent(state, firing)
 }

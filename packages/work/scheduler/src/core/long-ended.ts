@@ -5,10 +5,11 @@
  *     a large history      a trimmed copy, with the summary and the result
  *     a large result       stays until newer large results, of any job, exceed their budget
  */
+import { callName } from './call-ids.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToHistory, dropFromHistory, maxSmallResultLength } from './history.ts'
 import { keptSignalIds, longStateOf, type LongFiring } from './long-memory.ts'
-import { callName, lengthOf } from './memory.ts'
+import { lengthOf } from './memory.ts'
 import type { State } from './state.ts'
 
 /** In characters. */

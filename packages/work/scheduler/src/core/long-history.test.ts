@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Core } from '../../test/support/core/core.ts'
-import { endedPrefix } from '../protocol/durable.ts'
 import type { Content } from './commands.ts'
 import { longResults } from './long-commands.ts'
 import type { Run } from './state.ts'
@@ -59,7 +58,7 @@ it('a start stores its signal once, and is refused if the workflow has ended', (
 it('a workflow cannot end with an incident while it has an unseen signal', () => {
   const { core, find, launch, append } = createFixture()
   launch('a', '[1]', 'signal')
-  const [run, ended] = [core.start(find('a')), `${endedPrefix}}`]
+  const [run, ended] = [core.start(find('a')), '{"hasEnded":true}']
   append(run, { wakeAt: 5000, trouble: 'stuck' })
   assert.partialDeepStrictEqual(find('a').memory, { wakeAt: 5000, trouble: 'stuck' })
   append(run, { wakeAt: 5000, trouble: ended })

@@ -2,9 +2,9 @@
 import { flag, list, struct, text, uint } from '@settee/kit/internal/fields'
 import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
 import { longSignals, longText } from '../protocol/long-fields.ts'
+import { callName } from './call-ids.ts'
 import { parentField } from './long-commands.ts'
 import { longStateOf, makeLong, type LongFiring, type LongMemory } from './long-memory.ts'
-import { callName } from './memory.ts'
 import { stage } from './staging.ts'
 import type { Firing, State } from './state.ts'
 

@@ -1,8 +1,10 @@
 /** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
 import { hash53 } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
-import { reusingPrefix, type Effect } from '../protocol/long-history.ts'
+import { type Effect } from '../protocol/long-history.ts'
+import { parseMark, reusingPrefix } from '../protocol/marked-text.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
+import { callName, idOfCall } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { isErased } from './erase.ts'
 import { addOpenFiring, cancelAll, fire, makeFiring } from './firings.ts'
@@ -11,7 +13,7 @@ import type { LongResult } from './long-commands.ts'
 import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './long-memory.ts'
 import { keptSignalIds, sizeOfSignal, type LongFiring, type LongMemory } from './long-memory.ts'
 import { addSignal, collectReplies, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
-import { addSignalId, callName, hasSignal, idOfCall, isOver } from './memory.ts'
+import { addSignalId, hasSignal, isOver } from './memory.ts'
 import type { Address } from './partitions/commands.ts'
 import { takeLateReplies } from './partitions/late-replies.ts'
 import { mayCreate } from './partitions/ownership.ts'
@@ -63,7 +65,7 @@ export function openChild(
 /** Whether a start with this payload would create a firing. */
 export function isIdFree(state: State, job: string, key: string, payload = ''): boolean {
   if (idOfCall(state, job, key) === undefined) return true
-  if (!payload.startsWith(reusingPrefix)) return false
+  if (parseMark(payload).kind !== 'reusing') return false
   const name = callName(job, key)
   return (
     state.stubs.find(name) === undefined && !state.firings.has(state.durables.get(name)?.id ?? 0)
@@ -81,7 +83,7 @@ function releaseId(state: State, job: string, key: string): void {
 
 /** The name under which a start that may reuse its id is remembered. No job name has the prefix. */
 function reusingStartName(job: string, key: string, payload = ''): string | undefined {
-  if (!payload.startsWith(reusingPrefix)) return undefined
+  if (parseMark(payload).kind !== 'reusing') return undefined
   return `${reusingPrefix}${hash53(payload)} ${callName(job, key)}`
 }
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { maxEntriesLength, never } from '../protocol/durable.ts'
-import { isSaga } from './memory.ts'
 import { Core } from '../../test/support/core/core.ts'
+import { isSaga } from '../protocol/job-name.ts'
 
 function begin() {
   const core = new Core()

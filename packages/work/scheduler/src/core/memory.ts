@@ -1,8 +1,9 @@
 /** Creates, indexes and reads the extra data of a durable firing; see protocol/durable.ts. */
 import { hash53 } from '@settee/kit/internal'
-import { endedPrefix } from '../protocol/durable.ts'
-import { hasLongHistory } from '../protocol/long-history.ts'
-import type { Firing, Memory, State, Stub } from './state.ts'
+import { marksEnd } from '../protocol/durable.ts'
+import { parseJobName } from '../protocol/job-name.ts'
+import { callName } from './call-ids.ts'
+import type { Firing, Memory, State } from './state.ts'
 
 /** A shorter list is copied when it grows, which saves the spare capacity, and has no index. */
 const minGrowingLength = 32
@@ -10,7 +11,7 @@ const minGrowingLength = 32
 const signalIdSets = new WeakMap<readonly number[], Set<number>>()
 
 export function createMemory(job: string): Memory | undefined {
-  if (!job.includes('@')) return undefined
+  if (!parseJobName(job).isDurable) return undefined
   return {
     entries: [],
     signals: [],
@@ -21,35 +22,6 @@ export function createMemory(job: string): Memory | undefined {
     wakeAt: 0,
     trouble: '',
   }
-}
-
-/** Whether the job runs a saga. Operators manage such jobs through `@settee/saga`. */
-export function isSaga(job: string): boolean {
-  return job.startsWith('saga:') && job.includes('@')
-}
-
-/** Returns the module through which operators manage the job, unless it is an ordinary job. */
-export function managerOf(job: string): 'saga' | 'workflow' | undefined {
-  if (isSaga(job)) return 'saga'
-  return hasLongHistory(job) ? 'workflow' : undefined
-}
-
-/** Returns the global key of an enqueue id. All versions of a job share their ids. */
-export function callName(job: string, key: string): string {
-  const end = job.indexOf('@')
-  return `${end < 0 ? job : job.slice(0, end + 1)}/${key}`
-}
-
-/** Returns the id of the firing that has this enqueue id, while the enqueue id is remembered. */
-export function idOfCall(state: State, job: string, key: string): number | undefined {
-  const name = callName(job, key)
-  const id = state.recentCalls.find(name) ?? state.durables.get(name)?.id
-  return id ?? findDurableStub(state, job, name)?.id
-}
-
-/** Spares an ordinary job the hash, because its stubs are not indexed. */
-export function findDurableStub({ stubs }: State, job: string, name: string): Stub | undefined {
-  return job.includes('@') ? stubs.find(name) : undefined
 }
 
 export function indexDurable({ durables }: State, firing: Firing): void {
@@ -83,7 +55,7 @@ export function extend<Item>(list: readonly Item[], items: readonly Item[]): rea
 
 /** Whether the work of a durable firing has ended, and the firing remains only as an incident. */
 export function isOver({ memory }: Firing): boolean {
-  return memory!.trouble.startsWith(endedPrefix)
+  return marksEnd(memory!)
 }
 
 export function lengthOf({ memory }: Firing): number {

@@ -11,6 +11,7 @@ import {
 } from '@settee/kit/internal'
 import type { BackoffOptions } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
+import { parseJobName } from '../protocol/job-name.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Timing } from './timing.ts'
 
@@ -210,11 +211,15 @@ export function specOf(name: string, input: Definition): Spec {
 }
 
 function checkDurable(name: string, timing: Timing, { shards, overlap, next }: Policy): void {
-  if (next.some((one) => one.includes('@')))
-    throw badOption('next can name only jobs; start a saga from the handler')
-  if (name.includes('@') && (hasSchedule(timing) || shards !== 1 || overlap !== 'beside')) {
+  if (next.some((one) => parseJobName(one).isDurable))
     throw badOption(
-      `"${name}" is a saga or workflow and cannot have a schedule, shards or overlap; start it from a job`,
+      'next can name only jobs without an @; start others, and sagas, from the handler',
+    )
+  const { isDurable, isSibling } = parseJobName(name)
+  const reason = isSibling ? 'has an @ in its name' : 'is a saga or workflow'
+  if (isDurable && (hasSchedule(timing) || shards !== 1 || overlap !== 'beside')) {
+    throw badOption(
+      `"${name}" ${reason} and cannot have a schedule, shards or overlap; start it from a job`,
     )
   }
 }

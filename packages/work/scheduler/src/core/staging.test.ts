@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { stagedPrefix } from '../protocol/long-history.ts'
 import { consumeText, resolveText, stage, stageKeyOf, takeStaged, unstage } from './staging.ts'
 import { State } from './state.ts'
 
@@ -34,7 +33,7 @@ it('a rollback removes the texts, and refuses those that arrive after it', () =>
 })
 
 it('a reference leads to its text in all versions of its workflow, until it is consumed', () => {
-  const [state, reference] = [new State(4), `${stagedPrefix}id`]
+  const [state, reference] = [new State(4), '!staged id']
   assert.equal(resolveText(state, job, reference), undefined)
   put(state, 0, 'input')
   assert.equal(resolveText(state, job, 'id'), 'id')

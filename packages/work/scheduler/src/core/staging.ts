@@ -1,14 +1,14 @@
 /** Texts that are stored ahead of the command that consumes them. */
 import type { StoredSignal } from '../protocol/durable.ts'
-import { stagedPrefix } from '../protocol/long-history.ts'
+import { parseMark, stagedRef } from '../protocol/marked-text.ts'
+import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { longStateOf, sizeOfSignal } from './long-memory.ts'
-import { callName } from './memory.ts'
 import type { State } from './state.ts'
 
 /** Each workflow has its own stage ids. No job name starts with the prefix. */
 export function stageKeyOf(job: string, stageId: string): string {
-  return stagedPrefix + callName(job, stageId)
+  return stagedRef(callName(job, stageId))
 }
 
 export function stage(
@@ -49,12 +49,13 @@ export function takeStaged({ long }: State, stageKey: string): readonly StoredSi
 
 /** Returns the text itself, or the staged text to which it refers. Undefined if that is missing. */
 export function resolveText({ long }: State, job: string, text: string): string | undefined {
-  if (!text.startsWith(stagedPrefix)) return text
-  return long?.staged.get(stageKeyOf(job, text.slice(stagedPrefix.length)))?.items[0]?.text
+  const mark = parseMark(text)
+  if (mark.kind !== 'staged') return text
+  return long?.staged.get(stageKeyOf(job, mark.stageId))?.items[0]?.text
 }
 
 /** Removes the staged text to which `text` refers, if it is a reference. */
 export function consumeText(state: State, job: string, text: string): void {
-  if (text.startsWith(stagedPrefix))
-    takeStaged(state, stageKeyOf(job, text.slice(stagedPrefix.length)))
+  const mark = parseMark(text)
+  if (mark.kind === 'staged') takeStaged(state, stageKeyOf(job, mark.stageId))
 }

@@ -9,6 +9,7 @@
  */
 import { Leases, InternalRecentIds, type MinHeap, type Task } from '@settee/kit/internal'
 import type { StoredSignal } from '../protocol/durable.ts'
+import { parseJobName } from '../protocol/job-name.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
@@ -231,6 +232,8 @@ const recentCallCount = 500_000
 
 export class State {
   readonly jobs = new Map<string, Job>()
+  /** The names of the ordinary jobs with an `@`, by family; see call-ids.ts. */
+  readonly siblings = new Map<string, Set<string>>()
   readonly calendars = new Map<string, readonly string[]>()
   /** The open firings that are in memory, by id. */
   readonly firings = new Map<number, Firing>()
@@ -285,7 +288,17 @@ export class State {
   addJob(id: number, name: string): Job {
     const job = makeJob(id, name)
     this.jobs.set(name, job)
+    const { isSibling, family } = parseJobName(name)
+    if (isSibling)
+      this.siblings.set(family, (this.siblings.get(family) ?? new Set<string>()).add(name))
     return job
+  }
+
+  removeJob(name: string): void {
+    this.jobs.delete(name)
+    const { family } = parseJobName(name)
+    const siblings = this.siblings.get(family)
+    if (siblings?.delete(name) && siblings.size === 0) this.siblings.delete(family)
   }
 }
 

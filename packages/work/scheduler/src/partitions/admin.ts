@@ -3,6 +3,7 @@ import { describeJournal } from '@settee/cluster/internal/partitions'
 import { sleep } from '@settee/kit/internal'
 import { countOwners, indexOf } from '../core/partitions/layout.ts'
 import { badOption, jobError } from '../errors.ts'
+import { parseJobName } from '../protocol/job-name.ts'
 import { maxPartitions, slotCount } from '../protocol/partition-map.ts'
 import type { Partitions } from './api.ts'
 import { describeProblems } from './incidents.ts'
@@ -45,7 +46,7 @@ function listPartitions({ host, layout, urlOf }: PartitionNode): Partitions {
   const { slots } = indexOf(layout)
   const namesOf = (isGathered: boolean): string[] =>
     layout.families
-      .flatMap((one) => (one.isGathered === isGathered ? one.name.replace(/@$/, '') : []))
+      .flatMap((one) => (one.isGathered === isGathered ? parseJobName(one.name).resource : []))
       .sort()
   const items = layout.journalIds.map((_, partition) => ({
     partition,

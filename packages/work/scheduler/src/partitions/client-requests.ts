@@ -6,7 +6,8 @@ import { resolveText, stageKeyOf } from '../core/staging.ts'
 import { isolationOfRun } from '../core/suspects.ts'
 import { jobError } from '../errors.ts'
 import type { EagerRequest } from '../protocol/eager.ts'
-import { hasLongHistory, stagedPrefix } from '../protocol/long-history.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
+import { parseMark, stagedRef } from '../protocol/marked-text.ts'
 import type { ShareAssignments, ShareJoin, SharePoll } from '../protocol/partitions.ts'
 import type { Profile } from '../protocol/worker-api.ts'
 import { requireEnqueue, rightsOf } from '../server/job-access.ts'
@@ -143,35 +144,32 @@ export class ClientRequests {
       this.#scheduler.isSecondary && hasLongHistory(job) && (name === 'launch' || name === 'post')
     if (!mayRefer) return this.#answer(session, name, request)
     const { call, signal, text } = request as StagedRefs
-    const refs = [call?.payload, signal?.text, text].filter((one) =>
-      one?.startsWith(stagedPrefix),
-    ) as string[]
-    if (refs.length === 0) return this.#answer(session, name, request)
+    const stageIds = [call?.payload, signal?.text, text]
+      .map((one) => parseMark(one ?? ''))
+      .flatMap((mark) => (mark.kind === 'staged' ? mark.stageId : []))
+    if (stageIds.length === 0) return this.#answer(session, name, request)
     requireEnqueue(rightsOf(this.#access, session.caller), job)
-    return this.#withCopies(job, refs, () => this.#answer(session, name, request))
+    return this.#withCopies(job, stageIds, () => this.#answer(session, name, request))
   }
 
   /** The response waits until the original is removed, so that a retry removes one that is left. */
   async #withCopies(
     job: string,
-    refs: readonly string[],
+    stageIds: readonly string[],
     answer: () => Promise<unknown>,
   ): Promise<unknown> {
     const { writer } = this.#scheduler
-    const stageIds: string[] = []
-    for (const ref of refs) {
-      const text = await this.#call(0, 'readStaged', { job, text: ref })
+    const copiedIds: string[] = []
+    for (const stageId of stageIds) {
+      const text = await this.#call(0, 'readStaged', { job, text: stagedRef(stageId) })
       if (text === undefined) continue
-      stageIds.push(ref.slice(stagedPrefix.length))
-      const [stageKey, expiresAt] = [
-        stageKeyOf(job, stageIds.at(-1)!),
-        this.#scheduler.now + copyLifetimeMs,
-      ]
+      copiedIds.push(stageId)
+      const [stageKey, expiresAt] = [stageKeyOf(job, stageId), this.#scheduler.now + copyLifetimeMs]
       await writer.submit('stage', { stageKey, from: 0, items: [{ at: 0, text }], expiresAt })
     }
     const response = await answer()
     try {
-      for (const stageId of stageIds) await this.#call(0, 'unstage', { job, stageId })
+      for (const stageId of copiedIds) await this.#call(0, 'unstage', { job, stageId })
     } catch (cause) {
       throw jobError('SETTEE_JOB_UNCONFIRMED', messageOf(cause), { cause })
     }

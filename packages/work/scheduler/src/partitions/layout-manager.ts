@@ -5,7 +5,7 @@ import { reconcileLayouts } from '../core/partitions/reconcile.ts'
 import { hashDefinitions, listPlacedJobs, reviseLayout } from '../core/partitions/revise.ts'
 import type { PartitionReport, RevisionInput } from '../core/partitions/revise.ts'
 import type { Job } from '../core/state.ts'
-import { familyOf } from '../protocol/partition-map.ts'
+import { familyOf, parseJobName } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { Pause } from './pause.ts'
 import type { CallPartition, Definition, SyncRequest } from './services.ts'
@@ -55,7 +55,7 @@ export class LayoutManager {
   /** It may be called in the middle of a command. */
   noteJob(job: Job): void {
     const isPlaced = indexOf(this.#layout).families.has(familyOf(job.name))
-    if (job.declared === '' && !job.name.includes('@') && !isPlaced) return
+    if (job.declared === '' && !parseJobName(job.name).isDurable && !isPlaced) return
     this.#jobs.set(job.name, job)
     this.schedule()
   }

@@ -3,15 +3,14 @@
  * taking such ids and does not hold this one, so an id is never in two partitions.
  */
 import { messageOf } from '@settee/kit/internal'
+import { familyCallName } from '../core/call-ids.ts'
 import { IdFilter, listFingerprints } from '../core/partitions/id-filter.ts'
 import { earlierOwnersOf, indexOf, ownerOf, sealedVersionOf } from '../core/partitions/layout.ts'
 import { isNews, listSettled, type Settled } from '../core/partitions/messages.ts'
 import { holdsId } from '../core/partitions/ownership.ts'
 import type { PartitionState } from '../core/partitions/state.ts'
-import { callName } from '../core/memory.ts'
 import { jobError, movedError } from '../errors.ts'
-import { hasLongHistory } from '../protocol/long-history.ts'
-import { familyOf } from '../protocol/partition-map.ts'
+import { familyOf, hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import type { CallPartition, ServiceHandlers } from './services.ts'
 
@@ -77,7 +76,7 @@ export class Locator {
   ): Promise<Result> {
     const { layout } = this.requireLayout()
     const family = indexOf(layout).families.get(familyOf(job))
-    const key = family?.isGathered ? family.name : callName(job, id)
+    const key = family?.isGathered ? family.name : familyCallName(job, id)
     const previous = this.#lookups.get(key)
     const found = this.#find(job, id)
     if (previous === undefined && typeof found === 'number') return use(found)
@@ -94,13 +93,15 @@ export class Locator {
     const { state } = this.#scheduler
     const { layout, index } = state.partition!
     if (holdsId(state, job, id)) return index
-    const name = callName(job, id)
+    const name = familyCallName(job, id)
     const owner = ownerOf(layout, job, name)
     if (owner !== index) return owner
     const version = sealedVersionOf(layout, job)
+    // Partition 0 has no slots of others, so no filter covers a gathered family. Nor does one cover
+    // a sibling, whose remembered ids do not show their slot.
+    const hasFilter = index > 0 && !parseJobName(job).isSibling
     const candidates = earlierOwnersOf(layout, job, name).filter(
-      // Partition 0 has no slots of others, so no filter covers a gathered family.
-      (earlier) => index === 0 || this.#filterOf(earlier, version)?.mayHold(name) !== false,
+      (earlier) => !hasFilter || this.#filterOf(earlier, version)?.mayHold(name) !== false,
     )
     return candidates.length === 0 ? index : this.#ask(candidates, { job, id, version }, index)
   }

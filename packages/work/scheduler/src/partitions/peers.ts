@@ -1,6 +1,6 @@
 /** Implements server/partition-peers.ts. */
 import { isSetteeError, sleep } from '@settee/kit/internal'
-import { callName } from '../core/memory.ts'
+import { familyCallName } from '../core/call-ids.ts'
 import { countOwners, earlierOwnersOf, indexOf, ownerOf } from '../core/partitions/layout.ts'
 import { jobError } from '../errors.ts'
 import type { PartitionAnswers, PartitionPeers } from '../server/partition-peers.ts'
@@ -53,7 +53,7 @@ export function createPeers(
     sumGauge: (name) => collector.sumGauge(name),
     locate: async (job, id) => call(index, 'locate', { job, id, hops: 0 }),
     listOwners(job, id) {
-      const [{ layout }, name] = [locator.requireLayout(), callName(job, id)]
+      const [{ layout }, name] = [locator.requireLayout(), familyCallName(job, id)]
       return [ownerOf(layout, job, name), ...earlierOwnersOf(layout, job, name)]
     },
     async waitForDefinitions() {

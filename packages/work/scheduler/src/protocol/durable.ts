@@ -1,8 +1,8 @@
 /**
- * Durable firings, on which sagas are built. A firing is durable if its job has a versioned name,
- * `NAME@VERSION`. A durable firing stores entries and signals. Only its newest attempt can add
+ * Durable firings, on which sagas are built. Its job's name makes a firing durable; see
+ * job-name.ts. A durable firing stores entries and signals. Only its newest attempt can add
  * entries, and any client can add signals. The scheduler parses neither. Such a firing can be
- * suspended for days without occupying a worker. All versions of a job share the same enqueue ids.
+ * suspended for days without occupying a worker. All versions of a saga share their enqueue ids.
  */
 import { list, struct, text, uint } from '@settee/kit/internal/fields'
 
@@ -101,10 +101,12 @@ export const checkpoint = struct<Checkpoint>({
 })
 
 /**
- * A checkpoint whose `trouble` starts with this prefix marks the work as ended. The firing accepts
- * no more signals, and remains only as an incident until an operator cancels it.
+ * Whether the checkpoint marks the work as ended, with a `trouble` from {@link endedProblem}. The
+ * firing accepts no more signals, and remains only as an incident until an operator cancels it.
  */
-export const endedPrefix = '{"hasEnded":true'
+export function marksEnd({ trouble }: Pick<Checkpoint, 'trouble'>): boolean {
+  return trouble.startsWith('{"hasEnded":true')
+}
 
 export function endedProblem(problem: object): string {
   return JSON.stringify({ hasEnded: true, ...problem })

@@ -4,9 +4,8 @@
  * a checkpoint can start or signal other firings in the same command. The scheduler parses no entry.
  */
 import type { Checkpoint, Receipt, SignalCall, StoredSignal } from './durable.ts'
+import { parseMark, replyPrefix } from './marked-text.ts'
 
-/** A firing has a long history if the name of its job has this prefix. */
-export const longHistoryPrefix = 'workflow:'
 /**
  * The maximum size of one payload, entry, signal or result, and of one checkpoint with its effects,
  * in bytes of UTF-8. It leaves room for the encoding of a value of 4 MiB.
@@ -15,21 +14,6 @@ export const maxRecordBytes = 7 * 2 ** 20
 /** The maximum total length of a firing's entries, and of its signals, in characters. */
 export const maxHistoryLength = 2 ** 27
 export const maxSummaryLength = 4096
-export const stagedPrefix = '!staged '
-/**
- * A start whose payload begins with this may take the id of a firing that has ended. The payload
- * must differ from that of every other start of the id, because an equal one counts as a repetition.
- */
-export const reusingPrefix = '+'
-
-export function hasLongHistory(job: string): boolean {
-  return job.startsWith(longHistoryPrefix) && job.includes('@')
-}
-
-/** Returns what `launch` and `signal` accept in place of a text that was staged under this id. */
-export function stagedRef(stageId: string): string {
-  return stagedPrefix + stageId
-}
 
 /** A checkpoint, for `append` and for the outcome of an attempt. */
 export interface LongCheckpoint extends Checkpoint {
@@ -88,9 +72,6 @@ export interface Reply {
   readonly result: string
 }
 
-/** Clients cannot send a signal that starts with this character. */
-export const replyPrefix = '!'
-
 /** A tag has no line break. */
 export function encodeReply({ tag, kind, result }: Reply): string {
   return `${replyPrefix}${kind} ${tag}\n${result}`
@@ -98,7 +79,7 @@ export function encodeReply({ tag, kind, result }: Reply): string {
 
 /** Returns undefined for any other signal. */
 export function decodeReply(text: string): Reply | undefined {
-  if (!text.startsWith(replyPrefix)) return undefined
+  if (parseMark(text).kind !== 'reply') return undefined
   const [space, lineEnd] = [text.indexOf(' '), text.indexOf('\n')]
   const kind = text.slice(replyPrefix.length, space) as Reply['kind']
   return { tag: text.slice(space + 1, lineEnd), kind, result: text.slice(lineEnd + 1) }

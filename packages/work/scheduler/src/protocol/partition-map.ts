@@ -1,5 +1,6 @@
 /** The map from ids and tokens to partitions, which the scheduler and its clients share. */
 import { hash32 } from '@settee/kit/internal'
+import { familyOf } from './job-name.ts'
 
 export const maxPartitions = 64
 export const slotCount = 1024
@@ -15,13 +16,8 @@ export interface PartitionMap {
   readonly spread: ReadonlySet<string>
 }
 
-/** All versions of a saga or workflow are one family, because they share their ids. */
-export function familyOf(job: string): string {
-  return job.slice(0, job.indexOf('@') + 1) || job
-}
-
 /**
- * @param name the `callName` of a firing. The hash is the first word by which the scheduler
+ * @param name the `familyCallName` of a firing. The hash is the first word by which the scheduler
  *   remembers an id, so the slot of a remembered id is known without its name. @format
  */
 export function slotOf(name: string): number {

@@ -6,7 +6,7 @@ import { maxEntriesLength, watchWaitMs, type Checkpoint } from '../protocol/dura
 import { TestCluster } from '../../test/support/server/cluster.ts'
 import { maxPayloadBytes } from '../protocol/worker-api.ts'
 
-const job = 'ship@1'
+const job = 'saga:ship@1'
 
 /** A durable firing whose handler runs until `end`. */
 async function begin() {
@@ -26,7 +26,10 @@ async function begin() {
     listen: (worker: string, seen: number) =>
       cluster.scheduler.longHistories.attempts.listen(worker, attempt.start.token, seen, false),
     signal: (signalId: string, text = signalId, isAction = false) =>
-      cluster.scheduler.durables.signal({ job: 'ship@2', id: 'one', signalId, text }, isAction),
+      cluster.scheduler.durables.signal(
+        { job: 'saga:ship@2', id: 'one', signalId, text },
+        isAction,
+      ),
     end: (more: Partial<Checkpoint>) => {
       attempt.checkpoint = { ...emptyCheckpoint, ...more }
       resolve()
@@ -81,7 +84,7 @@ it('a watch is answered after its time, and at the end with the entries', async 
   const [late] = await Promise.all([watch('one'), end({ entries: ['a'] })])
   assert.deepEqual(late, { hasEnded: true, entries: ['a'] })
   assert.deepEqual(await watch('one'), late)
-  await assert.rejects(watch('two'), /"ship" with id "two" was not started/)
+  await assert.rejects(watch('two'), /"saga:ship" with id "two" was not started/)
 })
 
 it('listen returns at a signal, after its wait and at the end, and writes nothing', async () => {

@@ -1,20 +1,22 @@
 /** The scheduler's side of protocol/durable.ts. */
+import { callName } from '../core/call-ids.ts'
 import { isErased } from '../core/erase.ts'
 import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress } from '../core/long-signals.ts'
-import { callName, hasSignal, isOver } from '../core/memory.ts'
+import { hasSignal, isOver } from '../core/memory.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { checkId, checkPayload } from '../protocol/call.ts'
 import {
-  endedPrefix,
+  marksEnd,
   lengthOfEntries,
   maxEntriesLength,
   maxSignalsLength,
 } from '../protocol/durable.ts'
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
-import { hasLongHistory, type LongCheckpoint } from '../protocol/long-history.ts'
+import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
+import { type LongCheckpoint } from '../protocol/long-history.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import type { History, LongHistories, Signal } from './long-histories.ts'
@@ -58,7 +60,10 @@ export class Durables {
       recentCalls.find(name) === undefined
         ? 'was not started, or ended long ago'
         : 'has ended and is no longer stored'
-    throw jobError('SETTEE_JOB_NOT_FOUND', `"${job.split('@')[0]}" with id "${id}" ${detail}`)
+    throw jobError(
+      'SETTEE_JOB_NOT_FOUND',
+      `"${parseJobName(job).resource}" with id "${id}" ${detail}`,
+    )
   }
 
   /**
@@ -149,7 +154,7 @@ export class Durables {
    * Adjusts the last checkpoint of an attempt: a firing with an unseen signal must run again.
    */
   settle(firing: Firing, checkpoint: Checkpoint): Checkpoint {
-    const staysAsIncident = checkpoint.trouble.startsWith(endedPrefix)
+    const staysAsIncident = marksEnd(checkpoint)
     if ((checkpoint.wakeAt > 0 && !staysAsIncident) || firing.memory === undefined)
       return checkpoint
     const hasUnseen =
@@ -175,7 +180,7 @@ export class Durables {
   /** Throws SETTEE_JOB_NOT_FOUND for an erased firing, whose result would otherwise look empty. */
   refuseErased(firing: Firing): void {
     if (!isErased(firing)) return
-    const subject = `"${firing.job.name.split('@')[0]}" with id "${firing.key}"`
+    const subject = `"${parseJobName(firing.job.name).resource}" with id "${firing.key}"`
     throw jobError(
       'SETTEE_JOB_NOT_FOUND',
       `${subject} has ended, and an operator has erased its result`,
@@ -183,7 +188,7 @@ export class Durables {
   }
 
   async query(job: string, text: string): Promise<string> {
-    const handler = this.queryHandlers.get(job.slice(0, job.indexOf(':') + 1))
+    const handler = this.queryHandlers.get(`${parseJobName(job).kind}:`)
     if (handler !== undefined) return handler(job, text)
     throw jobError('SETTEE_JOB_REFUSED', `no module of this server answers queries about "${job}"`)
   }

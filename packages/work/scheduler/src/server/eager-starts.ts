@@ -1,11 +1,12 @@
 /** The scheduler's side of protocol/eager.ts. */
+import { callName } from '../core/call-ids.ts'
 import type { Command } from '../core/commands.ts'
 import { isErased } from '../core/erase.ts'
-import { callName } from '../core/memory.ts'
 import type { JobRights } from '../core/roster.ts'
 import { hasSameEntries, maxClockErrorMs, mayBeFirst } from '../protocol/eager.ts'
 import type { EagerApi, EagerRequest, EagerResponse, Grant } from '../protocol/eager.ts'
-import { hasLongHistory, maxSummaryLength } from '../protocol/long-history.ts'
+import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
+import { maxSummaryLength } from '../protocol/long-history.ts'
 import type { Report, ReportReceipt, WorkerApi } from '../protocol/worker-api.ts'
 import { requireEnqueue } from './job-access.ts'
 import type { LongHistories } from './long-histories.ts'
@@ -51,7 +52,9 @@ export class EagerStarts {
     const { from, entries, seen, wakeAt, trouble, summary, result } = checkpoint
     const member = roster.members.get(worker)
     const isValid =
-      call.job.includes('@') && mayBeFirst(checkpoint) && (summary ?? '').length <= maxSummaryLength
+      parseJobName(call.job).isDurable &&
+      mayBeFirst(checkpoint) &&
+      (summary ?? '').length <= maxSummaryLength
     if (member === undefined || !isValid || Math.abs(at - now) > maxClockErrorMs) return undefined
     return {
       member,

@@ -70,6 +70,6 @@ export class ImmediateStarts {
 }
 
 function lengthOf({ kind, content }: Trigger): number {
-  if (kind === 'call' || kind === 'signal') return 0
+  if (kind !== 'launch' && kind !== 'post') return 0
   return (content.signal?.text.length ?? 0) + (kind === 'launch' ? content.payload.length : 0)
 }

@@ -4,6 +4,7 @@ import { policy as policies, type Content } from '../core/commands.ts'
 import { hasSchedule, timingOf, type JobOptions, type ScheduleOwner } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { Job, State } from '../core/state.ts'
+import { parseJobName } from '../protocol/job-name.ts'
 import type { PutRequest } from '../protocol/managed.ts'
 import type { Offer } from '../protocol/worker-api.ts'
 
@@ -11,10 +12,8 @@ const anonymous = 'anonymous'
 
 /** Rules name a job without its version, so `saga:deliver` covers all versions of that saga. */
 export function rightsOf(access: Access, caller: Caller | undefined): JobRights {
-  const check: JobRights = (action, job) => {
-    const end = job.indexOf('@')
-    return access.permission(action, end < 0 ? job : job.slice(0, end)).check(caller)
-  }
+  const check: JobRights = (action, job) =>
+    access.permission(action, parseJobName(job).resource).check(caller)
   const certificate = caller?.verifiedBy === 'certificate' && { certificate: caller.credential }
   return Object.assign(check, { owner: { name: caller?.name ?? anonymous, ...certificate } })
 }

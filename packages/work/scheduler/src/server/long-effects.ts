@@ -3,16 +3,17 @@ import { messageOf } from '@settee/kit/internal'
 import type { DecidedEffect } from '../core/long-commands.ts'
 import type { LongFiring } from '../core/long-memory.ts'
 import { isIdFree } from '../core/long-starts.ts'
-import { callName } from '../core/memory.ts'
 import { checkName } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { State } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall, checkId, findNewIdProblem } from '../protocol/call.ts'
 import { maxEntryBytes } from '../protocol/durable.ts'
+import { familyOf, hasLongHistory } from '../protocol/job-name.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
-import { hasLongHistory, maxSummaryLength, replyPrefix } from '../protocol/long-history.ts'
+import { maxSummaryLength } from '../protocol/long-history.ts'
 import type { Effect, LongCheckpoint } from '../protocol/long-history.ts'
+import { parseMark } from '../protocol/marked-text.ts'
 import { checkLongText, type Cost, type LongAdmission } from './long-admission.ts'
 
 export type Continue = Extract<Effect, { kind: 'continue' }>
@@ -45,7 +46,7 @@ export function checkCheckpoint(firing: LongFiring, checkpoint: LongCheckpoint):
     }
     checkName('the name of a job', effect.job)
     checkLongText('a payload', effect.payload)
-    if (effect !== effects.at(-1) || callName(effect.job, '') !== callName(firing.job.name, ''))
+    if (effect !== effects.at(-1) || familyOf(effect.job) !== familyOf(firing.job.name))
       throw badOption('"continue" must be the last effect, and name a version of the same job')
   }
 }
@@ -90,7 +91,8 @@ function findDefect(effect: Exclude<Effect, Continue>): string | undefined {
     checkId(effect.signalId)
     checkLongText('a signal', effect.text)
     if (!hasLongHistory(effect.job)) return `job "${effect.job}" is not a workflow`
-    return effect.text.startsWith(replyPrefix) ? 'only the scheduler sends replies' : undefined
+    const { kind } = parseMark(effect.text)
+    return kind === 'reply' || kind === 'staged' ? 'only the scheduler sends replies' : undefined
   } catch (error) {
     return messageOf(error)
   }

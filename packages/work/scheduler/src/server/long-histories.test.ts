@@ -4,9 +4,10 @@ import { ByteWriter } from '@settee/wire/internal'
 import { writeSnapshot } from '../core/snapshot.ts'
 import type { Firing } from '../core/state.ts'
 import { endedProblem, never, watchWaitMs } from '../protocol/durable.ts'
-import { stagedRef, type Effect } from '../protocol/long-history.ts'
+import { type Effect } from '../protocol/long-history.ts'
 import { callOf, idleJob, job, LongCluster } from '../../test/support/server/long.ts'
 import { signalOf, startOf } from '../../test/support/server/long.ts'
+import { stagedRef } from '../protocol/marked-text.ts'
 
 const codes = (name: string) => ({ code: `SETTEE_JOB_${name}` })
 const next = (unread: number[] = []): Effect => ({

@@ -1,5 +1,6 @@
 /** The scheduler's side of protocol/long-history.ts, for clients and operators. */
 import { isSetteeError } from '@settee/kit/internal'
+import { callName } from '../core/call-ids.ts'
 import { longResults, type LongResult } from '../core/long-commands.ts'
 import type { SignalContent, SignalLimits } from '../core/signal-content.ts'
 import { isErased } from '../core/erase.ts'
@@ -7,15 +8,15 @@ import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-memory.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { isIdFree, judgeStart } from '../core/long-starts.ts'
-import { callName } from '../core/memory.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption, jobError, movedError } from '../errors.ts'
 import { checkCall, checkId } from '../protocol/call.ts'
 import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
+import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
-import { hasLongHistory, replyPrefix, stagedPrefix } from '../protocol/long-history.ts'
 import type { FiringOutcome } from '../protocol/long-history.ts'
+import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
@@ -101,7 +102,7 @@ export class LongHistories {
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const isNew = isIdFree(state, job, key, payload)
     const addsNothing = !isNew && (content === undefined || this.#isKnown(job, key, content))
-    if (addsNothing && !payload.startsWith(stagedPrefix)) return this.check(call)
+    if (addsNothing && !isStaged(payload)) return this.check(call)
     const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
@@ -214,7 +215,7 @@ export class LongHistories {
   /** Whether the signal is stored, and has no staged text to consume. */
   #isKnown(job: string, key: string, signal: SignalContent): boolean {
     const result = judgeSignal(this.#scheduler.state, callName(job, key), signal)
-    return result === 'duplicate' && !signal.text.startsWith(stagedPrefix)
+    return result === 'duplicate' && !isStaged(signal.text)
   }
 
   /** A full disk refuses a retried request, whose first attempt may still be stored. */
@@ -228,19 +229,19 @@ export class LongHistories {
   #toContent({ signalId, text }: Signal, isAction: boolean): SignalContent {
     checkId(signalId)
     checkLongText('a signal', text)
-    if (text.startsWith(replyPrefix) && !text.startsWith(stagedPrefix))
+    if (parseMark(text).kind === 'reply')
       throw badOption(`a signal must not start with "${replyPrefix}"`)
     return { signalId, text, isAction, limits: this.admission.signalLimits }
   }
 
   /** A staged payload is counted already, and its transaction may have committed. */
   #findStartShortage({ job, payload }: Call, sizeBytes: number): string {
-    if (payload.startsWith(stagedPrefix)) return ''
+    if (isStaged(payload)) return ''
     return this.admission.findStartShortage(job, { sizeBytes, startCount: 0 })
   }
 
   #findSignalShortage(name: string, signal: SignalContent | undefined): string {
-    if (signal === undefined || signal.text.startsWith(stagedPrefix)) return ''
+    if (signal === undefined || isStaged(signal.text)) return ''
     if (judgeSignal(this.#scheduler.state, name, signal) !== 'stored') return ''
     // An operator must be able to cancel workflows in order to free memory.
     if (signal.isAction && signal.text.length <= maxEntryBytes) return ''
@@ -252,7 +253,7 @@ export class LongHistories {
     job: string,
     id: string,
   ): EnqueueVerdict {
-    const subject = `"${job.split('@')[0]}" with id "${id}"`
+    const subject = `"${parseJobName(job).resource}" with id "${id}"`
     if (result === 'moved') throw movedError(id)
     if (result === 'missing') throw jobError('SETTEE_JOB_NOT_FOUND', `${subject} is not stored`)
     if (result === 'closed')

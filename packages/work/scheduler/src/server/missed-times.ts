@@ -3,8 +3,8 @@
  * dismisses them. Both actions are recorded as an enqueue whose id is the time, so the run gets
  * that time's idempotency key.
  */
+import { idOfCall } from '../core/call-ids.ts'
 import { historyOf } from '../core/history.ts'
-import { idOfCall } from '../core/memory.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
 import { keyOf, type Firing } from '../core/state.ts'
 import { never } from '../protocol/durable.ts'

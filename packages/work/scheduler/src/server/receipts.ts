@@ -3,12 +3,12 @@
  * enqueue that used its id.
  */
 import { isSetteeError } from '@settee/kit/internal'
+import { idOfCall } from '../core/call-ids.ts'
 import { isErased } from '../core/erase.ts'
 import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
 import { findFiring, toHistoryPayload } from '../core/history.ts'
-import { idOfCall } from '../core/memory.ts'
 import type { Firing, State } from '../core/state.ts'
-import { hasLongHistory } from '../protocol/long-history.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { LongHistories } from './long-histories.ts'

@@ -19,18 +19,18 @@ import {
   type Random,
   type Timer,
 } from '@settee/kit/internal'
+import { idOfCall } from '../core/call-ids.ts'
+import type { Content } from '../core/commands.ts'
 import { Dispatcher } from '../core/dispatcher.ts'
 import { Forecast } from '../core/forecast.ts'
-import { idOfCall } from '../core/memory.ts'
 import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
-import { isMissedByChange } from '../core/reschedule.ts'
 import { allRights, Roster } from '../core/roster.ts'
-import { keyOf, type Firing, type Job, type Observer, type State } from '../core/state.ts'
-import { jobError, movedError } from '../errors.ts'
+import { type Firing, type Job, type Observer, type State } from '../core/state.ts'
+import { jobError, movedError, sharedIdError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
-import { hasLongHistory } from '../protocol/long-history.ts'
+import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
@@ -52,14 +52,15 @@ import { Receipts } from './receipts.ts'
 import type { Claim } from './scheduler-core.ts'
 import { shareGauges } from './shared-gauges.ts'
 import { JournalWriter } from './journal-writer.ts'
+import { logFiring } from './log-firing.ts'
 
 export type SchedulerContext = Pick<
   AppContext,
   'clock' | 'random' | 'log' | 'meter' | 'replicate'
 > &
   Partial<Pick<AppContext, 'access'>> & {
-    /** Describes a node of the cluster that is of release 0.2.0 or older. */
-    readonly findEarlierNode?: () => string | undefined
+    /** Describes a node of the cluster that is older than release 0.MINOR.0; by default 0.3.0. */
+    readonly findEarlierNode?: (minor?: number) => string | undefined
     readonly isSecondary?: boolean
     /** Returns the table for waiting firings. Without one, they all stay in memory. */
     readonly openRows?: (replica: Replica<never, unknown>) => RowStore | undefined
@@ -105,7 +106,7 @@ export class Scheduler {
   readonly catalog = new Catalog(this)
   readonly durables: Durables = new Durables(this)
   readonly longHistories: LongHistories = new LongHistories(this)
-  readonly findEarlierNode: () => string | undefined
+  readonly findEarlierNode: (minor?: number) => string | undefined
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
   readonly eviction: Eviction
@@ -311,9 +312,13 @@ export class Scheduler {
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
       const content = { job: name, cause, key, payload, trace, at, priority }
-      const id = await this.immediateStarts.submit('call', content, claim)
+      const { isSibling } = parseJobName(name)
+      const earlierNode = isSibling ? this.findEarlierNode(4) : undefined
+      const kind = isSibling && earlierNode === undefined ? 'callSibling' : 'call'
+      const id = await this.immediateStarts.submit(kind, content, claim)
       if (id === 0) throw movedError(key)
-      return id
+      if (earlierNode === undefined || idOfCall(state, name, key) !== undefined) return id
+      throw sharedIdError(call, earlierNode)
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_JOB_FULL')) throw error
       return await this.#refuseUnlessStored(call, error)
@@ -334,8 +339,9 @@ export class Scheduler {
       ))
     const existingId = idOfCall(state, job, id)
     if (existingId !== undefined) return existingId
+    const isSame = (one: Content<'call'>): boolean => one.key === id && one.job === job
     const isOutcomeUnknown =
-      !isSettled && writer.isProposed('call', (one) => one.key === id && one.job === job)
+      !isSettled && (writer.isProposed('call', isSame) || writer.isProposed('callSibling', isSame))
     throw isOutcomeUnknown ? jobError('SETTEE_JOB_UNCONFIRMED', refusal.message) : refusal
   }
 
@@ -440,7 +446,7 @@ export class Scheduler {
       if (firing.memory !== undefined) this.durables.notify(firing)
       this.longHistories.notify(firing)
       this.#measures.countFiring(firing)
-      this.#logFiring(firing)
+      logFiring(this.log, firing)
     },
     onRun: (run) => {
       if (run.phase !== 'leased') this.dispatcher.forget(run)
@@ -460,32 +466,5 @@ export class Scheduler {
       else this.dispatcher.resume(run)
     }
     this.wake()
-  }
-
-  #logFiring(firing: Firing): void {
-    const { phase, job, runs } = firing
-    if (phase === 'dead') {
-      const { reason } = runs.find((run) => run.phase === 'dead')!
-      this.log.error('a firing has failed permanently and needs an operator', {
-        job: job.name,
-        firing: firing.id,
-        reason,
-      })
-    } else if (isMissedByChange(firing)) {
-      this.log.error('a scheduled time did not fire, because the schedule was changed', {
-        job: job.name,
-        firing: firing.id,
-        time: keyOf(firing),
-      })
-    } else if (phase === 'missed') {
-      const times = { from: keyOf(firing), to: new Date(firing.endedAt).toISOString() }
-      this.log.warn(
-        `scheduled times were missed and will not run, because they are late and the job has catchUp: '${job.policy.catchUp}'${job.policy.catchUpWindowMs > 0 ? ' with a catchUpWindowMs' : ''}`,
-        {
-          job: job.name,
-          ...times,
-        },
-      )
-    }
   }
 }

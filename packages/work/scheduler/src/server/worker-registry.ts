@@ -8,6 +8,7 @@ import type { JobRights, Member } from '../core/roster.ts'
 import { keyOf, type Ending, type Firing, type Run } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { managerOf } from '../protocol/job-name.ts'
 import {
   batchLength,
   maxConcurrency,
@@ -354,7 +355,7 @@ export class WorkerRegistry {
     const becomesDead =
       firing.stop === '' && (isFinalAttempt || ending === 'hopeless' || ending === 'abandoned')
     const shouldStoreLog =
-      becomesDead && firing.memory === undefined && state.leases.dead.size < maxRunsWithLog
+      becomesDead && !managerOf(firing.job.name) && state.leases.dead.size < maxRunsWithLog
     return shouldStoreLog ? appendLog(reason, attemptLogs.pageOf(token)) : reason
   }
 

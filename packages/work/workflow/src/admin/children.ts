@@ -3,6 +3,7 @@ import { bootError } from '@settee/boot/internal'
 import { isStartUnsent, type Identity } from '@settee/durable/internal/admin'
 import { splitName, type Instances } from '@settee/durable/internal/server'
 import { sleep, systemClock } from '@settee/kit/internal'
+import { formatJobName } from '@settee/scheduler/internal/module'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { Begin } from '../core/entries.ts'
 
@@ -49,7 +50,7 @@ export async function waitForStarts(
 }
 
 function unsentError({ monitor }: Instances, { name, id }: Child): Error {
-  const [partition] = monitor.scheduler.peers!.listOwners(`workflow:${name}@`, id)
+  const [partition] = monitor.scheduler.peers!.listOwners(formatJobName('workflow', name), id)
   const message = `the start of the child "${name}" with id "${id}" has not reached partition ${partition} yet; repeat the request`
   return bootError('SETTEE_HTTP_UNAVAILABLE', message)
 }

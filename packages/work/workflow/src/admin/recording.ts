@@ -6,11 +6,10 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { findEnded, findInstance } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
 import { messageOf, remember } from '@settee/kit/internal'
-import { callName, type Firing } from '@settee/scheduler/internal/module'
+import { formatJobName, callName, type Firing } from '@settee/scheduler/internal/module'
 import { readEntry, type Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'
 import { workflowError } from '../errors.ts'
-import { jobPrefix } from '../job.ts'
 import { readSignal } from '../values.ts'
 
 export interface Recording {
@@ -67,7 +66,7 @@ export class Recordings {
   async findRecent(selector: RunSelector): Promise<Firing> {
     const { state, clock } = this.#instances.monitor.scheduler
     const { workflow, id, generation, run } = selector
-    const resident = state.durables.get(callName(`${jobPrefix}${workflow}@`, id))
+    const resident = state.durables.get(callName(formatJobName('workflow', workflow), id))
     const key = JSON.stringify([workflow, id, generation, run, resident?.id])
     const last = this.#lastLarge
     const recent = last?.key === key && clock.monotonic() < last.untilMs && last.firing.deref()

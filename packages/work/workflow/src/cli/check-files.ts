@@ -1,7 +1,7 @@
 /** Replays the open workflows of a control plane against the files of `settee workflow check`. */
 import { resolve } from 'node:path'
 import type { ApiClient } from '@settee/boot/internal/cli'
-import { importSource } from '@settee/durable/internal/cli'
+import { parseFullName, importSource } from '@settee/durable/internal/cli'
 import { messageOf, several } from '@settee/kit/internal'
 import { workflowApi, type HistoryPart } from '../api.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
@@ -40,7 +40,7 @@ export async function checkFiles(files: readonly string[], client: ApiClient): P
   }
   const names = new Set(exported.values().map(({ name }) => name))
   for (const [fullName, count] of openCounts) {
-    if (count === 0 || exported.has(fullName) || !names.has(fullName.split('@')[0]!)) continue
+    if (count === 0 || exported.has(fullName) || !names.has(parseFullName(fullName).name)) continue
     result.unchecked.push(
       `${fullName} has ${several(count, 'open workflow')}, but the files do not export that version`,
     )

@@ -1,9 +1,9 @@
 /** The handlers of a scheduler with partitions that change firings or jobs. */
 import type { ApiCall } from '@settee/boot/internal'
 import { isSetteeError, several } from '@settee/kit/internal'
-import { managerOf } from '../../core/memory.ts'
 import { jobError, movedError } from '../../errors.ts'
 import { describeMissing } from '../../partitions/peers.ts'
+import { managerOf } from '../../protocol/job-name.ts'
 import { createManualId } from '../handlers.ts'
 import type { Handlers } from '../queries.ts'
 import { sumOf } from './merge.ts'

@@ -1,6 +1,6 @@
 /** The admin API of a scheduler with partitions, loaded on its first request. */
 import { countOwners, indexOf } from '../../core/partitions/layout.ts'
-import { familyOf } from '../../protocol/partition-map.ts'
+import { familyOf } from '../../protocol/job-name.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 import { createCachedScan, type Handlers } from '../queries.ts'
 import { createActions } from './actions.ts'

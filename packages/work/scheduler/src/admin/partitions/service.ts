@@ -1,8 +1,8 @@
 /** What partition 0 can ask one partition for the admin API. Requests may be copied as JSON. */
 import type { ApiCall, Difference } from '@settee/boot/internal'
 import type { jobApi } from '../../api.ts'
-import { managerOf } from '../../core/memory.ts'
 import type { Job } from '../../core/state.ts'
+import { managerOf } from '../../protocol/job-name.ts'
 import {
   adminService,
   type PartitionAnswers,

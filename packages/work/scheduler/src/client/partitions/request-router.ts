@@ -1,6 +1,6 @@
 /** Chooses the partition for each request of one client, in its own process or on a node. */
 import type { EagerRequest, EagerResponse } from '../../protocol/eager.ts'
-import { hasLongHistory } from '../../protocol/long-history.ts'
+import { hasLongHistory } from '../../protocol/job-name.ts'
 import { partitionOfId, partitionOfToken } from '../../protocol/partition-map.ts'
 import type { HeldRuns, Profile, Report, ReportReceipt } from '../../protocol/worker-api.ts'
 import { WorkerMultiplexer, type MultiplexerOptions } from './worker-multiplexer.ts'

@@ -3,7 +3,8 @@
  * share flushes, as they do with one partition. Ids that were scattered one by one would give each
  * partition a flush for every few commands.
  */
-import { familyOf, partitionOfId, type PartitionMap } from '../../protocol/partition-map.ts'
+import { familyOf } from '../../protocol/job-name.ts'
+import { partitionOfId, type PartitionMap } from '../../protocol/partition-map.ts'
 
 /** How many ids go to one partition, before the next one follows. */
 const runLength = 64

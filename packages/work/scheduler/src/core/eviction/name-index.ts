@@ -56,20 +56,20 @@ class Shard {
   }
 }
 
-export class NameIndex<Job> {
+export class NameIndex<Job extends { readonly name: string }> {
   readonly #shards: (Shard | undefined)[] = []
   /** By number. The number 0 marks an empty slot. */
   readonly #pages: (StubPage<Job> | undefined)[] = [undefined]
   readonly #freeNumbers: number[] = []
 
-  find(hash: NameHash): StubOf<Job> | undefined {
+  find(hash: NameHash, job?: string): StubOf<Job> | undefined {
     const shard = this.#shards[hash[0] & shardMask]
     if (shard === undefined) return undefined
     const { slots, mask } = shard
     for (let slot = hash[1] & mask; slots[2 * slot + 1] !== 0; slot = (slot + 1) & mask) {
       if (slots[2 * slot] !== hash[1]) continue
       const stub = this.#pages[slots[2 * slot + 1]!]!.findByHash(hash)
-      if (stub !== undefined) return stub
+      if (stub !== undefined && (job === undefined || stub.job.name === job)) return stub
     }
     return undefined
   }

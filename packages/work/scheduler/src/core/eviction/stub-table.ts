@@ -6,7 +6,7 @@ import { MinHeap } from '@settee/kit/internal'
 import type { NameIndex } from './name-index.ts'
 import { maxPageLength, StubPage, type NameHash, type StubOf } from './stub-page.ts'
 
-export class StubTable<Job> {
+export class StubTable<Job extends { readonly name: string }> {
   readonly job: Job
   /** No page is empty. */
   readonly pages: StubPage<Job>[] = []

@@ -1,4 +1,5 @@
 /** The part of the state that describes evicted firings. */
+import { parseJobName } from '../../protocol/job-name.ts'
 import { hashCallName, NameIndex } from './name-index.ts'
 import type { StubOf } from './stub-page.ts'
 import { StubTable } from './stub-table.ts'
@@ -39,9 +40,9 @@ export class Stubs<Job extends { readonly name: string }> {
     return this.tables.get(job)?.get(id)
   }
 
-  /** Finds the stub of a durable firing by its `callName`. */
-  find(name: string): StubOf<Job> | undefined {
-    return this.size === 0 ? undefined : this.#names.find(hashCallName(name))
+  /** Finds the stub of a durable firing by its `familyCallName`, in one job or in any. */
+  find(name: string, job?: string): StubOf<Job> | undefined {
+    return this.size === 0 ? undefined : this.#names.find(hashCallName(name), job)
   }
 
   add(stub: StubOf<Job>, name: string): void {
@@ -59,7 +60,10 @@ export class Stubs<Job extends { readonly name: string }> {
   /** Returns the job's table, and creates it on first use. */
   tableOf(job: Job): StubTable<Job> {
     if (!this.tables.has(job))
-      this.tables.set(job, new StubTable(job, job.name.includes('@') ? this.#names : undefined))
+      this.tables.set(
+        job,
+        new StubTable(job, parseJobName(job.name).isDurable ? this.#names : undefined),
+      )
     return this.tables.get(job)!
   }
 }

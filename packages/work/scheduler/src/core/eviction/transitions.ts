@@ -4,13 +4,14 @@
  *     in memory ─ evict ─► stub ─ wake ─► in memory, with placeholders ─ refill ─► whole
  *                           ▲──────── evict ───────┘
  */
-import { hasLongHistory } from '../../protocol/long-history.ts'
+import { hasLongHistory } from '../../protocol/job-name.ts'
+import { callName, familyCallName } from '../call-ids.ts'
 import type { Content } from '../commands.ts'
 import { addOpenFiring, cancelAll, makeFiring, removeOpenFiring } from '../firings.ts'
 import { findFiring } from '../history.ts'
 import { makeLong, overheadBytes, type LongFiring } from '../long-memory.ts'
 import { addSignal, sendSignal } from '../long-signals.ts'
-import { callName, dueAtOf, unindexDurable } from '../memory.ts'
+import { dueAtOf, unindexDurable } from '../memory.ts'
 import type { Firing, Job, State, Stub } from '../state.ts'
 import { maxHeadSignalIds, type Head } from './head.ts'
 import { takeInbox } from './inbox.ts'
@@ -30,7 +31,7 @@ export function evict(state: State, content: Content<'evict'>): number {
   if ((memory?.rows?.write ?? 0) !== content.previousWrite) return 0
   const { entries = [], signals = [], signalIds = [] } = memory ?? {}
   if (entries.length !== entryCount || signals.length !== signalCount) return 0
-  state.stubs.add({ job, id, dueAt, write, checksum }, callName(job.name, key))
+  state.stubs.add({ job, id, dueAt, write, checksum }, familyCallName(job.name, key))
   if (signalIds.length > maxHeadSignalIds) keepSignalIds(state, id, [...signalIds])
   job.backlog!.evictedCount++
   removeOpenFiring(state, firing)

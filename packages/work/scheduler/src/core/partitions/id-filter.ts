@@ -3,6 +3,7 @@
  * ids knows without a request that nearly every new id is not there.
  */
 import { hash32, visitRecentHashes } from '@settee/kit/internal'
+import { parseJobName } from '../../protocol/job-name.ts'
 import { slotOf, slotOfWord } from '../../protocol/partition-map.ts'
 import { hashCallName } from '../eviction/name-index.ts'
 import type { State } from '../state.ts'
@@ -19,7 +20,7 @@ export function listFingerprints(state: State, isWanted: (slot: number) => boole
   for (const names of [state.durables.keys(), state.partition!.receiptCounts.keys()])
     for (const name of names) if (isWanted(slotOf(name))) fingerprints.push(fingerprintOf(name))
   for (const [{ name }, { pages }] of state.stubs.tables) {
-    if (!name.includes('@')) continue
+    if (!parseJobName(name).isDurable) continue
     for (const page of pages)
       for (let i = 0; i < page.length; i++) fingerprints.push(page.hashWordAt(i, 1))
   }

@@ -9,7 +9,8 @@
  */
 import { flag, list, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import type { ValueOf } from '@settee/kit/internal/fields'
-import { familyOf, slotCount, slotOf, type PartitionMap } from '../../protocol/partition-map.ts'
+import { familyOf } from '../../protocol/job-name.ts'
+import { slotCount, slotOf, type PartitionMap } from '../../protocol/partition-map.ts'
 
 /** `since` is the version of the layout that gave the family its present placement. */
 const family = struct({ name: text, isGathered: flag, since: uint })
@@ -68,13 +69,13 @@ export function indexOf(layout: Layout): LayoutIndex {
   return index
 }
 
-/** Returns the partition that takes new ids with this `callName`. */
+/** Returns the partition that takes new ids with this `familyCallName`. */
 export function ownerOf(layout: Layout, job: string, name: string): number {
   const { spread, slots } = indexOf(layout)
   return spread.has(familyOf(job)) ? (slots[slotOf(name)] ?? 0) : 0
 }
 
-/** Returns the other partitions that have taken ids with this `callName`, the latest first. */
+/** Returns the other partitions that have taken ids with this `familyCallName`, the latest first. */
 export function earlierOwnersOf(layout: Layout, job: string, name: string): number[] {
   if (!indexOf(layout).families.has(familyOf(job))) return []
   const [slot, owner] = [slotOf(name), ownerOf(layout, job, name)]

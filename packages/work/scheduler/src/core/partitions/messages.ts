@@ -6,11 +6,11 @@
  *     receiver:                      └─► receive, with a receipt ┘   └─ asked ─► forget
  */
 import { encodeReply, type Reply } from '../../protocol/long-history.ts'
+import { callName } from '../call-ids.ts'
 import type { Content } from '../commands.ts'
 import { adjustCount } from '../lanes.ts'
 import { replyToSignal, postSignal, storeReply } from '../long-signals.ts'
 import { isIdFree, openChild } from '../long-starts.ts'
-import { callName } from '../memory.ts'
 import type { State } from '../state.ts'
 import type { Envelope } from './commands.ts'
 import { keepLateReply } from './late-replies.ts'

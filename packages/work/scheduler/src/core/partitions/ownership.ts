@@ -1,6 +1,6 @@
 /** Which ids and runs belong to this partition. Without partitions, all of them do. */
-import { familyOf } from '../../protocol/partition-map.ts'
-import { callName, idOfCall } from '../memory.ts'
+import { familyOf } from '../../protocol/job-name.ts'
+import { callName, familyCallName, idOfCall } from '../call-ids.ts'
 import { hasSchedule, type Policy } from '../options.ts'
 import type { Job, State } from '../state.ts'
 import { earlierOwnersOf, indexOf, ownerOf } from './layout.ts'
@@ -19,7 +19,8 @@ export function mayCreate(state: State, job: string, id: string): boolean {
   const { partition } = state
   if (partition === undefined) return true
   return (
-    ownerOf(partition.layout, job, callName(job, id)) === partition.index || holdsId(state, job, id)
+    ownerOf(partition.layout, job, familyCallName(job, id)) === partition.index ||
+    holdsId(state, job, id)
   )
 }
 

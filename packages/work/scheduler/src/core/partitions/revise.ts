@@ -1,6 +1,6 @@
 /** Decides the next layout. It runs on the leader of partition 0. */
 import { hash53 } from '@settee/kit/internal'
-import { familyOf } from '../../protocol/partition-map.ts'
+import { familyOf } from '../../protocol/job-name.ts'
 import type { Job } from '../state.ts'
 import { countOwners, growTable, indexOf, type Family, type Layout, type Turn } from './layout.ts'
 import { isSpreadable, unitOf } from './ownership.ts'

@@ -7,14 +7,15 @@
 import type { Incident } from '@settee/boot/internal'
 import type { RowStore } from '@settee/journal/internal/tables'
 import { isSetteeError, type Meter } from '@settee/kit/internal'
+import { callName, findDurableStub } from '../../core/call-ids.ts'
 import { listFiringsWithRows } from '../../core/eviction/snapshot.ts'
 import { fillHistory } from '../../core/eviction/stored-rows.ts'
 import { rebuildFiring } from '../../core/eviction/transitions.ts'
 import { findFiring } from '../../core/history.ts'
-import { callName } from '../../core/memory.ts'
 import type { Firing, Job, Stub } from '../../core/state.ts'
 import { jobError } from '../../errors.ts'
 import { measureEviction } from '../../metrics.ts'
+import { parseJobName } from '../../protocol/job-name.ts'
 import { Evictor } from './evictor.ts'
 import { Failures, isRowError } from './failures.ts'
 import { defaultTuning, type EvictionHost, type EvictionTuning } from './ports.ts'
@@ -163,8 +164,12 @@ export class Eviction {
   recall(job: string, key: string, holdMs = defaultHoldMs): Promise<void> | undefined {
     const { state } = this.#host
     const name = callName(job, key)
-    if (job.includes('@'))
-      return this.#recall(() => state.durables.get(name) ?? state.stubs.find(name), key, holdMs)
+    if (parseJobName(job).isDurable)
+      return this.#recall(
+        () => state.durables.get(name) ?? findDurableStub(state, job, key),
+        key,
+        holdMs,
+      )
     const [owner, id] = [state.jobs.get(job), state.recentCalls.find(name)]
     return owner && id !== undefined ? this.recallById(owner, id) : undefined
   }
@@ -181,9 +186,9 @@ export class Eviction {
    * copy. Returns undefined if it is unknown, and throws SETTEE_JOB_BUSY if it cannot be read.
    */
   peek(job: string, key: string): Promise<Firing | undefined> {
-    const { durables, stubs } = this.#host.state
+    const { state } = this.#host
     const name = callName(job, key)
-    return this.#peek(() => durables.get(name) ?? stubs.find(name), key)
+    return this.#peek(() => state.durables.get(name) ?? findDurableStub(state, job, key), key)
   }
 
   /** Like {@link peek}, for any firing of a job. */

@@ -1,6 +1,6 @@
 /** Real partitions without sockets, each on the in-memory journal of a test cluster. */
 import { openAccess } from '@settee/kit/internal'
-import { callName } from '../../../src/core/memory.ts'
+import { familyCallName } from '../../../src/core/call-ids.ts'
 import { emptyLayout, growTable, type Layout } from '../../../src/core/partitions/layout.ts'
 import { Partition } from '../../../src/partitions/partition.ts'
 import type { CallPartition, Services } from '../../../src/partitions/services.ts'
@@ -14,7 +14,7 @@ export function findId(job: string, owners: readonly number[], prefix = 'id'): s
   for (const i of owners.keys())
     layout = { ...layout, tables: [...layout.tables, growTable(layout, i + 2)] }
   for (let number = 0; ; number++) {
-    const slot = slotOf(callName(job, prefix + number))
+    const slot = slotOf(familyCallName(job, prefix + number))
     if (layout.tables.every((table, i) => table[slot] === owners[i])) return prefix + number
   }
 }

@@ -1,0 +1,36 @@
+/**
+ * The marks with which a payload or signal of a long history can begin, and the only code that reads
+ * them. No encoded value of a user begins with one. @format
+ */
+
+export const replyPrefix = '!'
+export const reusingPrefix = '+'
+const stagedPrefix = '!staged '
+
+type Mark =
+  | { readonly kind: 'none' }
+  /** A signal that answers an effect. Clients cannot send one. */
+  | { readonly kind: 'reply' }
+  /**
+   * The payload of a start that may take the id of an ended firing. It must differ from that of
+   * every other start of the id, because an equal one counts as a repetition.
+   */
+  | { readonly kind: 'reusing' }
+  /** It stands for a text that was stored earlier. */
+  | { readonly kind: 'staged'; readonly stageId: string }
+
+export function parseMark(text: string): Mark {
+  if (text.startsWith(reusingPrefix)) return { kind: 'reusing' }
+  if (!text.startsWith(replyPrefix)) return { kind: 'none' }
+  if (!text.startsWith(stagedPrefix)) return { kind: 'reply' }
+  return { kind: 'staged', stageId: text.slice(stagedPrefix.length) }
+}
+
+export function isStaged(text: string | undefined): boolean {
+  return text !== undefined && parseMark(text).kind === 'staged'
+}
+
+/** Returns what `launch` and `signal` accept in place of a text that was staged under this id. */
+export function stagedRef(stageId: string): string {
+  return stagedPrefix + stageId
+}
