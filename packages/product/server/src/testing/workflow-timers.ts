@@ -1,6 +1,6 @@
 /** Finds when the workflows of a test's control plane wake, so that a jump can stop there. */
 import type { AppContext } from '@settee/boot/internal'
-import { longHistoryPrefix } from '@settee/scheduler/internal/long-history'
+import { parseJobName } from '@settee/scheduler/internal/durable'
 import { schedulerOf } from '@settee/scheduler/internal/module'
 
 /**
@@ -9,7 +9,7 @@ import { schedulerOf } from '@settee/scheduler/internal/module'
  */
 export async function listWakeTimes(controlPlane: AppContext): Promise<number[]> {
   const { state, openWork } = schedulerOf(controlPlane)
-  const jobs = [...state.jobs.values()].filter(({ name }) => name.startsWith(longHistoryPrefix))
+  const jobs = [...state.jobs.values()].filter(({ name }) => parseJobName(name).kind === 'workflow')
   const pages = await Promise.all(jobs.map((job) => openWork.page(job, { limit: Infinity })))
   return pages
     .flat()
