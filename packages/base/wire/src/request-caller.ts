@@ -117,7 +117,8 @@ function badProof(access: InternalAccess, contract: string, proof: string): Sett
     access.explainProof?.(proof) ??
     "the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane"
   const message = `the call of "${contract}" is refused, because ${reason}`
-  return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401 })
+  const details = access.needsExpiry?.(proof) ? { needsExpiry: true } : {}
+  return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401, details })
 }
 
 /** Processes learn of a new token once a second. This is below the default timeout of a call. */

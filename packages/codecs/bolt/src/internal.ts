@@ -18,6 +18,7 @@ export {
   clientIdOf,
   defineProtocol,
   exchange,
+  isUnknownRequest,
   hello,
   type Exchange,
   type Exchanges,

@@ -93,6 +93,9 @@ export class PolicyAccess implements InternalAccess {
       : "the caller's proof has expired; check that the caller reaches the control plane"
   }
 
+  readonly needsExpiry = (proof: string): boolean =>
+    this.explainProof(proof) !== undefined && parseProof(proof)!.epoch === undefined
+
   readonly isMetricsToken = (token: string): boolean =>
     this.metricsTokenHashes.includes(hashToken(token))
 

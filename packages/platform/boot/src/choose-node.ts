@@ -7,7 +7,7 @@
  * It also waits for a takeover to end: otherwise it might move to a follower, and then have to move
  * again or keep the extra hop.
  */
-import { messageOf, systemClock, type Timer } from '@settee/kit/internal'
+import { isSetteeError, messageOf, systemClock, type Timer } from '@settee/kit/internal'
 import { adviseOnClose, adviseOnTls } from '@settee/wire/internal'
 import type { Overview } from './api.ts'
 import { bootError } from './errors.ts'
@@ -17,14 +17,23 @@ export interface NodeReport extends Pick<Overview, 'listeners' | 'node' | 'modul
   readonly url: string
 }
 
-/**
- * These texts replace the HTTP API's messages about a refused token, because the advice in those
- * messages is meant for users and not for services.
- */
-export const tokenRefusals = {
-  missing: 'it needs the shared token, and this process has none',
-  wrong: 'it does not accept the token of this process',
-} as const
+/** The failures of a query on which callers act. */
+type FailureKind = 'timeout' | 'missingToken' | 'wrongToken'
+
+export class QueryFailure extends Error {
+  readonly kind: FailureKind
+
+  constructor(kind: FailureKind, message: string) {
+    super(message)
+    this.kind = kind
+  }
+}
+
+/** Whether `error` is from {@link chooseNode}, and the query of some address has failed in this way. */
+export function hasQueryFailure(error: unknown, kind: FailureKind): boolean {
+  const kinds = isSetteeError(error) && error.details['queryFailures']
+  return Array.isArray(kinds) && kinds.includes(kind)
+}
 
 /**
  * If the first address has not responded after this many ms, the other addresses are queried too.
@@ -52,6 +61,7 @@ export function chooseNode(
   const orderedUrls = [...new Set(current?.node ? [current.url, ...urls] : urls)]
   /** The result per address. A string is the reason why the query has failed. */
   const results: (NodeReport | string | undefined)[] = orderedUrls.map(() => undefined)
+  const failureKinds: (FailureKind | undefined)[] = []
   const { promise, resolve, reject } = Promise.withResolvers<NodeReport>()
   const deadlineMs = systemClock.monotonic() + takeoverWaitMs
   const unqueriedIndexes = [...orderedUrls.keys()].slice(1)
@@ -65,9 +75,11 @@ export function chooseNode(
 
   async function queryAt(index: number): Promise<void> {
     const url = orderedUrls[index]!
-    results[index] = await queryNode(url).catch(
-      (error: Error) => `${url}: ${messageOf(error.cause ?? error)}`,
-    )
+    results[index] = await queryNode(url).catch((error: Error) => {
+      const cause = error.cause ?? error
+      failureKinds[index] = cause instanceof QueryFailure ? cause.kind : undefined
+      return `${url}: ${messageOf(cause)}`
+    })
     if (isSettled) return
     const chosenNode = pickBestNode(
       results,
@@ -82,11 +94,10 @@ export function chooseNode(
     }
     for (const timer of timers) timer.cancel()
     if (chosenNode !== undefined) return resolve(chosenNode)
+    const queryFailures = failureKinds.filter((kind) => kind !== undefined)
+    const message = explainFailures(failures.join('; '), queryFailures, advice)
     reject(
-      bootError(
-        'SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE',
-        explainFailures(failures.join('; '), advice),
-      ),
+      bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', message, { details: { queryFailures } }),
     )
   }
 
@@ -94,11 +105,11 @@ export function chooseNode(
   return promise
 }
 
-function explainFailures(failures: string, advice: string): string {
-  if (Object.values(tokenRefusals).some((refusal) => failures.includes(refusal))) {
+function explainFailures(failures: string, kinds: readonly FailureKind[], advice: string): string {
+  if (kinds.includes('missingToken') || kinds.includes('wrongToken')) {
     return `the control plane refuses this process (${failures}); set SETTEE_TOKEN to a token of this service that is not revoked, or else to the shared token`
   }
-  const defaultRemedy = failures.includes('timeout after')
+  const defaultRemedy = kinds.includes('timeout')
     ? `one of the machines may be overloaded; ${advice}`
     : advice
   const remedy = adviseOnTls(failures) ?? adviseOnClose(failures) ?? defaultRemedy

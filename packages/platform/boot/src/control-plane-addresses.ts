@@ -8,7 +8,6 @@
  * new node together.
  */
 import {
-  messageOf,
   runWithContext,
   sleep,
   systemClock,
@@ -24,7 +23,7 @@ import {
   Admission,
 } from '@settee/wire/internal'
 import type { Overview } from './api.ts'
-import { chooseNode, tokenRefusals, type NodeReport } from './choose-node.ts'
+import { chooseNode, hasQueryFailure, QueryFailure, type NodeReport } from './choose-node.ts'
 import { bootError } from './errors.ts'
 import { getText } from './get-text.ts'
 
@@ -83,6 +82,7 @@ export function createControlPlaneAddresses(
     urls.length === 1 && !currentNode?.node ? selectNode() : (pendingSelection ??= selectNode())
 
   async function selectNode(): Promise<NodeReport> {
+    const usedTimeoutMs = timeoutMs
     try {
       const chosenNode = await chooseNode(urls, currentNode, query, startAdvice)
       const mustMove = currentNode !== undefined && hasMoved(currentNode, chosenNode, urls.length)
@@ -93,7 +93,8 @@ export function createControlPlaneAddresses(
       return chosenNode
     } catch (error) {
       isAway = true
-      if (messageOf(error).includes(`timeout after ${timeoutMs} ms`)) {
+      // Selections that time out together double the timeout only once.
+      if (hasQueryFailure(error, 'timeout') && timeoutMs === usedTimeoutMs) {
         timeoutMs = Math.min(2 * timeoutMs, maxQueryTimeoutMs)
       }
       throw error
@@ -157,7 +158,7 @@ async function runWithTimeout<Result>(
   const dueMs = clock.monotonic() + timeoutMs
   let timer = systemClock.after(timeoutMs, () => {
     timer = clock.after(dueMs - clock.monotonic(), () =>
-      controller.abort(new Error(`timeout after ${timeoutMs} ms`)),
+      controller.abort(new QueryFailure('timeout', `timeout after ${timeoutMs} ms`)),
     )
   })
   return query(controller.signal).finally(() => timer.cancel())
@@ -173,7 +174,12 @@ async function fetchReport(
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal,
   })
-  if (status === 401) throw new Error(token.isEmpty ? tokenRefusals.missing : tokenRefusals.wrong)
+  if (status === 401) {
+    // The advice in the HTTP API's own message is meant for users, and not for services.
+    throw token.isEmpty
+      ? new QueryFailure('missingToken', 'it needs the shared token, and this process has none')
+      : new QueryFailure('wrongToken', 'it does not accept the token of this process')
+  }
   const body = JSON.parse(text) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
   // A control plane of release 6ed8e4b sends only the deprecated field.

@@ -1,5 +1,10 @@
 /** The error codes of `config`. Invalid values are refused with the codes of kit. */
-import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit/internal'
+import {
+  defineErrors,
+  isSetteeError,
+  type ErrorFactory,
+  type SetteeError,
+} from '@settee/kit/internal'
 
 /**
  * The error codes of published settings and their rollouts, each with its meaning and whether it is
@@ -39,4 +44,12 @@ export const configError: ErrorFactory<keyof typeof releaseErrors> = defineError
 
 export function refused(message: string): SetteeError {
   return configError('SETTEE_CONFIG_REFUSED', message)
+}
+
+export function tokenRefused(message: string): SetteeError {
+  return configError('SETTEE_CONFIG_REFUSED', message, { details: { isTokenWrong: true } })
+}
+
+export function isTokenRefusal(error: unknown): error is SetteeError {
+  return isSetteeError(error) && error.details['isTokenWrong'] === true
 }

@@ -195,7 +195,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
       log.error(
         `the new configuration is refused with its revocations, and the previous one stays in force: ${reason}`,
       )
-      const delayMs = findValidityDelayMs(reason)
+      const delayMs = findValidityDelayMs(error)
       if (delayMs !== undefined) this.#retryTimer = clock.after(delayMs, () => void this.reload())
       if (this.config !== previous) await this.#apply(previous).catch(this.ctx.fail)
     }

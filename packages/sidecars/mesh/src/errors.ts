@@ -78,6 +78,6 @@ export const meshErrors = {
 
 export const meshError: ErrorFactory<keyof typeof meshErrors> = defineErrors(meshErrors)
 
-export function badConfig(message: string): SetteeError {
-  return meshError('SETTEE_MESH_BAD_CONFIG', message)
+export function badConfig(message: string, cause?: unknown): SetteeError {
+  return meshError('SETTEE_MESH_BAD_CONFIG', message, { cause })
 }

@@ -112,6 +112,8 @@ export interface InternalAccess extends Access {
   hasToken?(service: string): boolean
   /** Why {@link Access.callerOfProof} has found nobody, if the reason is the age or form of the proof. */
   explainProof?(proof: string): string | undefined
+  /** Whether the proof is refused only because it does not expire. */
+  needsExpiry?(proof: string): boolean
   /**
    * The service that has signed `challenge`. The challenge must be new for each connection, because
    * this signature does not expire.

@@ -7,7 +7,7 @@ import { hash, type X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
-import { longestTimerMs, messageOf, systemClock } from '@settee/kit/internal'
+import { causesOf, longestTimerMs, messageOf, systemClock } from '@settee/kit/internal'
 import { createTrustOptions, decodePem, isIssuedBy } from '@settee/kit/internal/pem'
 import { parseCertificates, parsePrivateKey, type TrustOptions } from '@settee/kit/internal/pem'
 import { badOption } from '../errors.ts'
@@ -142,6 +142,15 @@ function fingerprintOf({ publicKey }: X509Certificate): string {
   return hash('sha256', publicKey.export({ type: 'spki', format: 'der' })).slice(0, 16)
 }
 
+class InvalidNowError extends Error {
+  readonly validFromMs: number
+
+  constructor({ subject, validFrom, validTo, validFromDate }: X509Certificate) {
+    super(`${subject} is valid from ${validFrom} to ${validTo}, and not now`)
+    this.validFromMs = Number(validFromDate)
+  }
+}
+
 /** Throws if the certificate has expired or is not yet valid. */
 export function readValidityPeriod(certificate: X509Certificate): { from: number; to: number } {
   // The system clock, because OpenSSL uses it too.
@@ -151,17 +160,16 @@ export function readValidityPeriod(certificate: X509Certificate): { from: number
     Number(certificate.validToDate),
   ]
   if (from <= now && now <= to) return { from, to }
-  throw new Error(
-    `${certificate.subject} is valid from ${certificate.validFrom} to ${certificate.validTo}, and not now`,
-  )
+  throw new InvalidNowError(certificate)
 }
 
 /**
- * If `problem` says that a certificate is not yet valid, returns the time in ms until it is. A clock
+ * If a certificate that is not yet valid caused `error`, returns the time in ms until it is. A clock
  * that is a little behind the authority's would otherwise make a process miss a renewal.
  */
-export function findValidityDelayMs(problem: string): number | undefined {
-  const from = Date.parse(/ is valid from (.{1,30} GMT) to /.exec(problem)?.[1] ?? '')
-  const delayMs = from + 1000 - systemClock.now()
+export function findValidityDelayMs(error: unknown): number | undefined {
+  const cause = causesOf(error).find((one) => one instanceof InvalidNowError)
+  if (cause === undefined) return undefined
+  const delayMs = cause.validFromMs + 1000 - systemClock.now()
   return delayMs > 0 ? Math.min(delayMs, longestTimerMs) : undefined
 }

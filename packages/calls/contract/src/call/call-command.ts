@@ -70,8 +70,7 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
     const send = () => runWithContext(context, () => printResults(method, call(request, options)))
     // The command has no control plane to tell it which proofs the provider accepts.
     await send().catch((error: unknown) => {
-      needsExpiry =
-        isSetteeError(error, 'SETTEE_WIRE_BAD_PROOF') && error.message.includes(oldProofRefusal)
+      needsExpiry = asksForExpiry(error)
       if (needsExpiry && !streamsRequest) return send()
       throw error
     })
@@ -182,4 +181,14 @@ function describeException(exception: JavaException, depth: number): string {
     ...javaStack.slice(0, maxStackFrames).map((frame) => `at ${frame}`),
     ...(hasCause ? [`caused by ${describeException(cause, depth + 1)}`] : []),
   ].join('\n')
+}
+
+function asksForExpiry(error: unknown): boolean {
+  if (!isSetteeError(error, 'SETTEE_WIRE_BAD_PROOF')) return false
+  return error.details['needsExpiry'] === true || isExpiryRefusalOfOldRelease(error.message)
+}
+
+/** A provider of 0.3.0 sends no details. */
+function isExpiryRefusalOfOldRelease(message: string): boolean {
+  return message.includes(oldProofRefusal)
 }

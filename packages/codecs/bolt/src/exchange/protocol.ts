@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { defineErrors, SetteeError, type ErrorSpec } from '@settee/kit/internal'
+import { defineErrors, isSetteeError, SetteeError, type ErrorSpec } from '@settee/kit/internal'
 import { struct, text, type Field } from '@settee/kit/internal/fields'
 import { ByteReader } from '@settee/wire/internal'
 import { codecId } from '../codec-id.ts'
@@ -18,6 +18,7 @@ import type { ContentCodec } from '../content-codec.ts'
 import { createRequestTemplate, createResponseTemplate } from '../template.ts'
 import type { RequestTemplate, ResponseTemplate } from '../template.ts'
 import { accessDeniedCode } from './access.ts'
+import { detailsOfOldRefusal } from './old-releases.ts'
 
 /** One kind of request, with its response. */
 export interface Exchange<Request = never, Response = unknown> {
@@ -58,7 +59,7 @@ export interface Protocol<ExchangeMap extends Exchanges = Exchanges> extends Omi
   ProtocolOptions<ExchangeMap, string>,
   'errors'
 > {
-  error(kind: ErrorKind, message: string): SetteeError
+  error(kind: ErrorKind, message: string, details?: Details): SetteeError
   /**
    * Converts a refusal from the server to an error. A code that is not in the error table becomes
    * REFUSED, except for SETTEE_ACCESS_DENIED.
@@ -66,9 +67,13 @@ export interface Protocol<ExchangeMap extends Exchanges = Exchanges> extends Omi
   errorOf(refusal: Refusal): SetteeError
 }
 
+type Details = SetteeError['details']
+
 export interface Refusal {
   readonly code: string
   readonly message: string
+  /** They distinguish the causes of REFUSED. */
+  readonly details?: Details | undefined
 }
 
 const reader = new ByteReader()
@@ -82,9 +87,17 @@ const helloResponse: Field<{ readonly greeting?: string | undefined }> = {
 /** The first call on a connection. */
 export const hello = exchange('hello', struct({ token: text, client: text }), helloResponse)
 
+/** Empty details have no bytes. Releases up to 0.3.0 neither send nor read this field. */
+const refusalDetails: Field<Details | undefined> = {
+  write(writer, details = {}) {
+    if (Object.keys(details).length > 0) text.write(writer, JSON.stringify(details))
+  },
+  read: () => (reader.remaining === 0 ? undefined : (JSON.parse(text.read(reader)) as Details)),
+}
+
 /** The response for any status other than success. */
 export const refusal = createResponseTemplate({
-  codec: createFieldCodec<Refusal>(struct({ code: text, message: text })),
+  codec: createFieldCodec(struct({ code: text, message: text, details: refusalDetails })),
   className: '',
 })
 
@@ -94,15 +107,23 @@ export function defineProtocol<ExchangeMap extends Exchanges, Prefix extends str
   ...rest
 }: ProtocolOptions<ExchangeMap, Prefix>): Protocol<ExchangeMap> {
   const create = defineErrors<Readonly<Record<string, ErrorSpec>>>(errors)
-  const error: Protocol['error'] = (kind, message) => create(rest.codePrefix + kind, message)
+  const error: Protocol['error'] = (kind, message, details = {}) =>
+    create(rest.codePrefix + kind, message, { details })
   return {
     ...rest,
     error,
-    errorOf({ code, message }) {
+    errorOf({ code, message, details = detailsOfOldRefusal(message) }) {
       if (code === accessDeniedCode) return new SetteeError(code, false, message, { status: 403 })
-      return Object.hasOwn(errors, code) ? create(code, message) : error('REFUSED', message)
+      return Object.hasOwn(errors, code)
+        ? create(code, message, { details })
+        : error('REFUSED', message)
     },
   }
+}
+
+/** Whether the server has refused a call because its release does not have that exchange. */
+export function isUnknownRequest(error: unknown): boolean {
+  return isSetteeError(error) && error.details['isUnknownRequest'] === true
 }
 
 /**

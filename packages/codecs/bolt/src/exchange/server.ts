@@ -176,7 +176,9 @@ class ClientConnection {
       throw this.#createRefusal('hello must be the first request, and must be sent only once')
     if (isFirstRequest) return hello
     if (Object.hasOwn(exchanges, name)) return exchanges[name]!
-    throw this.#createRefusal(`the request ${name} is unknown to this server`)
+    // Clients up to 0.3.0 match this text.
+    const message = `the request ${name} is unknown to this server`
+    throw this.#server.protocol.error('REFUSED', message, { isUnknownRequest: true })
   }
 
   #handleHello(request: { readonly token: string; readonly client: string }): object {
@@ -231,6 +233,7 @@ class ClientConnection {
     this.#respond(requestId, refusal, {
       code,
       message: messageOf(error).slice(0, maxMessageLength),
+      details: isSetteeError(error, `${protocol.codePrefix}REFUSED`) ? error.details : undefined,
     })
   }
 

@@ -62,6 +62,8 @@ interface Member {
    */
   demotion?: 'deposed' | 'banned' | undefined
   isReadable?: boolean
+  /** Whether its lag is the only reason why it serves no reads. */
+  isFarBehind?: boolean
   lagMs?: number | undefined
   /** The problem that was last logged for the server. */
   problem?: string | undefined
@@ -124,7 +126,7 @@ export class ReplicaSet {
     if (member === this.#primary) return 'primary'
     if (member.isReadable === true) return 'readable'
     if (member.role === undefined) return 'down'
-    return member.problem === farBehindProblem ? 'behind' : 'unused'
+    return member.isFarBehind ? 'behind' : 'unused'
   }
 
   async ready(): Promise<void> {
@@ -223,7 +225,7 @@ export class ReplicaSet {
   #measureLag(written: Position | undefined): void {
     const nowMs = this.#options.clock.monotonic()
     for (const member of this.#members) {
-      const isFollowing = member.isReadable === true || member.problem === farBehindProblem
+      const isFollowing = member.isReadable === true || member.isFarBehind === true
       const replayed = isFollowing ? member.role?.replayed : undefined
       member.lagMs = replayed && this.#history.lagMs(replayed, nowMs)
     }
@@ -271,7 +273,13 @@ export class ReplicaSet {
   }
 
   #updateHealth(member: Member, written: Position | undefined): void {
-    const problem = this.#problemOf(member, written)
+    const fault = this.#problemOf(member, written)
+    member.isFarBehind =
+      fault === undefined &&
+      member !== this.#primary &&
+      this.#primaryPosition !== undefined &&
+      !covers(member.role!.replayed!, this.#primaryPosition)
+    const problem = member.isFarBehind ? farBehindProblem : fault
     member.isReadable = problem === undefined && member !== this.#primary
     if (problem === member.problem) return
     member.problem = problem
@@ -295,8 +303,7 @@ export class ReplicaSet {
     if (replayed === undefined) return 'does not report its replay position; it serves no reads'
     if (written !== undefined && isAhead(replayed, written))
       return 'is ahead of the primary, so it belongs to a different database cluster; it serves no reads'
-    const isBehind = this.#primaryPosition !== undefined && !covers(replayed, this.#primaryPosition)
-    return isBehind ? farBehindProblem : undefined
+    return undefined
   }
 }
 

@@ -19,7 +19,7 @@ type Progress = (message: string) => void
 /** A change of leader ends the copy of a range, and the backup starts again. */
 const maxAttempts = 3
 /** @format The answer of release 0.2.0. */
-const unknownCall = 'does not know the admin call'
+const unknownCallOfOldRelease = 'does not know the admin call'
 const progressBytes = 32 * 2 ** 20
 
 /** Each range includes every write that completed before this call, and is from one moment. */
@@ -50,7 +50,7 @@ async function copyStore(router: Router, file: string, onProgress: Progress) {
       const chunk = await router
         .admin<BackupChunk>(range, { call: 'backup', id, number }, number === 0 ? {} : settings)
         .catch((cause: unknown) => {
-          throw messageOf(cause).includes(unknownCall) ? needsUpgrade() : cause
+          throw messageOf(cause).includes(unknownCallOfOldRelease) ? needsUpgrade() : cause
         })
       if (router.store.identity !== identity) {
         throw kvError('SETTEE_KV_REVISION_GONE', 'the store has started a new history')

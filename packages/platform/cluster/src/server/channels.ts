@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Cluster, ClusterNode, AppContext } from '@settee/boot/internal'
 import { messageOf, Secret } from '@settee/kit/internal'
-import { parseAddress, type Origin } from '@settee/wire/internal'
+import { parseAddress, wireError, type Origin } from '@settee/wire/internal'
 import { clusterError } from '../errors.ts'
 import { computeProof, readMessage, writeMessage, type Call } from '../protocol/node-messages.ts'
 import type { ClusterSettings } from '../settings.ts'
@@ -111,7 +111,7 @@ export class Channels {
     handshake: Promise<void>,
   ): Promise<void> {
     const timer = this.#ctx.clock.after(timeoutMs, () =>
-      socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
+      socket.destroy(wireError('SETTEE_WIRE_TIMEOUT', `no answer within ${timeoutMs} ms`)),
     )
     try {
       await handshake

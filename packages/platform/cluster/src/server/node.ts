@@ -167,9 +167,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const peerProblem = this.#leadingPeer?.problem ?? 'that is the address of this node too'
     // A peer has no problem until the first attempt to connect has ended.
     const problemText = peerProblem || 'it has not answered yet'
-    const loadAdvice = problemText.includes('no answer within')
-      ? 'the load of both machines, and '
-      : ''
+    const loadAdvice = this.#leadingPeer?.hasTimedOut ? 'the load of both machines, and ' : ''
     const remedy =
       adviseOnTls(problemText) ?? `check ${loadAdvice}its --cluster.host and --cluster.advertise`
     return `the leader cannot be reached at ${leader.address} (${problemText}); ${remedy}`

@@ -9,7 +9,7 @@
  */
 import type { Socket } from 'node:net'
 import type { Cluster, ClusterNode, ClusterPeer, AppContext } from '@settee/boot/internal'
-import { messageOf, type Timer } from '@settee/kit/internal'
+import { isSetteeError, messageOf, type Timer } from '@settee/kit/internal'
 import type { Checks } from '../core/fitness.ts'
 import { readMessage, writeMessage, type Status } from '../protocol/node-messages.ts'
 
@@ -49,6 +49,8 @@ export class Peer implements ClusterPeer {
   hasLeft = false
   /** Why the peer cannot be reached, or the problem that it reports. */
   problem = ''
+  /** Whether `problem` is that an attempt to connect has timed out. */
+  hasTimedOut = false
   checks: Checks | undefined
   causes: NonNullable<Status['causes']> = []
   silentRounds = 0
@@ -182,7 +184,9 @@ export class Peers {
       peer.silentRounds = 0
       for (;;) this.#onStatus(peer, await readMessage<Status>(socket))
     } catch (error) {
-      peer.problem = messageOf((error as Error).cause ?? error)
+      const cause = (error as Error).cause ?? error
+      peer.problem = messageOf(cause)
+      peer.hasTimedOut = isSetteeError(cause, 'SETTEE_WIRE_TIMEOUT')
     }
     const { socket, isReachable } = peer
     socket?.destroy()
@@ -219,6 +223,7 @@ export class Peers {
     Object.assign(peer, {
       lag: status.lag,
       problem: status.problem,
+      hasTimedOut: false,
       checks: status.checks,
       causes: status.causes ?? [],
       isSilent: false,

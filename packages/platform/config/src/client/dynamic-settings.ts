@@ -2,12 +2,13 @@
 import { frameLength } from '@settee/bolt/internal'
 import {
   defineModule,
-  tokenRefusals,
+  hasQueryFailure,
   type AppContext,
   type Module,
   type ModuleInstance,
 } from '@settee/boot/internal'
 import {
+  causesOf,
   onNewToken,
   messageOf,
   runWithContext,
@@ -23,9 +24,10 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '@settee/wire/internal'
-import { configError, refused } from '../errors.ts'
+import { configError, isTokenRefusal, refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
+import { secretOfOldRefusal } from '../protocol/old-releases.ts'
 import { statusReportKey } from '../protocol/status.ts'
 import { minKeyLength } from '../server/vault.ts'
 import { hasSameUrl, matchOrigin, originOf } from './cache-origin.ts'
@@ -75,10 +77,6 @@ export const dynamicSettings: Module = defineModule({
   create: (ctx, options) => new ConfigClient(ctx, options),
 })
 
-/** The refusals of the HTTP port and of the listener, also in release 0.2.0. */
-const tokenRefusalPattern = new RegExp(
-  `${tokenRefusals.wrong}|the token is wrong; set SETTEE_TOKEN`,
-)
 const reportPeriodMs = 1000
 /**
  * The number of consecutive failures after which a warning is logged. A normal restart of the
@@ -103,6 +101,9 @@ class ConfigClient implements ModuleInstance<{}> {
   readonly #startupWait = Promise.withResolvers<void>()
   /** The reason why the published settings are not applied; empty if they are applied. */
   #problem = 'the control plane did not respond in time'
+  #isTokenRefused = false
+  /** The key of a secret that the control plane cannot decrypt. */
+  #unreadableSecret: string | undefined
   /**
    * The reason why the process must not start without the published settings; empty if it may start
    * without them.
@@ -218,10 +219,9 @@ class ConfigClient implements ModuleInstance<{}> {
   async #fallBackToCache(): Promise<void> {
     if (this.#startupBlocker !== '') return
     const origin = this.#cachedSettings?.origin
-    const isTokenRefused = tokenRefusalPattern.test(this.#problem)
     const hasMoved = origin !== undefined && !hasSameUrl(origin, originOf(this.#ctx))
     if (
-      isTokenRefused &&
+      this.#isTokenRefused &&
       (this.#cachedSettings === undefined || this.#isCacheUncertain || hasMoved)
     ) {
       this.#startupBlocker = 'there is no cache of the settings for this token and control plane'
@@ -229,9 +229,7 @@ class ConfigClient implements ModuleInstance<{}> {
       const { refusal } = await this.#receiver.applyCached(this.#cachedSettings.state)
       if (refusal !== '') this.#rejectCache(refusal)
     } else if (this.#link !== undefined) {
-      // A control plane that cannot decrypt a secret sends no settings, and its error starts with
-      // the secret's key.
-      this.#requireSecrets([...this.#receiver.receivedKeys, this.#problem.split(' ', 1)[0]!])
+      this.#requireSecrets([...this.#receiver.receivedKeys, this.#unreadableSecret ?? ''])
     }
   }
 
@@ -276,12 +274,14 @@ class ConfigClient implements ModuleInstance<{}> {
     const { clock } = this.#ctx
     const onClose = (): void => (this.#link = undefined)
     const link = new BoltLink({ connection, clock, wheel, onClose }, this.#receiver)
-    this.#sendHello(link).catch((error: unknown) => link.close(messageOf(error)))
+    this.#sendHello(link).catch((error: unknown) =>
+      isTokenRefusal(error) ? link.peer.close(error) : link.close(messageOf(error)),
+    )
     return link.peer
   }
 
   async #sendHello(link: Link): Promise<void> {
-    const { refusal, isDenied } = await link.request(
+    const { refusal, isDenied, unreadableSecret } = await link.request(
       'hello',
       this.#receiver.buildHello(
         this.#declared,
@@ -289,6 +289,7 @@ class ConfigClient implements ModuleInstance<{}> {
       ),
     )
     this.#link = link
+    this.#unreadableSecret = unreadableSecret ?? secretOfOldRefusal(refusal)
     this.#denial = isDenied
       ? new SetteeError('SETTEE_ACCESS_DENIED', false, refusal, { status: 403 })
       : undefined
@@ -298,6 +299,8 @@ class ConfigClient implements ModuleInstance<{}> {
 
   readonly #onFailure = (cause: unknown, count: number): void => {
     this.#problem = messageOf(cause)
+    this.#isTokenRefused =
+      hasQueryFailure(cause, 'wrongToken') || causesOf(cause).some(isTokenRefusal)
     const isFastFailure = this.#ctx.clock.monotonic() - this.#dialedAtMs < fastFailureMs
     if (isFastFailure && this.#startupBlocker === '') this.#startupWait.resolve()
     if (count === failuresBeforeWarning) this.#warnOnce()
@@ -305,6 +308,7 @@ class ConfigClient implements ModuleInstance<{}> {
 
   readonly #onResponse = (problem: string): void => {
     this.#problem = problem
+    this.#isTokenRefused = false
     this.#startupWait.resolve()
     if (this.#problem !== '') return this.#warnOnce()
     const source = this.#options.nacos.isEmpty ? 'the control plane' : 'Nacos'

@@ -15,9 +15,10 @@ import {
 } from '@settee/bolt/internal'
 import { messageOf } from '@settee/kit/internal'
 import * as v from 'valibot'
-import { refused } from '../errors.ts'
+import { isTokenRefusal, refused, tokenRefused } from '../errors.ts'
 import { messages, type MessageHandlers, type Kind, type Link } from './messages.ts'
 import type { Request, Response } from './messages.ts'
+import { isOldTokenRefusal } from './old-releases.ts'
 
 const classNamePrefix = 'settee.config.'
 const requestTemplates = new Map(
@@ -26,7 +27,10 @@ const requestTemplates = new Map(
     createRequestTemplate({ codec, className: classNamePrefix + kind }),
   ]),
 )
-const template = createResponseTemplate({ codec, className: `${classNamePrefix}answer` })
+const answer = createResponseTemplate({ codec, className: `${classNamePrefix}answer` })
+/** Clients up to 0.3.0 ignore the class name of a response. */
+const wrongTokenClass = `${classNamePrefix}wrongToken`
+const wrongToken = createResponseTemplate({ codec, className: wrongTokenClass })
 
 export class BoltLink implements Link {
   readonly peer: BoltPeer
@@ -62,11 +66,12 @@ export class BoltLink implements Link {
         requestId,
         responseStatus.SERVER_EXCEPTION,
         messageOf(error).slice(0, 1000),
+        isTokenRefusal(error) ? wrongToken : answer,
       )
     }
   }
 
-  #sendResponse(requestId: number, status: number, content: unknown): void {
+  #sendResponse(requestId: number, status: number, content: unknown, template = answer): void {
     if (!this.peer.connection.isOpen) return
     this.peer.answer({ requestId, template, status, content, writeHeaders() {} })
   }
@@ -88,8 +93,11 @@ class PendingRequest extends BoltCall {
   }
 
   onAnswer(frame: BoltFrame): void {
-    if (frame.status !== responseStatus.SUCCESS)
-      throw refused(String(decodeContent(frame, v.string())))
+    if (frame.status !== responseStatus.SUCCESS) {
+      const message = String(decodeContent(frame, v.string()))
+      const isTokenWrong = frame.className === wrongTokenClass || isOldTokenRefusal(message)
+      throw isTokenWrong ? tokenRefused(message) : refused(message)
+    }
     this.response.resolve(decodeContent(frame, messages[this.#kind].response))
   }
 }

@@ -64,7 +64,12 @@ export const messages = {
       usesUndeclared: v.optional(v.boolean()),
     }),
     /** With `isDenied`, access rules forbid the settings, and the connection carries only reports. */
-    response: v.object({ refusal: v.string(), isDenied: v.optional(v.boolean()) }),
+    response: v.object({
+      refusal: v.string(),
+      isDenied: v.optional(v.boolean()),
+      /** The key of a secret that the control plane cannot decrypt. It then sends no settings. */
+      unreadableSecret: v.optional(v.string()),
+    }),
   },
   apply: { request: State, response: v.object({ refusal: v.string(), traffic: Traffic }) },
   check: { request: Texts, response: v.object({ refusal: v.string(), traffic: Traffic }) },

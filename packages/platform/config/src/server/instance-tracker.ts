@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { AppContext, Instance, Traffic } from '@settee/boot/internal'
-import { messageOf } from '@settee/kit/internal'
+import { isSetteeError, messageOf } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { settingsGroup, type InstanceRow } from '../api.ts'
 import { isInRollout } from '../core/rollout.ts'
@@ -48,6 +48,8 @@ export interface Session extends ConnectedInstance {
   tag: string
   since: number
   refusal: string
+  /** If `refusal` is that a secret cannot be decrypted, the key of that secret. */
+  unreadableSecret?: string | undefined
   pendingSend: Promise<void> | undefined
   traffic: Traffic
   /** The instance's traffic counters when it last responded to an `apply` message. */
@@ -272,7 +274,8 @@ export class InstanceTracker {
     try {
       state = this.#cachedStateFor(document, session.instance, tag)
     } catch (error) {
-      return this.#recordResponse(session, tag, messageOf(error))
+      const { secret } = isSetteeError(error) ? error.details : {}
+      return this.#recordResponse(session, tag, messageOf(error), secret as string | undefined)
     }
     session.pendingSend = this.#send(session, tag, state)
   }
@@ -300,11 +303,12 @@ export class InstanceTracker {
     await (session as Session).pendingSend
   }
 
-  #recordResponse(session: Session, tag: string, refusal: string): void {
+  #recordResponse(session: Session, tag: string, refusal: string, secret?: string): void {
     if (refusal === '' || refusal !== session.refusal) session.since = this.#ctx.clock.now()
     if (refusal !== '') this.#metrics.refusals.add()
     session.tag = tag
     session.refusal = refusal
+    session.unreadableSecret = secret
     this.version++
   }
 

@@ -13,7 +13,7 @@ import {
   type Connection,
 } from '@settee/wire/internal'
 import { idOf, type Document } from '../core/store.ts'
-import { refused } from '../errors.ts'
+import { refused, tokenRefused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { MessageHandlers, Request, Response } from '../protocol/messages.ts'
 import { statusReportKey } from '../protocol/status.ts'
@@ -69,7 +69,8 @@ class ClientConnection implements MessageHandlers {
     const authentication = authenticate(ctx, this.link.peer.connection.socket, hello.token)
     if (authentication === undefined) {
       ctx.admission.countFailure('config', ip)
-      throw refused(
+      // Clients up to 0.3.0 match the start of this text.
+      throw tokenRefused(
         'the token is wrong; set SETTEE_TOKEN to that of the control plane, or to a token of this service that is not revoked',
       )
     }
@@ -86,7 +87,8 @@ class ClientConnection implements MessageHandlers {
     this.#helloTimer?.cancel()
     this.#helloTimer = undefined
     if (denial) return { refusal: denial.message, isDenied: true }
-    return { refusal: await tracker.sendInitialState(this.#session!) }
+    const refusal = await tracker.sendInitialState(this.#session!)
+    return { refusal, unreadableSecret: this.#session!.unreadableSecret }
   }
 
   /** Closes the connection when its rights change, so that the next `hello` gets the new result. */

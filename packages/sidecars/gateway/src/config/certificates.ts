@@ -62,7 +62,8 @@ export function readRevoked(field: Field, files: Files): string {
 function attempt<Result>(field: Field, read: () => Result): Result {
   try {
     return read()
-  } catch (error) {
-    return field.refuse(`is unusable: ${messageOf(error)}`)
+  } catch (cause) {
+    const message = field.describe(`is unusable: ${messageOf(cause)}`)
+    throw gatewayError('SETTEE_GATEWAY_BAD_CONFIG', message, { cause })
   }
 }

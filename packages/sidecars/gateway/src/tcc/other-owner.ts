@@ -4,12 +4,18 @@ import { gatewayError } from '../errors.ts'
 
 const code = 'SETTEE_GATEWAY_ACTION_MISPLACED'
 
-/** The name is in the message, which every protocol carries. @format */
+/** Gateways of 0.3.0 read the name from the message. @format */
 export function otherOwnerError(site: string): SetteeError {
-  return gatewayError(code, `the action was tried by the site "${site}"`)
+  return gatewayError(code, `the action was tried by the site "${site}"`, { details: { site } })
 }
 
 export function findOwner(error: unknown): string | undefined {
   if (!isSetteeError(error, code)) return undefined
-  return /tried by the site "([a-z\d-]{1,63})"/.exec(error.message)?.[1]
+  const { site } = error.details
+  return typeof site === 'string' ? site : siteOfOldRelease(error.message)
+}
+
+/** A provider of 0.3.0 sends no details. */
+function siteOfOldRelease(message: string): string | undefined {
+  return /tried by the site "([a-z\d-]{1,63})"/.exec(message)?.[1]
 }

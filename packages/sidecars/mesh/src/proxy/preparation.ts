@@ -47,7 +47,7 @@ export async function prepareConfig(
       parts.set(key, part)
       return part as never
     } catch (error) {
-      throw badConfig(`${subject} cannot be used: ${messageOf(error)}`)
+      throw badConfig(`${subject} cannot be used: ${messageOf(error)}`, error)
     }
   }
   const listeners = new Map<string, PreparedListener>()

@@ -118,15 +118,15 @@ export class Reloader {
       const problem = messageOf(error)
       this.#refuse(this.source, problem)
       log.error(`the new configuration is refused, and the previous one stays in force: ${problem}`)
-      await this.#retryWhenValid(problem)
+      await this.#retryWhenValid(error)
       return problem
     }
   }
 
   /** A certificate becomes valid without a change of its file. */
-  async #retryWhenValid(problem: string): Promise<void> {
+  async #retryWhenValid(error: unknown): Promise<void> {
     const { findValidityDelayMs } = await import('@settee/wire/internal/secure')
-    const delayMs = findValidityDelayMs(problem)
+    const delayMs = findValidityDelayMs(error)
     this.#retryTimer?.cancel()
     if (delayMs === undefined || this.#stopWatching === undefined) return
     this.#retryTimer = this.#sidecar.proxy.runtime.clock.after(delayMs, () => void this.reload())

@@ -24,7 +24,7 @@ export async function tryCertificates(
       const problems = await tryTlsFiles(checkTlsFiles(files), currentFiles, [role])
       warnings.push(...problems.map((problem) => `${subject} are likely to fail: ${problem}`))
     } catch (error) {
-      throw badConfig(`${subject} cannot be used: ${messageOf(error)}`)
+      throw badConfig(`${subject} cannot be used: ${messageOf(error)}`, error)
     }
   }
   return warnings

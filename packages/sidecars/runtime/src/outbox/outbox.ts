@@ -105,7 +105,7 @@ export class Outbox {
       await store.transaction([...operations, marker])
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_STATE_ETAG_MISMATCH')) throw error
-      if (!error.message.includes(intent.marker)) {
+      if (!String(error.details['key']).endsWith(intent.marker)) {
         this.#cleanUp(recallIntent())
         throw error
       }

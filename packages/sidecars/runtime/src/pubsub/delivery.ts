@@ -20,6 +20,8 @@ export interface Verdict {
   readonly failedStatus?: number
   /** Set if the application has not responded at all. */
   readonly isCutOff?: boolean
+  /** Set if no routing rule matches the event. */
+  readonly isUnrouted?: boolean
 }
 
 /**

@@ -28,7 +28,6 @@ import type { Subscription } from './subscription.ts'
 
 /** The transport reports a timeout first, so that the event can go to the dead-letter topic. */
 const timeoutMarginMs = 15_000
-const noRuleMatches = 'no routing rule matches it'
 
 export class Subscriber {
   readonly #subscription: Subscription
@@ -117,14 +116,18 @@ export class Subscriber {
       throw new Error(reason)
   }
 
-  #giveUp({ status, reason }: Verdict, hasExpired: boolean, { id: messageId }: Message): void {
+  #giveUp(
+    { status, reason, isUnrouted }: Verdict,
+    hasExpired: boolean,
+    { id: messageId }: Message,
+  ): void {
     const { meter, log } = this.#runtime.ctx
     const { topic, deadLetterTopic } = this.#subscription
     const cause = hasExpired ? 'expired' : status === 'RETRY' ? 'failed' : 'dropped'
     metrics.bind(meter, 'settee_runtime_undelivered_events_total', { topic, cause }).add(1)
     if (deadLetterTopic === '' && status !== 'DROP') throw new OutcomeError('dead', reason)
     // A rule may leave out most events of a topic.
-    const isRoutine = deadLetterTopic === '' && reason === noRuleMatches
+    const isRoutine = deadLetterTopic === '' && isUnrouted === true
     if (isRoutine && this.#hasDiscarded) return
     this.#hasDiscarded ||= isRoutine
     const action = deadLetterTopic === '' ? 'discarded' : `sent to topic "${deadLetterTopic}"`
@@ -153,7 +156,7 @@ export class Subscriber {
       if (this.#batcher === undefined) return (await this.#send([delivery]))[0]!
       return this.#batcher.add(delivery, message.orderKey !== '' || this.#runtime.closing.aborted)
     }
-    return { status: 'DROP', reason: noRuleMatches }
+    return { status: 'DROP', reason: 'no routing rule matches it', isUnrouted: true }
   }
 
   /** Applies the timeout and the circuit breaker of the component. The queue makes the retries. */

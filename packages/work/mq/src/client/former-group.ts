@@ -1,6 +1,7 @@
 /** Lets a relay continue under an earlier name of its group, which has the position and the keys. */
+import { isUnknownRequest } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
-import { isSetteeError, messageOf, retry } from '@settee/kit/internal'
+import { messageOf, retry } from '@settee/kit/internal'
 import type { Engine } from '../protocol/engine.ts'
 import type { Consumer } from './consumer.ts'
 
@@ -41,9 +42,7 @@ export function chooseGroupAtStart(
       if (engine.hasGroup === undefined) return true
       return !(await engine.hasGroup(topic, group)) && (await engine.hasGroup(topic, formerGroup))
     } catch (error) {
-      // A queue of an earlier release. Its code is also that of a wrong token.
-      if (isSetteeError(error, 'SETTEE_MQ_REFUSED') && /hasGroup is unknown/.test(error.message))
-        return true
+      if (isUnknownRequest(error)) return true
       throw error
     }
   }

@@ -1,6 +1,6 @@
 /** The client of the embedded queue, over Settee's own protocol. */
-import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt/internal'
-import { isSetteeError, type Clock } from '@settee/kit/internal'
+import { Caller, createPrecheck, isUnknownRequest, type CallerOptions } from '@settee/bolt/internal'
+import { type Clock } from '@settee/kit/internal'
 import type { Position } from '../core/position.ts'
 import { mqError } from '../errors.ts'
 import type { BroadcastBatch, BroadcastRequest } from '../protocol/broadcast.ts'
@@ -147,12 +147,9 @@ export class FrameEngine implements Engine {
   }
 }
 
-/** A released queue has no error code of its own for a request that it does not know. */
 function explainOldQueue(feature: string): (cause: unknown) => never {
   return (cause) => {
-    const unknownRequest = /(export|import|receiveFiltered|broadcast)\S* is unknown/
-    if (!isSetteeError(cause, 'SETTEE_MQ_REFUSED') || !unknownRequest.test(cause.message))
-      throw cause
+    if (!isUnknownRequest(cause)) throw cause
     const message = `the queue runs a release that cannot ${feature}; upgrade the control plane`
     throw mqError('SETTEE_MQ_UNSUPPORTED', message, { cause })
   }

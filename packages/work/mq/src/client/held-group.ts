@@ -1,7 +1,7 @@
 /** Adapts the hold of a new group to a relay, whose application does not call `consume`. */
-import { isSetteeError, type Logger } from '@settee/kit/internal'
-import { mqError } from '../errors.ts'
+import type { Logger } from '@settee/kit/internal'
 import type { Engine } from '../protocol/engine.ts'
+import { findFormerGroup, groupHoldError } from '../protocol/group-hold.ts'
 import type { Source } from './consumer.ts'
 import { FrameEngine } from './frame-engine.ts'
 
@@ -26,8 +26,8 @@ export function withHoldOptions(
       try {
         return await engine.receive(request, signal)
       } catch (error) {
-        if (!isSetteeError(error, 'SETTEE_MQ_REFUSED') || !/ is on hold: /.test(error.message))
-          throw error
+        const former = findFormerGroup(error)
+        if (former === undefined) throw error
         const { topic, group } = request
         // A queue of an earlier release cannot skip the hold.
         if (
@@ -42,11 +42,8 @@ export function withHoldOptions(
           )
           return engine.receive(request, signal)
         }
-        const cause = error.message.split(' If the application', 1)[0]!
-        throw mqError(
-          'SETTEE_MQ_REFUSED',
-          `${cause} ${advice} run: settee mq subscribe '${topic}' ${group}`,
-        )
+        const command = `settee mq subscribe '${topic}' ${group}`
+        throw groupHoldError({ topic, group, former }, `${advice} run: ${command}`)
       }
     },
   }

@@ -16,10 +16,10 @@
  * The incident ends when an operator confirms the group, or when both groups have run together for
  * an hour.
  */
-import { mqError } from '../errors.ts'
 import type { ReceiveRequest } from '../protocol/engine.ts'
 import type { Subscription } from '../core/subscription.ts'
 import type { QueueState } from '../core/state.ts'
+import { groupHoldError } from '../protocol/group-hold.ts'
 import type { Store } from './store.ts'
 
 /** What the checks need from the broker. */
@@ -168,14 +168,15 @@ export class NewGroups {
           'already handled; if the group was renamed, these messages are processed twice: set the option "group" of consume() to the former group',
       )
     }
-    const message =
-      `the new group "${group}" is on hold: it would receive messages of topic "${topic}" that "${former}" has ` +
-      `already handled, and "${former}" has no consumer. If the application was renamed, pass consume() ` +
-      `{ group: '${former}' }; if it is new, run: settee mq subscribe ${topic} ${group}`
+    const error = groupHoldError(
+      { topic, group, former },
+      `If the application was renamed, pass consume() { group: '${former}' }; if it is new, run: settee mq subscribe ${topic} ${group}`,
+    )
+    const { message } = error
     const name = `${topic}/${group}`
     if (this.#waitingGroups.has(name) || this.waiting().length < maxWaitingCount)
       this.#waitingGroups.set(name, { topic, group, former, message, askedMs: store.steadyMs })
-    throw mqError('SETTEE_MQ_REFUSED', message)
+    throw error
   }
 
   #absentFormerGroups({ formers }: NewGroup): Subscription[] {
