@@ -19,10 +19,10 @@ function write(name: string, content: string): string {
   return join(dir, name)
 }
 
-function openFile(content: string, metadata = {}) {
+function openFile(content: string, metadata = {}, warnings: string[] = []) {
   const secretsFile = write('store.json', content)
   const store = component('vault', 'secretstores.local.file', { secretsFile, ...metadata })
-  return Object.fromEntries(openSecretStore(store, {}))
+  return Object.fromEntries(openSecretStore(store, {}, (one) => warnings.push(one)))
 }
 
 test('a file gives flat or multi-valued secrets, and numbers keep their digits', () => {
@@ -44,6 +44,20 @@ test('as in Dapr, the last value of a repeated key counts', () => {
     '//': { '//': 'new' },
     'db:pin': { 'db:pin': '1.10' },
   })
+})
+
+test('a warning names each repeated key, and no value', () => {
+  const warnings: string[] = []
+  openFile(
+    String.raw`{"a": "hunter2", "db": {"b": "}", "pin": 1, "pin": 2}, "b": "db", "\u0061": "hunter2"}`,
+    {},
+    warnings,
+  )
+  assert.deepEqual(
+    warnings.map((one) => /the key "(\w+)"/.exec(one)?.[1]),
+    ['pin', 'a'],
+  )
+  assert.doesNotMatch(warnings.join(), /hunter2/)
 })
 
 test('an invalid file is refused without quoting its values', () => {

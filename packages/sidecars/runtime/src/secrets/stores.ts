@@ -29,7 +29,7 @@ export function openSecretStore(
   const isFile = component.type === 'local.file'
   const names = isFile ? ['secretsFile', 'nestedSeparator', 'multiValued'] : ['prefix']
   checkMetadataNames(component, names, warn)
-  if (isFile) return readSecretsFile(component)
+  if (isFile) return readSecretsFile(component, warn)
   const prefix = component.metadata.get('prefix') ?? ''
   const secrets = new Map<string, SecretValues>()
   for (const [variable, value] of Object.entries(env)) {
@@ -40,7 +40,7 @@ export function openSecretStore(
   return secrets
 }
 
-function readSecretsFile(component: Component): SecretStore {
+function readSecretsFile(component: Component, warn: (message: string) => void): SecretStore {
   const { metadata } = component
   const refuse = (problem: string): never => {
     throw badOption(`${describeComponent(component)} cannot be opened: ${problem}`)
@@ -52,7 +52,7 @@ function readSecretsFile(component: Component): SecretStore {
     refuse('the metadata "multiValued" must be true or false')
   let fields: ReadonlyMap<string, unknown>
   try {
-    fields = membersOf(parseSecrets(readTextFile(path), path))!
+    fields = membersOf(parseSecrets(readTextFile(path), path, warn))!
   } catch (error) {
     return refuse(messageOf(error))
   }
@@ -75,12 +75,29 @@ function readSecretsFile(component: Component): SecretStore {
 }
 
 /** Dapr takes any standard JSON, in which the last value of a repeated key counts. */
-function parseSecrets(text: string, path: string): unknown {
+function parseSecrets(text: string, path: string, warn: (message: string) => void): unknown {
   const isStandard = text.trimStart().startsWith('{') && asJsonText(Buffer.from(text)) !== undefined
   if (!isStandard) return parseDataFile(text, path, 'json').fields
+  for (const key of new Set(listRepeatedKeys(text)))
+    warn(
+      `${path}: the key ${JSON.stringify(key)} is given twice, and its last value is used; remove one`,
+    )
   return JSON.parse(text, (_, value: unknown, context?: { source?: string }) =>
     typeof value === 'number' ? context!.source : value,
   )
+}
+
+/** @param json standard JSON. */
+function* listRepeatedKeys(json: string): Generator<string> {
+  const openObjects: Set<string>[] = []
+  for (const [token, quoted, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
+    if (token === '{') openObjects.push(new Set())
+    if (token === '}') openObjects.pop()
+    if (colon === undefined) continue
+    const key = JSON.parse(quoted!) as string
+    if (openObjects.at(-1)!.has(key)) yield key
+    openObjects.at(-1)!.add(key)
+  }
 }
 
 /** Lists the values at any depth, with their joined names. Numbers keep their digits. */
