@@ -8,6 +8,7 @@ import {
 } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { toStoredTopic } from './protocol/topic-name.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const strings = v.array(string)
@@ -239,7 +240,7 @@ const listOf = <Item>(
     v.maxLength(500),
   )
 
-const topicFields = { topic: text('Name of the topic.') }
+const topicFields = { topic: v.pipe(text('Name of the topic.'), v.transform(toStoredTopic)) }
 const groupFields = { ...topicFields, group: text('Name of the consumer group.') }
 const position = text(
   'Position in the topic: 10m (ago), 2027-01-04T08:00+08:00, @OFFSET, start or end.',

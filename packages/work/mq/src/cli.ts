@@ -8,6 +8,7 @@ import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
 import { renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
 import { renderMessageDetail, renderReplicas, renderTopic } from './cli/render.ts'
 import { tailCommand } from './cli/tail.ts'
+import { toWrittenTopic } from './protocol/topic-name.ts'
 
 export { renderDamagedFiles, renderLost }
 
@@ -33,7 +34,7 @@ export const cli: ModuleCli<Methods> = {
       render: (topics) =>
         renderTable(topics, {
           columns: {
-            topic: (one) => one.topic,
+            topic: (one) => toWrittenTopic(one.topic),
             messages: (one) => one.messageTotal,
             groups: (one) => one.groupCount,
             delayed: (one) => one.delayedCount,
@@ -84,7 +85,7 @@ export const cli: ModuleCli<Methods> = {
     subscribe: {
       render: ({ topic, group, tags, filters, maxAttempts, minBackoffMs, maxBackoffMs, target }) =>
         renderFields({
-          topic,
+          topic: toWrittenTopic(topic),
           group,
           ...(filters ? { filter: filters.join(' OR ') } : { tags: tags.join(', ') || '*' }),
           'max attempts': maxAttempts,
@@ -103,7 +104,7 @@ export const cli: ModuleCli<Methods> = {
           ...renderKeyChanges(changes),
         ].join('\n'),
     },
-    remove: { render: ({ topic }) => `Removed the topic ${quoteName(topic)}.` },
+    remove: { render: ({ topic }) => `Removed the topic ${quoteName(toWrittenTopic(topic))}.` },
     replicas: { render: renderReplicas },
     acceptLoss: { render: renderReplicas },
     // This deprecated route was the command `accept-loss`, which now falls back to it.

@@ -3,6 +3,7 @@ import { Breakable, RecordTable, UserText } from '@settee/console/internal/web'
 import { useServerNow, useMessages, type Column } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupView, MessageView } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, messageLink } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { GroupLabel } from './queue-card.tsx'
@@ -29,7 +30,9 @@ export function GroupTable(props: {
       place: 'lead',
       render: (one) => (
         <a className="row-link mq-name" href={groupLink(one)}>
-          <Breakable text={props.namesTopics ? `${one.topic} → ${one.group}` : one.group} />
+          <Breakable
+            text={props.namesTopics ? `${toWrittenTopic(one.topic)} → ${one.group}` : one.group}
+          />
         </a>
       ),
     },

@@ -4,6 +4,7 @@
 import { change, Choice, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { useEffect, useState, type ReactNode } from 'react'
 import type { GroupView, Move } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { mq } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { TimeField } from './components.tsx'
@@ -30,7 +31,7 @@ export function DeadDialogs(props: {
         ...(isAll ? method === 'discard' && { all: true } : { offsets: which }),
       }}
       action={t(isAll ? `${method}All` : method, { count })}
-      subject={`${topic} → ${group}`}
+      subject={`${toWrittenTopic(topic)} → ${group}`}
       isPrimary={method === 'revive'}
       onDone={onDone}
     >
@@ -64,7 +65,7 @@ export function MoveDialog(props: MoveProps): ReactNode {
       method={method}
       request={{ topic, group, [moves[method].field]: `@${move?.offset}` }}
       action={t(method)}
-      subject={`${topic} → ${group}`}
+      subject={`${toWrittenTopic(topic)} → ${group}`}
       isReady={move !== undefined}
     >
       <p>{t(`${method}Hint`)}</p>

@@ -22,6 +22,7 @@ import type { Column, PageProps } from '@settee/console/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import { applicationsOfGroup, type DeadLetter, type GroupView } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { messageLink, mq, topicLink } from './api.ts'
 import { DeadDialogs, MoveDialog } from './dialogs.tsx'
 import { Notices } from './notices.tsx'
@@ -38,11 +39,11 @@ interface GroupProps {
 
 export function GroupPage({ fields: { topic = '', group = '' } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  useTitle(`${topic} → ${group}`)
+  useTitle(`${toWrittenTopic(topic)} → ${group}`)
   return (
     <>
       <BackLink to={topicLink({ topic })}>
-        <span className="mq-name">{topic}</span>
+        <span className="mq-name">{toWrittenTopic(topic)}</span>
       </BackLink>
       <Found query={useAnswer(mq, 'topic', { topic })}>
         {({ groups }) => {
@@ -216,7 +217,7 @@ function Subscription({ view }: GroupProps): ReactNode {
             method="unsubscribe"
             request={{ topic, group }}
             action={t('unsubscribe')}
-            subject={`${topic} → ${group}`}
+            subject={`${toWrittenTopic(topic)} → ${group}`}
             onDone={() => follow(topicLink(view))}
           >
             <p>{t('unsubscribeHint', { lag, deadCount })}</p>

@@ -26,6 +26,7 @@ import {
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupDelivery, MessageDetail } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, mq, topicLink } from './api.ts'
 import { formatBody } from './body-text.ts'
 import { DeadDialogs } from './dialogs.tsx'
@@ -51,11 +52,11 @@ const tones: Readonly<Record<string, Tone>> = {
 }
 
 export function MessagePage({ fields: { topic = '', id = '' } }: PageProps): ReactNode {
-  useTitle(`${topic} ${id}`)
+  useTitle(`${toWrittenTopic(topic)} ${id}`)
   return (
     <>
       <BackLink to={topicLink({ topic })}>
-        <span className="mq-name">{topic}</span>
+        <span className="mq-name">{toWrittenTopic(topic)}</span>
       </BackLink>
       <Found query={useAnswer(mq, 'message', { topic, id })}>
         {(detail) => (
@@ -91,7 +92,7 @@ function Head({ detail }: DetailProps): ReactNode {
   return (
     <div className="panel stack mq-name">
       <div className="head-row">
-        <h1>{offset === null ? topic : `${topic} @${offset}`}</h1>
+        <h1>{offset === null ? toWrittenTopic(topic) : `${toWrittenTopic(topic)} @${offset}`}</h1>
         {state === 'stored' ? null : <Label tone="waiting">{t(`is.${state}`)}</Label>}
         <span className="xid head-row-end">
           <code>{id}</code>
@@ -112,7 +113,7 @@ function Head({ detail }: DetailProps): ReactNode {
           ],
           [t('tag'), detail.tag || null],
           [t('orderKey'), detail.orderKey || null],
-          [t('origin'), link(originTopic, topicLink({ topic: originTopic }))],
+          [t('origin'), link(toWrittenTopic(originTopic), topicLink({ topic: originTopic }))],
           [t('transaction'), link(xid, linkTo('/transactions/:xid', { xid }))],
           [t('trace'), link(traceId && t('showTrace'), linkTo('/traces/:traceId', { traceId }))],
         ]}

@@ -11,6 +11,7 @@ import {
 import { addressOf, type Localizer } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { GroupView } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, mq } from './api.ts'
 import { queueMessages } from './messages.ts'
 
@@ -27,7 +28,7 @@ export const delays = {
       .filter(({ lagMs }) => lagMs >= lateMs)
       .slice(0, maxRowsOnCard)
       .map(({ topic, group, lagMs }) =>
-        t('late', { topic, group, duration: format.duration(lagMs) }),
+        t('late', { topic: toWrittenTopic(topic), group, duration: format.duration(lagMs) }),
       ),
 }
 
@@ -54,7 +55,7 @@ export function QueueCard(): ReactNode {
                 .map((one) => (
                   <li key={groupLink(one)}>
                     <a style={{ overflowWrap: 'anywhere' }} href={groupLink(one)}>
-                      {one.topic} → {one.group}
+                      {toWrittenTopic(one.topic)} → {one.group}
                     </a>
                     <GroupLabel group={one} />
                   </li>

@@ -20,6 +20,7 @@ import { useMessages, type Column, type PageProps } from '@settee/console/intern
 import { Button, Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { MessageView, TopicDetail } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { messageLink, mq } from './api.ts'
 import { Notices } from './notices.tsx'
 import { pageMessages } from './page-messages.ts'
@@ -29,7 +30,7 @@ const pageLength = 20
 
 export function TopicPage({ fields: { topic = '', from = '' } }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  useTitle(topic)
+  useTitle(toWrittenTopic(topic))
   return (
     <>
       <BackLink to={linkTo('/topics')}>{t('nav')}</BackLink>
@@ -60,7 +61,7 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
   return (
     <div className="panel stack">
       <div className="head-row">
-        <h1>{topic}</h1>
+        <h1>{toWrittenTopic(topic)}</h1>
         <div className="head-row head-row-end">
           <SendDialog topic={topic} />
           {groupCount + delayedCount + halfCount > 0 ? null : (
@@ -69,7 +70,7 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
               method="remove"
               request={{ topic }}
               action={t('remove')}
-              subject={topic}
+              subject={toWrittenTopic(topic)}
               onDone={() => follow(linkTo('/topics'))}
             >
               <p>{t('removeHint')}</p>
@@ -103,7 +104,7 @@ function SendDialog({ topic }: { readonly topic: string }): ReactNode {
       method="send"
       request={{ topic, ...fields, keys: fields.keys || [] }}
       action={t('send')}
-      subject={topic}
+      subject={toWrittenTopic(topic)}
       isReady={fields.body !== ''}
     >
       <label>

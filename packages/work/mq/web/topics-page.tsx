@@ -16,6 +16,7 @@ import {
 } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { TopicView } from '../src/api.ts'
+import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { mq, topicLink } from './api.ts'
 import { Replicas } from './replicas.tsx'
 import { Notices } from './notices.tsx'
@@ -57,9 +58,9 @@ function Lists(props: { readonly all: readonly TopicView[]; readonly text: strin
   const matchesFilter = (name: string): boolean =>
     name.toLowerCase().includes(text.trim().toLowerCase())
   const groups = (useAnswer(mq, 'lag').data ?? []).filter((one) =>
-    matchesFilter(`${one.topic} ${one.group}`),
+    matchesFilter(`${one.topic} ${toWrittenTopic(one.topic)} ${one.group}`),
   )
-  const topics = allTopics.filter(({ topic }) => matchesFilter(topic))
+  const topics = allTopics.filter(({ topic }) => matchesFilter(`${topic} ${toWrittenTopic(topic)}`))
   const overflowNote = ({ length }: readonly unknown[]) =>
     length > maxRows ? t('more', { count: length - maxRows }) : undefined
   return (
@@ -113,7 +114,7 @@ function useColumns(): readonly Column<TopicView>[] {
       place: 'lead',
       render: (one) => (
         <a className="row-link mq-name" href={topicLink(one)}>
-          <Breakable text={one.topic} />
+          <Breakable text={toWrittenTopic(one.topic)} />
         </a>
       ),
     },

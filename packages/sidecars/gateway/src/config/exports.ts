@@ -5,7 +5,7 @@ import { maxOfferedCount, offerFor } from '../link/offer.ts'
 import { maxPrefaceBytes } from '../link/protocol.ts'
 import type { GatewayConfig, ServiceExport, ServiceImport, TopicImport } from './model.ts'
 import { serviceKeyOf, serviceProtocols } from './names.ts'
-import { quote, readKnownSite, readList, readName } from './values.ts'
+import { quote, readKnownSite, readList, readName, readTopic } from './values.ts'
 
 type Exports = GatewayConfig['exports']
 
@@ -19,7 +19,8 @@ export function readExports(section: Field, sites: readonly string[]): Exports {
   })
   const topics = fields.topics.entries().map((field) => {
     const to = isFields(field.value) ? field.keys(['to']).to : field
-    const name = readName(field, 'topic', field.key)
+    const name = readTopic(field, field.key)
+    claim(seen, `topic ${name}`, field, 'list each topic once')
     return { name, to: readSome(to, (item) => readKnownSite(item, sites)) }
   })
   const exports = { services, topics }
@@ -95,8 +96,8 @@ export function readImports(
     }
     for (const item of fields.topics.list()) {
       const names = isFields(item.value) ? item.keys(['name', 'as']) : { name: item, as: item }
-      const name = readName(names.name, 'topic')
-      const as = readName(names.as, 'topic', names.as.text(name))
+      const name = readTopic(names.name)
+      const as = readTopic(names.as, names.as.text(name))
       const remedy = `give it another local name with { name: ${name}, as: ${from}-${name} }`
       claim(seen, `source ${from} ${name}`, item, 'import a topic once')
       claim(seen, `topic ${as}`, item, remedy)

@@ -17,7 +17,10 @@ export const nameForms = {
     pattern: /^[\w$.-]{1,200}$/,
     rule: 'at most 200 letters, digits and the signs _ $ . -',
   },
-  topic: { pattern: /^[\w%|-]{1,127}$/, rule: 'at most 127 letters, digits and the signs _ - % |' },
+  topic: {
+    pattern: /^[\w.%|-]{1,127}$/,
+    rule: 'at most 127 letters, digits and the signs _ - . % |; a dot counts as three',
+  },
   header: { pattern: /^[\w.-]{1,100}$/, rule: 'at most 100 letters, digits and the signs _ . -' },
 } as const
 

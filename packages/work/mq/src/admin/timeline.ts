@@ -3,6 +3,7 @@ import type { TimelineEvent } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import { mqMessages } from '../message-catalog.ts'
 import type { GroupDelivery, MessageDetail } from '../api.ts'
+import { toStoredTopic } from '../protocol/topic-name.ts'
 import type { Store } from '../server/store.ts'
 import { detailOf } from './messages.ts'
 import type { Search } from './search.ts'
@@ -56,14 +57,15 @@ export async function timelineOf(
 }
 
 function* eventsForName({ state }: Store, key: string, at: number): Generator<TimelineEvent> {
-  const count = state.topics.get(key)?.end
+  const topicName = toStoredTopic(key)
+  const count = state.topics.get(topicName)?.end
   if (count !== undefined) {
     const text = `topic with ${several(count, 'message')} in total`
-    const page = pageOf(key)
+    const page = pageOf(topicName)
     yield { at, kind: 'topic', message: text, subject: key, why: '', values: { count }, page }
   }
   for (const { topic, group, lag, leases } of state.subscriptions.values()) {
-    if (topic.name !== key && group !== key) continue
+    if (topic.name !== topicName && group !== key) continue
     const dead = leases.dead.size
     yield {
       at,

@@ -17,6 +17,7 @@ import { quoteName, renderFields, renderTable, section } from '@settee/boot/inte
 import { printableLine, several, type ResponseOf } from '@settee/kit/internal'
 import type { GroupDelivery, GroupView, MessageDetail, MessageView, mqApi } from '../api.ts'
 import { deliveryLabels, replicaLabels } from '../labels.ts'
+import { toWrittenTopic } from '../protocol/topic-name.ts'
 
 type Methods = typeof mqApi.methods
 type Answer<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>
@@ -24,7 +25,7 @@ type Answer<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>
 export function renderTopic(topic: Answer<'topic'>): string {
   return paragraphs(
     renderFields({
-      topic: topic.topic,
+      topic: toWrittenTopic(topic.topic),
       messages: topic.messageTotal,
       delayed: topic.delayedCount,
       half: topic.halfCount,
@@ -85,7 +86,9 @@ function bodyOf({ body, encoding, isCut, problem }: MessageView): string {
 
 export function renderGroups(groups: readonly GroupView[]): string {
   const filterLines = groups.flatMap(({ topic, group, filters = [] }) =>
-    filters.map((one) => printableLine(`${quoteName(group)} in ${quoteName(topic)}: ${one}`)),
+    filters.map((one) =>
+      printableLine(`${quoteName(group)} in ${quoteName(toWrittenTopic(topic))}: ${one}`),
+    ),
   )
   return paragraphs(renderGroupTable(groups), section('Filters', filterLines.join('\n')))
 }
@@ -93,7 +96,7 @@ export function renderGroups(groups: readonly GroupView[]): string {
 function renderGroupTable(groups: readonly GroupView[]): string {
   return renderTable(groups, {
     columns: {
-      topic: (one) => one.topic,
+      topic: (one) => toWrittenTopic(one.topic),
       group: (one) => one.group,
       lag: (one) => one.lag,
       oldest: (one) => (one.lag === 0 ? null : formatAge(one.lagMs)),
@@ -106,7 +109,8 @@ function renderGroupTable(groups: readonly GroupView[]): string {
     optional: ['oldest', 'retrying', 'in flight'],
     empty: 'No group has subscribed yet.',
     footnote: ({ topic, group, failures: [first] }) =>
-      first && `${quoteName(group)} fails at ${quoteName(topic)} @${first.offset}: ${first.reason}`,
+      first &&
+      `${quoteName(group)} fails at ${quoteName(toWrittenTopic(topic))} @${first.offset}: ${first.reason}`,
   })
 }
 

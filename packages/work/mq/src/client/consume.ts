@@ -108,7 +108,7 @@ export function consume<Body>(
     | { readonly create: (ctx: AppContext) => Handler<Body> },
   options: ConsumeOptions = {},
 ): Module {
-  checkTopic(topic)
+  const topicName = checkTopic(topic)
   const plan = planOf(options)
   if (typeof handler !== 'function')
     checkOptionNames('the handler', handler, { create: true }, badOption)
@@ -119,7 +119,7 @@ export function consume<Body>(
     create(ctx, { 'drain-limit': drainLimitMs }) {
       const { group = ctx.identity.name } = options
       checkGroup(ctx, group)
-      if (options.broadcast !== true) claimSubscription(ctx, topic.name, group)
+      if (options.broadcast !== true) claimSubscription(ctx, topicName, group)
       const queueConnection = linkOf(ctx)
       const handle =
         typeof handler === 'function' ? handler : handler.create(applicationContext(ctx))
@@ -134,7 +134,7 @@ export function consume<Body>(
           let source: Source = queueConnection
           if (options.broadcast === true) {
             const { openBroadcast } = await import('./broadcast.ts')
-            const engine = await openBroadcast(ctx, queueConnection.engine, topic.name, groupPlan)
+            const engine = await openBroadcast(ctx, queueConnection.engine, topicName, groupPlan)
             source = { ...source, engine }
           }
           consumer = new Loaded(ctx, source, topic, groupPlan, refuseFactory(handle))

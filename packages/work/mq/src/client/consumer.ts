@@ -27,6 +27,7 @@ import { metrics } from '../metrics.ts'
 import { ack, maxReasonLength, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
+import { toStoredTopic } from '../protocol/topic-name.ts'
 import { contextOf } from './spans.ts'
 import { decodeBody } from './decode-body.ts'
 import { checkBody, type Topic } from './topic.ts'
@@ -35,6 +36,7 @@ import { checkBody, type Topic } from './topic.ts'
 export interface Message {
   /** The same in every attempt and replay. */
   readonly id: string
+  /** As it was given to `topic()`. */
   readonly topic: string
   readonly group: string
   /** For a dead letter in `%DLQ%GROUP`, the topic to which it was first sent. Otherwise empty. */
@@ -184,10 +186,11 @@ export class Consumer<Body> {
     this.#handle = guard.around(`mq:${topic.name}/${group}`, 'inbound', (body: Body, job: Job) => {
       job.controller?.signal.throwIfAborted()
       job.hasBegun = true
-      return handler(body, new HandledMessage(job, group))
+      return handler(body, new HandledMessage(job, topic.name, group))
     })
+    const labels = { topic: toStoredTopic(topic.name), group }
     const secondsOf = (outcome: string) =>
-      metrics.bind(meter, 'settee_mq_handle_seconds', { topic: topic.name, group, outcome })
+      metrics.bind(meter, 'settee_mq_handle_seconds', { ...labels, outcome })
     this.#handleSeconds = { ok: secondsOf('ok'), failed: secondsOf('failed') }
   }
 
@@ -221,7 +224,7 @@ export class Consumer<Body> {
     const { group, tags, filter, maxAttempts, startsAtEnd, concurrency } = this.#plan
     const { signal } = this.#stopping
     const terms = { group, tags, filter, maxAttempts, startsAtEnd }
-    const request = { ...terms, topic: this.#topic.name, leaseMs, waitMs }
+    const request = { ...terms, topic: toStoredTopic(this.#topic.name), leaseMs, waitMs }
     for (let failures = 0; !signal.aborted;) {
       // Pending acknowledgements may overlap the next receive. To keep them from accumulating,
       // those beyond `concurrency` occupy handler slots.
@@ -464,10 +467,10 @@ class HandledMessage implements Message {
   readonly sentAt: Date
   readonly #job: Job
 
-  constructor(job: Job, group: string) {
+  constructor(job: Job, topic: string, group: string) {
     const { message, attempt } = job.delivery
     this.id = message.id
-    this.topic = message.topic
+    this.topic = topic
     this.group = group
     this.originTopic = message.originTopic
     // An id is unique only within the topic to which the message was first sent.

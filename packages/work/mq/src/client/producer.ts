@@ -184,7 +184,7 @@ class Sender implements Producer {
   }
 
   readonly recall: Producer['recall'] = async (topic, recallHandle) => {
-    checkTopic(topic)
+    const topicName = checkTopic(topic)
     if (currentContext().xid !== undefined) {
       throw mqError(
         'SETTEE_MQ_UNSUPPORTED',
@@ -196,7 +196,7 @@ class Sender implements Producer {
         'recall() needs the recallHandle of a delayed message that was sent outside tx.run',
       )
     }
-    return this.#queueConnection.engine.recall(topic.name, recallHandle)
+    return this.#queueConnection.engine.recall(topicName, recallHandle)
   }
 
   async #send(
@@ -205,17 +205,17 @@ class Sender implements Producer {
     options: SendOptions,
     context: RequestContext,
   ): Promise<Sent> {
-    checkTopic(topic)
+    const topicName = checkTopic(topic)
     checkOptionNames('send()', options, optionNames, badOption)
     const {
       id = this.#idPrefix + (this.#idCounter++).toString(16).toUpperCase().padStart(12, '0'),
     } = options
-    const span = this.#ctx.tracer.open('producer', `send ${topic.name}`, context.span)
-    describeMessage(span, this.#queueConnection.system, topic.name, id)
+    const span = this.#ctx.tracer.open('producer', `send ${topicName}`, context.span)
+    describeMessage(span, this.#queueConnection.system, topicName, id)
     try {
       const messageContext = span === undefined ? context : { ...context, span }
       const message = this.#createEnvelope(
-        topic.name,
+        topicName,
         id,
         encodeBody(topic, body),
         options,

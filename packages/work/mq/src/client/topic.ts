@@ -8,6 +8,7 @@ import {
 } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
 import { checkText, maxBodyBytes } from '../protocol/message.ts'
+import { toStoredTopic } from '../protocol/topic-name.ts'
 
 /** Options of {@link topic}. */
 export interface TopicOptions<Body> {
@@ -36,11 +37,12 @@ export interface Topic<Body> extends TopicOptions<Body> {
  * export const mails = topic('mails', { schema: v.object({ to: v.string() }) })
  * ```
  *
- * @param name 1 to 127 letters, digits or `_ - % |`, as RocketMQ allows.
+ * @param name 1 to 127 letters, digits or `_ - . % |`. A dot is stored as `%2E`, because RocketMQ
+ *   allows none, and counts as three characters.
  * @throws SETTEE_MQ_BAD_OPTION.
  */
 export function topic<Body>(name: string, options: TopicOptions<Body> = {}): Topic<Body> {
-  checkText('topic', name)
+  checkTopic({ name })
   checkOptionNames('topic()', options, { schema: true, format: true }, badOption)
   const { format = 'json' } = options
   if (!['json', 'bytes'].includes(format))
@@ -51,11 +53,15 @@ export function topic<Body>(name: string, options: TopicOptions<Body> = {}): Top
 /**
  * Rejects a topic name that is passed as a plain string. Other queue libraries accept a string, so
  * callers without type checking may pass one.
+ * @returns the name under which the queue stores the topic.
  */
-export function checkTopic(topicOrName: Topic<unknown> | string): void {
+export function checkTopic(topicOrName: Topic<unknown> | string): string {
   if (typeof topicOrName === 'string')
     throw badOption(`pass topic('${topicOrName}') instead of the topic name`, 'topic')
-  checkText('topic', topicOrName.name)
+  const { name } = topicOrName
+  const stored = typeof name === 'string' ? toStoredTopic(name) : name
+  checkText('topic', stored)
+  return stored
 }
 
 /** Returns a copy, so later changes to `body` do not affect the message. */

@@ -113,7 +113,7 @@ const printable = 'printable characters'
  * Lone surrogates are rejected, because they would be read back from disk as a different character.
  */
 const rules = {
-  topic: [/^[\w%|-]{1,127}$/, `1 to 127 ${letters}`],
+  topic: [/^[\w%|-]{1,127}$/, `1 to 127 ${letters} (a dot is stored as %2E)`],
   group: [/^[\w%|-]{1,120}$/, `1 to 120 ${letters}`],
   id: [/^[!-~]{1,128}$/, '1 to 128 ASCII characters without spaces'],
   tag: [

@@ -1,0 +1,18 @@
+/**
+ * A topic with a dot has two spellings. RocketMQ and earlier releases allow no dot, so it is stored
+ * and sent in the form that the runtime gives it. Convert a name where it enters from a user.
+ *
+ *     written: invoice.paid        stored: invoice%2Epaid
+ */
+
+/** Returns a stored name unchanged. */
+export function toStoredTopic(name: string): string {
+  if (!name.includes('.')) return name
+  return name.replaceAll(/%(?=[\dA-F]{2})/g, '%25').replaceAll('.', '%2E')
+}
+
+/** The spelling for users to read. {@link toStoredTopic} reverses it. */
+export function toWrittenTopic(stored: string): string {
+  const written = stored.replaceAll('%2E', '.').replaceAll('%25', '%')
+  return toStoredTopic(written) === stored ? written : stored
+}
