@@ -15,3 +15,4 @@ export { defaultMaxDisplacedIds, describeIdShortage } from './core/displaced-ids
 export { DisplacedIds, hashName } from './core/displaced-ids.ts'
 export { InternalRecentIds, visitRecentHashes } from './core/recent-ids.ts'
 export { enterContext } from './request/context.ts'
+export { parseWithLongNumbers } from './text/long-numbers.ts'

@@ -53,7 +53,7 @@ const tagDecoders: Readonly<Record<string, (content: unknown, depth: number) => 
 /** Replaces the tags in parsed JSON with their values. */
 function readTags(value: unknown, depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (depth === 0) throw new Error(`it is nested more than ${maxDepth} levels deep`)
+  if (depth === 0) throw new RangeError(`it is nested more than ${maxDepth} levels deep`)
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) value[i] = readTags(value[i], depth - 1)
     return value

@@ -1,6 +1,12 @@
 /** Values by key, with ETags, expiry and transactions, as JSON or as bytes. */
 import type { AppContext } from '@settee/boot/internal'
-import { checkOptionNames, messageOf, numberOption, parseExactJson } from '@settee/kit/internal'
+import {
+  checkOptionNames,
+  Literal,
+  messageOf,
+  numberOption,
+  parseWithLongNumbers,
+} from '@settee/kit/internal'
 import type { Expected, StoredValue, WriteOperation } from './backend.ts'
 import { badOption, stateError } from './errors.ts'
 import { checkText, qualify, quote, stateLimits, tooLarge, ttlRange } from './limits.ts'
@@ -182,9 +188,10 @@ const jsonCodec: Codec<unknown> = {
   decode({ value, etag, expiresAtMs }, key) {
     try {
       const text = utf8.decode(value)
-      const parsed: unknown = JSON.parse(text)
       // Another language may have stored a 64-bit id, which the next write would store rounded.
-      if (/[\d.]{16}/.test(text)) parseExactJson(text, 'the value')
+      const parsed = parseWithLongNumbers(text, (source) =>
+        new Literal(source, Number(source), () => 'the value').toValue(),
+      )
       return { value: parsed, etag, expiresAtMs }
     } catch (cause) {
       // The message omits the cause, which quotes the value.

@@ -1,9 +1,7 @@
 /** Reads and writes JSON for peers in other languages without changing any value. */
 import { readValue, writeValue } from '@settee/bolt/internal'
-import { Literal } from '@settee/kit/internal'
+import { Literal, parseWithLongNumbers } from '@settee/kit/internal'
 
-/** Matches numbers that a double may not represent exactly: over 15 digits, or a large exponent. */
-const longNumberPattern = /(?:^|[:,[\s])-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})/
 /** Matches the client ids that `clientIdOf` creates. */
 const setteeProducerPattern = /@.*\/[\da-f]{8}$/
 
@@ -15,9 +13,9 @@ const setteeProducerPattern = /@.*\/[\da-f]{8}$/
  *   written was a JavaScript number, and stays a number.
  */
 export function readExact(text: string, producer: string): unknown {
-  if (text.startsWith('~') || !longNumberPattern.test(text)) return readValue(text)
-  return JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
-    if (typeof value !== 'number') return value
+  if (text.startsWith('~')) return readValue(text)
+  return parseWithLongNumbers(text, (source) => {
+    const value = Number(source)
     if (!/^-?\d+$/.test(source)) return new Literal(source, value, String).isExact ? value : source
     if (
       Number.isSafeInteger(value) ||
