@@ -22,10 +22,16 @@ export function parseOptions(schema: ConfigSchema, argv: readonly string[]): Par
   if (isChange && argv.some((argument) => argument.includes('\ufffd'))) {
     throw usageError('an argument is not UTF-8; set the terminal to that encoding')
   }
-  const { config, positional } = parseConfig(schema, { argv, env, otherKeys })
+  // After `--`, a name such as `--help` is not a flag.
+  const flagsEnd = argv.includes('--') ? argv.indexOf('--') : argv.length
+  const { config, positional } = parseConfig(schema, {
+    argv: argv.slice(0, flagsEnd),
+    env,
+    otherKeys,
+  })
   // With --offline a command contacts no control plane, so nothing goes into the change log.
   if (isChange && config['by'] === '' && config['offline'] !== true) {
     throw usageError('the change log needs your name; give it with --by NAME')
   }
-  return { options: config, positional }
+  return { options: config, positional: [...positional, ...argv.slice(flagsEnd + 1)] }
 }

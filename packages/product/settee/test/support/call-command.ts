@@ -16,12 +16,15 @@ export interface CalledCommand {
   readonly render: () => string
 }
 
-/** @param line the arguments, separated by single spaces. A change is made by "ada". */
-export async function callCommand(url: string, line: string): Promise<CalledCommand> {
-  const { command, args } = (await findCommand(line.split(' ')))!
+/** @param line the arguments, as a list or separated by single spaces. A change is made by "ada". */
+export async function callCommand(url: string, line: string | string[]): Promise<CalledCommand> {
+  const { command, args } = (await findCommand(typeof line === 'string' ? line.split(' ') : line))!
   const { module: moduleName, name, method } = command.api!
   const flags = [`--url=${url}`, ...(isChange(method.http!) ? ['--by=ada'] : [])]
-  const { options, positional } = parseOptions(await command.loadOptions(), [...args, ...flags])
+  const { options, positional } = parseOptions(
+    await command.loadOptions(),
+    args.toSpliced(args.includes('--') ? args.indexOf('--') : args.length, 0, ...flags),
+  )
   const shape = describeRequest(method.requestSchema, method.http)
   const [request] = readRequests(shape, command.usage, options, positional)
   const answer = await createClient(options).call(method, request)

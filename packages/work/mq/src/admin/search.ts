@@ -78,7 +78,9 @@ export class Search {
     const throwNotFound = (message = mqMessages.format('mq.messageNotFound', values)): never => {
       throw mqError('SETTEE_MQ_NOT_FOUND', message)
     }
-    if (/^@\d+$/.test(id)) return (await readOffset(Number(id.slice(1)))) ?? throwNotFound()
+    // An id may have the form of an offset too.
+    const givenOffset = Number(/^@(\d+)$/.exec(id)?.[1])
+    if (givenOffset < topic.end) return (await readOffset(givenOffset)) ?? throwNotFound()
     const name = nameOf(topic, id)
     if (recent.find(endOf(name)) === 0)
       throwNotFound(mqMessages.format('mq.messageCancelled', values))
