@@ -15,6 +15,7 @@ import {
   checkEntryImports,
   checkEntryPoints,
 } from './tidy/api-rules.ts'
+import { checkCompatCode } from './tidy/compat-rules.ts'
 import { checkCycles } from './tidy/cycle-rules.ts'
 import { checkLinks, checkMachinePaths, checkTranslations } from './tidy/document-rules.ts'
 import { checkGroups } from './tidy/group-rules.ts'
@@ -95,6 +96,7 @@ const steps: readonly Step[] = [
   tidy('entry points', 'see CONTRIBUTING.md#the-public-api', checkEntryPoints),
   tidy('doc comments', 'tell users what the export is for', checkDocComments),
   tidy('deprecated entries', 'export it from src/internal.ts instead', checkDeprecatedEntries),
+  tidy('compatibility code', 'see docs/contributing/deprecated-names.md', checkCompatCode),
   tidy('internal imports', 'see CONTRIBUTING.md#the-public-api', checkEntryImports),
   tidy('readmes', 'every package has a README.md', checkReadmes),
   tidy('file names', 'kebab-case, and a word that says what is inside', checkFileNames),

@@ -113,6 +113,7 @@ function createPackage(): void {
     ...model,
     name: `@settee/${name}`,
     description: 'Greets users and counts the greetings.',
+    sideEffects: false,
     exports: Object.fromEntries(
       Object.entries(entries).map(([entry, file]) => [
         entry,

@@ -50,14 +50,15 @@
     closeWhenRevoked, Connection, ConnectionCallers, type ConnectionHandler, type ConnectionLimits,
     type ConnectionOptions, describeCertificate, Dialer, type DialerOptions, type DialTarget,
     type Encoder, type Environment, type FastBuffer, fetchOutside, findCaller, findProxy,
-    formatAddress, type FrameLength, type FrameSink, FrameSplitter, Gate, type GateRequest,
-    HttpListener, type HttpListenerOptions, httpModuleFor, type IdleOptions, type IdleWatchOptions,
-    isLoopback, listen, Listener, type ListenerOptions, listEquivalents, type Long, openProxyTunnel,
-    type Origin, originOf, parseAddress, peekFirstByte, PendingCalls, proofContractHeader,
-    ProofWaiter, proxyAgentFor, readBody, readTarget, type RequestHeaders, TimerWheel,
-    type TimerWheelOptions, type Trust, uncountedRequests, watchIdle, WheelEntry, wireError,
+    formatAddress, type FrameLength, type FrameSink, FrameSplitter, Admission as Gate,
+    type AdmissionRequest as GateRequest, HttpListener, type HttpListenerOptions, httpModuleFor,
+    type IdleOptions, isLoopback, listen, Listener, type ListenerOptions, listEquivalents,
+    type Long, openProxyTunnel, type Origin, originOf, parseAddress, peekFirstByte, PendingCalls,
+    proofContractHeader, ProofWaiter, proxyAgentFor, readBody, readTarget, type RequestHeaders,
+    TimerWheel, type TimerWheelOptions, type Trust, uncountedRequests, WheelEntry, wireError,
     wireErrors
   '@settee/protobuf/internal': encodeMessage, ProtobufReader, ProtobufWriter
+  ./src/compat/idle-watch.ts: type IdleWatchOptions, watchIdle
 '@settee/wire/messages':
   ./src/message-catalog.ts: wireCatalog
 '@settee/wire/protobuf-schema':
@@ -69,7 +70,8 @@
     Accounts, addNetwork, type Certificate, type CertificateOptions, createCertificate,
     type CredentialFiles, Credentials, isFull, isListed, Networks, parseCertificates,
     proxyHeaderLength, readValidityPeriod, type Refusal, refusals, StrictAdmission,
-    type StrictAdmissionOptions, StrictGate, type StrictGateOptions
+    type StrictAdmissionOptions, StrictAdmission as StrictGate
+  ./src/secure/strict-admission.ts: type StrictGateOptions
 '@settee/wire/testing':
   ./src/testing.ts: startProxy
 
@@ -134,16 +136,17 @@
     accessDeniedCode, type Answerer, type BoltAnswer, BoltCall, type BoltDialect, boltErrors,
     BoltFrame, BoltPeer, type BoltPeerOptions, boltV1, boltV2, boltV2Crc, boltV2Revision1, Caller,
     type CallerOptions, clientIdOf, codecId, commandCode, type ContentCodec, createBytesCodec,
-    createExchangeDoor, createExchangeListener, createHeaderKey, createPrecheck,
-    createRequestTemplate, createResponseTemplate, decodeHeaders, defaultMaxFrameBytes,
-    defineProtocol, type DoorHouse, encodeHeartbeat, encodeHeartbeatAck, exchange, type Exchange,
-    type ExchangeServerContext, findFieldEnd, frameCrc, FrameEncoder, type FrameEncoderOptions,
-    frameLength, frameType, type HeaderKey, HeaderReader, hello, holdContent, internedText,
-    isSameService, jsonCodec, maxCallsAtOnce, maxSectionBytes, type Protocol, readValue,
-    requestBaggagePrefix, type RequestTemplate, type RequestTemplateOptions, responseBaggagePrefix,
-    responseStatus, responseStatusName, type ResponseStatusName, type ResponseTemplate,
-    type ResponseTemplateOptions, sessionIdOf, sofaHeader, type SofaHeaderKeys, sofaRequestClass,
+    createExchangeListener, createHeaderKey, createPrecheck, createRequestTemplate,
+    createResponseTemplate, decodeHeaders, defaultMaxFrameBytes, defineProtocol, encodeHeartbeat,
+    encodeHeartbeatAck, exchange, type Exchange, type ExchangeServerContext, findFieldEnd, frameCrc,
+    FrameEncoder, type FrameEncoderOptions, frameLength, frameType, type HeaderKey, HeaderReader,
+    hello, holdContent, internedText, isSameService, jsonCodec, maxCallsAtOnce, maxSectionBytes,
+    type Protocol, readValue, requestBaggagePrefix, type RequestTemplate,
+    type RequestTemplateOptions, responseStatus, responseStatusName, type ResponseStatusName,
+    type ResponseTemplate, type ResponseTemplateOptions, sessionIdOf, sofaRequestClass,
     sofaResponseClass, valueCodec, type Visit, writeValue
+  ./src/compat/exchange.ts: createExchangeDoor, type DoorHouse
+  ./src/compat/sofa.ts: responseBaggagePrefix, sofaHeader, type SofaHeaderKeys
 
 '@settee/dubbo':
   ./src/internal.ts: >-
@@ -239,7 +242,8 @@
 '@settee/dbproxy/proxy':
   ./src/proxy.ts: >-
     auditVariable, createProxyApp, dialectOf, explain, findRules, loadDialect, proxySettings,
-    type ProxySettings, readAudit, renderAudit, resolveRuleLiterals, runMove, verdicts
+    type ProxySettings, readAudit, renderAudit, resolveRuleLiterals, verdicts
+  ./src/compat/run-move.ts: runMove
 
 '@settee/jraft/cli':
   ./src/cli.ts: cli
@@ -292,7 +296,8 @@
 '@settee/cluster/api':
   ./src/api.ts: clusterApi, type NodeRow, type Nodes, type RaftView
 '@settee/cluster/backup':
-  ./src/backup.ts: isRaftUrl, openEngine, readCut, readRaftCut, writeCut, writeRaftCut
+  ./src/backup.ts: isRaftUrl, openEngine, readRaftCut, writeCut, writeRaftCut
+  ./src/compat/read-cut.ts: readCut
 '@settee/cluster/module':
   ./src/module.ts: cluster
 '@settee/cluster/testing':
@@ -316,7 +321,8 @@
     keepContext, limitAnswers, type Link, type LinkReader, type LinkRow, maxNameLength, memoize,
     onSettled, type Outcome, type OutsideWrites, outsideXid, override, type Reader, refuse,
     type RoutedSession, type RouteOutcome, runOutside, spanAbove, type Statement,
-    type StatementWatch, type Summary, tellEnd, trackStatement, WatchedStatement, watchStatement
+    type StatementWatch, type Summary, onSettled as tellEnd, trackStatement, WatchedStatement,
+    watchStatement
 '@settee/drivers/mysql':
   ./src/mysql/index.ts: >-
     adoptConnection, type ApplicationSession, asSent, type AtConnection, type Attach,
@@ -328,19 +334,21 @@
     type MysqlTarget -> settee/at/mysql, type OwnSession, type QueryCommand, type QueryFactory,
     type RawResult, type RawValue, readsBinaryLog, type ResultHeader, ServerStatus,
     type SessionState, socketlessOptions, sourceBeside, type StatementCall, type StatementResult,
-    type StatementText, unplugged, writeLiteral, writeValues
+    type StatementText, socketlessOptions as unplugged, writeLiteral, writeValues
 '@settee/drivers/postgres':
   ./src/postgres/index.ts: >-
-    addressOf, addTransaction, asPool, type AtPool -> settee/at/postgres, besidePool,
-    type ClientMode, type Connection, createPhaseTwoPool, createSpareConnection, type DriverClient,
-    type DriverQuery, type Handled, ignoreError, interceptClient, interceptPool, interceptSql,
-    isDriverPool, isIntercepted, isPgClient, isPostgresJs, type JsRoot, keepCalls,
-    type LeadingStatement, limitPool, openBeside, openLike, openSeparate, openSeparateSql,
-    openSqlBeside, type PgClient, type PgClientLike, type PgField, type PgMode, type PgModuleLike,
-    type PgPool, type PgQuery, type PgResult, type PgSession, type PgSingle, type PhaseTwoPool,
-    type PlainQuery, type PlainQueryClass, type PoolBeside, type PostgresJsLike, queryClassOf,
-    queueOf, quoteIdentifier, rawText, runOnce, type SpareConnection, type SqlMode, sqlState,
-    transactionStatus, withConnection, withOwn, wrapModule
+    addressOf, addTransaction, asPool, type AtPool -> settee/at/postgres,
+    createPhaseTwoPool as besidePool, type ClientMode, type Connection, createPhaseTwoPool,
+    createSpareConnection, type DriverClient, type DriverQuery, type Handled, ignoreError,
+    interceptClient, interceptPool, interceptSql, isDriverPool, isIntercepted, isPgClient,
+    isPostgresJs, type JsRoot, keepCalls, type LeadingStatement, limitPool,
+    openSeparate as openBeside, openLike, openSeparate, openSeparateSql,
+    openSeparateSql as openSqlBeside, type PgClient, type PgClientLike, type PgField, type PgMode,
+    type PgModuleLike, type PgPool, type PgQuery, type PgResult, type PgSession, type PgSingle,
+    type PhaseTwoPool, type PlainQuery, type PlainQueryClass, type PhaseTwoPool as PoolBeside,
+    type PostgresJsLike, queryClassOf, queueOf, quoteIdentifier, rawText, runOnce,
+    type SpareConnection, type SqlMode, sqlState, transactionStatus, withConnection, withOwn,
+    wrapModule
   ./src/postgres/routed/classes.ts: >-
     type ClientClass, type DriverPool, extendClient, extendPool, type PoolClass
 
@@ -394,7 +402,7 @@
   ./src/span-tree.ts: >-
     buildSpanTree, endOf, findCauses, type SpanNode, type SpanTree, withDescendants
 '@settee/observe/store':
-  ./src/store.ts: observeAll, type StoreInstance, storeOf, type StorePart
+  ./src/store.ts: observeAll, type StoreInstance, storeOf, type StoreInstance as StorePart
 '@settee/observe/testing':
   ./src/testing.ts: makeBigTrace, makeHostileTrace, spanAt, traceOf
 '@settee/observe/threads':
@@ -419,36 +427,37 @@
     startKvServer -> settee/kv, type WatchOptions -> settee/kv
 
 '@settee/console/api':
-  ./src/api.ts: >-
+  ./src/compat/api.ts: >-
     type Branch, type Cells, type Component, type DirtyRow, type DirtyRows, type Endpoint,
     type Lock, type Overview, type RepairChoice, type RepairOrder, type SeriesPoint,
     type ServiceCounts, type ServiceDetail, type ServiceSummary, type Subscriber,
     type TimelineEntry, type TimelineKind, type TransactionCounts, type TransactionDetail,
     type TransactionPage, type TransactionState, type TransactionSummary, type Wait
 '@settee/console':
-  ./src/internal.ts: buildConsole, consoleDir, consoleErrors
+  ./src/internal.ts: consoleDir
+  ./src/compat/build-console.ts: buildConsole, consoleErrors
 '@settee/console/messages':
   ./web/messages/index.ts: >-
-    capitalize, createFormat, createTranslate, defineMessages, defineWords, extendMessages,
-    extendWords, type Format, type Language, type Messages, type Translate, translateCatalog,
-    type Words
+    capitalize, createFormat, createTranslate, defineMessages, defineMessages as defineWords,
+    extendMessages, extendMessages as extendWords, type Format, type Language, type Messages,
+    type Translate, translateCatalog, type Messages as Words
 '@settee/console/web':
   ./web/index.ts: >-
     addressOf, type Api, ApiError, ApplicationLink, applicationLinkOf, ApplicationPanels,
     applicationPattern, ArchivePager, archivePresets, askLogin, BackLink, Breakable, Card, change,
     ChangeTable, type ChartMark, Choice, CodeSnippet, type Column, CopyButton, type CountProps,
     Counts, defaultPresets, EmptyState, Facts, FilterLinks, follow, Found, type Happening,
-    IncidentNotices, Label, latePage, linkTo, Loaded, type Localizer, NeedNotices, PageHead,
-    type PageProps, Panel, ReasonDialog, RecordTable, SearchField, type Section, SeriesChart,
-    sinceAndUntilOf, type Speaker, StillList, system, timeBoundsOf, Timeline, type TimeRange,
-    timeRangeFields, timeRangeOf, TimeRangePicker, type Tone, useAnswer, useChange, useMessages,
-    useModuleMessage, usePerson, useSections, useServerNow, useTell, useTitle, useUser, useWidth,
-    useWords
+    IncidentNotices, Label, latePage, linkTo, Loaded, type Localizer, PageHead, type PageProps,
+    Panel, ReasonDialog, RecordTable, SearchField, type Section, SeriesChart, sinceAndUntilOf,
+    StillList, system, timeBoundsOf, Timeline, type TimeRange, timeRangeFields, timeRangeOf,
+    TimeRangePicker, type Tone, useAnswer, useChange, useMessages, useModuleMessage, useSections,
+    useServerNow, useTitle, useUser, useWidth
+  ./web/compat/aliases.ts: NeedNotices, usePerson, useTell, useWords, type Speaker
 '@settee/console/words':
   ./web/messages/index.ts: >-
-    capitalize, createFormat, createTranslate, defineMessages, defineWords, extendMessages,
-    extendWords, type Format, type Language, type Messages, type Translate, translateCatalog,
-    type Words
+    capitalize, createFormat, createTranslate, defineMessages, defineMessages as defineWords,
+    extendMessages, extendMessages as extendWords, type Format, type Language, type Messages,
+    type Translate, translateCatalog, type Messages as Words
 
 '@settee/server/application':
   ./src/application.ts: createApp -> settee
@@ -529,14 +538,14 @@
   ./src/config/document.ts: >-
     checkMeshDocument, type MeshDocument, readMeshFile, readMeshText, resolveMeshDocument
 '@settee/mesh/embed':
-  ./src/compat.ts:
+  ./src/compat/members.ts:
   ./src/embed/index.ts: >-
     afterWrites, type BoltCall, type Cause, createFailure, createResolver, defaultLimits,
     defaultRetry, type Dial, type DubboCall, type Exchange, type Failure, fastjson2, type FrameCall,
     type Http2Exchange, type Interceptor, keepAlive, MeshProxy, quote, Registrations,
     type ResolvedEndpoint, type Resolver, sidecarAlpn, upstreamDefaults
 '@settee/mesh/module':
-  ./src/compat.ts:
+  ./src/compat/members.ts:
   ./src/module.ts: SidecarInstance, sidecarModule, type SidecarModuleOptions
 '@settee/mesh/run':
   ./src/run/command.ts: listRunOptions, runSidecar
@@ -586,17 +595,21 @@
     barrierIdOf, type BarrierInterceptor, barrierLabelOf, type BranchDefinition, type BranchKey,
     type BranchPort, type BranchRegistration, BranchStatus, BranchType, branchXid -> settee/kit,
     type ChangedRow, type ChangedRows, defineBranch, type DirtyRow, type DirtyRows, formatLockKeys,
-    interceptBarrier, isTableMissing, type JoinOptions, lockOnlyXid -> settee/kit, longOf, oversee,
-    type Overseer, parseLockKeys, Passages, type RepairChoice, repairChoices, type Resource,
+    interceptBarrier, isTableMissing, type JoinOptions, lockOnlyXid -> settee/kit, longOf,
+    interceptBarrier as oversee, type BarrierInterceptor as Overseer, parseLockKeys,
+    BarrierCallTracker as Passages, type RepairChoice, repairChoices, type Resource,
     type ResourceHost, runInNewBranch, type TransactionHost, txError, txMessageCatalog,
     type UndoLogKey
 '@settee/tx/server':
   ./src/server.ts: >-
-    type CoordinatorOptions, type CoordinatorState, countTransactions, createTxServer,
-    describeTransaction, listTransactions, type LockWaitView, type RepairChoice, type RepairOrder,
-    type RepairRequest, type ResolveOrder, type ResolveRequest, type RetryOrder, type RetryRequest,
+    type CoordinatorOptions, type CoordinatorState, createTxServer, type LockWaitView,
+    type RepairRequest as RepairOrder, type RepairRequest, type ResolveRequest as ResolveOrder,
+    type ResolveRequest, type RetryRequest as RetryOrder, type RetryRequest, type TxServer,
+    type TxServerOptions
+  ./src/compat/read-model.ts: >-
+    countTransactions, describeTransaction, listTransactions, type RepairChoice,
     type TransactionCounts, type TransactionDetail, type TransactionPage, type TransactionQuery,
-    type TransactionSummary, type TxServer, type TxServerOptions
+    type TransactionSummary
 
 '@settee/xa/check':
   '@settee/server/internal/tx-check': checkDatabase, type CheckOptions
@@ -605,15 +618,17 @@
 
 '@settee/mq/api':
   ./src/api.ts: >-
-    applicationsOfGroup, CopyView, DamagedFile, DeadLetter, Fate, GroupDelivery, GroupView,
-    isGroupOf, Life, LostMessage, MessageDetail, MessageList, MessageView, Move, mqApi, Quarantined,
-    ReplicaView, type Terms, TopicDetail, TopicView
+    applicationsOfGroup, ReplicaView as CopyView, DamagedFile, DeadLetter, GroupDelivery as Fate,
+    GroupDelivery, GroupView, isGroupOf, MessageDetail as Life, LostMessage, MessageDetail,
+    MessageList, MessageView, Move, mqApi, Quarantined, ReplicaView, type Terms, TopicDetail,
+    TopicView
 '@settee/mq/backup':
-  ./src/backup.ts: checkCopy, checkReplica, quarantineDirAt, type QueueRepair, repairQueue
+  ./src/backup.ts: >-
+    checkReplica as checkCopy, checkReplica, quarantineDirAt, type QueueRepair, repairQueue
 '@settee/mq/cli':
   ./src/cli.ts: cli, renderDamagedFiles, renderLost
 '@settee/mq/module':
-  ./src/module.ts: brokerOf, entrancesOf, mq, queueListenersOf, verifyQueueFile
+  ./src/module.ts: brokerOf, queueListenersOf as entrancesOf, mq, queueListenersOf, verifyQueueFile
 '@settee/mq/relay':
   ./src/relay.ts: >-
     blankEnvelope, checkEnvelope, createRelay, type Envelope, type ExportBatch, isSamePosition,
@@ -638,14 +653,17 @@
 '@settee/scheduler/api':
   ./src/api.ts: >-
     Edited, FiringDetail, FiringView, formatTimes, ImportRequest, jobApi, JobDetail, JobList,
-    JobView, Log, Mark, ShardView, standingWords, statusLabels, tellTimes, Why, WorkerView
+    JobView, Log, Mark, ShardView, statusLabels as standingWords, statusLabels,
+    formatTimes as tellTimes, Why, WorkerView
 '@settee/scheduler/durable':
   ./src/durable.ts: >-
     type Attempt, BarrierCallTracker, type BarrierInterceptor, type Checkpoint, configOf,
     type DurableApi, type DurableDesk, endedProblem, endedTrouble, HandledRun, interceptBarrier,
     lengthOfEntries, type Letter, linkOf, maxEntriesLength, maxEntryBytes, never, type StoredSignal,
     workerOf
-  '@settee/tx/internal/resource': oversee, type Overseer, Passages
+  '@settee/tx/internal/resource': >-
+    interceptBarrier as oversee, type BarrierInterceptor as Overseer,
+    BarrierCallTracker as Passages
 '@settee/scheduler/managed':
   ./src/managed.ts: configOf, createLink, NotAttemptedError, type PutRequest, Worker
 '@settee/scheduler/module':

@@ -17,6 +17,7 @@ test('specifiers change in every kind of import, and not in comments or strings'
     import '${name}'
     export * from "${name}"
     export { b } from '${name}'
+    declare module '${name}' {}
     type C = import('${name}').C
     const d = [import('${name}'), require('${name}'), import.meta.resolve('${name}'), 'old', load('old')]`
   assert.equal(

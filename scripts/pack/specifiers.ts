@@ -2,8 +2,8 @@
 import { parseSync, Visitor, type Argument, type CallExpression } from 'oxc-parser'
 
 /**
- * Covers `import`, `export … from`, `import()` as a value and as a type, `require()` and
- * `import.meta.resolve()`. Comments and other strings stay as they are.
+ * Covers `import`, `export … from`, `import()` as a value and as a type, `require()`,
+ * `import.meta.resolve()` and `declare module`. Comments and other strings stay as they are.
  *
  * @param path decides the syntax: `.js`, `.ts` or `.d.ts`.
  */
@@ -25,6 +25,7 @@ export function rewriteSpecifiers(
     ExportNamedDeclaration: ({ source }) => note(source),
     ImportExpression: ({ source }) => note(source),
     TSImportType: ({ source }) => note(source),
+    TSModuleDeclaration: ({ id }) => note(id.type === 'Literal' ? id : undefined),
     CallExpression: (call) => note(isResolvingCall(call) ? call.arguments[0] : undefined),
   }).visit(program)
   let result = text

@@ -1,19 +1,17 @@
 /** The rule about cycles among source files. Imports of types and dynamic imports count too. */
 import { posix } from 'node:path'
-import { codeFiles, isAliasFile, isTestFile, type Problem, type Repository } from './repository.ts'
+import { codeFiles, isTestFile, type Problem, type Repository } from './repository.ts'
 import { importsOf } from './source-text.ts'
 
 /** The files that each file imports. */
 type Graph = ReadonlyMap<string, readonly string[]>
 
 /**
- * No file imports itself, directly or through others, unless a file of aliases closes the cycle.
+ * No file imports itself, directly or through others.
  * Only relative imports are followed, because the rule about groups forbids cycles among packages.
  */
 export function checkCycles(repository: Repository): Problem[] {
-  const files = new Set(
-    codeFiles(repository).filter((path) => !isTestFile(path) && !isAliasFile(path)),
-  )
+  const files = new Set(codeFiles(repository).filter((path) => !isTestFile(path)))
   const graph = new Map<string, string[]>()
   for (const path of files) {
     const targets = importsOf(repository.read(path)!)

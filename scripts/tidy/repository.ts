@@ -29,6 +29,8 @@ export interface Manifest {
   readonly private?: boolean
   /** What npm publishes. */
   readonly files?: readonly string[]
+  /** The files that a bundler must keep even if none of their exports is used. */
+  readonly sideEffects?: false | readonly string[]
   readonly exports?: Readonly<Record<string, Readonly<Record<string, string>>>>
   readonly imports?: Readonly<Record<string, Readonly<Record<string, string>>>>
   readonly bin?: Readonly<Record<string, string>>
@@ -132,8 +134,8 @@ export function packageNameOf(path: string): string | undefined {
 
 /**
  * Whether the file only keeps the names of earlier releases working. Their code may have moved to
- * any package, so such a file may import from a later group, and may close a cycle.
+ * any package, so such a file may import from a later group.
  */
 export function isAliasFile(path: string): boolean {
-  return /\/(compat|deprecated)\.ts$|\/src\/deprecated-entries\//.test(path)
+  return /\/(src|web)\/(compat|deprecated-entries)\//.test(path)
 }

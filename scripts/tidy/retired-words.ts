@@ -38,7 +38,7 @@ const patterns = replacements.map(
 )
 
 /** Aliases, their tests, and the programs that also run on earlier releases. */
-const exemptFiles = /^releases\/|\/fixtures\/|\/(compat|deprecated|renamed)[\w.-]*\.tsx?$/
+const exemptFiles = /^releases\/|\/(fixtures|compat)\/|\/(compat|deprecated)[\w.-]*\.tsx?$/
 
 /** No file name and no declared name contains a retired word. */
 export function checkRetiredWords(repository: Repository): Problem[] {

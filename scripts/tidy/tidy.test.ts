@@ -71,7 +71,7 @@ const cases: readonly Case[] = [
       'packages/transactions/tx/package.json': manifest('@settee/tx', {
         optionalDependencies: { '@settee/at': '1.0.0' },
       }),
-      'packages/transactions/tx/src/compat.ts': "import '@settee/at'\nimport '@settee/server'",
+      'packages/transactions/tx/src/compat/at.ts': "import '@settee/at'\nimport '@settee/server'",
       'packages/transactions/tx/src/a.ts': "import '@settee/at'",
       'packages/transactions/at/package.json': manifest('@settee/at', {
         dependencies: { '@settee/tx': '1.0.0' },
@@ -121,13 +121,13 @@ const cases: readonly Case[] = [
     problems: [/^3 files import each other, such as a\.ts -> b\.ts -> c\.ts -> a\.ts$/],
   },
   {
-    title: 'a file of aliases may close a cycle',
+    title: 'compatibility code may not close a cycle',
     rule: checkCycles,
     texts: {
-      'src/a.ts': "import { old } from './deprecated.ts'",
-      'src/deprecated.ts': "import { a } from './a.ts'",
+      'a/src/a.ts': "import { old } from './compat/old.ts'",
+      'a/src/compat/old.ts': "import { a } from '../a.ts'",
     },
-    problems: [],
+    problems: [/^2 files import each other/],
   },
   {
     title: 'imports need a dependency and dependencies an import',

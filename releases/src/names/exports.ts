@@ -16,6 +16,7 @@ export function readExports(
 ): Names {
   const files = new Map(findEntryPoints(root).map(({ entry, file }) => [entry, file]))
   const declarations = new Declarations(files)
+  for (const file of files.values()) declarations.loadAugmentations(file)
   const entries = [...files.keys()].filter(includes)
   const [values, types, members]: [string[], string[], string[]] = [[], [], []]
   for (const entry of entries) {

@@ -1,5 +1,6 @@
 /** For Settee's other packages. Nothing here is promised to users. */
 export * from './index.ts'
+export { addMembers } from './deprecation.ts'
 export { advise, Field, type FieldOrigin } from './files/field.ts'
 export { readBytesFile } from './files/text.ts'
 export { durationMsOf, durationUnits, formatScaled, isDuration } from './settings/units.ts'

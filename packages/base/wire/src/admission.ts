@@ -142,3 +142,12 @@ export class Admission {
     return Object.assign(async () => address, { admission: this, gate: this })
   }
 }
+
+/** Reads the option `admission`, which release 6ed8e4b called `gate`. */
+export function admissionOf<Value>(options: {
+  readonly admission?: Value | undefined
+  /** @deprecated Use `admission`. */
+  readonly gate?: Value | undefined
+}): Value | undefined {
+  return options.admission ?? options.gate
+}

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { createManualClock } from '@settee/kit'
-import { Listener, watchIdle, type Connection, type ConnectionLimits } from './internal.ts'
+import { Listener, watchIdle, type Connection, type ConnectionLimits } from '@settee/wire'
 import { encodeTestFrames, testFrameLength } from '../test/support/protocol.ts'
 
 /** Collects the warnings of one test instead of printing them. */

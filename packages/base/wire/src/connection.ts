@@ -15,16 +15,15 @@
  */
 import type { Socket } from 'node:net'
 import { isSetteeError, messageOf, numberOption, Queue, sizeRange } from '@settee/kit/internal'
-import type { SetteeError } from '@settee/kit/internal'
+import { warnDeprecated, type SetteeError } from '@settee/kit/internal'
 import type { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
-import { DeprecatedConnection, warnOfDeprecatedLimits, type DeprecatedLimits } from './compat.ts'
 import { badOption, wireError } from './errors.ts'
 import { FrameSplitter, type FrameLength } from './frame-splitter.ts'
 import { originOf, type Origin } from './admission.ts'
 import { withRefusal } from './refused-connection.ts'
 
-export interface ConnectionLimits extends DeprecatedLimits {
+export interface ConnectionLimits {
   /** Largest frame that is accepted, in bytes. Default 8 MiB. */
   readonly maxFrameBytes?: number
   /**
@@ -33,6 +32,11 @@ export interface ConnectionLimits extends DeprecatedLimits {
    * MiB.
    */
   readonly maxBacklogBytes?: number
+  /**
+   * @deprecated Omit it: an accepted connection stops reading as soon as its peer falls behind.
+   *   `maxBacklogBytes` limits the memory.
+   */
+  readonly pauseAboveBytes?: number
 }
 
 export interface ConnectionOptions extends ConnectionLimits {
@@ -86,7 +90,7 @@ const closeTimeoutMs = 5000
 const emptyBuffer = Buffer.alloc(0)
 const connectionsBySocket = new WeakMap<Socket, Connection>()
 
-export class Connection extends DeprecatedConnection {
+export class Connection {
   /**
    * All sockets share these listeners, because closures per socket would take a sixth of the memory
    * of an idle connection.
@@ -156,7 +160,6 @@ export class Connection extends DeprecatedConnection {
     handler: (connection: Connection) => ConnectionHandler,
     options: ConnectionOptions = {},
   ) {
-    super()
     const { maxFrameBytes, maxBacklogBytes } = checkLimits(options)
     this.#socket = socket
     this.#isAccepted = options.isAccepted ?? false
@@ -525,8 +528,13 @@ export class Connection extends DeprecatedConnection {
 /** Validates limits early, before any connection is made. Throws SETTEE_WIRE_BAD_OPTION. */
 export function checkLimits(
   limits: ConnectionLimits,
-): Required<Omit<ConnectionLimits, keyof DeprecatedLimits>> {
-  warnOfDeprecatedLimits(limits)
+): Required<Omit<ConnectionLimits, 'pauseAboveBytes'>> {
+  if (limits.pauseAboveBytes !== undefined) {
+    warnDeprecated(
+      'the option "pauseAboveBytes"',
+      'reading now pauses as soon as the peer falls behind, and "maxBacklogBytes" limits the memory',
+    )
+  }
   const sizeOption = (name: keyof ConnectionLimits, fallback: number): number =>
     numberOption(name, limits[name], fallback, sizeRange, badOption)
   return {

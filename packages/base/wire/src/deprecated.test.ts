@@ -15,9 +15,9 @@ import {
   Listener,
   type DialerOptions,
   type GateRequest,
-} from './internal.ts'
-import { createCertificate, Credentials, StrictGate } from './secure/index.ts'
-import type { StrictGateOptions } from './secure/index.ts'
+} from '@settee/wire'
+import { createCertificate, Credentials, StrictGate } from '@settee/wire/secure'
+import type { StrictGateOptions } from '@settee/wire/secure'
 
 const handler = { onFrame() {}, onClose() {} }
 

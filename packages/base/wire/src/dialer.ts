@@ -26,8 +26,7 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
-import { Admission } from './admission.ts'
-import { admissionOf } from './compat.ts'
+import { Admission, admissionOf } from './admission.ts'
 import { explainRefusal } from './refused-connection.ts'
 
 export interface DialerOptions extends ConnectionLimits, DialTarget {

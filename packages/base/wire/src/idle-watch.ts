@@ -15,11 +15,6 @@ import {
   type Clock,
   type Timer,
 } from '@settee/kit/internal'
-import {
-  watchIdleWithCallbacks,
-  type DeprecatedIdleFields,
-  type DeprecatedIdleWatchOptions,
-} from './compat.ts'
 import type { Connection } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import { wireCatalog } from './message-catalog.ts'
@@ -33,7 +28,7 @@ export interface IdleOptions {
   readonly readIdleMs?: number
 }
 
-export interface IdleWatchOptions extends Required<IdleOptions>, DeprecatedIdleFields {
+export interface IdleWatchOptions extends Required<IdleOptions> {
   readonly clock: Clock
   /** Sends a heartbeat request. Any received byte counts as the reply. */
   readonly sendHeartbeat: () => void
@@ -58,11 +53,7 @@ const stallMs = 30_000
  * @throws SETTEE_WIRE_BAD_OPTION, also if an idle peer would be disconnected before its first
  *   heartbeat.
  */
-export function watchIdle(
-  connection: Connection,
-  options: IdleWatchOptions | DeprecatedIdleWatchOptions,
-): Timer {
-  if (!('sendHeartbeat' in options)) return watchIdleWithCallbacks(connection, options)
+export function watchIdle(connection: Connection, options: IdleWatchOptions): Timer {
   const { clock, sendHeartbeat } = options
   const heartbeatIdleMs = idleOption('heartbeatIdleMs', options.heartbeatIdleMs)
   const readIdleMs = idleOption('readIdleMs', options.readIdleMs)

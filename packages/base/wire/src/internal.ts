@@ -1,3 +1,5 @@
+import './compat/members.ts'
+
 export {
   formatAddress,
   parseAddress,
@@ -22,6 +24,7 @@ export type { FastBuffer } from './fast-buffer.ts'
 export { FrameSplitter, type FrameLength, type FrameSink } from './frame-splitter.ts'
 export {
   Admission,
+  admissionOf,
   originOf,
   uncountedRequests,
   type AdmissionRequest,
@@ -39,8 +42,6 @@ export { adviseOnClose, adviseOnTls } from './tls-advice.ts'
 export { readBody } from './read-body.ts'
 export { sendHttpRequest } from './http-request.ts'
 export { HttpListener, type HttpListenerOptions } from './http-listener.ts'
-export { admissionOf } from './compat.ts'
-export { Gate, type GateRequest } from './deprecated.ts'
 export {
   authenticate,
   callerOfCertificate,

@@ -11,8 +11,7 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
-import type { Admission } from './admission.ts'
-import { admissionOf } from './compat.ts'
+import { admissionOf, type Admission } from './admission.ts'
 import { UnauthenticatedBudget } from './unauthenticated-budget.ts'
 
 export interface ListenerOptions extends ConnectionLimits {

@@ -15,7 +15,7 @@ import {
   responseBaggagePrefix,
   sofaHeader,
   type SofaHeaderKeys,
-} from './internal.ts'
+} from '@settee/bolt'
 
 class UnansweredCall extends BoltCall {
   readonly template = createRequestTemplate({ codec: jsonCodec, className: 'test.Call' })

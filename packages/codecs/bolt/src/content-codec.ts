@@ -5,10 +5,9 @@
  * application passes it in.
  */
 import { constants } from 'node:buffer'
-import { messageOf } from '@settee/kit/internal'
+import { messageOf, warnDeprecated } from '@settee/kit/internal'
 import type { ByteWriter } from '@settee/wire/internal'
 import { codecId } from './codec-id.ts'
-import { defaultMaxBytes, type BuiltInCodec } from './compat.ts'
 import { boltError } from './errors.ts'
 import { checkMessageSize, messageTooLarge } from './frame.ts'
 import { utf8Text } from './text.ts'
@@ -24,6 +23,11 @@ export interface ContentCodec {
   encode(writer: ByteWriter, value: unknown, maxBytes: number): void
   /** Decodes `bytes[start, end)` in place. Throws a typed error; keeps no view of the bytes. */
   decode(bytes: Buffer, start: number, end: number): unknown
+}
+
+/** A codec of this package. Leaving out `maxBytes`, as earlier releases did, is deprecated. */
+export interface BuiltInCodec extends ContentCodec {
+  encode(writer: ByteWriter, value: unknown, maxBytes?: number): void
 }
 
 /**
@@ -101,4 +105,10 @@ function serializeToText(
     if (!(error instanceof RangeError && error.message === 'Invalid string length')) throw error
     throw messageTooLarge(`more than ${constants.MAX_STRING_LENGTH}`, maxBytes)
   }
+}
+
+/** The default of `maxBytes` in the built-in codecs: earlier releases had no such argument. */
+function defaultMaxBytes(): number {
+  warnDeprecated('encode() of a codec without "maxBytes"', 'pass it as the third argument')
+  return Infinity
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { processLogger, Secret, systemClock as clock, systemRandom } from '@settee/kit'
 import { Gate } from '@settee/wire'
-import { Caller, createExchangeDoor, defineProtocol, type DoorHouse } from './internal.ts'
+import { Caller, createExchangeDoor, defineProtocol, type DoorHouse } from '@settee/bolt'
 
 const spec = { retryable: false, summary: '' }
 const protocol = defineProtocol({

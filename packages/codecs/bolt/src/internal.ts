@@ -1,8 +1,8 @@
+import './compat/members.ts'
+
 export { codecId } from './codec-id.ts'
-export { responseBaggagePrefix, type SofaHeaderKeys } from './compat.ts'
 export { createBytesCodec, jsonCodec, valueCodec, type ContentCodec } from './content-codec.ts'
 export { frameCrc } from './crc.ts'
-export { createExchangeDoor, type DoorHouse } from './deprecated.ts'
 export { boltV1, boltV2, boltV2Crc, boltV2Revision1, type BoltDialect } from './dialect.ts'
 export { boltErrors } from './errors.ts'
 export { accessDeniedCode, createPrecheck, isSameService, sessionIdOf } from './exchange/access.ts'

@@ -14,6 +14,7 @@
 import { isSetteeError, longestTimerMs, messageOf } from '@settee/kit/internal'
 import type { Clock, SetteeError, Timer } from '@settee/kit/internal'
 import {
+  Call,
   Calls,
   watchIdle,
   wireError,
@@ -24,7 +25,6 @@ import {
   type IdleOptions,
   type TimerWheel,
 } from '@settee/wire/internal'
-import { DeprecatedBoltCall, DeprecatedBoltPeer } from './compat.ts'
 import { boltV1, type BoltDialect } from './dialect.ts'
 import { BoltFrame, frameType, messageTooLarge, noBytes } from './frame.ts'
 import { FrameEncoder } from './frame-encoder.ts'
@@ -32,7 +32,7 @@ import { encodeHeartbeat, encodeHeartbeatAck } from './heartbeat.ts'
 import type { RequestTemplate, ResponseTemplate } from './template.ts'
 
 /** The base class of a call. Either `onAnswer` or `onFailure` is called, once. */
-export abstract class BoltCall extends DeprecatedBoltCall {
+export abstract class BoltCall extends Call {
   abstract readonly template: RequestTemplate
   /** The value that the template's codec encodes when the call is sent. */
   abstract readonly content: unknown
@@ -90,7 +90,7 @@ const defaultReadIdleMs = 90_000
  */
 const heartbeatId = 0
 
-export class BoltPeer extends DeprecatedBoltPeer implements ConnectionHandler {
+export class BoltPeer implements ConnectionHandler {
   readonly connection: Connection
   readonly #options: BoltPeerOptions
   readonly #calls: Calls<BoltCall>
@@ -101,7 +101,6 @@ export class BoltPeer extends DeprecatedBoltPeer implements ConnectionHandler {
 
   /** @throws SETTEE_WIRE_BAD_OPTION if a numeric option is out of range. */
   constructor(options: BoltPeerOptions) {
-    super()
     const { connection, clock, wheel, maxPendingCalls } = options
     const { heartbeatIdleMs = defaultHeartbeatIdleMs } = options
     const { readIdleMs = computeReadIdleMs(heartbeatIdleMs) } = options

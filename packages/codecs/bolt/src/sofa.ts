@@ -2,7 +2,6 @@
  * The class names and header keys that SOFARPC uses on Bolt. Servers and service meshes use them to
  * identify the service and the method.
  */
-import { deprecatedSofaHeaders } from './compat.ts'
 import { createHeaderKey } from './header-map.ts'
 
 /** The class section of every SOFARPC request, whatever its codec. */
@@ -27,7 +26,6 @@ export const sofaHeader = {
   /** The trace context as two headers, for peers before 5.1. */
   olderTraceId: createHeaderKey('rpc_trace_context.sofaTraceId'),
   olderSpanId: createHeaderKey('rpc_trace_context.sofaRpcId'),
-  ...deprecatedSofaHeaders,
 } as const
 
 /** Header keys of a request's baggage begin with this. */

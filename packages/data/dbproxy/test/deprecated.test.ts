@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Secret } from '@settee/kit'
 import { defineRules } from '../src/index.ts'
-import { proxySettings, runMove, type ProxySettings } from '../src/proxy.ts'
+import { proxySettings, runMove, type ProxySettings } from '@settee/dbproxy/proxy'
 import { startTestCluster } from './support/cluster.ts'
 
 test('runMove reports its progress to "say" as it does to "onProgress"', async () => {

@@ -53,6 +53,14 @@ export const Need = v.object({
 /** @deprecated Use {@link Incident}. */
 export type Need = ShownBy<typeof Need>
 
+/** @format Converts an entry to the form in which the routes of release 6ed8e4b return it. */
+export function toSentence<Entry extends { readonly message: string }>({
+  message,
+  ...rest
+}: Entry): Omit<Entry, 'message'> & { readonly sentence: string } {
+  return { ...rest, sentence: message }
+}
+
 /** One event in the timeline of an xid, a business key or a name. */
 export const TimelineEntry = v.object({
   at: v.number(),

@@ -3,7 +3,7 @@
  * site.
  */
 import { checkOptionNames, hostSetting } from '@settee/kit/internal'
-import type { Compat } from './compat.ts'
+import type { Compat } from './http/compat-option.ts'
 import { badOption } from './errors.ts'
 import type { HttpServer, HttpServerOptions } from './http/http-server.ts'
 import { openStaticSite, type StaticSite } from './http/static-site.ts'
@@ -61,7 +61,10 @@ export function http(options: HttpModuleOptions): Module {
           const { createApiRoutes } = await import('./http/api-routes.ts')
           const routes = createApiRoutes(ctx, identity.version)
           if (compat === undefined) return routes
-          return (await import('./compat.ts')).addDeprecatedRoutes(routes, compat.routes)
+          return (await import('./http/compat-option.ts')).addDeprecatedRoutes(
+            routes,
+            compat.routes,
+          )
         },
         notReadyReasons: () => ctx.notReadyReasons().map(({ message }) => message),
         versionOf(address) {

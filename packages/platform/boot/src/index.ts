@@ -1,3 +1,5 @@
+import './compat/modules.ts'
+
 export {
   systemApi,
   type Door,
@@ -19,7 +21,7 @@ export type { App, AppOptions, RunningApp, StartOptions } from './app-types.ts'
 export { answerActuator, type ActuatorAnswer, type ActuatorOptions } from './actuator.ts'
 export { ChangeMachine } from './change-machine.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
-export type { CallApi, Compat, DeprecatedRoute } from './compat.ts'
+export type { CallApi, Compat, DeprecatedRoute } from './http/compat-option.ts'
 export {
   createControlPlaneAddresses,
   type ControlPlaneAddresses,
@@ -33,7 +35,7 @@ export {
   type Part,
   type RunningPart,
   type StandIn,
-} from './deprecated.ts'
+} from './compat/aliases.ts'
 export { fromContext, isFromContext, type FromContext } from './from-context.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { tlsSettings } from './admission-settings.ts'
@@ -46,7 +48,8 @@ export { readJsonBody } from './http/json-body.ts'
 export { checkRole, type Caller, type Login } from './login.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
-export { lazyHandlers, type AdminHandlers, type PeopleHandlers } from './lazy-handlers.ts'
+export { lazyHandlers, type PeopleHandlers } from './compat/lazy-handlers.ts'
+export type { AdminHandlers } from './lazy-handlers.ts'
 export { defineSettings, settingsOf, type SettingsModule } from './settings-module.ts'
 export { findCopyFolder, isOwnFile, type CopyFolder } from './local-cache.ts'
 export { leaderMeter } from './metrics.ts'

@@ -2,15 +2,10 @@
 import { isSetteeError, type Contract, type Methods } from '@settee/kit/internal'
 import { bootError } from './errors.ts'
 import type { ApiCall, ApiHandlers, ModuleInstance } from './module.ts'
-import { deriveStory, toMessage } from './renamed.ts'
 
 /** The API handlers of a module, together with its `timeline` hook. */
 export type AdminHandlers<Offered extends Methods> = ApiHandlers<Offered> &
   Required<Pick<ModuleInstance, 'timeline'>>
-
-/** @deprecated Use {@link AdminHandlers}, which has `timeline` in place of `story`. */
-export type PeopleHandlers<Offered extends Methods> = ApiHandlers<Offered> &
-  Required<Pick<ModuleInstance, 'story'>>
 
 /**
  * Returns the `handlers` and `timeline` of a module instance. `create` is called at their first
@@ -21,8 +16,8 @@ export type PeopleHandlers<Offered extends Methods> = ApiHandlers<Offered> &
 export function lazyHandlers<Offered extends Methods>(
   api: Contract<Offered>,
   notFoundCode: `SETTEE_${string}`,
-  create: () => Promise<AdminHandlers<Offered> | PeopleHandlers<Offered>>,
-): ModuleInstance<Offered> {
+  create: () => Promise<AdminHandlers<Offered>>,
+): Required<Pick<ModuleInstance<Offered>, 'handlers' | 'timeline'>> {
   let handlersPromise: ReturnType<typeof create> | undefined
   const load = () => (handlersPromise ??= create())
   const handlerOf = (name: string) => async (request: never, call: ApiCall) => {
@@ -36,13 +31,8 @@ export function lazyHandlers<Offered extends Methods>(
     }
   }
   const handlers = Object.keys(api.methods).map((name) => [name, handlerOf(name)])
-  const timeline = async (key: string) => {
-    const hooks = (await load()) as Pick<ModuleInstance, 'timeline' | 'story'>
-    return hooks.timeline ? hooks.timeline(key) : (await hooks.story!(key)).map(toMessage)
-  }
   return {
     handlers: Object.fromEntries(handlers) as ApiHandlers<Offered>,
-    timeline,
-    story: deriveStory(timeline),
+    timeline: async (key) => (await load()).timeline(key),
   }
 }

@@ -38,15 +38,10 @@ import type { ListenerInfo, Incident, Shown, TimelineEvent } from './api.ts'
 import type { ChangeLog } from './changes.ts'
 import type { LoadCli } from './cli/contract.ts'
 import type { Cluster, LeaderPort, LeaderProxy, Membership } from './cluster.ts'
-import type { Compat } from './compat.ts'
+import type { Compat } from './http/compat-option.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
 import type { Login } from './login.ts'
-import type {
-  DeprecatedContextMembers,
-  DeprecatedHooks,
-  DeprecatedRunningMembers,
-} from './deprecated.ts'
 import type { Lineage, ProcessSettings, Settings, SettingsHooks } from './settings.ts'
 import type { ReadinessCheck } from './startup/readiness.ts'
 import type { Startup } from './startup/startup.ts'
@@ -219,8 +214,7 @@ export interface Traffic {
  * What a module's `create` returns. Every member is optional, and most modules need only a few: the
  * lifecycle hooks `start` and `stop`, and `handlers` if they have an API.
  */
-export interface ModuleInstance<Offered extends Methods = Methods>
-  extends DeprecatedHooks, SettingsHooks {
+export interface ModuleInstance<Offered extends Methods = Methods> extends SettingsHooks {
   /** One handler for each method of the module's `api`. Required if the module has an API. */
   readonly handlers?: ApiHandlers<Offered>
   /**
@@ -377,7 +371,7 @@ export type ApiHandlers<Offered extends Methods> = {
  * The services that a process provides to its modules and handlers. Use them instead of globals, so
  * that tests can replace them.
  */
-export interface AppContext extends DeprecatedContextMembers {
+export interface AppContext extends AddedContextMembers {
   /** The name, version, namespace, zone and labels of the process. */
   readonly identity: Identity
   /** The source of time and timers. */
@@ -453,6 +447,9 @@ export interface AppContext extends DeprecatedContextMembers {
   readonly fail: (error: Error) => void
 }
 
+/** The members that the module adapter declares and adds. */
+export interface AddedContextMembers {}
+
 /**
  * Returns the context for application handlers. Their log lines carry the name `application`, not
  * that of the module that calls them.
@@ -488,7 +485,7 @@ interface DeprecatedSharedValue<Value> extends Pick<
 }
 
 /** A module together with its instance. */
-export interface RunningModule extends DeprecatedRunningMembers {
+export interface RunningModule {
   readonly module: Module
   readonly instance: ModuleInstance
   /** Set while a leader-only module waits for this node to become the leader. */

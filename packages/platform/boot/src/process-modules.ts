@@ -2,7 +2,7 @@
 import { callWithContext, messageOf, stopAll } from '@settee/kit/internal'
 import type { Lifecycle } from './leader-modules.ts'
 import type { Module, ModuleInstance, RunningModule, Shared } from './module.ts'
-import { createRunningModule } from './renamed.ts'
+import { moduleAdapter } from './module-adapter.ts'
 import { ModuleLifecycle, type LifecycleOptions } from './startup/module-lifecycle.ts'
 import { planStart, startConcurrently, type StartPlan } from './startup/start-order.ts'
 
@@ -154,7 +154,7 @@ export class ProcessModules {
     instance: ModuleInstance,
     role: Pick<ModuleLifecycle, 'uses' | 'isResource'>,
   ): ModuleLifecycle {
-    const running = createRunningModule(module, instance)
+    const running = moduleAdapter.createRunningModule(module, instance)
     const lifecycle = new ModuleLifecycle(running, role, this.#options)
     this.#options.modules.push(running)
     this.#lifecycles.set(running, lifecycle)

@@ -41,7 +41,7 @@ import type {
 } from './module.ts'
 import { rewriteWithFlagNames } from './name-flags.ts'
 import { ProcessModules } from './process-modules.ts'
-import { addDeprecatedMembers } from './renamed.ts'
+import { moduleAdapter } from './module-adapter.ts'
 import { ProcessSettings } from './settings.ts'
 import type { StartupRecorder } from './startup/recorder.ts'
 import { ProcessStartup } from './startup/startup.ts'
@@ -311,7 +311,7 @@ export class RunningProcess implements RunningApp {
     const { modules } = this
     const log = findLog(modules, name)
     const metricsAccess = { metricsToken: tokens['metrics-token'] }
-    return addDeprecatedMembers({
+    return moduleAdapter.completeContext({
       identity,
       clock,
       random,

@@ -5,6 +5,7 @@
 import { messageOf } from '@settee/kit/internal'
 import {
   systemApi,
+  toSentence,
   type ListenerInfo,
   type Incident,
   type Overview,
@@ -22,7 +23,6 @@ import {
   type ModuleInstance,
   type RunningModule,
 } from './module.ts'
-import { toSentence } from './renamed.ts'
 
 /** The maximum number of entries in a timeline. */
 const maxTimelineLength = 500

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { instantEngine, Tables } from '../test/support/core/tables.ts'
-import { readCut } from './backup.ts'
+import { readCut } from '@settee/cluster/backup'
 import { SqlEngine } from './server/engine/sql-engine.ts'
 
 test('readCut accepts an engine that has look in place of readLease', async () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { onSettled, tellEnd } from './internal.ts'
-import { socketlessOptions, unplugged } from './mysql/index.ts'
-import * as postgres from './postgres/index.ts'
+import { onSettled, tellEnd } from '@settee/drivers'
+import { socketlessOptions, unplugged } from '@settee/drivers/mysql'
+import * as postgres from '@settee/drivers/postgres'
 
 test('the former names are aliases of the new ones', () => {
   assert.equal(tellEnd, onSettled)

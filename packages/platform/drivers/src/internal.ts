@@ -32,5 +32,4 @@ export {
   watchStatement,
   type StatementWatch,
 } from './watch-statement.ts'
-export * from './deprecated.ts'
 export { DatabaseIdentity } from './database-identity.ts'

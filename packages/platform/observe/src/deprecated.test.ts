@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp } from '@settee/boot'
 import { observeCatalog } from './message-catalog.ts'
-import { observeAll, storeOf, type StorePart } from './store.ts'
+import { observeAll, storeOf, type StorePart } from '@settee/observe/store'
 
 test('StorePart is still the type of the store instance', async (t) => {
   const argv = ['--observe.port=0', '--observe.traces=false']

@@ -27,8 +27,6 @@ import { observe } from './module.ts'
 import type { TraceFinder } from './store/fragments.ts'
 import { StoreThread } from './store/store-thread.ts'
 
-export type * from './deprecated.ts'
-
 /** The instance of {@link observeAll}, with the members that alerts use. */
 export interface StoreInstance extends ModuleInstance<(typeof observeApi)['methods']> {
   readonly meter: Metrics

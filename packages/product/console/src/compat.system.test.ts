@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { buildConsole, consoleDir, consoleErrors } from './internal.ts'
+import { buildConsole, consoleDir, consoleErrors } from '@settee/console'
 
 test('buildConsole leaves a built site, and reports no progress when it is current', async (t) => {
   const { mock } = t.mock.method(process, 'emitWarning', () => {})

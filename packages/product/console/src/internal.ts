@@ -1,7 +1,5 @@
 import { join } from 'node:path'
 
-export { buildConsole, consoleErrors } from './compat.ts'
-
 /**
  * The folder of the built console: `index.html`, static files, and a compressed `.br` beside each
  * text file. It exists after `npm ci` in a checkout, and in each published package.

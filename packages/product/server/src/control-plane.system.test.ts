@@ -16,7 +16,7 @@ import {
   type TransactionOverview,
   type TransactionPage,
 } from '@settee/tx/internal/api'
-import { createControlPlane } from './control-plane.ts'
+import { createControlPlane } from './index.ts'
 import { openTestShop, type OpenPurchase, type TestShop } from '../test/support/shop.ts'
 
 const owner = createFileOwner()

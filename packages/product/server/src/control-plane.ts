@@ -1,6 +1,6 @@
-/** The control plane, which is an ordinary application, and the list of its modules. */
+/** The modules of the control plane. `createControlPlane` in index.ts makes them an application. */
 import { accessServer } from '@settee/access/internal/server'
-import { bootError, createApp, http, type App, type Module } from '@settee/boot/internal'
+import type { Module } from '@settee/boot/internal'
 import type { LoadCli } from '@settee/boot/internal/cli'
 import { config } from '@settee/config/internal/module'
 import { kv } from '@settee/kv/internal/module'
@@ -10,7 +10,6 @@ import { saga } from '@settee/saga/internal/module'
 import { workflow } from '@settee/workflow/internal/module'
 import { cluster } from '@settee/cluster/internal/module'
 import { xxl } from '@settee/scheduler/internal/xxl'
-import { consoleDir } from '@settee/console/internal'
 import { sharding } from '@settee/dbproxy/internal/module'
 import { gatewayServer } from '@settee/gateway/internal/server'
 import { login } from '@settee/login/internal/module'
@@ -29,13 +28,6 @@ import { state } from '@settee/state/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { application } from './application/module.ts'
 import { backup } from './backup/module.ts'
-import {
-  createCompat,
-  createDeprecatedControlPlane,
-  type ControlPlane,
-  type DeprecatedOptions,
-  type ServerConfig,
-} from './compat.ts'
 import { disk } from './disk.ts'
 import { guard } from './guard-rules.ts'
 import { nacos } from './nacos-naming.ts'
@@ -43,7 +35,6 @@ import { folderCheck, metricsOnly } from './registry-alone.ts'
 import { registry } from './registry-drains.ts'
 import { scrub } from './scrub.ts'
 import { seata } from './seata-discovery.ts'
-import { version } from './version.ts'
 
 const partitions = definePartitions([saga, workflow])
 
@@ -122,35 +113,3 @@ export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/contract/internal/cli'),
   () => import('@settee/jraft/internal/cli'),
 ]
-
-/** The options of {@link createControlPlane}. */
-export interface ControlPlaneOptions extends DeprecatedOptions {
-  /** The folder for state, unless `--data` is given. Default: state is kept in memory only. */
-  readonly dataDir?: string
-  /** Runs only {@link registryServices}. Default: all services. */
-  readonly only?: 'registry'
-}
-
-/** @deprecated Use `createControlPlane().start({ argv, onFailed })`. */
-export function createControlPlane(
-  options: DeprecatedOptions & { readonly config: ServerConfig },
-): ControlPlane
-/**
- * Defines the control plane: all services, the HTTP API and the console in one process. The same
- * code runs in `settee dev`, in production and in tests; only the settings differ.
- */
-export function createControlPlane(options?: ControlPlaneOptions): App
-export function createControlPlane(allOptions: ControlPlaneOptions = {}): App | ControlPlane {
-  const { config: _config, consoleDir: _consoleDir, onFailed: _onFailed, ...rest } = allOptions
-  const { only, ...options } = rest
-  if (only !== undefined && only !== 'registry')
-    throw bootError(
-      'SETTEE_BOOT_BAD_OPTION',
-      `only must be "registry", not ${JSON.stringify(only)}`,
-    )
-  const app = createApp({ name: 'settee', version, ...options })
-  app.use(only === undefined ? services : registryServices)
-  const compat = createCompat(allOptions)
-  app.use(http({ port: 7091, siteDir: consoleDir, compat, acceptsApplications: true }))
-  return createDeprecatedControlPlane(app, allOptions) ?? app
-}

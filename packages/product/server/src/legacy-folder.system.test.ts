@@ -14,7 +14,7 @@ import { createTx } from '@settee/tx'
 import type { TransactionDetail } from '@settee/tx/internal/api'
 import { refuseJournalMismatch } from './backup/folder.ts'
 import { restoreBackup, takeOffline } from './backup/index.ts'
-import { createControlPlane } from './control-plane.ts'
+import { createControlPlane } from './index.ts'
 
 const fixture = new URL(
   '../../../transactions/tx/test/fixtures/journal-0157875.json.gz',

@@ -17,7 +17,7 @@ import type { SetteeError } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
-import { createControlPlane } from './control-plane.ts'
+import { createControlPlane } from './index.ts'
 
 const streams = [
   'tx',

@@ -29,7 +29,7 @@ export {
   type SettingsModule,
 } from '@settee/boot'
 export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
-export { registry, rpc, tx } from './compat.ts'
+export { registry, rpc, tx } from './compat/namespaces.ts'
 export {
   currentCaller,
   currentContext,

@@ -1,5 +1,5 @@
 /** For the simulation, and released names. Not a stable API. */
-export { answerLimitOf } from './compat.ts'
+export { answerLimitOf } from './compat/answer-limit.ts'
 export { createWatch } from './watch.ts'
 export { reportFailed, retryOnConflict, type LockEnvironment } from './global-lock.ts'
 export { createUndoDeletion } from './undo-deletion.ts'

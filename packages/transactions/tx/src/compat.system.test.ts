@@ -7,7 +7,7 @@ import { currentContext, systemClock, systemRandom } from '@settee/kit'
 import * as old from './index.ts'
 import { createUndoDeletion, reportFailed, retryOnConflict } from './internal.ts'
 import { BranchStatus, maxXidLength, MessageType } from './protocol/index.ts'
-import * as server from './server.ts'
+import * as server from '@settee/tx/server'
 import { closeAll, openPeer, startServer, TestCall } from '../test/support/peers.ts'
 
 after(closeAll)

@@ -5,8 +5,13 @@ import { test } from 'node:test'
 import { createMemoryJournal } from '@settee/journal'
 import { Admission } from '@settee/wire'
 import { barrier } from './index.ts'
-import { oversee, Passages, type Overseer } from './resource.ts'
-import { createTxServer, type RepairOrder, type ResolveOrder, type RetryOrder } from './server.ts'
+import { oversee, Passages, type Overseer } from '@settee/tx/resource'
+import {
+  createTxServer,
+  type RepairOrder,
+  type ResolveOrder,
+  type RetryOrder,
+} from '@settee/tx/server'
 
 const options = () => ({ port: 0, journal: createMemoryJournal(), onFailed: assert.ifError })
 

@@ -1,3 +1,5 @@
+import './compat/at-mode.ts'
+
 export { barrier, type Barrier, type BarrierKey } from './barrier/barrier.ts'
 export type { BarrierDatabase } from './barrier/drivers.ts'
 export type { RedisScript } from './barrier/redis.ts'
@@ -12,18 +14,9 @@ export { tcc, type TccAction, type TccDefinition, type TccStep } from './client/
 export { transactions } from './client/transactions.ts'
 export { createTx, type Tx, type TxOptions, type TxRunOptions } from './client/tx.ts'
 export {
-  createXidInterceptor,
-  injectXid,
-  injectXidIntoMetadata,
-  joinTransaction,
   mysqlUndoLogDdl,
   postgresUndoLogDdl,
-  xidOf,
-  xidOfMetadata,
-  type ArrivedHeaders,
   type AtPool,
-  type GrpcMetadata,
-  type GrpcModule,
   type MysqlAtOptions,
   type MysqlModuleLike,
   type MysqlTarget,
@@ -34,6 +27,17 @@ export {
   type SqliteClient,
   type SqlitePool,
   type SqliteQueries,
-} from './compat.ts'
+} from './compat/at-mode.ts'
+export {
+  createXidInterceptor,
+  injectXid,
+  injectXidIntoMetadata,
+  joinTransaction,
+  xidOf,
+  xidOfMetadata,
+  type ArrivedHeaders,
+  type GrpcMetadata,
+  type GrpcModule,
+} from './compat/xid.ts'
 export { txErrors, type TxErrorCode } from './errors.ts'
 export { GlobalStatus } from './protocol/status.ts'

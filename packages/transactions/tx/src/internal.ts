@@ -1,4 +1,6 @@
 /** For the benchmarks, interop programs and simulations of this repository. Not a stable API. */
+import './compat/peer-members.ts'
+
 export {
   SeataCall,
   SeataPeer,
@@ -24,12 +26,12 @@ export { ResourceManager } from './client/resource-manager.ts'
 export type { BranchPort, BranchRegistration, Resource } from './client/resource.ts'
 export { TransactionManager } from './client/transaction-manager.ts'
 
-// For programs of earlier releases; compat.ts loads the read model from here when they call it.
+// For programs of earlier releases.
 export {
   createUndoDeletion,
   reportFailed,
   retryOnConflict,
   type AtEnvironment,
   type Outcome,
-} from './compat.ts'
+} from './compat/at-mode.ts'
 export * as readModel from './core/read-model.ts'

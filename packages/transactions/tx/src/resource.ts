@@ -9,7 +9,6 @@ export {
   type ResultCodec,
 } from './barrier/barrier.ts'
 export { BarrierCallTracker } from './barrier/call-tracker.ts'
-export { oversee, Passages, type Overseer } from './barrier/deprecated.ts'
 export {
   databaseOf as barrierDatabaseOf,
   type ConnectionOf as BarrierConnection,

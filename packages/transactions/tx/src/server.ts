@@ -1,4 +1,5 @@
 /** The coordinator as a TCP server that speaks Seata's protocol. */
+import './compat/peer-members.ts'
 import {
   checkOptionNames,
   numberOptions,
@@ -50,20 +51,6 @@ import type { RepairRequest, ResolveRequest, RetryRequest } from './server/opera
 import { OrphanedBranches, type OrphanKey } from './server/orphaned-branches.ts'
 import { Session } from './server/session.ts'
 
-export {
-  countTransactions,
-  describeTransaction,
-  listTransactions,
-  type RepairChoice,
-  type RepairOrder,
-  type ResolveOrder,
-  type RetryOrder,
-  type TransactionCounts,
-  type TransactionDetail,
-  type TransactionPage,
-  type TransactionQuery,
-  type TransactionSummary,
-} from './compat.ts'
 import { txMessageCatalog } from './message-catalog.ts'
 export type { RepairRequest, ResolveRequest, RetryRequest } from './server/operator-actions.ts'
 export type { LocalBranch } from './server/local-confirms.ts'

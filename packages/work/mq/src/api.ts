@@ -465,12 +465,3 @@ export const mqApi = defineContract('settee.Mq', {
     response: v.object({ id: string, outcome: string }),
   }),
 })
-
-export {
-  /** @deprecated Use {@link ReplicaView}. */
-  ReplicaView as CopyView,
-  /** @deprecated Use {@link GroupDelivery}. */
-  GroupDelivery as Fate,
-  /** @deprecated Use {@link MessageDetail}. */
-  MessageDetail as Life,
-}

@@ -65,8 +65,3 @@ export async function checkReplica(dir: string, cut: JournalCut): Promise<void> 
   const message = `${dir} is not an in-sync replica and may lack messages; use the directory of the node at ${members[0]!.address}`
   throw mqError('SETTEE_MQ_REFUSED', message)
 }
-
-export {
-  /** @deprecated Use {@link checkReplica}. */
-  checkReplica as checkCopy,
-}

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startQueueFixture } from '../test/support/client-fixture.ts'
-import { CopyView, Fate, GroupDelivery, Life, MessageDetail, ReplicaView } from './api.ts'
-import { checkCopy, checkReplica } from './backup.ts'
+import { CopyView, Fate, GroupDelivery, Life, MessageDetail, ReplicaView } from '@settee/mq/api'
+import { checkCopy, checkReplica } from '@settee/mq/backup'
 import { consume, topic } from './index.ts'
-import { brokerOf, entrancesOf, queueListenersOf } from './module.ts'
+import { brokerOf, entrancesOf, queueListenersOf } from '@settee/mq/module'
 
 const orders = topic<string>('orders')
 

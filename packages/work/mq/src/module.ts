@@ -1,4 +1,5 @@
 /** The embedded queue as a module of the control plane. */
+import './compat/members.ts'
 import { readdir, statfs } from 'node:fs/promises'
 import path from 'node:path'
 import { bootError, defineModule, lazyHandlers } from '@settee/boot/internal'
@@ -212,11 +213,6 @@ export function brokerOf(ctx: ModuleList): Broker {
  */
 export function queueListenersOf(ctx: ModuleList): ListenerGroup {
   return queueInstanceOf(ctx).listenerGroup
-}
-
-export {
-  /** @deprecated Use {@link queueListenersOf}. */
-  queueListenersOf as entrancesOf,
 }
 
 /**

@@ -10,7 +10,6 @@ import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { statuses, reasonTemplates, type WhyKind } from './statuses.ts'
 
-export { standingWords, tellTimes } from './deprecated.ts'
 export { formatTimes, statusLabels } from './statuses.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]

@@ -7,7 +7,6 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Caller } from './caller.ts'
-import type { DeprecatedContextFields } from '../compat.ts'
 import type { Span } from '../telemetry/tracer.ts'
 
 /**
@@ -37,7 +36,7 @@ export interface WorkAttempt {
 export const maxXidLength = 128
 
 /** What accompanies a request through asynchronous code: trace, xid, deadline and baggage. */
-export interface RequestContext extends DeprecatedContextFields {
+export interface RequestContext {
   readonly [servedRequest]?: object
   readonly [currentWork]?: WorkAttempt
   /** The verified service that has sent the request. It is not propagated to other processes. */
@@ -61,6 +60,11 @@ export interface RequestContext extends DeprecatedContextFields {
   readonly deadlineMs?: number
   /** Small strings that travel with the request through all services. */
   readonly baggage?: Readonly<Record<string, string>>
+  /**
+   * A text that RPC calls pass on to their handlers. Settee's traces do not use it.
+   * @deprecated Use `span.traceId`, or `baggage` for a value of the application's own.
+   */
+  readonly traceId?: string
 }
 
 /**

@@ -13,4 +13,3 @@ export {
   type StrictAdmissionOptions,
 } from './strict-admission.ts'
 export { parseTrustedNetworks } from './trusted-networks.ts'
-export { StrictGate, type StrictGateOptions } from './deprecated.ts'

@@ -69,11 +69,8 @@ export interface StrictAdmissionOptions extends AddressLimits {
   readonly clock: Clock
 }
 
-/** The options as release 6ed8e4b named them. */
-export interface DeprecatedStrictOptions extends Omit<
-  StrictAdmissionOptions,
-  'listenersWithSecret'
-> {
+/** @deprecated Use `StrictAdmissionOptions`. */
+export interface StrictGateOptions extends Omit<StrictAdmissionOptions, 'listenersWithSecret'> {
   /** @deprecated Use `listenersWithSecret`. */
   readonly doorsWithSecret: readonly string[]
 }
@@ -137,7 +134,7 @@ export class StrictAdmission extends Admission {
   #credentials: Credentials | undefined
 
   /** @throws SETTEE_WIRE_BAD_OPTION. */
-  constructor(options: StrictAdmissionOptions | DeprecatedStrictOptions) {
+  constructor(options: StrictAdmissionOptions | StrictGateOptions) {
     super()
     this.#options =
       'listenersWithSecret' in options

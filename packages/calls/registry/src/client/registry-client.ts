@@ -15,6 +15,7 @@ import {
   type Random,
   type SetteeError,
   type Timer,
+  warnDeprecated,
 } from '@settee/kit/internal'
 import {
   Dialer,
@@ -24,7 +25,6 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '@settee/wire/internal'
-import { warnOfDeprecatedClientOptions, type DeprecatedClientOptions } from '../compat.ts'
 import { badOption, registryError } from '../errors.ts'
 import { addToDigest } from '../protocol/digest.ts'
 import {
@@ -46,7 +46,7 @@ import { maxRegistrySilenceMs, RegistryWatch } from './registry-watch.ts'
 import { contentOf, createAnswer } from '../protocol/templates.ts'
 
 /** Where the registry is, and how this application connects to it. */
-export interface RegistryClientOptions extends DeprecatedClientOptions {
+export interface RegistryClientOptions {
   /** `host:port` of the registry, or a function that finds it. Default 127.0.0.1:9600. */
   readonly address?: AddressSource
   /** Name of the application, shown in the console. */
@@ -73,6 +73,11 @@ export interface RegistryClientOptions extends DeprecatedClientOptions {
   readonly rights?: ClientRights | undefined
   readonly clock?: Clock
   readonly random?: Random
+  /**
+   * Receives refused registrations, which then do not reach `onWarning`.
+   * @deprecated Use `onWarning`, and test for the code SETTEE_REGISTRY_REFUSED.
+   */
+  readonly onRefused?: (error: SetteeError) => void
 }
 
 export interface ClientRights extends Pick<Access, 'proofFor'> {
@@ -170,7 +175,9 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
     if (options[option]?.includes('#'))
       throw badOption(`the registry's ${option} "${options[option]}" must not contain "#"`)
   }
-  warnOfDeprecatedClientOptions(options)
+  if (options.onRefused !== undefined) {
+    warnDeprecated('the option "onRefused" of createRegistryClient()', 'use "onWarning"')
+  }
   return new BoltRegistryClient(options)
 }
 

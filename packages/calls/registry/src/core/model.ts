@@ -1,5 +1,4 @@
 /** What the registry holds: sessions, and the publishers and subscriptions of each service. */
-import { DeprecatedRegistrationFields } from '../compat.ts'
 import type { DataBox, PublisherRegister, SubscriberRegister } from '../protocol/messages.ts'
 
 /** One connection and what it has registered. */
@@ -23,8 +22,8 @@ export interface Listing {
   readonly registeredAt: number
 }
 
-export class Publisher extends DeprecatedRegistrationFields implements Listing {
-  override readonly session: Session
+export class Publisher implements Listing {
+  readonly session: Session
   readonly datum: Datum
   readonly register: PublisherRegister
   readonly registeredAt: number
@@ -38,7 +37,6 @@ export class Publisher extends DeprecatedRegistrationFields implements Listing {
   readonly version: number
 
   constructor(fields: Omit<Publisher, 'connectionId'>) {
-    super()
     this.session = fields.session
     this.datum = fields.datum
     this.register = fields.register
@@ -50,8 +48,8 @@ export class Publisher extends DeprecatedRegistrationFields implements Listing {
   }
 }
 
-export class Subscription extends DeprecatedRegistrationFields {
-  override readonly session: Session
+export class Subscription {
+  readonly session: Session
   readonly datum: Datum
   readonly register: SubscriberRegister
   /** The subscriber has acknowledged all publications up to this version; 0 for none. */
@@ -65,7 +63,6 @@ export class Subscription extends DeprecatedRegistrationFields {
   pushDelayMs: number | undefined
 
   constructor(session: Session, datum: Datum, register: SubscriberRegister) {
-    super()
     this.session = session
     this.datum = datum
     this.register = register

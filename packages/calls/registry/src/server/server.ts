@@ -1,4 +1,5 @@
 /** The registry server: a node, its Bolt port, and its directory for the other protocols. */
+import '../compat/members.ts'
 import { frameLength } from '@settee/bolt/internal'
 import {
   checkOptionNames,
@@ -15,10 +16,11 @@ import {
   type Meter,
   type OptionNames,
   type Service,
+  warnDeprecated,
+  type Random,
 } from '@settee/kit/internal'
 import { Listener, TimerWheel, type Admission } from '@settee/wire/internal'
 import { matching } from '../admin/service-names.ts'
-import { warnOfDeprecatedServerOptions, type DeprecatedServerOptions } from '../compat.ts'
 import { defaultProtection, type ProtectionSettings } from '../core/losses.ts'
 import type { Overrides, OverrideTable } from '../core/overrides.ts'
 import type { KeptList } from '../core/presence.ts'
@@ -38,7 +40,7 @@ export { createServiceName, type ServiceName } from '../protocol/names.ts'
 export type * from './directory.ts'
 export type { Datum, Publisher, RegistryLimits, Session, Subscription } from '../core/registry.ts'
 
-export interface RegistryServerOptions extends DeprecatedServerOptions {
+export interface RegistryServerOptions {
   /** Default 127.0.0.1. */
   readonly host?: string
   /** Default 9600, the session port of SOFARegistry; 0 takes any free port. */
@@ -84,6 +86,8 @@ export interface RegistryServerOptions extends DeprecatedServerOptions {
   readonly log?: Logger
   /** Records the delay of pushes. Default: none. */
   readonly meter?: Meter
+  /** @deprecated Omit it: the server draws no random numbers. */
+  readonly random?: Random
 }
 
 export interface RegistryServer extends Service {
@@ -152,7 +156,12 @@ const optionNames: OptionNames<RegistryServerOptions> = {
  */
 export function createRegistryServer(options: RegistryServerOptions = {}): RegistryServer {
   checkOptionNames('createRegistryServer()', options, optionNames, badOption)
-  warnOfDeprecatedServerOptions(options)
+  if (options.random !== undefined) {
+    warnDeprecated(
+      'the option "random" of createRegistryServer()',
+      'omit it, because the server draws no random numbers',
+    )
+  }
   return new BoltRegistryServer(options)
 }
 

@@ -34,7 +34,7 @@ import {
 } from '../client/call-errors.ts'
 import type { ProviderHealth } from '../client/provider-health.ts'
 import type { CallContext, CalledMethod, OutgoingCall } from '../client/transport.ts'
-import { writeTraceId } from '../compat.ts'
+import { writeTraceId } from './trace-id.ts'
 import {
   isPassedOn,
   markFailureOfCall,

@@ -26,7 +26,7 @@ import {
   type Span,
 } from '@settee/kit/internal'
 import { omitCallerHeaders, type Attachments } from '../attachments.ts'
-import { traceIdHeader } from '../compat.ts'
+import { traceIdHeader } from './trace-id.ts'
 import type { RpcSystem } from '../metrics.ts'
 import type { Failure } from '../server/failure.ts'
 import {

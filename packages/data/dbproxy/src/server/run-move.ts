@@ -2,7 +2,6 @@
 import { several, systemClock } from '@settee/kit/internal'
 import { compileRules } from '../core/layout.ts'
 import type { Rules } from '../core/rules.ts'
-import { progressCallbackOf, type FormerMoveRequest } from '../deprecated.ts'
 import { finishMove, moveStatus, moveTables, type MoveStatus } from '../move/move.ts'
 import { openShard } from '../shards/shard.ts'
 import { openDatabases } from './databases.ts'
@@ -18,10 +17,8 @@ export interface MoveRequest {
 export async function runMove(
   rules: Rules,
   settings: ProxySettings,
-  request: MoveRequest | FormerMoveRequest,
+  { step, signal, onProgress }: MoveRequest,
 ): Promise<void> {
-  const { step, signal } = request
-  const onProgress = progressCallbackOf(request)
   const { dialect, pools } = await openDatabases(settings, rules)
   const sharedOptions = {
     dialect,

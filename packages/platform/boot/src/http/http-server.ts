@@ -25,7 +25,7 @@ import {
 import { HttpListener, originOf, type Admission, type Authentication } from '@settee/wire/internal'
 import type { Hono } from 'hono'
 import type { ActuatorAnswer } from '../actuator.ts'
-import type { Compat } from '../compat.ts'
+import type { Compat } from './compat-option.ts'
 import { badOption, bootError } from '../errors.ts'
 import { checkRole, type Caller, type Login } from '../login.ts'
 import type { PlainText } from '../module.ts'

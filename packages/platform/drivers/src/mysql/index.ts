@@ -60,4 +60,3 @@ export {
   type StatementText,
 } from './session.ts'
 export { defaultQuoting, textLiteral, writeLiteral, writeValues } from './sql-literals.ts'
-export * from './deprecated.ts'

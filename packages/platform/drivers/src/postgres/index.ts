@@ -64,4 +64,3 @@ export {
   transactionPlan,
   type TransactionPlan,
 } from './statements.ts'
-export * from './deprecated.ts'

@@ -10,4 +10,3 @@ export {
   type Messages,
 } from './translate.ts'
 export { translateCatalog } from './translated-catalog.ts'
-export { defineWords, extendWords, type Words } from './deprecated.ts'

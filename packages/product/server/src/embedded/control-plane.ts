@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { bootError, type RunningApp, type StartOptions } from '@settee/boot/internal'
 import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
-import { createControlPlane } from '../control-plane.ts'
+import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
 import { addPrefixes, readGivenSettings, sharedKeys, type Sources } from './settings.ts'
 

@@ -1,6 +1,6 @@
 /** An in-memory control plane on free ports, and the applications that a test starts with it. */
 import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
-import { createControlPlane } from '../control-plane.ts'
+import { createControlPlane } from '../index.ts'
 import { trackExternalResponses } from './external-responses.ts'
 import type { ManualTime } from './manual-time.ts'
 import { listWakeTimes } from './workflow-timers.ts'

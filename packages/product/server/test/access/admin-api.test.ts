@@ -13,7 +13,7 @@ import { transactions } from '@settee/tx'
 import { addressOf, startTlsSite } from '../support/certificates.ts'
 import { loginSettings, urlOf, Visitor } from '../support/login.ts'
 import { createApp } from '../../src/application.ts'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 import { AccessSite, sharedToken } from '../support/access-site.ts'
 
 const forApplications = ['/api/v1/system/overview', '/api/v1/discovery/services']

@@ -16,7 +16,7 @@ import { registry } from '@settee/registry/module'
 import { defineContract, method, serve } from '@settee/rpc'
 import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 
 const mail = defineContract('shop.Mail', { thank: method<string, void>() })
 const contracts = { 'shop.Mail': { call: ['queue'] } }

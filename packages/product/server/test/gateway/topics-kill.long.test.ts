@@ -11,7 +11,7 @@ import { consume, producer, topic, type Producer } from '@settee/mq'
 import { forkNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { createApp } from '../../src/application.ts'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 
 const orders = topic<number>('orders')
 const program = new URL('../support/site-process.ts', import.meta.url)

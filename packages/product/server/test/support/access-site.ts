@@ -8,7 +8,7 @@ import {
   withDefaultFlags,
   type TestControlPlane,
 } from '@settee/test-support/control-plane'
-import { createControlPlane, type ControlPlaneOptions } from '../../src/control-plane.ts'
+import { createControlPlane, type ControlPlaneOptions } from '../../src/index.ts'
 
 export interface AccessSiteOptions extends ControlPlaneOptions {
   /** Flags of the control plane. They replace the fixture's flags of the same name. */

@@ -7,7 +7,7 @@ import { freePort } from '@settee/databases/free-port'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 import { call } from './nodes.ts'
 
 export interface SitePlane {

@@ -1,7 +1,7 @@
 /** Runs `plane FLAGS…` or `gateway FLAGS…` as a process that a test can kill. */
 import { gatewayModule } from '@settee/gateway/internal/module'
 import { createApp } from '../../src/application.ts'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 
 const [role, ...argv] = process.argv.slice(2)
 const app =

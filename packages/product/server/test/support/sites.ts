@@ -6,7 +6,7 @@ import {
   type LinkedSiteOptions,
 } from '@settee/gateway/internal/testing'
 import { startControlPlane } from '@settee/test-support/control-plane'
-import { createControlPlane } from '../../src/control-plane.ts'
+import { createControlPlane } from '../../src/index.ts'
 
 export interface SiteOptions extends Omit<LinkedSiteOptions, 'url'> {
   /** Further flags of the control plane. */

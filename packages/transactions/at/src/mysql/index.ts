@@ -2,7 +2,7 @@
 export { analyzeMysql } from './analyze-sql.ts'
 export { createAtConnection } from './at-connection.ts'
 export { openMysqlDatabase, type MysqlOptions } from './mysql-resource.ts'
-export { resourceIdOf } from './compat.ts'
+export { resourceIdOf } from '../compat/mysql.ts'
 
 // These names have been released here. Settee's own packages import them from `drivers`.
 export {

@@ -1,5 +1,5 @@
 /** AT mode on the PostgreSQL connections of the database proxy, and released names. Not a stable API. */
-export { addTransaction, interceptPool, type PgMode } from './compat.ts'
+export { addTransaction, interceptPool, type PgMode } from '../compat/postgres.ts'
 export { openPostgresDatabase, type PostgresOptions } from './postgres-resource.ts'
 
 // These names have been released here. Settee's own packages import them from `drivers`.

@@ -27,7 +27,6 @@ import {
   type Tracer,
 } from '@settee/kit/internal'
 import { readTarget, TimerWheel, type AddressSource } from '@settee/wire/internal'
-import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { asksToCarry } from '../protocol/carried.ts'
@@ -102,7 +101,7 @@ export interface TxRunOptions {
 }
 
 /** Runs global transactions, and connects their branches to the coordinator. */
-export interface Tx extends TransactionHost, DeprecatedTx {
+export interface Tx extends TransactionHost {
   /**
    * Runs `work` in a global transaction. Commits when `work` resolves; rolls back and rethrows when
    * it throws. `rollbackOf(error)` shows whether the rollback has finished. If the rollback failed
@@ -223,7 +222,7 @@ export function createTx(options: TxOptions): Tx {
   return new SeataTx(options)
 }
 
-class SeataTx extends DeprecatedTx implements Tx {
+export class SeataTx implements Tx {
   readonly #clock: Clock
   readonly #tracer: Tracer
   readonly #onWarning: (error: unknown) => void
@@ -245,7 +244,6 @@ class SeataTx extends DeprecatedTx implements Tx {
   #closed: Promise<void> | undefined
 
   constructor(options: TxOptions) {
-    super()
     const { applicationId, transactionServiceGroup = 'default_tx_group' } = options
     const { clock = systemClock, random = systemRandom, address = '127.0.0.1:8091' } = options
     const { log = processLogger.component('tx') } = options

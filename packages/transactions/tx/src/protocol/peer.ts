@@ -18,6 +18,7 @@
 import { countRange, isSetteeError, messageOf, numberOption } from '@settee/kit/internal'
 import type { Clock, SetteeError, Timer } from '@settee/kit/internal'
 import {
+  Call,
   Calls,
   watchIdle,
   type ByteReader,
@@ -27,7 +28,6 @@ import {
   type IdleOptions,
   type TimerWheel,
 } from '@settee/wire/internal'
-import { DeprecatedSeataCall, DeprecatedSeataPeer } from '../compat.ts'
 import { txError } from '../errors.ts'
 import { OpenMerges } from './open-merges.ts'
 import {
@@ -54,7 +54,7 @@ import {
 export type AnsweredRequest = Exclude<RequestMessage, UndoLogDeleteRequest>
 
 /** The base class of calls. Exactly one of `onAnswer` and `onFailure` is called, once. */
-export abstract class SeataCall extends DeprecatedSeataCall {
+export abstract class SeataCall extends Call {
   abstract readonly message: AnsweredRequest
   /** Receives a response of the type that matches the request. Must not throw. */
   abstract onAnswer(message: ResponseMessage): void
@@ -92,7 +92,7 @@ export interface SeataPeerOptions extends IdleOptions {
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
-export class SeataPeer extends DeprecatedSeataPeer implements ConnectionHandler {
+export class SeataPeer implements ConnectionHandler {
   readonly connection: Connection
   /** The version that the client registered with. It determines how MergedWarps are answered. */
   clientVersion = ''
@@ -113,7 +113,6 @@ export class SeataPeer extends DeprecatedSeataPeer implements ConnectionHandler 
 
   /** @throws SETTEE_WIRE_BAD_OPTION or SETTEE_TX_BAD_OPTION for a number out of range. */
   constructor(options: SeataPeerOptions) {
-    super()
     const { connection, clock, wheel, readIdleMs = 15_000, heartbeatIdleMs = 0 } = options
     const { maxPendingCalls, maxOpenMerges } = options
     this.#options = options

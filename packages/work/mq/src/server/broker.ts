@@ -22,7 +22,6 @@ import type { Envelope } from '../protocol/message.ts'
 import { BroadcastReader } from './broadcast-reader.ts'
 import { BrokerAdmin } from './broker-admin.ts'
 import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
-import { DeprecatedBrokerMembers } from './deprecated.ts'
 import { DispatchLoop } from './dispatch-loop.ts'
 import type { Dispatcher, Receiver } from './dispatcher.ts'
 import { Exporter } from './exporter.ts'
@@ -45,7 +44,7 @@ export interface BrokerOptions extends StoreOptions {
 
 const maxWaitMs = 60_000
 
-export class Broker extends DeprecatedBrokerMembers {
+export class Broker {
   readonly store: Store
   readonly state: QueueState
   readonly retention: RetentionManager
@@ -62,7 +61,6 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly #loop: DispatchLoop
 
   constructor(options: BrokerOptions) {
-    super()
     const { log, readFreeBytes = async () => Infinity } = options
     this.store = new Store(options)
     this.state = this.store.state

@@ -13,7 +13,6 @@ import type { Timing } from '../core/timing.ts'
 import { displayTimeOf } from '../server/missed-times.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { timetableOf } from '../time/timetable.ts'
-import { statusFields } from '../deprecated.ts'
 import type { Row } from './job-scan.ts'
 import { writeOption } from './option-texts.ts'
 import {
@@ -25,7 +24,7 @@ import {
   medianDurationMs,
   buildReason,
 } from './status.ts'
-import { hasProblem, isWorse, type Status } from '../statuses.ts'
+import { hasProblem, isWorse, statusFields, type Status } from '../statuses.ts'
 import type { JobMonitor } from './monitor.ts'
 
 export const slotCount = 60

@@ -4,7 +4,6 @@ import { decodeCheckpoint, encodeCheckpoint } from '../../core/checkpoint.ts'
 import { readSnapshot, writeSnapshot } from '../../core/checkpoint.ts'
 import type { Engine, Fence, LeaseView, Position } from '../../core/engine.ts'
 import { nextBatch, readBatches, verify, type DurablePosition } from '../../core/reading.ts'
-import { toCurrentEngine, type FormerEngine } from '../../deprecated.ts'
 import { clusterError } from '../../errors.ts'
 import { beginBatch, decodeRecords, encodeRecord } from '../../protocol/batch.ts'
 
@@ -19,11 +18,7 @@ const firstFence: Fence = { epoch: 0, leader: '' }
  * @throws SETTEE_CLUSTER_OUTDATED if a checkpoint has deleted rows before they were read, and any
  *   error that a node can throw when it starts.
  */
-export async function readCut(
-  source: Engine | FormerEngine,
-  watermark?: DurablePosition,
-): Promise<JournalCut> {
-  const engine = toCurrentEngine(source)
+export async function readCut(engine: Engine, watermark?: DurablePosition): Promise<JournalCut> {
   return readRows(engine, await verify(engine, watermark ?? { ...startPosition, history: -1 }))
 }
 

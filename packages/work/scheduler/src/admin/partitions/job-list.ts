@@ -3,8 +3,7 @@
  * are then counted and shown with their worst status.
  */
 import type { ApiCall } from '@settee/boot/internal'
-import { statusFields } from '../../deprecated.ts'
-import { hasProblem, isWorse, statuses, type Status } from '../../statuses.ts'
+import { hasProblem, isWorse, statuses, statusFields, type Status } from '../../statuses.ts'
 import { compareJobs } from '../queries.ts'
 import { mergeJobs } from './merge.ts'
 import { describeGaps, type Scope } from './scope.ts'
