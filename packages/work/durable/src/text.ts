@@ -1,4 +1,4 @@
 /** Keys, labels and messages. They are pure, and also load in a browser. */
-export { undoSuffix } from './core/step-key.ts'
+export { stepKeyOf, undoSuffix } from './core/step-key.ts'
 export { entryLabels, statusLabels } from './labels.ts'
 export { stepMessages } from './message-catalog.ts'

@@ -3,6 +3,7 @@ import type { Translate } from '@settee/console/internal/messages'
 import { Label, useServerNow, useMessages, type Tone } from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import type { WaitView } from '../src/api.ts'
+import { stepKeyOf } from '../src/core/step-key.ts'
 import { undoSuffix } from '../src/core/step-key.ts'
 import { durablePageMessages } from './page-messages.ts'
 import './components.css'
@@ -45,7 +46,7 @@ export function groupLabel(t: Translator, group: string): string {
 }
 
 export function stepLabel(t: Translator, step: string): string {
-  return step.endsWith(undoSuffix) ? t('undoOf', { step: step.slice(0, -undoSuffix.length) }) : step
+  return step.endsWith(undoSuffix) ? t('undoOf', { step: stepKeyOf(step) }) : step
 }
 
 export function Waits({ waits }: { readonly waits: readonly WaitView[] }): ReactNode {

@@ -6,9 +6,10 @@
  *
  * An entry that the SDK must learn of adds an event to the inbox, and a `turn` moves it to the past.
  */
+import { Unsaved } from '@settee/durable/internal/runner'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
-import { History, readEntry, Unsaved, writeRecord } from '@settee/workflow/internal/dapr'
+import { History, readEntry, writeRecord } from '@settee/workflow/internal/dapr'
 import type {
   Entry,
   EntryData,

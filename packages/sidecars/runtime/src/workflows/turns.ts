@@ -1,5 +1,6 @@
 /** Runs the turns of one attempt of a workflow, one at a time. */
-import type { HistoryChannel, Problem } from '@settee/workflow/internal/dapr'
+import type { Problem } from '@settee/durable/internal/core'
+import type { HistoryChannel } from '@settee/durable/internal/runner'
 import { findStall, recordTurn, type Turn } from './actions.ts'
 import { endingOf } from './events.ts'
 import { encodeEvent, type Instance } from './instance.ts'

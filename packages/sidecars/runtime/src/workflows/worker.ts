@@ -8,7 +8,7 @@ import { HandledRun } from '@settee/scheduler/internal/durable'
 import { LongLink } from '@settee/scheduler/internal/long-history'
 import { createLink, Worker } from '@settee/scheduler/internal/managed'
 import type { BlockHost } from '../block-host.ts'
-import { runAttempt, type RunOptions } from './run.ts'
+import { runAttempt, type RunOptions } from './engine.ts'
 import { jobOfApp } from './stored.ts'
 import { WorkItems } from './work-items.ts'
 

@@ -5,6 +5,7 @@ import { formatLabel, formatPairs, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, quoteName, renderTable } from '@settee/boot/internal/cli'
 import { oneLine } from '@settee/kit/internal'
 import type { VersionView, WaitView } from '../api.ts'
+import { stepKeyOf } from '../core/step-key.ts'
 import { undoSuffix } from '../core/step-key.ts'
 import { entryLabels } from '../labels.ts'
 import type { Kind } from '../server/kind.ts'
@@ -89,7 +90,7 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
   }[kind]
   const end = until === null ? '' : `, until ${formatInstant(until)}`
   const subject = step.endsWith(undoSuffix)
-    ? `compensation of ${quoteName(step.slice(0, -undoSuffix.length))}`
+    ? `compensation of ${quoteName(stepKeyOf(step))}`
     : `step ${quoteName(step)}`
   return oneLine(
     `The ${subject} has been waiting for ${waitTarget} since ${formatInstant(since)}${end}.`,
@@ -97,7 +98,7 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
 }
 
 export function describeStep(step: string): string {
-  return step.endsWith(undoSuffix) ? `compensation of ${step.slice(0, -undoSuffix.length)}` : step
+  return step.endsWith(undoSuffix) ? `compensation of ${stepKeyOf(step)}` : step
 }
 
 export function describeEntry({

@@ -1,7 +1,30 @@
 /** The requests of one attempt to the control plane, and the time that their responses give. */
-import { backoffMs, isSetteeError, sleep, type Clock, type Random } from '@settee/kit/internal'
+import {
+  backoffMs,
+  isSetteeError,
+  sleep,
+  type Clock,
+  type LogFields,
+  type Random,
+} from '@settee/kit/internal'
 import type { Attempt, Checkpoint } from '@settee/scheduler/internal/durable'
+import type { LongHistoryApi } from '@settee/scheduler/internal/long-history'
+import type { Release } from '../core/unrecorded.ts'
 
+export interface ChannelSources {
+  readonly link: Pick<LongHistoryApi, 'listen'>
+  readonly clock: Clock
+  readonly random: Random
+}
+
+/** A {@link Release} whose start is known only by the monotonic clock, until its first attempt. */
+export interface ProcessRelease {
+  readonly code: number
+  readonly startedMs: number
+  startedAt?: number
+}
+
+const listenPauseMs = 1000
 const requestBackoff = { minMs: 100, maxMs: 2000 }
 /** If the time goes back by more than this, the control plane's clock was set. */
 const maxCorrectionMs = 60_000
@@ -9,16 +32,24 @@ const maxCorrectionMs = 60_000
 export class AttemptChannel {
   /** The control plane's time in its last response. */
   confirmedAt: number
-  readonly #sources: { readonly clock: Clock; readonly random: Random }
-  readonly #attempt: Attempt
+  /** The number of signals that the control plane is known to have. */
+  signalCount = 0
+  /** Whether listening has failed since the last response, so that `signalCount` may be too low. */
+  hasFailedToListen = false
+  readonly attempt: Attempt
+  readonly clock: Clock
+  readonly #sources: ChannelSources
   /** The local monotonic time at which the request for that response was sent. */
   #requestSentMs: number
   #lastEntryTime = 0
+  #isListening = false
+  #endWait: (() => void) | undefined
 
   /** @param startAt the control plane's time in the message that started the attempt. */
-  constructor(sources: { clock: Clock; random: Random }, attempt: Attempt, startAt: number) {
+  constructor(sources: ChannelSources, attempt: Attempt, startAt: number) {
     this.#sources = sources
-    this.#attempt = attempt
+    this.attempt = attempt
+    this.clock = sources.clock
     this.confirmedAt = startAt
     this.#requestSentMs = attempt.startMs
   }
@@ -29,7 +60,7 @@ export class AttemptChannel {
    * delayed in transit.
    */
   get now(): number {
-    return this.confirmedAt + Math.floor(this.#sources.clock.monotonic() - this.#requestSentMs)
+    return this.confirmedAt + Math.floor(this.clock.monotonic() - this.#requestSentMs)
   }
 
   /**
@@ -45,7 +76,20 @@ export class AttemptChannel {
 
   /** Whether the attempt runs ahead of its enqueue, so that it must {@link propose} before it saves. */
   get isAhead(): boolean {
-    return this.#attempt.eager?.isAssigned === false
+    return this.attempt.eager?.isAssigned === false
+  }
+
+  /** Call this before the first request. */
+  dateRelease(release: ProcessRelease): Release {
+    const startedAt =
+      release.startedAt ?? this.confirmedAt - Math.ceil(this.attempt.startMs - release.startedMs)
+    // An attempt that runs ahead has only an estimate of the time, which must not outlast it.
+    if (!this.isAhead) release.startedAt = startedAt
+    return { code: release.code, startedAt }
+  }
+
+  log(level: 'info' | 'warn', message: unknown, fields?: LogFields): void {
+    this.attempt.writeLog(level, message, { id: this.attempt.start.key, ...fields })
   }
 
   /**
@@ -53,9 +97,9 @@ export class AttemptChannel {
    * signal. Otherwise the caller saves it with {@link request}, which throws if the attempt was declined.
    */
   async propose(checkpoint: Checkpoint): Promise<boolean> {
-    const requestSentMs = this.#sources.clock.monotonic()
-    const at = await this.#attempt.eager!.propose(checkpoint)
-    if (at === undefined || this.#attempt.stopReason !== undefined) return false
+    const requestSentMs = this.clock.monotonic()
+    const at = await this.attempt.eager!.propose(checkpoint)
+    if (at === undefined || this.attempt.stopReason !== undefined) return false
     this.confirmedAt = at
     this.#requestSentMs = requestSentMs
     return true
@@ -71,7 +115,7 @@ export class AttemptChannel {
     afterPause?: () => void,
   ): Promise<Response> {
     const { clock, random } = this.#sources
-    const attempt = this.#attempt
+    const attempt = this.attempt
     for (let failures = 1; attempt.stopReason === undefined; failures++) {
       try {
         const requestSentMs = clock.monotonic()
@@ -80,6 +124,7 @@ export class AttemptChannel {
         if (attempt.stopReason !== undefined) break
         this.confirmedAt = response!.at
         this.#requestSentMs = requestSentMs
+        this.hasFailedToListen = false
         return response!
       } catch (error) {
         if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
@@ -89,5 +134,41 @@ export class AttemptChannel {
       }
     }
     throw attempt.stopReason
+  }
+
+  /** Ends the current wait, if there is one. */
+  readonly wake = (): void => this.#endWait?.()
+
+  async wait(maxMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.clock.after(Math.max(Math.ceil(maxMs), 1), resolve)
+    this.#endWait = resolve
+    await promise
+    timer.cancel()
+  }
+
+  /** This wait also ends when there may be more than `seen` signals, or when the attempt is stopped. */
+  async waitAndListen(maxMs: number, seen: number): Promise<void> {
+    if (this.attempt.stopReason !== undefined) return
+    const waiting = this.wait(maxMs)
+    // Adding the same listener again has no effect.
+    this.attempt.signal.addEventListener('abort', this.wake)
+    if (!this.#isListening) void this.#listen(seen)
+    await waiting
+  }
+
+  async #listen(seen: number): Promise<void> {
+    const { attempt } = this
+    this.#isListening = true
+    const receipt = await this.#sources.link
+      .listen(attempt.start.token, seen)
+      .catch(() => undefined)
+    // The next save or heartbeat tells whether the run is lost.
+    if (receipt !== undefined) this.signalCount = Math.max(this.signalCount, receipt.signalCount)
+    else if (attempt.stopReason === undefined && attempt.checkpoint === undefined)
+      await sleep(listenPauseMs, this.clock)
+    this.hasFailedToListen = receipt === undefined
+    this.#isListening = false
+    this.wake()
   }
 }

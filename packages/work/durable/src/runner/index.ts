@@ -1,4 +1,10 @@
 /** The run loop and the calling of steps. Only a process that runs an engine loads this. */
-export { runAttempt, RunningStep } from '../steps/running-step.ts'
+export { RunningStep } from '../steps/running-step.ts'
+export { RunningSteps, type StepEnvironment, type StepErrors } from '../steps/running-steps.ts'
 export type { StepNotes } from '../steps/step-attempt.ts'
-export { AttemptChannel } from './attempt-channel.ts'
+export { AttemptChannel, type ChannelSources, type ProcessRelease } from './attempt-channel.ts'
+export { drainMicrotasks } from './drain.ts'
+export { HistoryChannel, type ChannelOptions } from './history-channel.ts'
+export { HistoryStore, suspendUnreadable, type CheckpointSource } from './history-store.ts'
+export { runEngine, type Calls, type Engine, type NextAction, type Store } from './run-loop.ts'
+export { largeLength, Unsaved } from './unsaved.ts'

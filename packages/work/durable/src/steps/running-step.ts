@@ -89,6 +89,11 @@ export class RunningStep implements Step<unknown> {
     run.writeLog('info', message, { id, step: key, attempt, ...fields })
   }
 
+  logFailure({ status }: StepEnding, error: unknown): void {
+    const { id, key, attempt, run } = this.#options
+    run.writeLog(status === 'failed' ? 'info' : 'warn', error, { id, step: key, attempt })
+  }
+
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal
   }
@@ -120,10 +125,10 @@ export class RunningStep implements Step<unknown> {
   }
 
   #onUnrecorded(): 'run' | 'skip' {
-    const { key, decideUnrecorded, describeUnrecorded } = this.#options
+    const { decideUnrecorded, describeUnrecorded } = this.#options
     const decision = decideUnrecorded(this.committedTransactions?.length !== 0)
     if (decision !== 'ask') return decision
-    this.#unrecordedMessage = describeUnrecorded(key)
+    this.#unrecordedMessage = describeUnrecorded()
     throw stepError('SETTEE_SAGA_UNRECORDED', this.#unrecordedMessage)
   }
 }

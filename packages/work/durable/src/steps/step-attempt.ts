@@ -2,6 +2,7 @@
 import type { Clock } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { StepEnding } from '../core/step-ending.ts'
+import type { UnrecordedDecision } from '../core/unrecorded.ts'
 
 /**
  * What the attempts of a step store for later attempts. Notes belong to the step's idempotency key,
@@ -37,9 +38,9 @@ export interface StepAttempt {
    * Decides about a compensation whose barrier has no record of the step.
    * @param hasCommitted whether a global transaction of the step has, or may have, committed.
    */
-  readonly decideUnrecorded: (hasCommitted: boolean) => 'run' | 'skip' | 'ask'
+  readonly decideUnrecorded: (hasCommitted: boolean) => UnrecordedDecision
   /** Tells the operator what to do after `ask`. */
-  readonly describeUnrecorded: (key: string) => string
+  readonly describeUnrecorded: () => string
   readonly notes: StepNotes
   /** Whether `once(step, work)` returns the result of `work`, as in a step of a workflow. */
   readonly returnsBarrierResult?: boolean

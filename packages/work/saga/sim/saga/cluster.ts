@@ -1,7 +1,7 @@
 /**
  * A simulated cluster that runs sagas. The scheduler's own invariants are checked here too.
  *
- *     starts, events, operator ─► Machine ◄─► workers ─► SagaRunner ─► steps
+ *     starts, events, operator ─► Machine ◄─► workers ─► runSaga ─► steps
  *                                    └ durable state ─► SagaChecker ◄─┘ real effects
  */
 import { silentTracer, sleep, type Clock, type SetteeError } from '@settee/kit'
@@ -58,7 +58,7 @@ export class TestCluster {
     const release = { code, startedMs: link.clock.monotonic() }
     for (const saga of this.#sagas.filter(({ job }) => job !== dropped)) {
       const runner = saga.handlerOf(
-        { ...ports, release, api: link, isDraining: () => worker.isDraining },
+        { ...ports, release, api: link, link, isDraining: () => worker.isDraining },
         this.#workOn(link.clock, hasBarrier),
         hasRenamedSteps,
       )

@@ -5,17 +5,17 @@ import type { OrchestrateOptions } from '@settee/durable/internal'
 import { badOption } from '@settee/durable/internal/core'
 import { checkOptionNames, hash53 } from '@settee/kit/internal'
 import { schedule, type Handler } from '@settee/scheduler/internal'
-import { configOf, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
+import { configOf, HandledRun, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
 import type { Flow } from '../core/graph.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
-import type { RunnerOptions, SagaRunner } from './saga-runner.ts'
+import type { RunnerOptions, runSaga } from './saga-engine.ts'
 
 /** Only a process that runs sagas loads the engine. */
-let loadedRunner: typeof SagaRunner | undefined
+let loadedRunner: typeof runSaga | undefined
 
-async function loadRunner(): Promise<typeof SagaRunner> {
-  return (loadedRunner = (await import('./saga-runner.ts')).SagaRunner)
+async function loadRunner(): Promise<typeof runSaga> {
+  return (loadedRunner = (await import('./saga-engine.ts')).runSaga)
 }
 
 /**
@@ -57,6 +57,13 @@ export function orchestrate(
       graph,
       uses: usesOf(ctx),
       api: linkOf(ctx),
+      link: {
+        // Only a saga with a slow step loads this.
+        listen: async (token, seen) =>
+          (await import('@settee/scheduler/internal/long-history'))
+            .longHistoryOf(ctx)
+            .listen(token, seen),
+      },
       isDraining: () => holder.worker!.isDraining,
       release: {
         code: hash53(ctx.identity.version + sourceOf(graph)),
@@ -67,8 +74,8 @@ export function orchestrate(
       if (!Array.isArray(run.payload))
         throw badOption(`"${graph.name}" is a saga and cannot be started as a job`)
       // A module that is added to a running worker may get a saga before it has started.
-      const Runner = loadedRunner ?? (await loadRunner())
-      return Runner.create(runnerOptions, run, run.payload[0]).run()
+      const runner = loadedRunner ?? (await loadRunner())
+      return runner(runnerOptions, HandledRun.attemptOf(run), run.payload[0])
     }
   }
   const job = schedule<unknown>(

@@ -1,14 +1,14 @@
 /** Stores the notes of steps in the saga log, and reports when they are durable. */
 import { writeValue } from '@settee/bolt/internal'
-import { undoSuffix } from '@settee/durable/internal/text'
+import { stepKeyOf, undoSuffix } from '@settee/durable/internal/text'
 import { maxEntriesLength } from '@settee/scheduler/internal/durable'
 import { noteSuffix, type Entry, type SagaLog } from '../core/saga-log.ts'
 
 /** The share of a saga's log that notes may take, in characters: about 500 transactions. */
 const maxNotesLength = 200_000
 
-interface Waiter extends Pick<PromiseWithResolvers<void>, 'resolve' | 'reject'> {
-  readonly key: string
+interface Waiter {
+  readonly resolve: () => void
   /** The note is durable when this many entries are. */
   readonly count: number
 }
@@ -29,7 +29,7 @@ export class SagaNotes {
 
   list(key: string): readonly unknown[] {
     const own = this.#sagaLog.notes.get(key) ?? []
-    return key.endsWith(undoSuffix) ? [...this.list(key.slice(0, -undoSuffix.length)), ...own] : own
+    return key.endsWith(undoSuffix) ? [...this.list(stepKeyOf(key)), ...own] : own
   }
 
   /** The last quarter of the log stays free for compensations. */
@@ -42,17 +42,11 @@ export class SagaNotes {
     this.length += writeValue(entry)!.length + 1
     this.#sagaLog.add(entry)
     const count = this.#sagaLog.entries.length
-    return new Promise((resolve, reject) => void this.#waiters.add({ key, count, resolve, reject }))
+    return new Promise((resolve) => void this.#waiters.add({ count, resolve }))
   }
 
   onSaved(savedCount: number): void {
     for (const waiter of this.#waiters)
       if (waiter.count <= savedCount && this.#waiters.delete(waiter)) waiter.resolve()
-  }
-
-  /** Rejects the notes of this step that are not yet durable. They may still be stored. */
-  onEnded(key: string, createError: () => unknown): void {
-    for (const waiter of this.#waiters)
-      if (waiter.key === key && this.#waiters.delete(waiter)) waiter.reject(createError())
   }
 }

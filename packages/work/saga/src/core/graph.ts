@@ -69,7 +69,7 @@ export interface Action {
   readonly timeoutMs: number
   readonly reads?: readonly string[]
   readonly writes?: readonly string[]
-  /** Only for compensations; see unrecorded.ts. */
+  /** Only for compensations; see `decideUnrecorded`. */
   readonly ifUnrecorded?: 'compensate' | 'skip'
   /** @param step the `Step` that the application sees. */
   readonly run: (variables: Variables, step: never) => unknown

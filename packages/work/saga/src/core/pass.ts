@@ -23,7 +23,7 @@ export interface EngineInput {
   readonly confirmedAt?: number
   /**
    * The hash of the running release. It is recorded with each attempt of a step that has a
-   * compensation; see unrecorded.ts.
+   * compensation; see `decideUnrecorded`.
    */
   readonly code?: number | undefined
 }

@@ -15,7 +15,7 @@ export type EntryData =
   | { readonly is: 'start'; readonly shape: number }
   /**
    * Made durable before the step is called. `isFinal` means that the step cannot be undone. `code`
-   * is the hash of the release; see unrecorded.ts.
+   * is the hash of the release; see `decideUnrecorded`.
    */
   | { readonly is: 'begin'; readonly key: string; readonly isFinal?: true; readonly code?: number }
   /** A sleep, wait or scope was entered. An `until` of 0 means no limit. */

@@ -25,7 +25,7 @@ export const businessKey = '_business_key_'
 
 /**
  * Creates the `run` function of a state. Do not edit the returned function unnecessarily: its
- * source text is part of the release hash that saga logs store (see core/unrecorded.ts).
+ * source text is part of the release hash that saga logs store (see `decideUnrecorded`).
  * @param owner the state itself, or the state that it compensates.
  */
 export function createServiceCall(json: StateJson, input: Evaluate, owner: string): Action['run'] {

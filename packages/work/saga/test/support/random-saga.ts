@@ -7,7 +7,7 @@ import type { Handler } from '@settee/scheduler'
 import { HandledRun } from '@settee/scheduler/internal/durable'
 import type { Chance } from '@settee/sim/chance'
 import { defineSaga, type Steps } from '../../src/client/define.ts'
-import { SagaRunner, type RunnerOptions } from '../../src/client/saga-runner.ts'
+import { runSaga, type RunnerOptions } from '../../src/client/saga-engine.ts'
 import type { Flow, Graph, Variables } from '../../src/core/graph.ts'
 import { jobNameOf } from '../../src/job.ts'
 
@@ -60,7 +60,7 @@ export class RandomSaga {
     return (run) => {
       const attempt = HandledRun.attemptOf(run)
       const graph = attempt.start.memory!.entries.length > 0 ? renamed : this.#graph
-      return new SagaRunner({ ...options, uses, graph }, attempt, run.payload).run()
+      return runSaga({ ...options, uses, graph }, attempt, run.payload)
     }
   }
 

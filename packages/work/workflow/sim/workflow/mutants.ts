@@ -8,7 +8,7 @@ import {
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable', 'scheduler'], {
-  'called-before-saved': ['workflow/src/runner/run', '      await this.#save()\n      for (const call of instance.calls.splice(0)) void this.#calls.run(call)', 'for (const call of instance.calls.splice(0)) void this.#calls.run(call)\nawait this.#save()'],
+  'called-before-saved': ['durable/src/runner/run-loop', "if (action === 'save') await store.save()\n      engine.startCalls()", "engine.startCalls()\nif (action === 'save') await store.save()"],
   'recorded-step-runs-again': ['workflow/src/core/steps', 'else if (hasSucceeded(outcome)) this.#end', 'else if (hasSucceeded(outcome) && operation.attempts.length === 2) this.#ready.set(key, operation)\nelse if (hasSucceeded(outcome)) this.#end'],
   'lost-attempt-had-no-effect': ['workflow/src/core/steps', "{ status: 'unknown', error: lostAttemptMessage, retryMs: 0 }", "{ status: 'failed', error: 'the process ended' }"],
   'error-before-compensation': ['workflow/src/core/steps', 'else if (!this.needsCompensation(operation)) this.#end', 'else if (true) this.#end'],

@@ -1,9 +1,10 @@
 /** The application that starts, signals and cancels workflows, and their operator. */
+import type { Problem } from '@settee/durable/internal/core'
 import type { SetteeError } from '@settee/kit'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
 import { SimulatedLink, type World } from '../../../scheduler/test/support/simulation.ts'
 import type { Signal } from '../../src/core/entries.ts'
-import { decodeSummary, type Problem } from '../../src/core/summary.ts'
+import { decodeSummary } from '../../src/core/summary.ts'
 import { jobNameOf } from '../../src/job.ts'
 import { encodeInput, encodeValue } from '../../src/values.ts'
 import type { TestCluster } from './cluster.ts'

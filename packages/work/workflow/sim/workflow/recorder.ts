@@ -1,8 +1,9 @@
 /** Copies the facts about each workflow from the scheduler's durable state, after each command. */
+import type { Problem } from '@settee/durable/internal/core'
 import { callName, isOver, isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import type { Machine, World } from '../../../scheduler/test/support/simulation.ts'
 import { readEntry, type Entry } from '../../src/core/entries.ts'
-import { decodeResult, type Problem } from '../../src/core/summary.ts'
+import { decodeResult } from '../../src/core/summary.ts'
 import { decodeValue, readSignal } from '../../src/values.ts'
 import { Instance, labelOf, Run, type Input } from './facts.ts'
 

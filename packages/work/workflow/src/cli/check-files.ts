@@ -115,7 +115,7 @@ async function checkOne(
     const problem = reason ? undefined : await checkHistory(workflow, { ...history, payload })
     if (problem?.kind === 'format') reason = problem.sentence
     else if (problem !== undefined) {
-      const { key, kind, sentence: message } = problem
+      const { key, kind = 'mismatch', sentence: message } = problem
       result.misfits.push({ workflow: name, version, id, key, kind, message })
     }
   } catch (error) {

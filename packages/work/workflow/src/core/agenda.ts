@@ -1,10 +1,9 @@
 /** The working state that the parts of the decider share. All of it follows from the history. */
-import type { retryPolicy } from '@settee/durable/internal/core'
+import type { Problem, retryPolicy } from '@settee/durable/internal/core'
 import { MinHeap, Queue } from '@settee/kit/internal'
 import type { EntryData, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
-import type { Problem } from './summary.ts'
 
 /** What the decider needs from the workflow's code and from the runner. */
 export interface Host {

@@ -6,13 +6,14 @@
  *
  * Closing lets the running steps end, and cancels and awaits the children.
  */
+import type { Problem } from '@settee/durable/internal/core'
 import { Actions } from './actions.ts'
 import { Agenda, type Host } from './agenda.ts'
 import type { Entry, FinalStatus } from './entries.ts'
 import { Mailbox, type Match } from './mailbox.ts'
 import type { Operation } from './operation.ts'
 import { Steps } from './steps.ts'
-import { decodeResult, type Problem } from './summary.ts'
+import { decodeResult } from './summary.ts'
 
 export class Decider {
   readonly mailbox: Mailbox

@@ -1,5 +1,5 @@
 /** The state that follows from a workflow's entries. It needs none of the workflow's code. */
-import { undoSuffix } from '@settee/durable/internal/text'
+import { stepKeyOf } from '@settee/durable/internal/text'
 import { readEntry, type Entry, type EntryOf } from './entries.ts'
 import { Operation } from './operation.ts'
 
@@ -56,7 +56,7 @@ export class History {
 
   /** Accepts the key of a compensation too. */
   find(key: string): Operation | undefined {
-    const stepKey = key.endsWith(undoSuffix) ? key.slice(0, -undoSuffix.length) : key
+    const stepKey = stepKeyOf(key)
     return this.operations.get(stepKey) ?? this.discarded.get(stepKey)
   }
 

@@ -1,11 +1,12 @@
 /** Derives from a history what its checkpoints report: summary, result and problems with events. */
+import type { Problem } from '@settee/durable/internal/core'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Host } from './agenda.ts'
 import type { Decider } from './decider.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
-import type { OpenOperation, Problem, Summary, WorkflowResult } from './summary.ts'
+import type { OpenOperation, Summary, WorkflowResult } from './summary.ts'
 
 const maxOpenOperations = 10
 /** Dormant waits can pile up in front of the operations that matter. */

@@ -1,6 +1,6 @@
 /**
- * What a checkpoint says about a workflow besides its entries: the summary, the result and the
- * problem. Lists, `status()` and incidents read only these. They are stored, so their field names
+ * What a checkpoint says about a workflow besides its entries: the summary and the result.
+ * Lists and `status()` read only these. They are stored, so their field names
  * must not change.
  */
 import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
@@ -43,18 +43,6 @@ export interface WorkflowResult {
   /** The result, for `decodeValue`. Without success: the error, if any, for `decodeError`. */
   readonly value?: string | undefined
   readonly reason?: string | undefined
-}
-
-/** A problem that needs an operator. Its JSON is the `trouble` of a checkpoint, as for sagas. */
-export interface Problem {
-  /** The operation or compensation, or empty. */
-  readonly key: string
-  /** The message. @format */
-  readonly sentence: string
-  /** `mismatch`: the code does not fit the history. `bug`: the code has thrown or is stuck. */
-  readonly kind: 'mismatch' | 'bug' | 'step' | 'events' | 'format' | 'full'
-  /** For unused or invalid events: their indexes among the signals. */
-  readonly events?: readonly number[]
 }
 
 /** Leaves out open operations, and then events, until the text has at most `maxLength` characters. */

@@ -1,8 +1,8 @@
 /** Decides what the end of the workflow's function means: a `close` entry, or an incident. */
+import type { Problem } from '@settee/durable/internal/core'
 import { isSetteeError } from '@settee/kit/internal'
 import type { EntryData } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
-import type { Problem } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeError, encodeValue } from '../values.ts'
 import { describeThrown, type Ending } from './execution.ts'

@@ -2,6 +2,7 @@
  * One run of the workflow's function. It receives outcomes one at a time. What it does between two
  * outcomes is a turn. The function is never interrupted: its promises stay pending, and it is dropped.
  */
+import { drainMicrotasks } from '@settee/durable/internal/runner'
 import {
   callWithContext,
   currentContext,
@@ -14,7 +15,6 @@ import {
 import type { EntryOf } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { badOption, workflowError } from '../errors.ts'
-import { drainMicrotasks } from './drain.ts'
 import { FlowPromise } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'

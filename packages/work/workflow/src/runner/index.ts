@@ -1,17 +1,17 @@
 /** The engine's two entry points: running a workflow's firing, and checking code against a history. */
-import { hash53, isSetteeError, systemRandom } from '@settee/kit/internal'
+import { problemWithFormat, type Problem } from '@settee/durable/internal/core'
+import { HistoryChannel, runEngine, suspendUnreadable } from '@settee/durable/internal/runner'
+import type { ChannelOptions, StepEnvironment } from '@settee/durable/internal/runner'
+import { hash53, systemRandom } from '@settee/kit/internal'
 import type { Attempt, StoredSignal } from '@settee/scheduler/internal/durable'
-import type { LongCheckpoint } from '@settee/scheduler/internal/long-history'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { defaultLimits, type Limits } from '../core/limits.ts'
-import type { Problem } from '../core/summary.ts'
-import { HistoryChannel, type ChannelOptions } from './history-channel.ts'
+import { faultPauseMs, WorkflowEngine } from './engine.ts'
 import { InstanceCache } from './instance-cache.ts'
 import { Instance, type InstanceOptions } from './instance.ts'
-import { faultPauseMs, Run } from './run.ts'
-import { StepCalls, type StepCallsOptions } from './step-calls.ts'
+import { StepCalls } from './step-calls.ts'
 
-export interface RunnerOptions extends ChannelOptions, StepCallsOptions {
+export interface RunnerOptions extends ChannelOptions, StepEnvironment {
   readonly workflow: InternalWorkflow
   readonly isDraining: () => boolean
   /** The version of the application. */
@@ -36,33 +36,25 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
   const limits = { ...defaultLimits, ...runnerOptions.limits }
   const options = { ...runnerOptions, code, limits, replaysEveryStep }
   const cache = new InstanceCache(limits.minCachedEntries)
-  const startedMs = clock.monotonic()
-  let knownStartedAt: number | undefined
+  const processRelease = { code, startedMs: clock.monotonic() }
   return async (attempt) => {
-    const { firingId, at, signalCount, entryCount } = attempt.start.history!
-    const startedAt = knownStartedAt ?? at - Math.ceil(attempt.startMs - startedMs)
+    const { firingId } = attempt.start.history!
     const channel = new HistoryChannel(options, attempt)
-    // An attempt that runs ahead has only an estimate of the time, and no id of its firing.
-    if (!channel.isAhead) knownStartedAt = startedAt
+    const datedRelease = channel.dateRelease(processRelease)
     let instance: Instance
     try {
       const resumed = cache.has(firingId) ? await cache.resume(channel) : undefined
       instance = resumed ?? (await loadInstance(options, channel))
     } catch (error) {
-      const problem = JSON.stringify(problemWithFormat(error))
-      const wakeAt = channel.now + faultPauseMs
-      const checkpoint = {
-        from: entryCount,
-        entries: [],
-        seen: signalCount,
-        wakeAt,
-        trouble: problem,
-      }
-      attempt.checkpoint = checkpoint satisfies LongCheckpoint
+      attempt.checkpoint = suspendUnreadable(channel, error, faultPauseMs)
       return
     }
-    const calls = new StepCalls(options, attempt, instance.identity, { code, startedAt })
-    attempt.checkpoint = await new Run(options, channel, instance, calls).run()
+    const steps = new StepCalls(options, channel, instance.identity, datedRelease)
+    attempt.checkpoint = await runEngine(
+      new WorkflowEngine(options, channel, instance, steps),
+      channel,
+    )
+    // An attempt that runs ahead has no id of its firing.
     if (!channel.isAhead) cache.put(attempt.start.history!.firingId, instance)
   }
 }
@@ -114,10 +106,4 @@ async function loadInstance(options: InstanceOptions, channel: HistoryChannel): 
   instance.addSignals(signals)
   await instance.load(entries)
   return instance
-}
-
-/** Rethrows any other error. */
-function problemWithFormat(error: unknown): Problem {
-  if (!isSetteeError(error, 'SETTEE_FORMAT_NEWER')) throw error
-  return { key: '', kind: 'format', sentence: error.message }
 }

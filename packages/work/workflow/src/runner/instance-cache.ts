@@ -1,5 +1,5 @@
 /** Keeps suspended workflows in memory, so that a wake need not replay a long history. */
-import type { HistoryChannel } from './history-channel.ts'
+import type { HistoryChannel } from '@settee/durable/internal/runner'
 import type { Instance } from './instance.ts'
 
 const maxInstances = 500

@@ -2,7 +2,8 @@
  * One generation of a workflow in a worker's memory: its history, its function and its decider. It
  * does no I/O, and can outlive the attempt that has loaded it.
  */
-import { retryPolicy } from '@settee/durable/internal/core'
+import { retryPolicy, type Problem } from '@settee/durable/internal/core'
+import { Unsaved } from '@settee/durable/internal/runner'
 import type { LogFields, Random } from '@settee/kit/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
@@ -16,14 +17,13 @@ import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
 import { tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
-import type { Problem, Summary } from '../core/summary.ts'
+import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
 import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
-import { Unsaved } from './unsaved.ts'
 import { validate, validateInput } from './validation.ts'
 
 export interface InstanceOptions {

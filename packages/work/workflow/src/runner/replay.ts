@@ -3,10 +3,10 @@
  * turn with what is recorded. A new outcome takes the same way as one that was recorded long ago.
  */
 import { setImmediate } from 'node:timers/promises'
+import type { Problem } from '@settee/durable/internal/core'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History, ScriptEntry } from '../core/history.ts'
 import type { Limits } from '../core/limits.ts'
-import type { Problem } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue } from '../values.ts'
 import { describeThrown, Execution } from './execution.ts'

@@ -1,23 +1,24 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
-import { classifyFailure, type CallResult, type StepEnding } from '@settee/durable/internal/core'
-import { runAttempt, RunningStep, type StepNotes } from '@settee/durable/internal/runner'
+import { classifyFailure, decideUnrecorded } from '@settee/durable/internal/core'
+import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
+import { RunningSteps } from '@settee/durable/internal/runner'
+import type {
+  AttemptChannel,
+  RunningStep,
+  StepEnvironment,
+  StepErrors,
+  StepNotes,
+} from '@settee/durable/internal/runner'
 import { undoSuffix } from '@settee/durable/internal/text'
-import { isSetteeError, Queue, type Clock, type Tracer } from '@settee/kit/internal'
-import type { Attempt } from '@settee/scheduler/internal/durable'
+import { isSetteeError, Queue } from '@settee/kit/internal'
 import type { EntryData } from '../core/entries.ts'
 import { hasSucceeded } from '../core/operation.ts'
 import { workflowError } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue, encodeError, encodeValue } from '../values.ts'
 import { describeThrown } from './execution.ts'
 import type { Call } from './instance.ts'
 import type { Identity } from './request.ts'
-import { decideUnrecorded, describeUnrecorded, type Release } from './unrecorded.ts'
-
-export interface StepCallsOptions {
-  readonly uses: unknown
-  readonly clock: Clock
-  readonly tracer: Tracer
-}
 
 /** An entry that a step has caused. */
 export interface Arrival {
@@ -29,124 +30,89 @@ export interface Arrival {
 
 const maxNoteBytes = 4 * 2 ** 20
 
+const errors: StepErrors = {
+  timeout: ({ key, timeoutMs }) =>
+    workflowError(
+      'SETTEE_WORKFLOW_TIMEOUT',
+      `step "${key}" exceeded its time limit of ${timeoutMs} ms`,
+    ),
+  conflict: (message) => workflowError('SETTEE_WORKFLOW_CONFLICT', message),
+}
+
 export class StepCalls {
   readonly arrivals = new Queue<Arrival>()
-  onArrival: (() => void) | undefined
-  hasCalled = false
-  readonly #options: StepCallsOptions
-  readonly #attempt: Attempt
+  readonly running: RunningSteps
+  readonly #channel: AttemptChannel
   readonly #release: Release
   readonly #keyPrefix: string
-  readonly #running = new Map<RunningStep, Call>()
-  /** Rejects the notes that are not durable yet. */
-  readonly #noteRejecters = new Set<(error: unknown) => void>()
+  /** The running steps, without the compensations. */
+  readonly #cancellable = new Map<RunningStep, Call>()
 
-  constructor(options: StepCallsOptions, attempt: Attempt, identity: Identity, release: Release) {
+  constructor(
+    environment: StepEnvironment,
+    channel: AttemptChannel,
+    identity: Identity,
+    release: Release,
+  ) {
     const { name, id, generation } = identity
-    this.#options = options
-    this.#attempt = attempt
+    this.running = new RunningSteps(environment, channel.attempt, errors)
+    this.#channel = channel
     this.#release = release
     this.#keyPrefix = `workflow ${name}/${encodeURIComponent(id)}/${generation}/`
   }
 
-  /** The monotonic time at which the next step times out. */
-  get dueMs(): number {
-    let dueMs = Infinity
-    for (const step of this.#running.keys()) dueMs = Math.min(dueMs, step.dueMs)
-    return dueMs
-  }
-
-  async run(call: Call): Promise<void> {
+  start(call: Call): void {
     const { key, operation, code } = call
-    const { uses, clock, tracer } = this.#options
+    const { outcome } = operation
     const isUndo = key !== operation.key
     const stepKey = this.#keyPrefix + operation.effectKey
     const earlier = earlierOutcomesOf(call)
-    const step: RunningStep = new RunningStep({
-      id: this.#attempt.start.key,
+    const started = this.running.start({
       key,
       idempotencyKey: isUndo ? stepKey + undoSuffix : stepKey,
       undoes: isUndo ? stepKey : undefined,
       attempt: earlier.length + 1,
       earlier,
-      uses,
       timeoutMs: code.timeoutMs,
-      clock,
-      run: this.#attempt,
-      decideUnrecorded: (hasCommitted) => decideUnrecorded(call, this.#release, hasCommitted),
-      describeUnrecorded,
+      decideUnrecorded: (hasCommitted) =>
+        decideUnrecorded(readUndoneStep(call, hasCommitted), this.#release),
+      describeUnrecorded: () => messageCatalog.format('workflow.unrecorded', { key }),
       returnsBarrierResult: true,
-      notes: this.#notesOf(call, () => this.#running.has(step)),
+      notes: this.#notesOf(call),
+      spanName: isUndo ? `compensate ${code.name}` : code.name,
+      call: (step) =>
+        isUndo
+          ? code.compensate!(step, hasSucceeded(outcome) ? decodeValue(outcome!.value) : undefined)
+          : code.run(step),
+      onEnd: (step, result) => this.#end(step, call, result),
     })
-    const { outcome } = operation
-    const run = isUndo
-      ? () =>
-          code.compensate!(step, hasSucceeded(outcome) ? decodeValue(outcome!.value) : undefined)
-      : () => code.run(step)
-    this.#running.set(step, call)
-    this.hasCalled = true
-    const spanName = isUndo ? `compensate ${code.name}` : code.name
-    this.#end(step, await runAttempt(step, tracer, spanName, run))
-  }
-
-  readonly endTimedOut = (): void => {
-    const nowMs = this.#options.clock.monotonic()
-    for (const [step, { key, code }] of this.#running) {
-      if (step.dueMs > nowMs) continue
-      const message = `step "${key}" exceeded its time limit of ${code.timeoutMs} ms`
-      const error = workflowError('SETTEE_WORKFLOW_TIMEOUT', message)
-      this.#end(step, { error })
-      step.abort(error)
-    }
+    if (!isUndo) this.#cancellable.set(started, call)
   }
 
   /** The steps are still awaited. Compensations continue. */
   abortCancelled(createReason: () => Error): void {
-    for (const [step, { key, operation }] of this.#running)
-      if (operation.isCancelled && key === operation.key && !step.signal.aborted)
-        step.abort(createReason())
+    for (const [step, { operation }] of this.#cancellable)
+      if (operation.isCancelled && !step.signal.aborted) step.abort(createReason())
   }
 
-  /** For an attempt that can store nothing more. */
-  abandon(reason: unknown): void {
-    const steps = [...this.#running.keys()]
-    this.#running.clear()
-    for (const step of steps) step.abort(reason)
-    for (const reject of this.#noteRejecters) reject(reason)
-  }
-
-  #notesOf({ key, operation }: Call, isRunning: () => boolean): StepNotes {
+  #notesOf({ key, operation }: Call): StepNotes {
     const earlierNotes = [...operation.notes]
-    const add = (note: unknown): Promise<void> => {
-      const { promise, resolve, reject } = Promise.withResolvers<void>()
-      const checkRunning = (): boolean => {
-        const message = `this attempt of step "${key}" has ended`
-        if (!isRunning()) reject(workflowError('SETTEE_WORKFLOW_CONFLICT', message))
-        return isRunning()
-      }
-      if (!checkRunning()) return promise
-      this.#push({
-        entry: { is: 'note', key, value: encodeValue(note, 'the result of a transaction') },
-        onRefused: (error) => {
-          reject(error)
-          return undefined
-        },
-        onSaved: () => checkRunning() && resolve(),
-      })
-      this.#noteRejecters.add(reject)
-      return promise.finally(() => this.#noteRejecters.delete(reject))
-    }
     return {
       list: () => earlierNotes.map(({ value }) => decodeValue(value)),
-      add: async (note) => add(note),
+      add: (note) =>
+        new Promise((resolve, reject) => {
+          const value = encodeValue(note, 'the result of a transaction')
+          const onRefused = (error: Error): undefined => {
+            reject(error)
+          }
+          this.#push({ entry: { is: 'note', key, value }, onRefused, onSaved: resolve })
+        }),
       roomBytes: () => maxNoteBytes,
     }
   }
 
-  #end(step: RunningStep, outcome: CallResult): void {
-    const call = this.#running.get(step)
-    if (call === undefined) return
-    this.#running.delete(step)
+  #end(step: RunningStep, call: Call, outcome: CallResult): void {
+    this.#cancellable.delete(step)
     const onRefused = (error: unknown): EntryData =>
       this.#describeFailure(step, call, error, { status: 'unknown', isHopeless: true })
     let entry: EntryData
@@ -185,8 +151,7 @@ export class StepCalls {
     ending: StepEnding,
   ): EntryData {
     const amended = step.amend({ error: describeThrown(error), ...ending })
-    const fields = { id: step.id, step: key, attempt: step.attempt }
-    this.#attempt.writeLog(amended.status === 'failed' ? 'info' : 'warn', error, fields)
+    step.logFailure(amended, error)
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
     return { is: 'outcome', key, ...amended, value: isLast ? encodeError(error) : undefined }
@@ -194,11 +159,22 @@ export class StepCalls {
 
   #push(arrival: Arrival): void {
     this.arrivals.push(arrival)
-    this.onArrival?.()
+    this.#channel.wake()
   }
 }
 
 function earlierOutcomesOf({ key, operation }: Call): StepEnding[] {
   const attempts = key === operation.key ? operation.attempts : operation.undoAttempts
   return attempts.flatMap(({ outcome }) => outcome ?? [])
+}
+
+function readUndoneStep(call: Call, hasCommitted: boolean): UndoneStep {
+  const { outcome, attempts, predecessor } = call.operation
+  return {
+    ifUnrecorded: call.code.ifUnrecorded,
+    status: outcome?.status,
+    attempts: attempts.map((each) => ({ code: each.begin?.code, ending: each.outcome })),
+    undoEndings: earlierOutcomesOf(call),
+    mayHaveOtherEffect: hasCommitted || predecessor !== undefined,
+  }
 }

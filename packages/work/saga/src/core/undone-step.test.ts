@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { decideUnrecorded, type Release } from '@settee/durable/internal/core'
 import type { Call } from './pass.ts'
 import { SagaLog, type EntryData } from './saga-log.ts'
-import { decideUnrecorded, type Release } from './unrecorded.ts'
+import { readUndoneStep } from './undone-step.ts'
 
 const release: Release = { code: 2, startedAt: 100 }
 const [beforeStart, afterStart] = [99, 100]
@@ -22,7 +23,7 @@ function decide(entries: object[], ifUnrecorded?: string, running: Release | nul
   const all = [{ is: 'start', shape: 1 }, ...entries, begin(undefined, 'pay!undo')]
   const sagaLog = new SagaLog(all as (EntryData & { at: number })[])
   const call = { key: 'pay!undo', action: { ifUnrecorded } } as unknown as Call
-  return decideUnrecorded(sagaLog, call, running ?? undefined)
+  return decideUnrecorded(readUndoneStep(sagaLog, call, false), running ?? undefined)
 }
 
 it('a step that has succeeded without a record needs an operator, unless its definition decides', () => {

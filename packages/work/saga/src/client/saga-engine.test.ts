@@ -7,12 +7,13 @@ import { writeValue } from '@settee/bolt/internal'
 import { refuse, sagaEvent } from '@settee/durable/internal'
 import { createManualClock, createSeededRandom, defineErrors, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, StoredSignal } from '@settee/scheduler/internal/durable'
+import type { LongReceipt } from '@settee/scheduler/internal/long-history'
 import { shapeOf } from '../core/engine.ts'
 import { sagaError } from '../errors.ts'
 import { packOutline, unpackOutline } from '../job.ts'
 import { stateMachine } from '../seata/index.ts'
 import { defineSaga, type Saga } from './define.ts'
-import { SagaRunner } from './saga-runner.ts'
+import { runSaga } from './saga-engine.ts'
 
 const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
@@ -24,6 +25,8 @@ function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = 
     saved: [] as Checkpoint[],
     storedSignals: [] as StoredSignal[],
     isAway: false,
+    /** Like a control plane of 0.3.0. */
+    listen: async (): Promise<LongReceipt | undefined> => undefined,
     async save(_: number, checkpoint: Checkpoint) {
       if (this.isAway) throw sagaError('SETTEE_SAGA_TIMEOUT', 'a temporary error')
       this.saved.push(checkpoint)
@@ -34,10 +37,15 @@ function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = 
     },
   }
   const start = { key: 'one', token: 1, memory: { at, entries, signals: [] } }
-  const attempt = { start, startMs: clock.monotonic(), writeLog() {} } as unknown as Attempt
+  const attempt = {
+    start,
+    startMs: clock.monotonic(),
+    signal: new AbortController().signal,
+    writeLog() {},
+  } as unknown as Attempt
   const ports = { clock, random: createSeededRandom(1), tracer: silentTracer }
-  const runner = new SagaRunner(
-    { ...ports, graph, api, uses, isDraining: () => false },
+  const running = runSaga(
+    { ...ports, graph, api, link: api, uses, isDraining: () => false },
     attempt,
     undefined,
   )
@@ -47,7 +55,7 @@ function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = 
       if (left > 0) clock.advance(100)
     }
   }
-  return { api, pass, ended: runner.run().then(() => attempt.checkpoint!) }
+  return { api, pass, ended: running.then(() => attempt.checkpoint!) }
 }
 
 it('a delayed start does not shorten a sleep', async () => {
@@ -73,6 +81,47 @@ it('a wait in parallel with a running step fetches signals once more before it t
   await pass(100)
   assert.match(api.saved.at(-1)!.entries.join(), /"money":7/)
 })
+
+const slowStepAndWait = defineSaga('it').parallel(
+  'p',
+  (flow) => flow.step('a', hanging),
+  (flow) => flow.waitFor('money', sagaEvent('paid')),
+)
+const paid = { at: hourMs, text: '{"event":"paid","value":7}' }
+
+it('a saga in a slow step saves nothing until a signal arrives, and then gets it at once', async () => {
+  const { api, pass } = runnerOf(slowStepAndWait)
+  let answer!: (signalCount: number) => void
+  api.listen = () =>
+    new Promise((resolve) => {
+      answer = (signalCount) => resolve({ at: hourMs, signals: [], signalCount })
+    })
+  for (let i = 0; i < 3; i++) {
+    await pass(5000)
+    answer(0)
+  }
+  await pass(1000)
+  assert.equal(api.saved.length, 1)
+  api.storedSignals.push(paid)
+  answer(1)
+  await pass(0)
+  assert.match(api.saved.at(-1)!.entries.join(), /"money":7/)
+})
+
+for (const [release, listen] of [
+  ['0.3.0', async () => undefined],
+  ['0.2.0', () => Promise.reject(new Error('unknown request'))],
+] as const) {
+  it(`a saga polls a control plane of ${release} for signals, at most once a second`, async () => {
+    const { api, pass } = runnerOf(slowStepAndWait)
+    api.listen = listen
+    await pass(10_000)
+    assert.ok(api.saved.length <= 11)
+    api.storedSignals.push(paid)
+    await pass(1200)
+    assert.match(api.saved.flatMap(({ entries }) => entries).join(), /"money":7/)
+  })
+}
 
 it('a problem stays reported while its step is retried', async () => {
   const saga = defineSaga('it').parallel(

@@ -1,4 +1,4 @@
-/** Lets the workflow's code run until it waits again. */
+/** Lets an application's code run until it waits again. */
 
 /** Resolves when no microtask is left. A tick that a microtask has queued runs after all of them. */
 export function drainMicrotasks(): Promise<void> {

@@ -1,0 +1,99 @@
+/** Calls the steps and compensations of one attempt, and ends each of them exactly once. */
+import type { Clock, Tracer } from '@settee/kit/internal'
+import type { Attempt } from '@settee/scheduler/internal/durable'
+import type { CallResult } from '../core/step-ending.ts'
+import type { Calls } from '../runner/run-loop.ts'
+import { runAttempt, RunningStep } from './running-step.ts'
+import type { StepAttempt, StepNotes } from './step-attempt.ts'
+
+export interface StepEnvironment {
+  readonly uses: unknown
+  readonly clock: Clock
+  readonly tracer: Tracer
+}
+
+/** What an engine says about the call of a step or compensation. */
+export interface StepCall extends Omit<StepAttempt, 'id' | 'uses' | 'clock' | 'run'> {
+  readonly spanName: string
+  readonly call: (step: RunningStep) => unknown
+  /** Not called if the attempt has lost its firing. */
+  readonly onEnd: (step: RunningStep, result: CallResult) => void
+}
+
+/** Each kind of work has its own codes for these errors. */
+export interface StepErrors {
+  readonly timeout: (call: StepCall) => Error
+  readonly conflict: (message: string) => Error
+}
+
+export class RunningSteps implements Calls {
+  readonly #environment: StepEnvironment
+  readonly #attempt: Attempt
+  readonly #errors: StepErrors
+  readonly #running = new Map<RunningStep, StepCall>()
+  /** The functions that reject the notes that are not durable yet, each with its step. */
+  readonly #pendingNotes = new Map<(error: unknown) => void, RunningStep>()
+
+  constructor(environment: StepEnvironment, attempt: Attempt, errors: StepErrors) {
+    this.#environment = environment
+    this.#attempt = attempt
+    this.#errors = errors
+  }
+
+  get dueMs(): number {
+    let dueMs = Infinity
+    for (const step of this.#running.keys()) dueMs = Math.min(dueMs, step.dueMs)
+    return dueMs
+  }
+
+  start(call: StepCall): RunningStep {
+    const { uses, clock, tracer } = this.#environment
+    const run = this.#attempt
+    const notes: StepNotes = { ...call.notes, add: (note) => this.#addNote(step, call, note) }
+    const step = new RunningStep({ ...call, id: run.start.key, uses, clock, run, notes })
+    this.#running.set(step, call)
+    void runAttempt(step, tracer, call.spanName, () => call.call(step)).then((result) =>
+      this.#end(step, result),
+    )
+    return step
+  }
+
+  readonly endTimedOut = (): void => {
+    const nowMs = this.#environment.clock.monotonic()
+    for (const [step, call] of this.#running) {
+      if (step.dueMs > nowMs) continue
+      const error = this.#errors.timeout(call)
+      this.#end(step, { error })
+      step.abort(error)
+    }
+  }
+
+  abandon(reason: unknown): void {
+    const steps = [...this.#running.keys()]
+    this.#running.clear()
+    for (const step of steps) step.abort(reason)
+    for (const reject of this.#pendingNotes.keys()) reject(reason)
+  }
+
+  /** A note that is rejected because its attempt has ended may still be stored. */
+  async #addNote(step: RunningStep, call: StepCall, note: unknown): Promise<void> {
+    if (!this.#running.has(step)) throw this.#endedError(call)
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    call.notes.add(note).then(resolve, reject)
+    this.#pendingNotes.set(reject, step)
+    await promise.finally(() => this.#pendingNotes.delete(reject))
+  }
+
+  #end(step: RunningStep, result: CallResult): void {
+    const call = this.#running.get(step)
+    if (call === undefined) return
+    this.#running.delete(step)
+    call.onEnd(step, result)
+    for (const [reject, owner] of this.#pendingNotes)
+      if (owner === step) reject(this.#endedError(call))
+  }
+
+  #endedError({ key }: StepCall): Error {
+    return this.#errors.conflict(`this attempt of step "${key}" has ended`)
+  }
+}

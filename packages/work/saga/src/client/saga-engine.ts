@@ -1,0 +1,289 @@
+/** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
+import { readValue, writeValue } from '@settee/bolt/internal'
+import {
+  decideUnrecorded,
+  encodeProblem,
+  maxErrorLength,
+  problemWithFormat,
+} from '@settee/durable/internal/core'
+import type { CallResult, Problem, Release } from '@settee/durable/internal/core'
+import { AttemptChannel, runEngine, RunningSteps } from '@settee/durable/internal/runner'
+import type {
+  ChannelSources,
+  Engine,
+  NextAction,
+  ProcessRelease,
+  RunningStep,
+  StepEnvironment,
+  StepErrors,
+} from '@settee/durable/internal/runner'
+import { stepKeyOf, undoSuffix } from '@settee/durable/internal/text'
+import { describeError } from '@settee/kit/internal'
+import {
+  endedProblem,
+  maxEntriesLength,
+  maxEntryBytes,
+  never,
+} from '@settee/scheduler/internal/durable'
+import type {
+  Attempt,
+  Checkpoint,
+  DurableApi,
+  StoredSignal,
+} from '@settee/scheduler/internal/durable'
+import { decide, shapeOf } from '../core/engine.ts'
+import { findWaitWithSchema } from '../core/events.ts'
+import type { Ending, Graph, Variables, Wait } from '../core/graph.ts'
+import type { Call } from '../core/pass.ts'
+import { SagaLog, type Signal } from '../core/saga-log.ts'
+import { readUndoneStep } from '../core/undone-step.ts'
+import { sagaError } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
+import { readEntries } from './read-entries.ts'
+import { isTooLarge, SagaStore } from './saga-store.ts'
+
+export interface RunnerOptions extends ChannelSources, StepEnvironment {
+  readonly graph: Graph
+  readonly api: Pick<DurableApi, 'save'>
+  readonly isDraining: () => boolean
+  readonly release?: ProcessRelease
+}
+
+/**
+ * How long a saga is suspended when its log does not match this process's definition. It is then
+ * tried again, because during a rollout the next process may have the matching definition.
+ */
+const mismatchPauseMs = 10_000
+
+const errors: StepErrors = {
+  timeout: ({ timeoutMs }) =>
+    sagaError('SETTEE_SAGA_TIMEOUT', messageCatalog.format('saga.timedOut', { ms: timeoutMs })),
+  conflict: (message) => sagaError('SETTEE_SAGA_CONFLICT', message),
+}
+
+/** Leaves the attempt's last checkpoint in `attempt.checkpoint`. */
+export async function runSaga(
+  options: RunnerOptions,
+  attempt: Attempt,
+  input: unknown,
+): Promise<void> {
+  const { at, entries, signals } = attempt.start.memory!
+  const channel = new AttemptChannel(options, attempt, at)
+  const loaded = loadLog(options.graph, entries)
+  attempt.checkpoint =
+    loaded instanceof SagaLog
+      ? await runEngine(new SagaEngine(options, channel, loaded, input), channel)
+      : {
+          from: entries.length,
+          entries: [],
+          seen: signals.length,
+          wakeAt: channel.now + mismatchPauseMs,
+          trouble: encodeProblem(loaded),
+        }
+}
+
+/** Returns a problem if the log is of other steps, or if a newer release has written it. */
+function loadLog(graph: Graph, entries: readonly string[]): SagaLog | Problem {
+  try {
+    const sagaLog = new SagaLog(readEntries(entries))
+    const [start] = sagaLog.entries
+    if (start?.is !== 'start' || start.shape === shapeOf(graph)) return sagaLog
+    return {
+      key: '',
+      sentence: messageCatalog.format('saga.stepsChanged', { version: graph.version }),
+    }
+  } catch (error) {
+    return { key: '', sentence: problemWithFormat(error).sentence }
+  }
+}
+
+class SagaEngine implements Engine {
+  readonly quietMs = 200
+  readonly store: SagaStore
+  readonly calls: RunningSteps
+  wakeAt = Infinity
+  readonly #options: RunnerOptions
+  readonly #channel: AttemptChannel
+  readonly #release: Release | undefined
+  readonly #input: unknown
+  readonly #sagaLog: SagaLog
+  readonly #signals: Signal[] = []
+  /** The events that a schema has yet to validate, by their index among the signals. */
+  readonly #uncheckedEvents = new Map<number, Wait>()
+  readonly #runningKeys = new Set<string>()
+  #starting: readonly Call[] = []
+  /** The number of entries that the last decision knew. */
+  #decidedCount = 0
+
+  constructor(options: RunnerOptions, channel: AttemptChannel, sagaLog: SagaLog, input: unknown) {
+    const { api, release } = options
+    const [onSignals, { attempt }] = [this.#addSignals, channel]
+    this.calls = new RunningSteps(options, attempt, errors)
+    this.store = new SagaStore(
+      { api, channel, onSignals, afterPause: this.calls.endTimedOut },
+      sagaLog,
+    )
+    this.#options = options
+    this.#channel = channel
+    this.#release = release && channel.dateRelease(release)
+    this.#input = input
+    this.#sagaLog = sagaLog
+    this.#addSignals(attempt.start.memory!.signals)
+  }
+
+  get hasWork(): boolean {
+    return (
+      this.#sagaLog.entries.length > this.#decidedCount || this.wakeAt <= this.#channel.confirmedAt
+    )
+  }
+
+  async decide(): Promise<NextAction> {
+    const { store } = this
+    const { graph, isDraining, release } = this.#options
+    const [input, code] = [this.#input, release?.code]
+    const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
+    if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
+    const { entryTime: now, confirmedAt } = this.#channel
+    const { calls, wakeAt, problem, isFinished } = isDraining()
+      ? {
+          calls: [],
+          wakeAt: running.size === 0 ? confirmedAt : Infinity,
+          problem: undefined,
+          isFinished: false,
+        }
+      : decide({ graph, input, sagaLog, signals, running, now, confirmedAt, code })
+    if (running.size === 0 && isFinished) return this.#finish(problem)
+    if (running.size === 0)
+      return store.buildCheckpoint(Math.min(Math.ceil(wakeAt), never), problem)
+    // Keep the problem while its step is being retried, because starting a new attempt does not
+    // resolve the problem.
+    if (problem !== undefined || !running.has(store.problem?.key ?? '')) store.problem = problem
+    this.wakeAt = wakeAt
+    this.#starting = calls
+    this.#decidedCount = sagaLog.entries.length
+    return 'save'
+  }
+
+  startCalls(): void {
+    for (const call of this.#starting) this.#startStep(call)
+  }
+
+  /**
+   * Returns the final checkpoint. A saga that has unused events remains as an incident until an
+   * operator dismisses those events.
+   */
+  #finish(problem: Problem | undefined): Checkpoint {
+    if (problem?.events === undefined) return this.store.buildCheckpoint(0, problem)
+    this.#channel.log('warn', `the saga has ended, but ${problem.sentence}`)
+    return { ...this.store.buildCheckpoint(never, undefined), trouble: endedProblem(problem) }
+  }
+
+  readonly #addSignals = (storedSignals: readonly StoredSignal[]): void => {
+    for (const { at, text } of storedSignals) {
+      try {
+        const signal = { ...(readValue(text) as Signal), at }
+        const index = this.#signals.push(signal) - 1
+        if (signal.event === undefined || this.#sagaLog.processed.has(index)) continue
+        const wait = findWaitWithSchema(this.#options.graph, signal)
+        if (wait !== undefined) this.#uncheckedEvents.set(index, wait)
+      } catch {
+        // Ignore an unreadable signal. It cannot be removed, so failing here would block all later
+        // operator actions.
+        this.#channel.log('warn', 'a signal cannot be read and is ignored')
+        this.#signals.push({ at })
+      }
+    }
+  }
+
+  async #checkEvents(): Promise<void> {
+    for (const [index, wait] of this.#uncheckedEvents) {
+      const signal = this.#signals[index]!
+      const { value, problem } = await wait.check!(signal.value, signal.by !== undefined)
+      this.#signals[index] = problem === undefined ? { ...signal, value } : { ...signal, problem }
+      if (problem === undefined) continue
+      const message = messageCatalog.format('saga.invalidEvent', { event: wait.event, problem })
+      this.#channel.log('warn', message)
+    }
+    this.#uncheckedEvents.clear()
+  }
+
+  #startStep(call: Call): void {
+    const { action, variables, key } = call
+    const id = this.#channel.attempt.start.key
+    const idempotencyKey = `saga ${this.#options.graph.name}/${encodeURIComponent(id)}/${key}`
+    const { attempts, earlier } = this.#sagaLog.slots.get(key)!
+    this.calls.start({
+      key,
+      idempotencyKey,
+      undoes: key.endsWith(undoSuffix) ? stepKeyOf(idempotencyKey) : undefined,
+      attempt: attempts,
+      earlier,
+      timeoutMs: action.timeoutMs,
+      decideUnrecorded: (hasCommitted) =>
+        decideUnrecorded(readUndoneStep(this.#sagaLog, call, hasCommitted), this.#release),
+      describeUnrecorded: () => messageCatalog.format('saga.unrecorded'),
+      notes: {
+        list: () => this.store.notes.list(key),
+        add: (note) => this.#addNote(key, note),
+        roomBytes: () => this.store.notes.roomBytes(this.store.savedLength),
+      },
+      spanName: action.name,
+      call: (step) => action.run(deepCopy(variables), step as never),
+      onEnd: (step, result) => this.#endStep(step, call, result),
+    })
+  }
+
+  #addNote(key: string, note: unknown): Promise<void> {
+    // The delay lets the last note of a step share a save with the step's end.
+    process.nextTick(this.#channel.wake)
+    return this.store.notes.add(key, note, this.#channel.entryTime)
+  }
+
+  #endStep(step: RunningStep, call: Call, result: CallResult): void {
+    const { key } = call
+    const ending = this.#classifyOutcome(step, call, result)
+    if (ending.error !== undefined)
+      step.logFailure(ending, 'error' in result ? result.error : ending.error)
+    this.#sagaLog.add({ is: 'end', key, ...ending, at: this.#channel.entryTime })
+    this.#runningKeys.delete(key)
+    this.#channel.wake()
+  }
+
+  #classifyOutcome(step: RunningStep, call: Call, outcome: CallResult): Ending {
+    const { key, action, variables } = call
+    try {
+      const { earlier } = this.#sagaLog.slots.get(key)!
+      const ending: Ending = step.amend(action.judge(outcome, variables, earlier))
+      const error = ending.error && describeError(ending.error, maxErrorLength)
+      const text = writeValue(error === undefined ? ending : { ...ending, error })!
+      if (isTooLarge(text + key + ' '.repeat(100)))
+        throw new Error(`it exceeds ${maxEntryBytes} bytes`)
+      // Half of the log is reserved for compensations. Small results are exempt unless the saga is
+      // a state machine, because only a state machine can loop and so fill the log with small
+      // results.
+      if (
+        ending.writes !== undefined &&
+        !key.endsWith(undoSuffix) &&
+        (text.length > 1000 || !this.#options.graph.compensatesFailures) &&
+        2 * this.store.stepsLength > maxEntriesLength
+      )
+        throw new Error('the saga log is full')
+      // Return the value as it would be read after a restart.
+      return readValue(text) as Ending
+    } catch (error) {
+      return {
+        status: 'unknown',
+        isHopeless: true,
+        error: `the result of the step cannot be stored: ${describeError(error, maxErrorLength)}`,
+      }
+    }
+  }
+}
+
+/**
+ * Each step gets a deep copy of the variables. Otherwise later steps would see a step's mutations,
+ * and those mutations would disappear after a restart.
+ */
+function deepCopy(variables: Variables): Variables {
+  return readValue(writeValue(variables)!) as Variables
+}

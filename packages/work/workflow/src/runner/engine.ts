@@ -1,0 +1,179 @@
+/** The decisions of a workflow, for the run loop: it records what has arrived, and lets the function run. */
+import { encodeProblem, type Problem } from '@settee/durable/internal/core'
+import { HistoryStore, largeLength } from '@settee/durable/internal/runner'
+import type {
+  Calls,
+  CheckpointSource,
+  Engine,
+  HistoryChannel,
+  NextAction,
+} from '@settee/durable/internal/runner'
+import { endedProblem, never } from '@settee/scheduler/internal/durable'
+import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import { writeRecord, type Entry } from '../core/entries.ts'
+import type { Limits } from '../core/limits.ts'
+import { findUnread, findUnusedEvents, resultOf } from '../core/reports.ts'
+import { encodeResult, encodeSummary } from '../core/summary.ts'
+import { workflowError } from '../errors.ts'
+import type { Instance } from './instance.ts'
+import { cancelledError } from './settlement.ts'
+import type { Arrival, StepCalls } from './step-calls.ts'
+
+export interface EngineOptions {
+  readonly limits: Limits
+  readonly isDraining: () => boolean
+}
+
+/** After this pause, another process may have code that fits. A long history is tried less often. */
+export const faultPauseMs = 5000
+const entriesPerFaultPause = 5000
+/** A value of this length is stored even in a full history, so that the workflow can clean up. */
+const smallLength = 256
+
+export class WorkflowEngine implements Engine, CheckpointSource {
+  readonly quietMs = 0
+  readonly store: HistoryStore
+  readonly calls: Calls
+  hasCalled = false
+  readonly #options: EngineOptions
+  readonly #channel: HistoryChannel
+  readonly #instance: Instance
+  readonly #steps: StepCalls
+  readonly #afterSave: (() => void)[] = []
+
+  constructor(
+    options: EngineOptions,
+    channel: HistoryChannel,
+    instance: Instance,
+    steps: StepCalls,
+  ) {
+    this.store = new HistoryStore(channel, instance, this)
+    this.calls = steps.running
+    this.#options = options
+    this.#channel = channel
+    this.#instance = instance
+    this.#steps = steps
+  }
+
+  get hasWork(): boolean {
+    const { running, wakeAt } = this.#instance
+    return (
+      this.#steps.arrivals.length > 0 || running.size === 0 || wakeAt <= this.#channel.confirmedAt
+    )
+  }
+
+  get wakeAt(): number {
+    return this.#instance.wakeAt
+  }
+
+  get problem(): Problem | undefined {
+    return this.#instance.problem
+  }
+
+  get isEnding(): boolean {
+    return this.#instance.history.finish !== undefined
+  }
+
+  async decide(): Promise<NextAction> {
+    const instance = this.#instance
+    const { arrivals } = this.#steps
+    while (arrivals.length > 0) {
+      const arrival = arrivals.shift()!
+      if ((arrival.entry.value?.length ?? 0) > smallLength) await this.#recordValue(arrival)
+      else this.#record(arrival)
+    }
+    await instance.advance(!this.#options.isDraining())
+    return instance.running.size > 0 || instance.needsSave ? 'save' : this.#suspend()
+  }
+
+  startCalls(): void {
+    const { calls, history } = this.#instance
+    this.hasCalled ||= calls.length > 0
+    for (const call of calls.splice(0)) this.#steps.start(call)
+    if (history.cancellation !== undefined)
+      this.#steps.abortCancelled(() => cancelledError(history.cancellation!))
+  }
+
+  summarize(): string | undefined {
+    const summary = this.#instance.summarize()
+    return summary && encodeSummary(summary, maxSummaryLength)
+  }
+
+  onSaved(): void {
+    this.#instance.onSaved()
+    for (const notify of this.#afterSave.splice(0)) notify()
+  }
+
+  #record({ entry, onSaved }: Arrival): void {
+    this.#instance.add(entry)
+    if (onSaved !== undefined) this.#afterSave.push(onSaved)
+  }
+
+  /** A large value is stored before the code gets it, so that a refusal can still fail its step. */
+  async #recordValue(arrival: Arrival): Promise<void> {
+    const instance = this.#instance
+    const { length } = arrival.entry.value!
+    const isError = arrival.entry.is === 'outcome' && arrival.entry.status !== 'succeeded'
+    let refusal: string | undefined
+    if (!isError && instance.unsaved.totalLength + length > this.#options.limits.maxLength)
+      refusal = 'the history of the workflow is full; use flow.continueAsNew() or child workflows'
+    else if (isError || length <= largeLength) return this.#record(arrival)
+    else {
+      await this.store.save()
+      const entry = { ...arrival.entry, at: this.#channel.entryTime } as Entry
+      const text = writeRecord(entry)
+      refusal = await this.store.append({
+        entries: [text],
+        effects: [],
+        isLarge: true,
+        needsRoom: true,
+      })
+      if (refusal === undefined) instance.addSaved(entry, text)
+    }
+    if (refusal === undefined) return arrival.onSaved?.()
+    const message = `the result cannot be stored: ${refusal}`
+    const substitute = arrival.onRefused(workflowError('SETTEE_WORKFLOW_TOO_LARGE', message))
+    if (substitute !== undefined) instance.add(substitute)
+  }
+
+  /**
+   * The last entries go with the attempt's outcome, unless the control plane might refuse them.
+   * The attempt goes on if a signal has arrived in the meantime.
+   */
+  async #suspend(): Promise<NextAction> {
+    const instance = this.#instance
+    const { history, unsaved, signals } = instance
+    const seen = signals.length
+    const continues = history.finish !== undefined && history.close!.how === 'continued'
+    while ((unsaved.nextBatch().isLarge && !continues) || !unsaved.isLastBatch)
+      await this.store.saveBatch()
+    if (signals.length > seen && !continues) return 'save'
+    const checkpoint = this.store.buildCheckpoint(unsaved.nextBatch())
+    if (continues) return this.#continue(checkpoint)
+    if (history.finish !== undefined) return this.#finish(checkpoint)
+    return { ...checkpoint, wakeAt: this.#findWakeAt(), trouble: encodeProblem(instance.problem) }
+  }
+
+  #continue(checkpoint: LongCheckpoint): LongCheckpoint {
+    const { job, value } = this.#instance.history.close!
+    const next = { job: job!, payload: value!, unread: findUnread(this.#instance) }
+    return { ...checkpoint, effects: [...checkpoint.effects!, { kind: 'continue', ...next }] }
+  }
+
+  #findWakeAt(): number {
+    const { wakeAt, hasWork, fault, savedCount } = this.#instance
+    if (hasWork) return this.#channel.confirmedAt
+    const pauseMs = faultPauseMs * Math.ceil((savedCount + 1) / entriesPerFaultPause)
+    const retryAt = fault === undefined ? never : this.#channel.now + pauseMs
+    return Math.max(Math.min(Math.ceil(wakeAt), retryAt), 1)
+  }
+
+  /** A workflow with unused events remains as an incident until an operator dismisses them. */
+  #finish(checkpoint: LongCheckpoint): LongCheckpoint {
+    const result = encodeResult(resultOf(this.#instance.history))
+    const problem = findUnusedEvents(this.#instance)
+    if (problem === undefined) return { ...checkpoint, result }
+    this.#channel.log('warn', `the workflow has ended, but ${problem.sentence}`)
+    return { ...checkpoint, result, wakeAt: never, trouble: endedProblem(problem) }
+  }
+}
