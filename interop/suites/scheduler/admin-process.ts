@@ -3,7 +3,7 @@ import { answerLines } from '@settee/interop/lines'
 import type { Definition } from '../../../packages/work/scheduler/src/core/options.ts'
 import { startAdmin } from '../../../packages/work/scheduler/test/support/xxl/peers.ts'
 
-const admin = await startAdmin({ argv: process.argv.slice(2) })
+const admin = await startAdmin(new AsyncDisposableStack(), { argv: process.argv.slice(2) })
 
 await answerLines<{ job: string; definition: Definition }>({
   define: ({ job, definition }) => admin.define(job, definition),

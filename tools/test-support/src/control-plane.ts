@@ -1,33 +1,48 @@
 /**
- * A control plane in the process of a test. This file imports only types from the product, so a
+ * A control plane in the process of a test. This file imports only `boot` from the product, so a
  * test loads no module other than those that it passes.
  */
-import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
+import { createApp, type App, type Module, type RunningApp, type StartOptions } from '@settee/boot'
 import { onCleanUp, type Owner } from './owner.ts'
 
+export interface TestControlPlaneOptions extends StartOptions {
+  /** Settings by their keys, such as `{ data: folder }`. A flag in `argv` replaces its setting. */
+  readonly settings?: Readonly<Record<string, string | number>>
+}
+
 export interface TestControlPlane extends RunningApp {
-  /** The address of the HTTP API, which is the value of `--url`. */
+  /** The address of the HTTP API, which is the value of `--url`. Throws if there is none. */
   readonly url: string
   /** The address of the first listener with this name, such as `tx`. Throws if there is none. */
   addressOf(this: void, listener: string): string
 }
 
 /**
- * Starts `app` on free ports with `--log.level=error`, and stops it when `owner` ends. A flag in
- * `options.argv` replaces the default of the same name. The test may stop it earlier.
+ * Starts a control plane, and stops it when `owner` ends. The test may stop it earlier. Unless the
+ * options say otherwise, it takes free ports and logs only errors.
  *
- * @param app `createControlPlane()`, or an application with only the modules that the test needs.
+ * @param definition `createControlPlane()`, another application, or only the modules that the
+ *   test needs.
  */
 export async function startControlPlane(
   owner: Owner,
-  app: App,
-  options: StartOptions = {},
+  definition: App | readonly Module[],
+  options: TestControlPlaneOptions = {},
 ): Promise<TestControlPlane> {
-  const argv = withDefaultFlags(defaultFlagsOf(app), options.argv ?? [])
-  const running = await app.start({ ...options, argv })
+  const { settings, argv = [], ...rest } = options
+  const app = 'start' in definition ? definition : createApp({ name: 'settee' }).use(definition)
+  const flags = Object.entries({ ...defaultSettingsOf(app), ...settings }).map(
+    ([key, value]) => `--${key}=${value}`,
+  )
+  const running = await app.start({ ...rest, argv: withDefaultFlags(flags, argv) })
   onCleanUp(owner, () => running.stop())
   const addressOf = (listener: string): string => listenerAddressOf(running, listener)
-  return Object.assign(running, { url: addressOf('http'), addressOf })
+  // Read now, so that a test can still use it after a stop.
+  const url = running.listeners.find(({ name }) => name === 'http')?.address
+  return Object.defineProperty(Object.assign(running, { addressOf }), 'url', {
+    enumerable: url !== undefined,
+    get: () => url ?? addressOf('http'),
+  }) as TestControlPlane
 }
 
 /** The address of a listener of any running application. Throws if there is none. */
@@ -44,10 +59,10 @@ export function withDefaultFlags(defaults: readonly string[], argv: readonly str
   return [...defaults.filter((flag) => !given.has(nameOf(flag))), ...argv]
 }
 
-function defaultFlagsOf({ settings }: App): string[] {
+function defaultSettingsOf({ settings }: App): Record<string, string> {
   const ports = Object.keys(settings).filter((key) => key.endsWith('.port'))
-  const flags = ports.map((key) => `--${key}=0`)
-  return 'log.level' in settings ? [...flags, '--log.level=error'] : flags
+  const anyPorts = Object.fromEntries(ports.map((key) => [key, '0']))
+  return 'log.level' in settings ? { ...anyPorts, 'log.level': 'error' } : anyPorts
 }
 
 function nameOf(flag: string): string {

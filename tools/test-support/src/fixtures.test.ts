@@ -50,6 +50,14 @@ test('control planes take free ports, and stop with their owner', async () => {
   await assert.rejects(once(connectTo(first.url), 'connect'), { code: 'ECONNREFUSED' })
 })
 
+test('a control plane of modules takes settings, which a flag replaces', async (t) => {
+  const [data, other] = [createTemporaryFolder(t), createTemporaryFolder(t)]
+  const first = await startControlPlane(t, [], { settings: { data } })
+  const second = await startControlPlane(t, [], { settings: { data }, argv: ['--data', other] })
+  assert.deepEqual([first.dataDir, second.dataDir], [data, other])
+  assert.throws(() => first.url, /no listener is named "http"/)
+})
+
 test('a given flag replaces its default, in both spellings', () => {
   const flags = withDefaultFlags(['--a=0', '--b=0', '--c=0'], ['--a=1', '--b', '2'])
   assert.deepEqual(flags, ['--c=0', '--a=1', '--b', '2'])

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createApp, createIncidentReader } from '@settee/boot/internal'
+import { createIncidentReader } from '@settee/boot/internal'
 import { createManualClock } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { eventually, TestCluster } from '@settee/test-support/raft-cluster'
 import { until } from '@settee/test-support/until'
 import { readStoreStatus } from '../src/admin/reports.ts'
@@ -77,10 +78,7 @@ test('a filling range is an incident of the node and the control plane, and is i
   assert.match(renderStatus(await readStoreStatus(kv)), /Warning: range 0 .* 80 % full/)
 
   const clock = createManualClock()
-  const app = await createApp({ name: 'settee' })
-    .use(kvModule)
-    .start({ argv: ['--kv.url', cluster.url], clock })
-  t.after(() => app.stop())
+  const app = await startControlPlane(t, [kvModule], { argv: ['--kv.url', cluster.url], clock })
   const readKinds = () => (
     clock.advance(30_000),
     createIncidentReader(app.context)()

@@ -1,9 +1,8 @@
 /** Lost connections and restarts of the control plane's store. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { createManualClock } from '@settee/kit'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
@@ -88,8 +87,7 @@ test('after a restart with a later wall clock, values have expired and leases ha
 test('a folder opens without the module until the first change is stored', async (t) => {
   const dir = createTemporaryFolder(t)
   const argv = ['--data', dir]
-  const startWithoutModule = async () =>
-    (await createApp({ name: 'settee' }).start({ argv })).stop()
+  const startWithoutModule = async () => (await startControlPlane(t, [], { argv })).stop()
   const unused = await startManualStore(t, argv)
   await stateStore(unused.ctx).get('key')
   unused.clock.advance(60_000)

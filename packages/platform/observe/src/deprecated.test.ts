@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createApp } from '@settee/boot'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { observeCatalog } from './message-catalog.ts'
 import { observeAll, storeOf, type StorePart } from '@settee/observe/store'
 
 test('StorePart is still the type of the store instance', async (t) => {
-  const argv = ['--observe.port=0', '--observe.traces=false']
-  const running = await createApp({ name: 'settee' }).use(observeAll).start({ argv })
-  t.after(() => running.stop())
+  const argv = ['--observe.traces=false']
+  const running = await startControlPlane(t, [observeAll], { argv })
   const store: StorePart = storeOf(running.context)
   assert.deepEqual(await store.readOthers([]), [])
 })

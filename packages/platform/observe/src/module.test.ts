@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { createApp, defineModule, http } from '@settee/boot'
 import { defineContract, method, type Counter } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { observe } from './module.ts'
 import { decodeProtobufSpans } from './store/otlp-protobuf.ts'
 
@@ -70,12 +71,9 @@ test("spans go to the control plane's store, and continue the caller's trace", a
       listeners: [{ address: `http://127.0.0.1:${port}`, protocol: 'OTLP', connectionCount: 0 }],
     }),
   })
-  const controlPlane = await createApp({ name: 'settee' })
-    .use(store)
-    .use(http({ port: 0 }))
-    .start({ argv: ['--token', 'secret'] })
-  t.after(() => controlPlane.stop())
-  const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+  const { url } = await startControlPlane(t, [store, http({ port: 0 })], {
+    argv: ['--token', 'secret'],
+  })
   const app = createApp({ name: 'shop', version: '1.0' })
     .use(observe)
     .use(http({ port: 0 }))

@@ -4,6 +4,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { createApp, defineModule, http, type TimelineEntry } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import type { Operation, ServiceMap, StoreState, Trace, TraceSummary } from './api.ts'
 import { createLogs } from './log/logs.ts'
 import { observeAll } from './store.ts'
@@ -15,10 +16,8 @@ test('spans from SDKs can be queried through the HTTP API', async (t) => {
   const app = createApp({ name: 'settee' })
     .use(observeAll)
     .use(http({ port: 0 }))
-  const running = await app.start({ argv: ['--observe.port=0', '--observe.traces=false'] })
-  t.after(() => running.stop())
-  const addressOf = (part: string): string =>
-    running.listeners.find(({ name }) => name === part)!.address
+  const running = await startControlPlane(t, app, { argv: ['--observe.traces=false'] })
+  const { addressOf } = running
   const send = async (service: string, ...spans: readonly object[]): Promise<void> => {
     const answer = await ask(addressOf('observe'), '/v1/traces', {
       method: 'POST',
@@ -77,8 +76,7 @@ test('the store starts on another port if its port is in use', async (t) => {
   const app = createApp({ name: 'settee' })
     .use(defineModule({ name: 'log', summary: 'Listens.', create: () => ({ log }) }))
     .use(observeAll)
-  const running = await app.start({ argv: [`--observe.port=${port}`] })
-  t.after(() => running.stop())
+  const running = await startControlPlane(t, app, { argv: [`--observe.port=${port}`] })
   assert.match(lines.join(), /"component":"observe".*Until then, traces are received at/)
   const [{ address } = assert.fail()] = running.listeners
   assert.notEqual(address, `http://127.0.0.1:${port}`)
@@ -87,12 +85,13 @@ test('the store starts on another port if its port is in use', async (t) => {
 
 test('listening beyond loopback requires permission and a token, which senders must present', async (t) => {
   const app = createApp({ name: 'settee' }).use(observeAll)
-  const argv = ['--observe.port=0', '--observe.host=0.0.0.0']
-  await assert.rejects(app.start({ argv }), { code: 'SETTEE_WIRE_LISTEN_FAILED' })
+  const argv = ['--observe.host=0.0.0.0']
+  await assert.rejects(startControlPlane(t, app, { argv }), { code: 'SETTEE_WIRE_LISTEN_FAILED' })
   const remote = [...argv, '--allow-plaintext=all=10.0.0.0/8']
-  await assert.rejects(app.start({ argv: remote }), { code: 'SETTEE_HTTP_TOKEN_NEEDED' })
-  const running = await app.start({ argv: [...remote, '--token=secret'] })
-  t.after(() => running.stop())
+  await assert.rejects(startControlPlane(t, app, { argv: remote }), {
+    code: 'SETTEE_HTTP_TOKEN_NEEDED',
+  })
+  const running = await startControlPlane(t, app, { argv: [...remote, '--token=secret'] })
   const address = running.listeners[0]!.address.replace('0.0.0.0', '127.0.0.1')
   const request = { method: 'POST', body: '{}' }
   const headers = { 'content-type': 'application/json' }

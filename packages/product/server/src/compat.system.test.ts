@@ -11,8 +11,9 @@ import { ask } from '@settee/boot/testing'
 import type * as Old from '@settee/console/api'
 import { parseConfig } from '@settee/kit'
 import { createRegistryClient } from '@settee/registry'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { loginSettings, startWithSettings, urlOf, Visitor } from '../test/support/login.ts'
+import { loginSettings, urlOf, Visitor } from '../test/support/login.ts'
 import { createControlPlane, serverErrors, serverSchema, type ServerConfig } from './index.ts'
 import { openTestShop } from '../test/support/shop.ts'
 
@@ -158,7 +159,7 @@ describe('the routes of the first release', async () => {
 test('the former routes demand the login and the roles of their successors', async () => {
   await using stack = new AsyncDisposableStack()
   const settings = loginSettings(stack)
-  const plane = await startWithSettings(stack, settings)
+  const plane = await startControlPlane(stack, createControlPlane(), { settings })
   const address = plane.listeners.find(({ name }) => name === 'tx')!.address
   const { path, xid } = await spoilPurchase(stack, address)
   const stranger = new Visitor(urlOf(plane))
@@ -214,16 +215,21 @@ describe('--allow-remote', () => {
 
   test('lets the three old listeners bind any address, HTTP only with a token', async () => {
     await using stack = new AsyncDisposableStack()
-    await assert.rejects(startWithSettings(stack, everywhere), {
+    await assert.rejects(startControlPlane(stack, createControlPlane(), { settings: everywhere }), {
       code: 'SETTEE_WIRE_LISTEN_FAILED',
     })
-    await assert.rejects(startWithSettings(stack, { ...remote, ...everywhere }), {
-      code: 'SETTEE_HTTP_TOKEN_NEEDED',
-    })
-    const plane = await startWithSettings(stack, {
-      ...remote,
-      ...everywhere,
-      'http.token': 'secret',
+    await assert.rejects(
+      startControlPlane(stack, createControlPlane(), { settings: { ...remote, ...everywhere } }),
+      {
+        code: 'SETTEE_HTTP_TOKEN_NEEDED',
+      },
+    )
+    const plane = await startControlPlane(stack, createControlPlane(), {
+      settings: {
+        ...remote,
+        ...everywhere,
+        'http.token': 'secret',
+      },
     })
     const url = urlOf(plane).replace('0.0.0.0', '127.0.0.1')
     assert.equal((await ask(url, '/api/v1/overview')).status, 401)
@@ -238,13 +244,17 @@ describe('--allow-remote', () => {
     await using stack = new AsyncDisposableStack()
     const withToken = { ...remote, token: 'secret' }
     await assert.rejects(
-      startWithSettings(stack, { ...withToken, ...everywhere, 'mq.host': '0.0.0.0' }),
+      startControlPlane(stack, createControlPlane(), {
+        settings: { ...withToken, ...everywhere, 'mq.host': '0.0.0.0' },
+      }),
       {
         message: /^mq would listen on 0\.0\.0\.0/,
       },
     )
     const narrow = { ...withToken, ...everywhere, 'allow-plaintext': 'tx=10.1.0.0/16' }
-    await assert.rejects(startWithSettings(stack, narrow), { message: /^registry would listen/ })
+    await assert.rejects(startControlPlane(stack, createControlPlane(), { settings: narrow }), {
+      message: /^registry would listen/,
+    })
   })
 
   test('starts although another program uses the OTLP port', async () => {
@@ -264,7 +274,12 @@ describe('--allow-remote', () => {
 
 test('two different tokens under the old and the new name are refused', async () => {
   await using stack = new AsyncDisposableStack()
-  await assert.rejects(startWithSettings(stack, { 'http.token': 'one', token: 'other' }), {
-    code: 'SETTEE_BOOT_BAD_OPTION',
-  })
+  await assert.rejects(
+    startControlPlane(stack, createControlPlane(), {
+      settings: { 'http.token': 'one', token: 'other' },
+    }),
+    {
+      code: 'SETTEE_BOOT_BAD_OPTION',
+    },
+  )
 })

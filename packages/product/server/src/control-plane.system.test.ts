@@ -21,13 +21,6 @@ import { openTestShop, type OpenPurchase, type TestShop } from '../test/support/
 
 const owner = createFileOwner()
 
-function start(...argv: readonly string[]): Promise<RunningApp> {
-  const onFailed = (error: Error): never => {
-    throw error
-  }
-  return startControlPlane(owner, createControlPlane(), { argv, onFailed })
-}
-
 /** Sends a GET request, and validates the response against the contract. */
 async function getValidated<Body>(
   url: string,
@@ -61,7 +54,9 @@ describe('a control plane with transactions of every state', () => {
     get(`/tx/transactions/${encodeURIComponent(xid)}`, transaction)
 
   before(async () => {
-    controlPlane = await start()
+    controlPlane = await startControlPlane(owner, createControlPlane(), {
+      onFailed: assert.ifError,
+    })
     url = listenerAddressOf(controlPlane, 'http')
     // Searches use the thread of the trace store, and skip it while it is still loading.
     await until(async () => (await ask(url, '/api/v1/observe/store')).status === 200)
@@ -311,7 +306,10 @@ describe('a control plane with transactions of every state', () => {
 describe('a control plane that restarts on its data folder', () => {
   test('resets its counters, but keeps earlier transactions', async (t) => {
     const folder = createTemporaryFolder(t)
-    const first = await start('--data', folder)
+    const first = await startControlPlane(owner, createControlPlane(), {
+      argv: ['--data', folder],
+      onFailed: assert.ifError,
+    })
     const shop = openTestShop(listenerAddressOf(first, 'tx'))
     const xid = await shop.purchase()
     const stream = await follow(listenerAddressOf(first, 'http'), '/tx/overview')
@@ -328,7 +326,10 @@ describe('a control plane that restarts on its data folder', () => {
     await first.stop()
     assert.equal(await stream.ended, true)
 
-    const second = await start('--data', folder)
+    const second = await startControlPlane(owner, createControlPlane(), {
+      argv: ['--data', folder],
+      onFailed: assert.ifError,
+    })
     const again = await follow(listenerAddressOf(second, 'http'), '/tx/overview,/tx/transactions')
     const { items } = await again.until<TransactionPage>('/tx/transactions')
     assert.equal(items[0]!.xid.split(':').at(-1), xid.split(':').at(-1))
@@ -342,12 +343,18 @@ describe('a control plane that restarts on its data folder', () => {
   })
 
   test('a port in use gives one error that names the flag, and nothing stays open', async () => {
-    const first = await start()
+    const first = await startControlPlane(owner, createControlPlane(), { onFailed: assert.ifError })
     const { port } = new URL(listenerAddressOf(first, 'http'))
-    await assert.rejects(start(`--http.port=${port}`), {
-      code: 'SETTEE_WIRE_LISTEN_FAILED',
-      message: /in use by another program; .* --http\.port/,
-    })
+    await assert.rejects(
+      startControlPlane(owner, createControlPlane(), {
+        argv: [`--http.port=${port}`],
+        onFailed: assert.ifError,
+      }),
+      {
+        code: 'SETTEE_WIRE_LISTEN_FAILED',
+        message: /in use by another program; .* --http\.port/,
+      },
+    )
     await first.stop()
   })
 })

@@ -11,6 +11,7 @@ import { config } from '@settee/config/internal/module'
 import type { ResourceRow } from '@settee/guard/internal/api'
 import { guard as guarded } from '@settee/guard/internal/module'
 import { createManualClock, processLogger, type Logger } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until as poll } from '@settee/test-support/until'
 import { guard } from './guard-rules.ts'
@@ -26,13 +27,11 @@ async function start(t: TestContext, planeArgv: readonly string[], stockArgv: re
   const dashboard = createServer((_request, response) => response.end()).listen(0, '127.0.0.1')
   await once(dashboard, 'listening')
   const sentinel = `--guard.sentinel-url=http://127.0.0.1:${(dashboard.address() as AddressInfo).port}`
-  const plane = await createApp({ name: 'settee' })
-    .use(quiet)
-    .use(config)
-    .use(guard)
-    .use(http({ port: 0 }))
-    .start({ argv: [sentinel, '--guard.sentinel-port=0', ...planeArgv], clock })
-  const url = addressOf(plane, 'http')!
+  const plane = await startControlPlane(t, [quiet, config, guard, http({ port: 0 })], {
+    argv: [sentinel, '--guard.sentinel-port=0', ...planeArgv],
+    clock,
+  })
+  const { url } = plane
   const stock = await createApp({ name: 'stock' })
     .use(quiet)
     .use(guarded)
@@ -144,6 +143,7 @@ test("Sentinel's ports answer only the configured peers", async (t) => {
   await call()
   assert.equal(await command('getRules?type=flow'), '127.0.0.1 is not in --guard.sentinel-peers')
   const argv = ['--guard.sentinel-url=http://127.0.0.1:2', '--guard.sentinel-peers=10.0.0.0/']
-  const plane = createApp({ name: 'settee' }).use(config).use(guard)
-  await assert.rejects(plane.start({ argv }), { code: 'SETTEE_GUARD_BAD_OPTION' })
+  await assert.rejects(startControlPlane(t, [config, guard], { argv }), {
+    code: 'SETTEE_GUARD_BAD_OPTION',
+  })
 })

@@ -2,13 +2,13 @@
 /** Nacos's HTTP API. The expected answers are those of a Nacos 2.5.1 server. */
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { config, documentsOf } from '@settee/config/internal/module'
 import { createManualClock } from '@settee/kit'
 import { NacosClient, NacosConfigClient, type NacosInstance } from '@settee/nacos/internal'
 import { directoryOf } from '@settee/registry/module'
 import { createServiceName } from '@settee/registry/internal/server'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { nacos } from './nacos-naming.ts'
@@ -23,16 +23,13 @@ const success = (data: unknown) => ({ code: 0, message: 'success', data })
 
 async function start(t: TestContext, flags: readonly string[] = []) {
   const argv = [
-    ...['port=0', 'warm-up=0', 'push-pause=0', 'restart-wait=0'].map((one) => `--registry.${one}`),
+    ...['warm-up=0', 'push-pause=0', 'restart-wait=0'].map((one) => `--registry.${one}`),
     '--nacos.enabled',
-    '--nacos.port=0',
     ...flags,
   ]
   const clock = createManualClock()
-  const app = createApp({ name: 'settee' }).use([config, registry, nacos])
-  const plane = await app.start({ argv, clock })
-  t.after(() => plane.stop())
-  const origin = `http://${plane.listeners.find(({ name }) => name === 'nacos')!.address}`
+  const plane = await startControlPlane(t, [config, registry, nacos], { argv, clock })
+  const origin = `http://${plane.addressOf('nacos')}`
   const send = (route: string, headers = {}) => {
     const [method, path] = route.split(' ') as [string, string]
     return ask(origin, `/nacos/${path}`, { method, headers })

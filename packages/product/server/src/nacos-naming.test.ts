@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createApp } from '@settee/boot'
 import { config } from '@settee/config/internal/module'
 import { staticInstancesOf } from '@settee/registry/module'
 import { createServiceName } from '@settee/registry/internal/server'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { nacos } from './nacos-naming.ts'
 import { registry } from './registry-drains.ts'
 
 test('concurrent persistent registrations are all stored, and only changes are logged', async (t) => {
-  const argv = ['--registry.port=0', '--registry.warm-up=0', '--nacos.enabled', '--nacos.port=0']
-  const plane = await createApp({ name: 'settee' }).use([config, registry, nacos]).start({ argv })
-  t.after(() => plane.stop())
-  const addressOf = (name: string) => plane.listeners.find((one) => one.name === name)!.address
+  const argv = ['--registry.warm-up=0', '--nacos.enabled']
+  const plane = await startControlPlane(t, [config, registry, nacos], { argv })
+  const { addressOf } = plane
   // The health checks connect to the control plane's own ports.
   const [first, second] = ['nacos', 'registry'].map((name) => addressOf(name).split(':')[1]!)
   const send = async (method: string, port: string, more = '') => {

@@ -1,19 +1,17 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { config } from '@settee/config/internal/module'
 import { directoryOf } from '@settee/registry/module'
 import { createServiceName } from '@settee/registry/internal/server'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { tx } from '@settee/tx/internal/module'
 import { nacos } from './nacos-naming.ts'
 import { registry } from './registry-drains.ts'
 import { seata } from './seata-discovery.ts'
 
 async function start(t: TestContext, ...flags: string[]) {
-  const argv = ['--registry.port=0', '--registry.warm-up=0', '--tx.port=0', '--nacos.port=0']
-  const app = createApp({ name: 'settee' }).use([config, registry, nacos, tx, seata])
-  const plane = await app.start({ argv: [...argv, ...flags] })
-  t.after(() => plane.stop())
+  const argv = ['--registry.warm-up=0', ...flags]
+  const plane = await startControlPlane(t, [config, registry, nacos, tx, seata], { argv })
   const { instance } = plane.context.modules.find(({ module }) => module === seata)!
   return { directory: directoryOf(plane.context), incidents: () => instance.incidents!() }
 }

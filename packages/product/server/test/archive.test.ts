@@ -10,12 +10,14 @@ import type { Incident, TimelineEntry } from '@settee/boot/internal/api'
 import { ask } from '@settee/boot/internal/testing'
 import { sagas } from '@settee/saga'
 import type { SagaDetail, SagaView } from '@settee/saga/internal/api'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
 import { createTx } from '@settee/tx'
 import type { TransactionDetail, TransactionPage } from '@settee/tx/internal/api'
 import { workflows } from '@settee/workflow'
+import { createControlPlane } from '../src/index.ts'
 import { countdown, createFolder, purchase, refund, review } from './support/archive.ts'
-import { startArchivingPlane, startWorker } from './support/archive.ts'
+import { archivingIn, startWorker } from './support/archive.ts'
 import { call, listenerAddressOf } from './support/nodes.ts'
 
 const keys = [1, 2, 3, 4, 5, 6].map((number) => `order-${number}`)
@@ -47,14 +49,14 @@ const listIds = async (plane: RunningApp, query: string) =>
 test('transactions that have left the memory are listed, shown and found after a restart', async () => {
   await using stack = new AsyncDisposableStack()
   const dir = await createFolder(stack)
-  const first = await startArchivingPlane(stack, dir)
+  const first = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const [, xid] = await purchase(first, keys.slice(0, 2))
   const live = await call<TransactionDetail>(first, `GET /tx/transactions/${xid}`)
   await until(() => Date.now() > live.endedAt! + 1)
   const middle = new Date(live.endedAt! + 1).toJSON()
   await purchase(first, keys.slice(2))
   await first.stop()
-  const plane = await startArchivingPlane(stack, dir)
+  const plane = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   assert.deepEqual(await call(plane, `GET /tx/transactions/${xid}`), { ...live, isArchived: true })
   for (const [query, expected] of [
     ['', keys],
@@ -79,7 +81,7 @@ test('transactions that have left the memory are listed, shown and found after a
 test('sagas that the scheduler has dropped are in one list with the open and recent ones', async () => {
   await using stack = new AsyncDisposableStack()
   const dir = await createFolder(stack)
-  const first = await startArchivingPlane(stack, dir)
+  const first = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const worker = await startWorker(stack, first)
   const client = sagas(worker.context)
   await client.start(refund, { cents: -(2n ** 60n) }, { id: 'first' })
@@ -93,7 +95,7 @@ test('sagas that the scheduler has dropped are in one list with the open and rec
   await until(async () => (await listIds(first, 'only=open&limit=500')).length === 2)
   await worker.stop()
   await first.stop()
-  const plane = await startArchivingPlane(stack, dir)
+  const plane = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const { drawing, ...archived } = await call<SagaDetail>(plane, 'GET /saga/sagas/refund/first')
   assert.deepEqual(archived, { ...live, isArchived: true, workerCount: 0 })
   assert.deepEqual(drawing, await call(plane, 'GET /saga/definitions/refund'))
@@ -109,7 +111,11 @@ test('sagas that the scheduler has dropped are in one list with the open and rec
 
 test('archives of version 1 open, and an id that is used again keeps its earlier saga', async () => {
   await using stack = new AsyncDisposableStack()
-  const plane = await startArchivingPlane(stack, await createFolder(stack, true))
+  const plane = await startControlPlane(
+    stack,
+    createControlPlane(),
+    archivingIn(await createFolder(stack, true)),
+  )
   assert.deepEqual(await listKeys(plane, 'text=order'), keys.toReversed())
   const earlier = await call<SagaDetail>(plane, 'GET /saga/sagas/refund/order-2')
   assert.deepEqual([earlier.status, earlier.input], ['compensated', '{ cents: -5n }'])
@@ -129,7 +135,7 @@ test('archives of version 1 open, and an id that is used again keeps its earlier
 test('a damaged archive is an incident and "unreadable", and transactions go on', async () => {
   await using stack = new AsyncDisposableStack()
   const dir = await createFolder(stack, true)
-  const plane = await startArchivingPlane(stack, dir)
+  const plane = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const { items } = await call<TransactionPage>(plane, 'GET /tx/transactions?key=order-1')
   const path = join(dir, 'archive/tx/block-0000000001.bin')
   await writeFile(path, (await readFile(path)).subarray(0, -9))
@@ -149,7 +155,7 @@ test('a damaged archive is an incident and "unreadable", and transactions go on'
 test('erased data is gone from memory and from the files, also after a replay', async () => {
   await using stack = new AsyncDisposableStack()
   const dir = await createFolder(stack, true)
-  const first = await startArchivingPlane(stack, dir)
+  const first = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const worker = await startWorker(stack, first)
   const client = sagas(worker.context)
   const input = { cents: 7n, note: 'Ada Lovelace' }
@@ -213,7 +219,7 @@ test('erased data is gone from memory and from the files, also after a replay', 
   await check(first)
   await worker.stop()
   await first.stop()
-  await check(await startArchivingPlane(stack, dir))
+  await check(await startControlPlane(stack, createControlPlane(), archivingIn(dir)))
 })
 
 /** Returns the texts of all blocks, which are the first compressed section of each file. */

@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test'
 import { TestCluster } from '@settee/cluster/internal/testing'
 import { freePort } from '@settee/databases/free-port'
 import { sharePostgres } from '@settee/databases/shared'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import type { Page } from 'playwright-core'
@@ -14,7 +15,7 @@ import { createControlPlane } from '../src/index.ts'
 import { openConsole } from './support/accessibility.ts'
 import { openTestBrowser, tabTo, type TestBrowser } from './support/browser.ts'
 import { assertDialogUsable, assertUsable } from './support/keyboard.ts'
-import { adminPassword, startWithProvider, startWithSettings, Visitor } from './support/login.ts'
+import { adminPassword, startWithProvider, Visitor } from './support/login.ts'
 import { call, listenerAddressOf, quiet } from './support/nodes.ts'
 import { longName, oddText } from './support/odd-names.ts'
 import { addressOf, startNodes, untilLeading } from './support/partitions.ts'
@@ -59,12 +60,14 @@ test('Nodes on Raft, with a member that has stopped', async () => {
   const members: string[] = []
   for (const name of names) members.push(`${name}=127.0.0.1:${await freePort()}`)
   const start = (name: string) =>
-    startWithSettings(stack, {
-      ...quiet,
-      journal: `raft://${members.join(',')}`,
-      data: createTemporaryFolder(stack),
-      'cluster.name': name,
-      'mq.min-free': '0',
+    startControlPlane(stack, createControlPlane(), {
+      settings: {
+        ...quiet,
+        journal: `raft://${members.join(',')}`,
+        data: createTemporaryFolder(stack),
+        'cluster.name': name,
+        'mq.min-free': '0',
+      },
     })
   const nodes = await Promise.all(names.map(start))
   await until(async () => {
@@ -116,7 +119,9 @@ test('the login page, its refusals, and the accounts of an admin and a viewer', 
 
 test('the form for the token, and its refusal', async () => {
   await using stack = new AsyncDisposableStack()
-  const plane = await startWithSettings(stack, { token: 'of-services', 'log.level': 'off' })
+  const plane = await startControlPlane(stack, createControlPlane(), {
+    settings: { token: 'of-services', 'log.level': 'off' },
+  })
   const page = await openPage(stack)
   await page.goto(listenerAddressOf(plane))
   await page.locator('input:focus').fill(oddText)

@@ -19,16 +19,18 @@ import { sharded } from '@settee/dbproxy/postgres'
 import { startLinkedSites } from '@settee/gateway/internal/testing'
 import { connectKv, startKvServer } from '@settee/kv'
 import { observe } from '@settee/observe/module'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { commandFile, startNode } from '@settee/test-support/process'
 import { functionModule } from '@settee/test-support/wasm-function'
 import pg from 'pg'
 import type { Page } from 'playwright-core'
+import { createControlPlane } from '../src/index.ts'
 import { openConsole } from './support/accessibility.ts'
 import { openTestBrowser, tabTo, type TestBrowser } from './support/browser.ts'
 import { assertUsable } from './support/keyboard.ts'
 import { longName, oddText } from './support/odd-names.ts'
-import { startSitePlane } from './support/sites.ts'
+import { silent } from './support/sites.ts'
 
 const suite = new AsyncDisposableStack()
 let browser: TestBrowser
@@ -73,7 +75,7 @@ function writeComponents(dir: string, functionFile: string): string {
 
 test('Runtimes, with a subscription and a function whose new file was refused', async () => {
   await using stack = new AsyncDisposableStack()
-  const { url } = await startSitePlane(stack)
+  const { url } = await startControlPlane(stack, createControlPlane(), { settings: silent })
   const dir = createTemporaryFolder(stack)
   const functionFile = join(dir, `${oddText}.wasm`)
   writeFileSync(functionFile, functionModule({ id: 'price' }))
@@ -103,8 +105,8 @@ test('Runtimes, with a subscription and a function whose new file was refused', 
 
 test('Gateways, with imports, exports, refusals and a refused file', async () => {
   await using stack = new AsyncDisposableStack()
-  const { url } = await startSitePlane(stack)
-  const bankPlane = await startSitePlane(stack)
+  const { url } = await startControlPlane(stack, createControlPlane(), { settings: silent })
+  const bankPlane = await startControlPlane(stack, createControlPlane(), { settings: silent })
   const imports = { bank: { topics: [{ name: 'paid', as: longName }, 'unknown'] } }
   const { shop } = await startLinkedSites(stack, {
     shop: { url, file: { imports, exports: { topics: { orders: 'bank' } } } },
@@ -127,7 +129,7 @@ test('Gateways, with imports, exports, refusals and a refused file', async () =>
 
 test('Shards, with a move, and cross-shard and refused statements', async () => {
   await using stack = new AsyncDisposableStack()
-  const { url } = await startSitePlane(stack)
+  const { url } = await startControlPlane(stack, createControlPlane(), { settings: silent })
   const server = stack.adopt(await sharePostgres(), (one) => one.stop())
   const { host, port, user, password } = server
   const connect = (database: string) =>
@@ -179,7 +181,10 @@ test('Key-value store, with keys, a value and a lock, and while it is down', asy
   for (const name of 'abcdefghijklmnopqrst') await store.put(`flags/${name}`, 'on')
   await store.put(oddText, `${oddText} ${longName}\nits second line`)
   await store.acquireLock(`lock ${oddText}`, oddText, 3_600_000)
-  const { url } = await startSitePlane(stack, [`--kv.url=raft://${address}`])
+  const { url } = await startControlPlane(stack, createControlPlane(), {
+    settings: silent,
+    argv: [`--kv.url=raft://${address}`],
+  })
   await open(stack, url, '/kv')
   await see('flags/t', 'Fencing token')
   await tabTo(page, /^pay /)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { createApp, http, incidentsOf, type RunningApp } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
 import type { Nodes } from '@settee/cluster/internal/api'
 import { cluster } from '@settee/cluster/internal/module'
@@ -70,10 +71,7 @@ test('an unfit node leads while there is no other node, and then hands over', as
 })
 
 test('a service without the right token gets an error that names the token', async (t) => {
-  const node = await createApp({ name: 'settee' })
-    .use(http({ port: 0 }))
-    .start({ argv: ['--token=the-old-token'] })
-  t.after(() => node.stop())
+  const node = await startControlPlane(t, [http({ port: 0 })], { argv: ['--token=the-old-token'] })
   for (const [token, message] of [
     ['', /refuses this process .* this process has none\); set SETTEE_TOKEN/],
     ['the-new-token,the-old-token', /does not accept the token of this process/],
@@ -86,10 +84,9 @@ test('a service without the right token gets an error that names the token', asy
 })
 
 test('the console gets the token that it was opened with, and no other token of the list', async (t) => {
-  const node = await createApp({ name: 'settee' })
-    .use(http({ port: 0 }))
-    .start({ argv: ['--token=the-new-token,the-old-token'] })
-  t.after(() => node.stop())
+  const node = await startControlPlane(t, [http({ port: 0 })], {
+    argv: ['--token=the-new-token,the-old-token'],
+  })
   const { headers } = await ask(listenerAddressOf(node), '/?token=the-old-token')
   assert.match(String(headers['set-cookie']), /=the-old-token;/)
 })

@@ -7,18 +7,15 @@ import { createApp } from '@settee/boot'
 import { ask, follow } from '@settee/boot/internal/testing'
 import { createManualClock } from '@settee/kit'
 import { leastRoleOf } from '@settee/kit/internal/contract'
-import {
-  adminPassword,
-  cookiesOf,
-  loginSettings,
-  startWithSettings,
-  urlOf,
-  Visitor,
-} from './support/login.ts'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import { createControlPlane } from '../src/index.ts'
+import { adminPassword, cookiesOf, loginSettings, urlOf, Visitor } from './support/login.ts'
 
 const stack = new AsyncDisposableStack()
 after(() => stack.disposeAsync())
-const plane = await startWithSettings(stack, loginSettings(stack))
+const plane = await startControlPlane(stack, createControlPlane(), {
+  settings: loginSettings(stack),
+})
 const url = urlOf(plane)
 const bearer = (token: string) => new Visitor(url, { authorization: `Bearer ${token}` })
 const [stranger, service] = [new Visitor(url), bearer('of-services')]
@@ -166,7 +163,9 @@ test('guessing is throttled for a while; a session expires; with TLS its cookie 
     'login.session-lifetime': '15m',
     'login.url': 'https://settee.example',
   }
-  const guest = new Visitor(urlOf(await startWithSettings(stack, settings, clock)))
+  const guest = new Visitor(
+    urlOf(await startControlPlane(stack, createControlPlane(), { settings, clock })),
+  )
   const answer = await guest.ask('login/cookie', credentials)
   assert.match(answer.headers['set-cookie']![0]!, /^__Host-.*HttpOnly.*SameSite=Strict; Secure$/)
   const early = new Visitor(guest.url, { cookie: cookiesOf(answer) })
@@ -191,12 +190,16 @@ test('sessions survive a restart but not a password change, and the journal cont
   const settings = loginSettings(stack)
   const file = settings['login.admin-password-file']
   const data = `${file}-data`
-  const first = await startWithSettings(stack, { ...settings, data })
+  const first = await startControlPlane(stack, createControlPlane(), {
+    settings: { ...settings, data },
+  })
   const root = await new Visitor(urlOf(first)).logIn()
   const ada = await root.add('ada', 'admin')
   await first.stop()
   writeFileSync(file, 'another way to get in')
-  root.url = ada.url = urlOf(await startWithSettings(stack, { ...settings, data }))
+  root.url = ada.url = urlOf(
+    await startControlPlane(stack, createControlPlane(), { settings: { ...settings, data } }),
+  )
   assert.deepEqual([await root.status(), await ada.status()], [401, 200])
   assert.equal(await ada.status('v1/login/users/ada/remove', {}), 409)
   const newPassword = 'of her own choice'
@@ -221,7 +224,9 @@ test('behind a proxy an attacker locks out no other client, and only the proxy i
     ['10.0.0.1', 429],
   ] as const) {
     const at = urlOf(
-      await startWithSettings(stack, { ...loginSettings(stack), 'login.proxies': proxies }),
+      await startControlPlane(stack, createControlPlane(), {
+        settings: { ...loginSettings(stack), 'login.proxies': proxies },
+      }),
     )
     const from = (hops: string, password = adminPassword) =>
       new Visitor(at, { 'x-forwarded-for': hops }).status('login/bearer', {
@@ -239,7 +244,7 @@ test('through Nacos the shared token can read and register, and storing needs a 
     ['sesame', /^true$/],
   ] as const) {
     const settings = { ...loginSettings(stack), 'nacos.enabled': 'true', 'nacos.password': own }
-    const { listeners } = await startWithSettings(stack, settings)
+    const { listeners } = await startControlPlane(stack, createControlPlane(), { settings })
     const at = `http://${listeners.find(({ name }) => name === 'nacos')!.address}`
     const path = `/nacos/v1/cs/configs?dataId=a&group=b&content=c&username=nacos&password=${own || settings.token}`
     assert.equal((await ask(at, path)).status, 404)
@@ -259,7 +264,9 @@ test('a login that was used stays enabled without its option, until it is abando
     'log.level': 'off',
     data: `${settings['login.admin-password-file']}-data`,
   }
-  const first = await startWithSettings(stack, { ...settings, ...bare })
+  const first = await startControlPlane(stack, createControlPlane(), {
+    settings: { ...settings, ...bare },
+  })
   // No user and no session remains, as when all users log in at a provider.
   await (await new Visitor(urlOf(first)).logIn()).ask('login/logout', {})
   await first.stop()
@@ -267,7 +274,9 @@ test('a login that was used stays enabled without its option, until it is abando
     [{}, 401],
     [{ 'login.abandoned': 'true' }, 200],
   ] as const) {
-    const next = await startWithSettings(stack, { ...bare, ...more })
+    const next = await startControlPlane(stack, createControlPlane(), {
+      settings: { ...bare, ...more },
+    })
     assert.equal(await new Visitor(urlOf(next), service.headers).status(), status)
     await next.stop()
   }
@@ -282,7 +291,9 @@ test('settings that would protect nothing are refused', async () => {
     'oidc-issuer': 'http://id.example',
   })) {
     await assert.rejects(
-      startWithSettings(stack, { ...loginSettings(stack), [`login.${key}`]: value }),
+      startControlPlane(stack, createControlPlane(), {
+        settings: { ...loginSettings(stack), [`login.${key}`]: value },
+      }),
       new RegExp(`--login.${key}`),
     )
   }

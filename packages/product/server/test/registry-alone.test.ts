@@ -18,22 +18,24 @@ import { createApp } from '../src/application.ts'
 import { restoreBackup } from '../src/backup/restore.ts'
 import { takeOffline, takeOnline } from '../src/backup/take.ts'
 import { createControlPlane, registryServices } from '../src/index.ts'
-import { loginSettings, startWithSettings, urlOf, Visitor } from './support/login.ts'
+import { loginSettings, urlOf, Visitor } from './support/login.ts'
 import { call, quiet, startPair } from './support/nodes.ts'
 
 const instance = 'v1/discovery/services/stock/instances/10.0.0.7:80'
 const drain = { application: 'stock', address: '10.0.0.7:80', force: true }
 const createAlone = (): App => createControlPlane({ only: 'registry' })
 
-function start(stack: AsyncDisposableStack, app: App, dir = ''): Promise<RunningApp> {
-  return startControlPlane(stack, app, { argv: [`--data=${dir}`, '--registry.warm-up=0'] })
-}
+const warmIn = (data: string) => ({ settings: { data, 'registry.warm-up': 0 } })
 
 test('a drain survives a restart, both kinds of backup, and the move to a complete control plane', async () => {
   await using stack = new AsyncDisposableStack()
   const [root, library] = [createTemporaryFolder(stack), createBareApp({ name: 'mine' })]
   const dir = join(root, 'data')
-  const first = await start(stack, library.use(registryServices).use(http({ port: 0 })), dir)
+  const first = await startControlPlane(
+    stack,
+    library.use(registryServices).use(http({ port: 0 })),
+    warmIn(dir),
+  )
   assert.deepEqual(first.listeners.map(({ name }) => name).toSorted(), [
     'config',
     'http',
@@ -51,7 +53,7 @@ test('a drain survives a restart, both kinds of backup, and the move to a comple
     [createControlPlane(), 'data'] as const,
   ]
   for (const [app, name] of starts) {
-    const plane = await start(stack, app, join(root, name))
+    const plane = await startControlPlane(stack, app, warmIn(join(root, name)))
     assert.equal((await call<unknown[]>(plane, 'GET /registry/drains')).length, 1, name)
     await plane.stop()
   }
@@ -60,13 +62,15 @@ test('a drain survives a restart, both kinds of backup, and the move to a comple
 test('the folder of a complete control plane is refused and stays unchanged', async () => {
   await using stack = new AsyncDisposableStack()
   const dir = createTemporaryFolder(stack)
-  await (await start(stack, createControlPlane(), dir)).stop()
+  await (await startControlPlane(stack, createControlPlane(), warmIn(dir))).stop()
   const readFiles = () =>
     readdirSync(dir, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name))])
   const files = readFiles()
-  await assert.rejects(start(stack, createAlone(), dir), { code: 'SETTEE_BOOT_FORGOTTEN_STATE' })
+  await assert.rejects(startControlPlane(stack, createAlone(), warmIn(dir)), {
+    code: 'SETTEE_BOOT_FORGOTTEN_STATE',
+  })
   assert.deepEqual(readFiles(), files)
 })
 
@@ -87,7 +91,7 @@ test('a follower registers without a leader, and the journal of a complete clust
 
 test('applications call each other, and neither warn nor show missing modules as unreadable', async () => {
   await using stack = new AsyncDisposableStack()
-  const plane = await start(stack, createAlone())
+  const plane = await startControlPlane(stack, createAlone(), warmIn(''))
   const contract = defineContract('shop.Stock', { count: method<null, number>() })
   const argv = ['--url', urlOf(plane), '--observe.metrics-every=50ms', '--log.level=info']
   const app = createApp({ name: 'stock' }).use(serve(contract, { count: () => 7 }))
@@ -107,7 +111,9 @@ test('applications call each other, and neither warn nor show missing modules as
 test('with a login, the shared token registers an instance, and a viewer only reads', async () => {
   await using stack = new AsyncDisposableStack()
   const settings = { ...loginSettings(stack), 'registry.warm-up': '0' }
-  const stranger = new Visitor(urlOf(await startWithSettings(stack, settings)))
+  const stranger = new Visitor(
+    urlOf(await startControlPlane(stack, createControlPlane(), { settings })),
+  )
   const service = new Visitor(stranger.url, { authorization: `Bearer ${settings.token}` })
   const viewer = await (await stranger.logIn()).add('vera', 'viewer')
   const statusesOf = async (visitor: Visitor) => [

@@ -15,14 +15,15 @@ import { tablesOf } from '@settee/boot/internal/tables'
 import { startMysqlFamily } from '@settee/databases/mysql-flavour'
 import { startPostgres } from '@settee/databases/postgres'
 import { sleep } from '@settee/kit'
+import { createControlPlane } from '@settee/server'
 import { checkBackup, restoreBackup, takeOffline } from '@settee/server/internal/backup'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { runSettee, startSettee } from './process.ts'
-import { connect, download, startPlane, untilEvicted } from './support/evicted-work.ts'
+import { connect, download, evicting, untilEvicted } from './support/evicted-work.ts'
 
 const dir = createTemporaryFolder(untilExit)
 const at = (name: string) => join(dir, name)
@@ -113,7 +114,10 @@ test('waiting work survives moves from SQLite to PostgreSQL to MySQL to SQLite',
   const mysql = servers.adopt(await startMysqlFamily(), (one) => one.stop())
   {
     await using held = new AsyncDisposableStack()
-    const plane = await startPlane(held, `--data=${at('old')}`)
+    const plane = await startControlPlane(held, createControlPlane(), {
+      settings: evicting,
+      argv: [`--data=${at('old')}`],
+    })
     await using application = new AsyncDisposableStack()
     await (await connect(application, listenerAddressOf(plane), count)).start()
     await untilEvicted(plane, count + 1)
@@ -125,19 +129,28 @@ test('waiting work survives moves from SQLite to PostgreSQL to MySQL to SQLite',
   ] as const) {
     await using held = new AsyncDisposableStack()
     await restoreToDatabase(`${from}-3`, `node-${to}`, url)
-    const plane = await startPlane(held, `--data=${at(`node-${to}`)}`, `--journal=${url}`)
+    const plane = await startControlPlane(held, createControlPlane(), {
+      settings: evicting,
+      argv: [`--data=${at(`node-${to}`)}`, `--journal=${url}`],
+    })
     await backUpOnline(plane, to)
     await backUpDirectly(plane, url, `direct-${to}`)
   }
   await restoreToFolder('mysql-3', 'new')
-  const plane = await startPlane(servers, `--data=${at('new')}`)
+  const plane = await startControlPlane(servers, createControlPlane(), {
+    settings: evicting,
+    argv: [`--data=${at('new')}`],
+  })
   await (await connect(servers, listenerAddressOf(plane), count)).finish()
 })
 
 test('a leader removes no row while a backup is between its journal and its rows', async () => {
   await using held = new AsyncDisposableStack()
   const { url } = held.adopt(await startPostgres(), (one) => one.stop())
-  const plane = await startPlane(held, `--journal=${url}`)
+  const plane = await startControlPlane(held, createControlPlane(), {
+    settings: evicting,
+    argv: [`--journal=${url}`],
+  })
   const application = await connect(held, listenerAddressOf(plane), count)
   const { poke } = application
   await application.start()
@@ -174,7 +187,10 @@ test('a backup names the work that has lost a row, also if that is not its first
 test('with eviction turned off, all work returns to the journal and can move to Raft', async () => {
   await using held = new AsyncDisposableStack()
   await restoreBackup(at('sqlite-3'), at('refilled'), '')
-  const plane = await startPlane(held, `--data=${at('refilled')}`, '--job.evict-after=0')
+  const plane = await startControlPlane(held, createControlPlane(), {
+    settings: evicting,
+    argv: [`--data=${at('refilled')}`, '--job.evict-after=0'],
+  })
   await untilEvicted(plane, 0)
   await until(async () => {
     await download(plane, at('resident'))

@@ -8,14 +8,15 @@ import { tablesOf } from '@settee/boot/internal/tables'
 import { sharePostgres } from '@settee/databases/shared'
 import { defineTables } from '@settee/journal/internal/tables'
 import { rowSchema } from '@settee/journal/internal/tables-backup'
+import { createControlPlane } from '@settee/server'
 import { restoreBackup } from '@settee/server/internal/backup'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
 import pg from 'pg'
 import { callCommand } from './support/call-command.ts'
-import { connect, download, startPlane, untilEvicted } from './support/evicted-work.ts'
+import { connect, download, evicting, untilEvicted } from './support/evicted-work.ts'
 
 const dir = createTemporaryFolder(untilExit)
 const at = (name: string) => join(dir, name)
@@ -25,7 +26,10 @@ const count = 3
 test('evicted work moves from a single server to PostgreSQL, and continues', async () => {
   await using held = new AsyncDisposableStack()
   const database = held.adopt(await sharePostgres(), (one) => one.stop())
-  const single = await startPlane(held, `--data=${at('single')}`)
+  const single = await startControlPlane(held, createControlPlane(), {
+    settings: evicting,
+    argv: [`--data=${at('single')}`],
+  })
   assert.equal(existsSync(at('single/tables')), false)
   await (await connect(held, listenerAddressOf(single), count)).start()
   await untilEvicted(single, count + 1)
@@ -46,14 +50,17 @@ test('evicted work moves from a single server to PostgreSQL, and continues', asy
     await client.query(text, [owner, part, writeId, piece])
   }
   assert.equal((await restoreBackup(at('first'), at('node'), url)).evictedCount, count + 1)
-  const node = await startPlane(held, `--data=${at('node')}`, `--journal=${url}`)
+  const node = await startControlPlane(held, createControlPlane(), {
+    settings: evicting,
+    argv: [`--data=${at('node')}`, `--journal=${url}`],
+  })
   await (await connect(held, listenerAddressOf(node), count)).finish()
   await assert.rejects(download(node, at('never'), { archive: true }), /archive is in its database/)
 })
 
 test('a list says that the row of a workflow is missing', async () => {
   await using held = new AsyncDisposableStack()
-  const plane = await startPlane(held)
+  const plane = await startControlPlane(held, createControlPlane(), { settings: evicting })
   await (await connect(held, listenerAddressOf(plane), 1)).start()
   await untilEvicted(plane, 2)
   await tablesOf(plane.context)!.query('write', 'DELETE FROM settee_row')

@@ -30,11 +30,8 @@ after(() => database.stop())
 const quiet = ['--log.level=error', '--observe.traces=false']
 const outside = AsyncLocalStorage.snapshot()
 const orders = topic<string>('orders')
-/** A node that keeps its lease on a slow machine, and accepts messages on a full disk. */
-function startPatientNode(held: AsyncDisposableStack, ...flags: string[]): Promise<RunningApp> {
-  const argv = ['--mq.min-free=0', '--cluster.lease=30s', ...flags]
-  return startControlPlane(held, createControlPlane(), { argv })
-}
+/** A node keeps its lease on a slow machine, and accepts messages on a full disk. */
+const patient = { 'mq.min-free': 0, 'cluster.lease': '30s' }
 
 async function run(line: string, expectedCode = 0): Promise<string> {
   const { code, stdout, stderr } = await runSettee(line.split(' '), { cwd: dir })
@@ -72,7 +69,10 @@ async function receive(plane: RunningApp, count: number): Promise<string[]> {
 test('a transaction begins on a folder and commits on PostgreSQL; a backup from a follower restores everything', async () => {
   await using held = new AsyncDisposableStack()
   const [port, journal] = [`--http.port=${await freePort()}`, `--journal=${database.url}`]
-  const old = await startPatientNode(held, port, `--data=${at('old')}`)
+  const old = await startControlPlane(held, createControlPlane(), {
+    settings: patient,
+    argv: [port, `--data=${at('old')}`],
+  })
   await publish(old)
   await ask(old, '/job/jobs/settle/add', { app: 'bank', cron: '7 2 * * *' })
   await receive(old, 0)
@@ -88,28 +88,57 @@ test('a transaction begins on a folder and commits on PostgreSQL; a backup from 
     await assert.rejects(takeOffline(at('old'), '').next(), { code: 'SETTEE_JOURNAL_LOCKED' })
     await old.stop()
     await assert.rejects(
-      startPatientNode(held, journal, `--data=${at('old')}`),
+      startControlPlane(held, createControlPlane(), {
+        settings: patient,
+        argv: [journal, `--data=${at('old')}`],
+      }),
       /a journal of its own/,
     )
     await run('backup move --offline --data old')
     assert.match(await run(`restore move --data new ${journal}`), /restored.*with the queue/s)
-    await assert.rejects(startPatientNode(held, `--data=${at('new')}`), /needs the --journal/)
-    return outside(() => startPatientNode(held, port, journal, `--data=${at('new')}`))
+    await assert.rejects(
+      startControlPlane(held, createControlPlane(), {
+        settings: patient,
+        argv: [`--data=${at('new')}`],
+      }),
+      /needs the --journal/,
+    )
+    return outside(() =>
+      startControlPlane(held, createControlPlane(), {
+        settings: patient,
+        argv: [port, journal, `--data=${at('new')}`],
+      }),
+    )
   })
   await until(async () => (await ask(leader, '/mq/topics/orders/messages')).includes('open'))
-  const follower = await startPatientNode(held, journal, `--data=${at('second')}`)
+  const follower = await startControlPlane(held, createControlPlane(), {
+    settings: patient,
+    argv: [journal, `--data=${at('second')}`],
+  })
   await run(`backup nightly --url ${listenerAddressOf(follower)} --by bob`)
   assert.equal(statSync(at('nightly')).mode & 0o077, 0)
   mkdirSync(at('back'))
   writeFileSync(at('back/registry.json'), '{"format":1,"listVersion":1,"services":[]}')
   await restoreBackup(at('nightly'), at('back'), '')
-  for (const plane of [leader, await startPatientNode(held, `--data=${at('back')}`)]) {
+  for (const plane of [
+    leader,
+    await startControlPlane(held, createControlPlane(), {
+      settings: patient,
+      argv: [`--data=${at('back')}`],
+    }),
+  ]) {
     await checkDocument(plane)
     assert.match(String(await ask(plane, '/job/jobs/settle')), /7 2 \* \* \*/)
     assert.deepEqual(await receive(plane, 2), ['before', 'open'])
     assert.partialDeepStrictEqual(plane.context.changes.list(1), [{ by: 'bob', outcome: 'done' }])
   }
-  await assert.rejects(startPatientNode(held, `--data=${at('new')}`), /needs the --journal/)
+  await assert.rejects(
+    startControlPlane(held, createControlPlane(), {
+      settings: patient,
+      argv: [`--data=${at('new')}`],
+    }),
+    /needs the --journal/,
+  )
   await held.disposeAsync()
   await text(takeOffline(at('new'), database.url))
   await assert.rejects(takeOffline(at('old'), database.url).next(), /may lack messages/)
@@ -122,7 +151,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; a backup from 
 
 async function backUpMemory(name: string): Promise<Buffer> {
   await using held = new AsyncDisposableStack()
-  const plane = await startPatientNode(held)
+  const plane = await startControlPlane(held, createControlPlane(), { settings: patient })
   await publish(plane)
   writeFileSync(at(name), await ask(plane, '/backup/file', {}))
   return readFileSync(at(name))
@@ -175,11 +204,19 @@ for (const [when, passing] of [
     const read = text(takeOffline('', url)).catch(String)
     assert.match(await read, when === 'before' ? /no journal for this cluster/ : /seven cents/)
     await assert.rejects(
-      startPatientNode(held, data, `--journal=${url}`),
+      startControlPlane(held, createControlPlane(), {
+        settings: patient,
+        argv: [data, `--journal=${url}`],
+      }),
       /restore .* did not finish/,
     )
     await restoreBackup(at('small'), at(when), url)
-    await checkDocument(await startPatientNode(held, data, `--journal=${url}`))
+    await checkDocument(
+      await startControlPlane(held, createControlPlane(), {
+        settings: patient,
+        argv: [data, `--journal=${url}`],
+      }),
+    )
   })
 }
 

@@ -2,9 +2,10 @@
 /** The client of sagas, on sagas that have left memory. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { createControlPlane } from '@settee/server'
+import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { createApp, defineSaga, orchestrate, sagaEvent, sagas } from '../src/index.ts'
-import { startPlane, untilEvicted } from './support/evicted-work.ts'
+import { evicting, untilEvicted } from './support/evicted-work.ts'
 
 test('evicted sagas are listed, read, started again, signalled and cancelled', async () => {
   await using held = new AsyncDisposableStack()
@@ -13,7 +14,7 @@ test('evicted sagas are listed, read, started again, signalled and cancelled', a
   const payout = defineSaga<string>('payout')
     .step('echo', { run: ({ input }) => input, compensate: ({ echo }) => void undone.push(echo!) })
     .waitFor('approval', approved)
-  const plane = await startPlane(held)
+  const plane = await startControlPlane(held, createControlPlane(), { settings: evicting })
   const argv = [`--url=${listenerAddressOf(plane)}`, '--log.level=error', '--observe.traces=false']
   const app = await createApp({ name: 'bank' }).use(orchestrate(payout)).start({ argv })
   held.defer(() => app.stop())

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { accessServer } from '@settee/access/internal/server'
-import { createApp, http } from '@settee/boot'
+import { http } from '@settee/boot'
 import { config } from '@settee/config/internal/module'
 import { freePort } from '@settee/databases/free-port'
 import { connectKv } from '@settee/kv'
@@ -21,7 +21,7 @@ test('a node follows the rules and revocations of its control plane, and caches 
   const httpPort = await freePort()
   const planeStack = stack.use(new AsyncDisposableStack())
   const modules = [accessServer, config, http({ port: 0, acceptsApplications: true })]
-  const site = await startControlPlane(planeStack, createApp({ name: 'settee' }).use(modules), {
+  const site = await startControlPlane(planeStack, modules, {
     argv: ['--metrics-token=only-for-metrics'],
   })
   async function ask(path: string, fields?: object): Promise<Record<string, string>> {

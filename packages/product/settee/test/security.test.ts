@@ -8,6 +8,7 @@ import { connect, type AddressInfo } from 'node:net'
 import { after, before, test } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { openAdmission, type RunningApp } from '@settee/boot'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { startRelay } from '@settee/test-support/relay'
 import { until } from '@settee/test-support/until'
 import { TestCluster } from '@settee/cluster/internal/testing'
@@ -292,21 +293,10 @@ test('the partition port requires TLS and the token, like the job port', async (
 })
 
 test('guesses are limited at each listener that has a secret', async (t) => {
-  const ports = Object.keys(plane.settings).filter((key) => key.endsWith('.port'))
-  const node = await plane.start({
-    argv: [
-      ...flagsOf({
-        ...service,
-        token,
-        'xxl.token': token,
-        'admission.max-failures': '1',
-        'log.level': 'error',
-      }),
-      ...ports.map((key) => `--${key}=0`),
-      ...switches.map((key) => `--${key}`),
-    ],
+  const node = await startControlPlane(t, plane, {
+    settings: { ...service, token, 'xxl.token': token, 'admission.max-failures': 1 },
+    argv: switches.map((key) => `--${key}`),
   })
-  t.after(() => node.stop())
   const shut = new Set<string>()
   ;(node.context.admission as StrictAdmission).onRefused = (why, listener) =>
     void (why === 'failures' && shut.add(listener))

@@ -6,9 +6,10 @@ import { test, type TestContext } from 'node:test'
 import { connect } from 'node:tls'
 import { TestAccess } from '@settee/access/internal/testing'
 import { Caller } from '@settee/bolt/internal'
-import { createApp, openAdmission } from '@settee/boot'
+import { openAdmission } from '@settee/boot'
 import { GrpcClient } from '@settee/grpc'
 import { processLogger, Secret, systemClock, systemRandom } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { parseAddress } from '@settee/wire/internal'
@@ -54,21 +55,11 @@ async function startQueue(t: TestContext) {
   }
   const access = new TestAccess(rules)
   const tls = Object.entries(await write(issue('settee'))).map((pair) => `--${pair.join('=')}`)
-  const app = await createApp({ name: 'settee' })
-    .use([access.module, mq, rocketmq, remoting])
-    .start({
-      argv: [
-        ...tls,
-        '--rocketmq.enabled',
-        '--rocketmq.port=0',
-        '--remoting.enabled',
-        '--remoting.port=0',
-        '--mq.min-free=0',
-      ],
-      env: { SETTEE_TOKEN: sharedToken },
-    })
-  stack.defer(() => app.stop())
-  const addressOf = (name: string) => app.listeners.find((one) => one.name === name)!.address
+  const app = await startControlPlane(stack, [access.module, mq, rocketmq, remoting], {
+    argv: [...tls, '--rocketmq.enabled', '--remoting.enabled', '--mq.min-free=0'],
+    env: { SETTEE_TOKEN: sharedToken },
+  })
+  const { addressOf } = app
   return {
     access,
     broker: brokerOf(app.context),

@@ -8,8 +8,8 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { FrameEncoder, hello, type RequestTemplate } from '@settee/bolt/internal'
-import { createApp } from '@settee/boot'
 import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { forkNode, type TestProcess } from '@settee/test-support/process'
@@ -203,11 +203,11 @@ test('a million tiny messages wait in little memory, and each is stored once acr
   assert.equal((await take(main, 'flood', 1))[0]!.message.id, String(firstId))
 })
 
-test('a data directory that has lost its messages is not mistaken for an empty queue', async () => {
+test('a data directory that has lost its messages is not mistaken for an empty queue', async (t) => {
   await queue.kill()
   rmSync(join(dir, 'mq'), { recursive: true })
-  const app = createApp({ name: 'settee', dataDir: dir }).use(mq)
-  await assert.rejects(app.start(), /mq is missing, and with it all messages/)
+  const started = startControlPlane(t, [mq], { settings: { data: dir } })
+  await assert.rejects(started, /mq is missing, and with it all messages/)
   mkdirSync(join(dir, 'mq'))
   await startQueue()
 })

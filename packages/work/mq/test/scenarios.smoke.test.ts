@@ -4,10 +4,11 @@
  */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { createApp, http } from '@settee/boot'
+import { http } from '@settee/boot'
 import { GrpcClient } from '@settee/grpc'
 import { GrpcServer, type GrpcMethod } from '@settee/grpc/internal/server'
 import { createManualClock } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { tx } from '@settee/tx/internal/module'
 import { mq } from '../src/module.ts'
 // Load this before the clock starts.
@@ -19,14 +20,12 @@ import { scenarios } from './support/scenarios.ts'
 import { ScenarioFixture } from './support/scenario-fixture.ts'
 
 const clock = createManualClock(Date.UTC(2030, 0))
-const server = await createApp({ name: 'settee' })
-  .use(tx)
-  .use(mq)
-  .use(rocketmq)
-  .use(http({ port: 0 }))
-  .start({ argv: ['--tx.port=0', '--rocketmq.enabled', '--rocketmq.port=0'], clock })
-const addressOf = (listener: string): string =>
-  server.listeners.find(({ name }) => name === listener)!.address
+const servers = new AsyncDisposableStack()
+const server = await startControlPlane(servers, [tx, mq, rocketmq, http({ port: 0 })], {
+  argv: ['--rocketmq.enabled'],
+  clock,
+})
+const { addressOf } = server
 await (await fetch(`${addressOf('http')}/api/v1/system/overview`)).text()
 const ways = { 'our frames': [], gRPC: [`--mq.rocketmq=${addressOf('rocketmq')}`] }
 
@@ -34,7 +33,7 @@ let turn = setImmediate(function pass() {
   clock.advance(4)
   turn = setImmediate(pass)
 })
-after(() => server.stop().finally(() => clearImmediate(turn)))
+after(() => servers.disposeAsync().finally(() => clearImmediate(turn)))
 
 for (const [way, flags] of Object.entries(ways)) {
   const argv = [`--url=${addressOf('http')}`, ...flags]
@@ -49,15 +48,14 @@ for (const [way, flags] of Object.entries(ways)) {
 const overGrpc = { argv: [`--url=${addressOf('http')}`, ...ways.gRPC], clock }
 
 test('over gRPC: producer and consumer survive a restart of the server, and log the outage', async () => {
+  await using runs = new AsyncDisposableStack()
   const start = (port = '0') =>
-    createApp({ name: 'settee' })
-      .use(mq)
-      .use(rocketmq)
-      .start({ argv: ['--rocketmq.enabled', `--rocketmq.port=${port}`], clock })
+    startControlPlane(runs, [mq, rocketmq], {
+      argv: ['--rocketmq.enabled', `--rocketmq.port=${port}`],
+      clock,
+    })
   let queue = await start()
-  await using stack = new AsyncDisposableStack()
-  stack.defer(() => queue.stop())
-  const { address } = queue.listeners.find(({ name }) => name === 'rocketmq')!
+  const address = queue.addressOf('rocketmq')
   await using fixture = await ScenarioFixture.open(
     {},
     { argv: [...overGrpc.argv, `--mq.rocketmq=${address}`], clock },

@@ -14,7 +14,7 @@ import { listen } from './frameworks.ts'
 
 const controlPlane = await startControlPlane(
   createFileOwner(),
-  createBareApp({ name: 'settee' }).use([log, registry, tx, http({ port: 0 })]),
+  [log, registry, tx, http({ port: 0 })],
   { argv: ['--registry.push-pause=0', '--registry.warm-up=0'] },
 )
 const collector = createServer((request, response) =>

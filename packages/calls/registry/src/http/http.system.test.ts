@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { test, type TestContext } from 'node:test'
-import { createApp, http } from '@settee/boot'
+import { http } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { createManualClock, type Clock } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
 import { createRegistryClient } from '../index.ts'
@@ -19,12 +20,13 @@ const instance = '/stock/instances/10.0.0.7:80'
 const json = { 'content-type': 'application/json' }
 
 async function start(t: TestContext, flags: readonly string[] = [], clock?: Clock) {
-  const argv = ['--registry.port=0', '--registry.warm-up=0', '--registry.push-pause=0', ...flags]
-  const app = await createApp({ name: 'plane' })
-    .use([registry, discovery, http({ port: 0 })])
-    .start({ argv, ...(clock && { clock }) })
+  const argv = ['--registry.warm-up=0', '--registry.push-pause=0', ...flags]
+  const app = await startControlPlane(t, [registry, discovery, http({ port: 0 })], {
+    argv,
+    ...(clock && { clock }),
+  })
   const responses: IncomingMessage[] = []
-  t.after(() => (responses.forEach((one) => one.destroy()), app.stop()))
+  t.after(() => responses.forEach((one) => one.destroy()))
   const [bolt, url] = app.listeners.map(({ address }) => address) as [string, string]
   const put = (path: string, body: object | string = {}, headers = {}) =>
     ask(url, root + path, {

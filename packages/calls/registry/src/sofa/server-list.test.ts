@@ -1,18 +1,13 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { registry } from '../module.ts'
 import { sofaRegistry } from './module.ts'
 import { listNodeAddresses } from './server-list.ts'
 
-async function start(t: TestContext, ...flags: string[]) {
-  const argv = ['--registry.port=0', '--sofa-registry.port=0', ...flags]
-  const app = await createApp({ name: 'settee' })
-    .use(registry)
-    .use(sofaRegistry)
-    .start({ argv, env: {} })
-  t.after(() => app.stop())
+async function start(t: TestContext, ...argv: string[]) {
+  const app = await startControlPlane(t, [registry, sofaRegistry], { argv })
   const addressOf = (name: string) => app.listeners.find((one) => one.name === name)?.address
   const get = (path: string, method = 'GET') =>
     ask(`http://${addressOf('sofa-registry')}`, path, { method })

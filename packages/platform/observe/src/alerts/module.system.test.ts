@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { createApp, defineModule, http, type Change } from '@settee/boot'
+import { defineModule, http, type Change } from '@settee/boot'
 import { createManualClock } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
@@ -28,21 +29,19 @@ async function start(t: TestContext, data = '') {
   const oven = { heat: (): number => 9 }
   const logged: string[] = []
   const log = createLogs({ service: '', levels: 'info', write: (line) => void logged.push(line) })
-  const running = await createApp({ name: 'settee' })
-    .use(defineModule({ name: 'log', summary: '', create: () => ({ log }) }))
-    .use(observeAll)
-    .use(alerts)
-    .use(http({ port: 0 }))
-    .start({
+  const running = await startControlPlane(
+    t,
+    [
+      defineModule({ name: 'log', summary: '', create: () => ({ log }) }),
+      observeAll,
+      alerts,
+      http({ port: 0 }),
+    ],
+    {
       clock,
-      argv: [
-        '--observe.port=0',
-        '--observe.traces=false',
-        `--data=${data}`,
-        `--alerts.slack=${slack.url}`,
-      ],
-    })
-  t.after(() => running.stop())
+      argv: ['--observe.traces=false', `--data=${data}`, `--alerts.slack=${slack.url}`],
+    },
+  )
   const meter = running.context.meter as Metrics
   meter.gauge('heat', { summary: '' }, () => oven.heat())
   const [otlp, api] = running.listeners.map(({ address }) => address)

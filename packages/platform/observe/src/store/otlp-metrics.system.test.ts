@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp, http } from '@settee/boot'
 import { createManualClock, Span } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { mergeReadings } from '../core/readings.ts'
 import { formatMetrics } from '../metrics/prometheus-text.ts'
 import { observe } from '../module.ts'
@@ -129,15 +130,14 @@ test('one job cannot use all memory, and expired series free it', () => {
 
 test('the control plane exposes the metrics and exemplars of an application without a port', async (t) => {
   const often = '--observe.metrics-every=100ms'
-  const controlPlane = await createApp({ name: 'settee' })
-    .use(observeAll)
-    .use(http({ port: 0 }))
-    .start({ argv: ['--observe.port=0', often] })
-  const url = controlPlane.listeners.at(-1)!.address
+  const controlPlane = await startControlPlane(t, [observeAll, http({ port: 0 })], {
+    argv: [often],
+  })
+  const url = controlPlane.url
   const shop = await createApp({ name: 'shop' })
     .use(observe)
     .start({ argv: ['--url', url, often] })
-  t.after(() => shop.stop().then(() => controlPlane.stop()))
+  t.after(() => shop.stop())
   const options = { summary: 'Time.', unit: 'seconds', labels: { by: 'card' } }
   shop.context.meter.histogram('pay_seconds', options).record(0.3, new Span('a1', '0'))
   const asking = { headers: { accept: 'application/openmetrics-text' }, signal: t.signal }

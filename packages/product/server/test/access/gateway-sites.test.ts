@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestAccess } from '@settee/access/internal/testing'
-import { createApp, http } from '@settee/boot'
+import { http } from '@settee/boot'
 import { config, documentsOf } from '@settee/config/internal/module'
 import { gatewayServer } from '@settee/gateway/internal/server'
 import { TestSite } from '@settee/gateway/internal/testing'
@@ -19,10 +19,7 @@ test('only a gateway may store the ids of sites, and one without the right still
     gatewayServer,
     http({ port: 0, acceptsApplications: true }),
   ]
-  const { url, context } = await startControlPlane(
-    stack,
-    createApp({ name: 'settee' }).use(modules),
-  )
+  const { url, context } = await startControlPlane(stack, modules)
   const key = { namespace: 'default', group: 'SETTEE_GATEWAY', dataId: 'sites' }
   const readStored = () => documentsOf(context).read(key)?.content
   async function post(service: string, name: string): Promise<number> {

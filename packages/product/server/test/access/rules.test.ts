@@ -14,6 +14,7 @@ import { createVersionedLayout } from '@settee/boot/internal'
 import { ask } from '@settee/boot/internal/testing'
 import { dynamicSettings } from '@settee/config'
 import { freePort } from '@settee/databases/free-port'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
 import { until } from '@settee/test-support/until'
@@ -217,12 +218,10 @@ describe('access', { concurrency: true }, () => {
   })
 
   test("a control plane without the module means no rules, but a proxy's 404 does not", async (t) => {
-    const old = await createBareApp({ name: 'settee' })
-      .use(http({ port: 0 }))
-      .start()
+    const old = await startControlPlane(t, [http({ port: 0 })])
     const proxy = createServer((_request, response) => response.writeHead(404).end())
     await once(proxy.listen(0, '127.0.0.1'), 'listening')
-    t.after(() => (proxy.close().closeAllConnections(), old.stop()))
+    t.after(() => proxy.close().closeAllConnections())
     for (const [url, expected] of [
       [old.listeners[0]!.address, undefined],
       [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, unknown],

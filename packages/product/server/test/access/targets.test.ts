@@ -86,7 +86,7 @@ test('deliveries over HTTP and checks of static instances identify themselves to
   const { token } = access.createToken('settee')
   const app = createControlPlane()
   const modules = app.modules.slice(1).map((one) => (one.name === 'access' ? access.module : one))
-  const plane = await startControlPlane(t, createApp({ name: 'settee' }).use(modules), {
+  const plane = await startControlPlane(t, modules, {
     argv: ['--mq.min-free=0', `--mq.target-token=${token}`, `--registry.check-token=${token}`],
   })
   const sidecar = await createApp({ name: 'web' })

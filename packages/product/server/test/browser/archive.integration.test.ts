@@ -2,8 +2,10 @@
 /** Tests in a real Chromium the time range of the lists, and the pages of archived records. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import type { Page } from 'playwright-core'
-import { createFolder, purchase, startArchivingPlane } from '../support/archive.ts'
+import { createControlPlane } from '../../src/index.ts'
+import { createFolder, purchase, archivingIn } from '../support/archive.ts'
 import { assertNoHorizontalScrolling, keepScreenshot, narrow } from '../support/browser.ts'
 import { openTestBrowser } from '../support/browser.ts'
 import { listenerAddressOf } from '../support/nodes.ts'
@@ -17,7 +19,11 @@ async function see(page: Page, text: string | RegExp, screenshot?: string): Prom
 test('a time range selects live or archived records, whose pages have all details', async () => {
   await using stack = new AsyncDisposableStack()
   // The records of the fixture ended on 2 March 2026.
-  const plane = await startArchivingPlane(stack, await createFolder(stack, true))
+  const plane = await startControlPlane(
+    stack,
+    createControlPlane(),
+    archivingIn(await createFolder(stack, true)),
+  )
   const url = listenerAddressOf(plane)
   await purchase(plane, ['today'])
   const browser = stack.adopt(await openTestBrowser(), (one) => one.close())

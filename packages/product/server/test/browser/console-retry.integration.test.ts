@@ -14,11 +14,6 @@ const notice = 'The console cannot reach the control plane'
 
 const owner = createFileOwner()
 
-function serveConsole(httpPort = '0'): Promise<RunningApp> {
-  const options = { argv: [`--http.port=${httpPort}`], onFailed: assert.ifError }
-  return startControlPlane(owner, createControlPlane(), options)
-}
-
 async function expectRecovery(page: Page, heading: string, text = notice): Promise<void> {
   await page.getByText(text).waitFor({ state: 'detached' })
   await page.getByRole('heading', { name: heading, exact: true }).first().waitFor()
@@ -30,7 +25,10 @@ describe('the console when its files cannot be fetched', () => {
   let url: URL
 
   before(async () => {
-    ;[browser, controlPlane] = await Promise.all([openTestBrowser(), serveConsole()])
+    ;[browser, controlPlane] = await Promise.all([
+      openTestBrowser(),
+      startControlPlane(owner, createControlPlane(), { onFailed: assert.ifError }),
+    ])
     url = new URL(
       `http://${controlPlane.listeners.find(({ name }) => name === 'http')!.address.replace('http://', '')}`,
     )
@@ -57,7 +55,10 @@ describe('the console when its files cannot be fetched', () => {
     await page.waitForEvent('requestfailed', (request) => request.resourceType() === 'fetch')
     assert.ok(await page.getByText('控制台无法连接控制面').isVisible())
     assert.match(await page.innerText('body'), /控制台无法连接控制面/)
-    controlPlane = await serveConsole(url.port)
+    controlPlane = await startControlPlane(owner, createControlPlane(), {
+      settings: { 'http.port': url.port },
+      onFailed: assert.ifError,
+    })
     await expectRecovery(page, '变更', '控制台无法连接控制面')
     await page.context().close()
   })
@@ -86,7 +87,10 @@ describe('the console when its files cannot be fetched', () => {
     await page.getByText(notice).waitFor()
     assert.doesNotMatch(await page.locator('body').innerText(), /TypeError|another version/)
     await keepScreenshot(page, 'unreachable-page-en')
-    controlPlane = await serveConsole(url.port)
+    controlPlane = await startControlPlane(owner, createControlPlane(), {
+      settings: { 'http.port': url.port },
+      onFailed: assert.ifError,
+    })
     await expectRecovery(page, 'Changes')
     await page.context().close()
   })

@@ -40,29 +40,20 @@ const serviceName = 'shop.AccountService:1.0@bolt'
  * it.
  */
 const maxFirstLoad = 200_000
-const anyPorts = { tx: '0', registry: '0', observe: '0', http: '0' }
 
 function addressOf(controlPlane: RunningApp, part: string): string {
   return controlPlane.listeners.find(({ name }) => name === part)!.address
 }
 
 /** The ports of a control plane, so that a replacement can listen on them. */
-function portsOf(controlPlane: RunningApp): typeof anyPorts {
+function portsOf(controlPlane: RunningApp): Record<string, string> {
   const port = (part: string): string => addressOf(controlPlane, part).split(':').at(-1)!
   return {
-    tx: port('tx'),
-    registry: port('registry'),
-    observe: port('observe'),
-    http: port('http'),
+    'tx.port': port('tx'),
+    'registry.port': port('registry'),
+    'observe.port': port('observe'),
+    'http.port': port('http'),
   }
-}
-
-function serveConsole(ports = anyPorts, ...argv: readonly string[]): Promise<RunningApp> {
-  const flags = Object.entries(ports).map(([part, port]) => `--${part}.port=${port}`)
-  const onFailed = (error: Error): never => {
-    throw error
-  }
-  return startControlPlane(owner, createControlPlane(), { argv: [...flags, ...argv], onFailed })
 }
 
 // oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
@@ -101,7 +92,10 @@ describe('the console in Chromium', () => {
   before(async () => {
     folder = createTemporaryFolder(owner)
     browser = await openTestBrowser()
-    controlPlane = await serveConsole(anyPorts, `--data=${folder}`)
+    controlPlane = await startControlPlane(owner, createControlPlane(), {
+      argv: [`--data=${folder}`],
+      onFailed: assert.ifError,
+    })
     shop = openTestShop(addressOf(controlPlane, 'tx'))
     page = await browser.openPage()
     await open('/')
@@ -441,7 +435,11 @@ describe('the console in Chromium', () => {
     await newcomer.getByRole('heading', { name: 'Changes' }).waitFor()
     await expectText(/The control plane has not answered since/, newcomer)
     await keepScreenshot(newcomer, 'away-unseen')
-    controlPlane = await serveConsole(ports, `--data=${folder}`)
+    controlPlane = await startControlPlane(owner, createControlPlane(), {
+      settings: ports,
+      argv: [`--data=${folder}`],
+      onFailed: assert.ifError,
+    })
     await page.locator('.live[data-phase=live]').waitFor()
     await expectText('the script was wrong', newcomer)
     await newcomer.context().close()
@@ -457,7 +455,9 @@ describe('the console in Chromium', () => {
 
   test('changes that have lost their transaction are undone or kept', async () => {
     browser.expectFailures = true
-    let forgetful = await serveConsole()
+    let forgetful = await startControlPlane(owner, createControlPlane(), {
+      onFailed: assert.ifError,
+    })
     const clock = createManualClock(Date.now())
     const branches = openTestShop(addressOf(forgetful, 'tx'), clock)
     const visitor = await browser.openPage()
@@ -470,7 +470,10 @@ describe('the console in Chromium', () => {
       const ports = portsOf(forgetful)
       await forgetful.stop()
       // The control plane kept its state only in memory, so it has lost the transactions.
-      forgetful = await serveConsole(ports)
+      forgetful = await startControlPlane(owner, createControlPlane(), {
+        settings: ports,
+        onFailed: assert.ifError,
+      })
       await visitor.goto(addressOf(forgetful, 'http'))
       while (!(await visitor.getByText('2 incidents need an operator').isVisible())) {
         clock.advance(1000)
@@ -533,7 +536,10 @@ describe('the console in Chromium', () => {
 
   test('if the control plane requires a token, the console shows a field for it', async () => {
     browser.expectFailures = true
-    const guarded = await serveConsole(anyPorts, '--token=sesame')
+    const guarded = await startControlPlane(owner, createControlPlane(), {
+      argv: ['--token=sesame'],
+      onFailed: assert.ifError,
+    })
     const visitor = await browser.openPage()
     try {
       await visitor.goto(`${addressOf(guarded, 'http')}/#/transactions`)

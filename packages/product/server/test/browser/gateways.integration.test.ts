@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startLinkedSites } from '@settee/gateway/internal/testing'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import { createControlPlane } from '../../src/index.ts'
 import { assertNoHorizontalScrolling, narrow, openTestBrowser } from '../support/browser.ts'
-import { startSitePlane } from '../support/sites.ts'
+import { silent } from '../support/sites.ts'
 
 test("the gateways page shows links, another site's text as text, and translated incidents", async () => {
   await using stack = new AsyncDisposableStack()
-  const { url } = await startSitePlane(stack)
+  const { url } = await startControlPlane(stack, createControlPlane(), { settings: silent })
   const browser = stack.adopt(await openTestBrowser(), (one) => one.close())
   const { shop: site } = await startLinkedSites(stack, { shop: { url, components: () => [] } })
   const call = { kind: 'call', direction: 'in', site: 'bank', caller: '<b>loans</b>' } as const

@@ -22,19 +22,20 @@ test('the console shows the store, its absence and its outage; only admins read 
   await store.put('flags/checkout', 'secret value')
   await store.put('other', '')
   await store.acquireLock('flags/lock', 'worker-7', 600_000)
-  async function serveConsole(settings: object): Promise<string> {
-    const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
-    return (await startControlPlane(stack, createControlPlane(), { argv: flags })).url
-  }
 
-  const guarded = await serveConsole({ ...loginSettings(stack), 'kv.url': url })
+  const { url: guarded } = await startControlPlane(stack, createControlPlane(), {
+    settings: { ...loginSettings(stack), 'kv.url': url },
+  })
   const admin = await new Visitor(guarded).logIn()
   const operator = await admin.add('ada', 'operator')
   assert.match((await admin.ask('v1/kv/value?key=flags/checkout')).text, /secret value/)
   assert.equal(await operator.status('v1/kv/value?key=flags/checkout'), 403)
   assert.match((await operator.ask('v1/kv/keys')).text, /^(?!.*secret value).*flags\/checkout/)
 
-  const [unset, open] = [await serveConsole({}), await serveConsole({ 'kv.url': url })]
+  const { url: unset } = await startControlPlane(stack, createControlPlane())
+  const { url: open } = await startControlPlane(stack, createControlPlane(), {
+    settings: { 'kv.url': url },
+  })
   const browser = await openTestBrowser()
   stack.defer(() => browser.close())
   const page = await browser.openPage()

@@ -8,9 +8,11 @@ import { freePort } from '@settee/databases/free-port'
 import { TestSite, type FileFields } from '@settee/gateway/internal/testing'
 import { currentContext } from '@settee/kit'
 import { client } from '@settee/rpc'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { transactions } from '@settee/tx'
+import { createControlPlane } from '../../src/index.ts'
 import {
   accountContract,
   exportAccount,
@@ -18,7 +20,7 @@ import {
   startApplication,
   startBank,
 } from '../support/bank.ts'
-import { startSitePlane } from '../support/sites.ts'
+import { silent } from '../support/sites.ts'
 import { createApp } from '../../src/application.ts'
 
 const launcher = join(import.meta.dirname, '../../../settee/bin/settee.js')
@@ -48,7 +50,10 @@ const expectedSteps = {
 test('each action ends once and with its transaction, whenever a gateway is killed', async (t) => {
   await using stack = new AsyncDisposableStack()
   const [shop, bankSite] = [new TestSite(stack, 'shop'), new TestSite(stack, 'bank')]
-  const [shopPlane, bankPlane] = [await startSitePlane(stack), await startSitePlane(stack)]
+  const [shopPlane, bankPlane] = [
+    await startControlPlane(stack, createControlPlane(), { settings: silent }),
+    await startControlPlane(stack, createControlPlane(), { settings: silent }),
+  ]
   const bank = await startBank(stack, ['--url', bankPlane.url])
   const listen = await freePort()
   const bankFile = { listen, sites: { shop: shop.entry() }, exports: exportAccount() }

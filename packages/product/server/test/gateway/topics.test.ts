@@ -11,9 +11,11 @@ import { currentContext, Span, writeTrace } from '@settee/kit'
 import { consume, producer, topic, type Producer } from '@settee/mq'
 import { brokerOf } from '@settee/mq/internal/module'
 import { blankEnvelope, type Envelope } from '@settee/mq/internal/relay'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { until } from '@settee/test-support/until'
-import { startSitePlane, startSites } from '../support/sites.ts'
+import { createControlPlane } from '../../src/index.ts'
+import { silent, startSites } from '../support/sites.ts'
 import { AccessSite } from '../support/access-site.ts'
 import { createApp } from '../../src/application.ts'
 
@@ -197,33 +199,36 @@ test('two gateways per site keep the order through an outage and restarts of eve
   const [shopFlags, bankFlags] = [await flagsOf('shop'), await flagsOf('bank')]
   const planes = stack.use(new AsyncDisposableStack())
   let [from, to] = [
-    await startSitePlane(planes, shopFlags),
-    await startSitePlane(planes, bankFlags),
+    await startControlPlane(planes, createControlPlane(), { settings: silent, argv: shopFlags }),
+    await startControlPlane(planes, createControlPlane(), { settings: silent, argv: bankFlags }),
   ]
   const { shop, bank } = await startLinkedSites(stack, {
     shop: { url: from.url, file: exporting('orders') },
     bank: { url: to.url, file: importing('orders') },
   })
-  await send(from.plane, range(0, 1500))
-  await stored(to.plane, 1)
+  await send(from, range(0, 1500))
+  await stored(to, 1)
   await bank.app.stop()
-  await send(from.plane, range(1500, 3000))
-  await to.plane.stop()
-  to = await startSitePlane(planes, bankFlags)
+  await send(from, range(1500, 3000))
+  await to.stop()
+  to = await startControlPlane(planes, createControlPlane(), { settings: silent, argv: bankFlags })
 
   const banks = [
-    await bank.site.startGateway(bank.file, to),
-    await bank.site.startGateway(bank.file, to),
+    await bank.site.startGateway(bank.file, { url: to.url }),
+    await bank.site.startGateway(bank.file, { url: to.url }),
   ]
   const sites = { bank: bank.site.entry({ dial: banks.map((one) => one.gateway.links.address) }) }
-  await shop.site.startGateway({ ...shop.file, sites }, from)
+  await shop.site.startGateway({ ...shop.file, sites }, { url: from.url })
   await shop.update({ sites })
-  await send(from.plane, range(3000, 4000))
-  await from.plane.stop()
-  from = await startSitePlane(planes, shopFlags)
-  await send(from.plane, range(4000, 5000))
-  await until(() => brokerOf(from.plane.context).subscriptionOf('orders', '%SITE%bank').lag === 0)
-  assert.deepEqual(await storedIds(to.plane, 5000), range(0, 5000))
+  await send(from, range(3000, 4000))
+  await from.stop()
+  from = await startControlPlane(planes, createControlPlane(), {
+    settings: silent,
+    argv: shopFlags,
+  })
+  await send(from, range(4000, 5000))
+  await until(() => brokerOf(from.context).subscriptionOf('orders', '%SITE%bank').lag === 0)
+  assert.deepEqual(await storedIds(to, 5000), range(0, 5000))
 })
 
 test('the rights consume and send apply to the gateways, and no message is lost without them', async () => {
@@ -273,12 +278,12 @@ test('a recreated source goes on crossing, and a later gateway still has the inc
   await send(shop.plane, ['a', 'b', 'c'])
   await stored(bank.plane, 3)
   await shop.app.stop()
-  const recreated = await startSitePlane(stack)
-  await send(recreated.plane, ['d'])
-  const first = await shop.site.startGateway(shop.file, recreated)
+  const recreated = await startControlPlane(stack, createControlPlane(), { settings: silent })
+  await send(recreated, ['d'])
+  const first = await shop.site.startGateway(shop.file, { url: recreated.url })
   assert.deepEqual(await storedIds(bank.plane, 4), ['a', 'b', 'c', 'd'])
   await first.app.stop()
-  const second = await shop.site.startGateway(shop.file, recreated)
+  const second = await shop.site.startGateway(shop.file, { url: recreated.url })
   assert.equal((await until(() => incidentsOf(second)[0])).kind, 'gatewayExportDiverged')
 })
 

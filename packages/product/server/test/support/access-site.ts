@@ -45,11 +45,10 @@ export class AccessSite {
   static async start(options: AccessSiteOptions = {}): Promise<AccessSite> {
     const { argv = [], token = sharedToken, ...rest } = options
     const stack = new AsyncDisposableStack()
-    const defaults = ['--registry.push-pause=0', '--registry.warm-up=0', `--token=${token}`]
-    const start = { argv: withDefaultFlags(defaults, argv) }
+    const settings = { 'registry.push-pause': 0, 'registry.warm-up': 0, token }
     return new AccessSite(
       stack,
-      await startControlPlane(stack, createControlPlane(rest), start),
+      await startControlPlane(stack, createControlPlane(rest), { settings, argv }),
       token,
     )
   }

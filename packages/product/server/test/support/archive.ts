@@ -4,11 +4,10 @@ import { join } from 'node:path'
 import { createApp, type RunningApp } from '@settee/boot'
 import { withBusinessKey } from '@settee/kit'
 import { defineSaga, orchestrate, refuse, sagaEvent } from '@settee/saga'
-import { startControlPlane } from '@settee/test-support/control-plane'
+import type { TestControlPlaneOptions } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createTx } from '@settee/tx'
 import { defineWorkflow } from '@settee/workflow'
-import { createControlPlane } from '../../src/index.ts'
 import { listenerAddressOf } from './nodes.ts'
 
 const approved = sagaEvent<string>('approved')
@@ -36,11 +35,10 @@ export async function createFolder(stack: AsyncDisposableStack, hasFixture = fal
   return dir
 }
 
-/** It keeps two transactions in memory, and archived records for a hundred years. */
-export function startArchivingPlane(stack: AsyncDisposableStack, dir: string): Promise<RunningApp> {
-  const ages = ['tx', 'saga'].map((one) => `--${one}.archive-age=36500d`)
-  const argv = [...ages, `--data=${dir}`, '--tx.history=2']
-  return startControlPlane(stack, createControlPlane(), { argv })
+/** Keeps two transactions in memory, and archived records in `data` for a hundred years. */
+export function archivingIn(data: string): TestControlPlaneOptions {
+  const age = '36500d'
+  return { settings: { data, 'tx.history': 2, 'tx.archive-age': age, 'saga.archive-age': age } }
 }
 
 export async function startWorker(stack: AsyncDisposableStack, plane: RunningApp) {

@@ -7,7 +7,6 @@ import type { AddressInfo, Server } from 'node:net'
 import { join } from 'node:path'
 import type { RunningApp } from '@settee/boot'
 import { ask, type Answer } from '@settee/boot/internal/testing'
-import { systemClock } from '@settee/kit'
 import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { connectTo, startRelay } from '@settee/test-support/relay'
@@ -62,16 +61,6 @@ export function loginSettings(stack: AsyncDisposableStack) {
     'login.enabled': 'true',
     'login.admin-password-file': file,
   }
-}
-
-/** Starts a complete control plane, with settings by their keys. */
-export function startWithSettings(
-  stack: AsyncDisposableStack,
-  settings: Readonly<Record<string, string>>,
-  clock = systemClock,
-): Promise<RunningApp> {
-  const argv = Object.entries(settings).map(([key, value]) => `--${key}=${value}`)
-  return startControlPlane(stack, createControlPlane(), { argv, clock })
 }
 
 async function listen(stack: AsyncDisposableStack, server: Server): Promise<number> {
@@ -139,11 +128,13 @@ export async function startWithProvider(stack: AsyncDisposableStack) {
   })
   const serve = provider.callback()
   server.on('request', (request, response) => void serve(request, response))
-  const plane = await startWithSettings(stack, {
-    ...loginSettings(stack),
-    'login.url': url,
-    'login.oidc-issuer': issuer,
-    'login.oidc-client-secret': 'shared',
+  const plane = await startControlPlane(stack, createControlPlane(), {
+    settings: {
+      ...loginSettings(stack),
+      'login.url': url,
+      'login.oidc-issuer': issuer,
+      'login.oidc-client-secret': 'shared',
+    },
   })
   return { url, issuer, forgery }
 }

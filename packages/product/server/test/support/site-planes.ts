@@ -26,9 +26,8 @@ export async function startSinglePlane(stack: AsyncDisposableStack): Promise<Sit
   const folder = createTemporaryFolder(stack)
   const [data, port] = [join(folder, 'data'), await freePort()]
   const all = { ...settings, data, 'http.port': port, 'mq.min-free': '64MiB' }
-  const argv = Object.entries(all).map(([name, value]) => `--${name}=${value}`)
   const runs = stack.use(new AsyncDisposableStack())
-  const start = () => startControlPlane(runs, createControlPlane(), { argv })
+  const start = () => startControlPlane(runs, createControlPlane(), { settings: all })
   let [leader, backupCount] = [await start(), 0]
   async function restartAfter(change: () => void): Promise<void> {
     await leader.stop()

@@ -19,26 +19,28 @@ export interface Site extends LinkedSite {
   readonly url: string
 }
 
+/** The settings of a control plane that logs nothing. */
+export const silent = { 'log.level': 'off' }
+
 /** Resolves when the link is open. Disposing `stack` stops everything. */
 export async function startSites(
   stack: AsyncDisposableStack,
   options: { readonly shop?: SiteOptions; readonly bank?: SiteOptions } = {},
 ): Promise<{ shop: Site; bank: Site }> {
-  const shopPlane = await startSitePlane(stack, options.shop?.planeArgv)
-  const bankPlane = await startSitePlane(stack, options.bank?.planeArgv)
+  const shopPlane = await startControlPlane(stack, createControlPlane(), {
+    settings: silent,
+    argv: options.shop?.planeArgv ?? [],
+  })
+  const bankPlane = await startControlPlane(stack, createControlPlane(), {
+    settings: silent,
+    argv: options.bank?.planeArgv ?? [],
+  })
   const { shop, bank } = await startLinkedSites(stack, {
     shop: { ...options.shop, url: shopPlane.url },
     bank: { ...options.bank, url: bankPlane.url },
   })
-  return { shop: { ...shop, ...shopPlane }, bank: { ...bank, ...bankPlane } }
-}
-
-/** Starts a control plane that logs nothing, as the part of a {@link Site}. */
-export async function startSitePlane(
-  stack: AsyncDisposableStack,
-  flags: readonly string[] = [],
-): Promise<Pick<Site, 'plane' | 'url'>> {
-  const argv = ['--log.level=off', ...flags]
-  const plane = await startControlPlane(stack, createControlPlane(), { argv })
-  return { plane, url: plane.url }
+  return {
+    shop: { ...shop, plane: shopPlane, url: shopPlane.url },
+    bank: { ...bank, plane: bankPlane, url: bankPlane.url },
+  }
 }

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import type { RunningApp } from '@settee/boot'
-import { createControlPlane } from '@settee/server'
-import { listenerAddressOf, startControlPlane } from '@settee/test-support/control-plane'
+import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
 import { createApp, defineSaga, defineWorkflow, orchestrate } from '../../src/index.ts'
 import { sagaEvent, sagas, workflowEvent, workflows } from '../../src/index.ts'
@@ -24,11 +23,8 @@ const echo = defineWorkflow('echo', async (flow, input: string) => {
 /** Workflow 0 has several rows, of several pieces each. */
 const inputOf = (index: number): string => `${index}:é`.repeat(index === 0 ? 200_000 : 300)
 
-const planeFlags = ['--mq.min-free=0', '--cluster.lease=30s', '--job.evict-after=1ms']
-
-export function startPlane(held: AsyncDisposableStack, ...flags: string[]): Promise<RunningApp> {
-  return startControlPlane(held, createControlPlane(), { argv: [...planeFlags, ...flags] })
-}
+/** The settings of a control plane that evicts waiting work at once. */
+export const evicting = { 'mq.min-free': 0, 'cluster.lease': '30s', 'job.evict-after': '1ms' }
 
 export async function untilEvicted(plane: RunningApp, count: number): Promise<void> {
   const read = async () => (await fetch(`${listenerAddressOf(plane)}/metrics`)).text()

@@ -15,7 +15,7 @@ import { onCleanUp, type Owner } from '@settee/test-support/owner'
 import { startProcess, type TestProcess } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { parseAllDocuments } from 'yaml'
-import { flagsOf, host, TestAuthority } from './authority.ts'
+import { host, TestAuthority } from './authority.ts'
 
 interface Probe {
   readonly httpGet: { readonly port: string; readonly scheme: string; readonly path: string }
@@ -74,8 +74,8 @@ export class PodRunner {
     const authority = new TestAuthority()
     onCleanUp(owner, () => authority.remove())
     const tls = authority.settingsOf('settee', { hosts: ['localhost', 'member'] })
-    const argv = flagsOf({ ...tls, token: 'shared-token', 'registry.warm-up': '0' })
-    const plane = await startControlPlane(owner, createControlPlane(), { argv })
+    const settings = { ...tls, token: 'shared-token', 'registry.warm-up': '0' }
+    const plane = await startControlPlane(owner, createControlPlane(), { settings })
     return new PodRunner(owner, plane, authority)
   }
 

@@ -58,11 +58,9 @@ export async function startEnvironment(
 ) {
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const controlPlane = await startControlPlane(
-    stack,
-    createApp({ name: 'settee' }).use([log, ...firstModules, ...services]),
-    { argv: [...defaultArgv, ...controlPlaneArgv] },
-  )
+  const controlPlane = await startControlPlane(stack, [log, ...firstModules, ...services], {
+    argv: [...defaultArgv, ...controlPlaneArgv],
+  })
   return { controlPlane, ...useControlPlane(stack, controlPlane.url) }
 }
 

@@ -5,6 +5,7 @@ import { deflateSync, gzipSync } from 'node:zlib'
 import { createApp, http, type Change, type Incident, type TimelineEntry } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { createManualClock, silentMeter, type Meter } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import type { GroupView, MessageDetail, MessageList } from '../api.ts'
 import { renderGroups } from '../cli/render.ts'
 import { historyLength } from '../core/history.ts'
@@ -23,11 +24,10 @@ const mail = 'orders/groups/mail'
 
 async function open() {
   const clock = createManualClock(Date.UTC(2027, 0, 4))
-  const app = await createApp({ name: 'q' })
-    .use(mq)
-    .use(http({ port: 0 }))
-    .start({ argv: [], clock })
-  const url = app.listeners.find(({ name }) => name === 'http')!.address
+  const stack = new AsyncDisposableStack()
+  const named = createApp({ name: 'q' }).use([mq, http({ port: 0 })])
+  const app = await startControlPlane(stack, named, { clock })
+  const { url } = app
   const broker = brokerOf(app.context)
   const get = async <Answer>(path: string) => (await ask(url, `/api/v1/${path}`)).json<Answer>()
   let sentCount = 0
@@ -74,7 +74,7 @@ async function open() {
         clock.advance(1000)
       }
     },
-    [Symbol.asyncDispose]: () => app.stop(),
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
   }
 }
 

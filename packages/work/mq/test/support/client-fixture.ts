@@ -6,12 +6,11 @@ import type { TestContext } from 'node:test'
 import { createApp, defineModule, http, type Module, type RunningApp } from '@settee/boot'
 import { createManualClock, messageOf, type Logger } from '@settee/kit'
 import { registry } from '@settee/registry/module'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { until as poll } from '@settee/test-support/until'
 import { tx } from '@settee/tx/internal/module'
 import { producer, queueSettings } from '../../src/index.ts'
 import { brokerOf, mq } from '../../src/module.ts'
-
-const anyPorts = ['--tx.port=0', '--registry.port=0', '--registry.warm-up=0']
 
 export async function startQueueFixture(context: TestContext, flags: readonly string[] = []) {
   const clock = createManualClock(Date.UTC(2026, 0))
@@ -42,27 +41,24 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
     await until(() => isOver)
     return work
   }
-  async function launch(name: string, modules: readonly Module[], argv: readonly string[]) {
-    const app = createApp({ name }).use(
-      defineModule({ name: 'log', summary: '', create: () => ({ log }) }),
-    )
-    for (const module of modules) app.use(module)
-    started.unshift(await app.start({ argv, clock }))
-    return started[0]!
-  }
+  const logging = defineModule({ name: 'log', summary: '', create: () => ({ log }) })
+  // Stopping needs the clock to advance.
   context.after(async () => {
     for (const one of started) await during(one.stop())
   })
 
-  const plane = await launch(
-    'settee',
-    [registry, tx, mq, http({ port: 0 })],
-    [...anyPorts, ...flags],
-  )
-  const addressOf = (listenerName: string): string =>
-    plane.listeners.find(({ name }) => name === listenerName)!.address
-  const start = (name: string, ...modules: readonly Module[]): Promise<RunningApp> =>
-    launch(name, [queueSettings, ...modules], ['--url', addressOf('http'), ...flags])
+  const modules = [logging, registry, tx, mq, http({ port: 0 })]
+  const plane = await startControlPlane(context, modules, {
+    argv: ['--registry.warm-up=0', ...flags],
+    clock,
+  })
+  started.unshift(plane)
+  const { addressOf } = plane
+  async function start(name: string, ...own: readonly Module[]): Promise<RunningApp> {
+    const app = createApp({ name }).use([logging, queueSettings, ...own])
+    started.unshift(await app.start({ argv: ['--url', plane.url, ...flags], clock }))
+    return started[0]!
+  }
   const { context: ctx } = await start('shop')
   const { send, recall } = producer(ctx)
   const pass = (ms: number): Promise<void> => {

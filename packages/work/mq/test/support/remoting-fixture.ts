@@ -2,9 +2,10 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { TestContext } from 'node:test'
-import { createApp, defineModule, http } from '@settee/boot'
+import { defineModule, http } from '@settee/boot'
 import { createManualClock, Secret } from '@settee/kit'
 import { silentMeter, type Logger, type Meter } from '@settee/kit/internal'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { ByteReader, ByteWriter, FrameSplitter, parseAddress } from '@settee/wire/internal'
 import { brokerOf, mq } from '../../src/module.ts'
@@ -41,20 +42,20 @@ export async function startRemotingFixture(
   const clock = createManualClock(1e12)
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const storage = options.includes(inMemory) ? {} : { dataDir: createTemporaryFolder(stack) }
-  const listeners = ['rocketmq', 'remoting'].flatMap((name) => [
-    `--${name}.enabled`,
-    `--${name}.port=0`,
-  ])
-  const argv = [...listeners, '--mq.min-free=0', ...flags]
+  const settings = options.includes(inMemory) ? {} : { data: createTemporaryFolder(stack) }
+  const argv = ['--rocketmq.enabled', '--remoting.enabled', '--mq.min-free=0', ...flags]
   const { recorder, logLines, readMetric } = createRecorder()
+  // A restarted server also stops after its clients.
+  const runs = stack.use(new AsyncDisposableStack())
   const start = () =>
-    createApp({ name: 'settee', ...storage })
-      .use([recorder, mq, rocketmq, remoting, http({ port: 0 })])
-      .start({ argv, env, clock })
+    startControlPlane(runs, [recorder, mq, rocketmq, remoting, http({ port: 0 })], {
+      settings,
+      argv,
+      env,
+      clock,
+    })
   let app = await start()
-  stack.defer(() => app.stop())
-  const addressOf = (module: string) => app.listeners.find(({ name }) => name === module)!.address
+  const addressOf = (module: string) => app.addressOf(module)
   return {
     clock,
     app: () => app,

@@ -4,10 +4,10 @@
  */
 import { Readable } from 'node:stream'
 import type { TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { GrpcClient } from '@settee/grpc'
 import { createManualClock } from '@settee/kit'
 import type { Draft } from '@settee/protobuf/internal/schema'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { brokerOf, mq } from '../../src/module.ts'
 import { rocketmq } from '../../src/rocketmq/module.ts'
@@ -34,18 +34,17 @@ export async function startRocketMqFixture(t: TestContext, ...flags: string[]) {
   const clock = createManualClock(1e12)
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const dataDir = createTemporaryFolder(stack)
-  const argv = ['--rocketmq.enabled', '--rocketmq.port', '0', '--mq.min-free', '0', ...flags]
-  const start = () =>
-    createApp({ name: 'settee', dataDir }).use(mq).use(rocketmq).start({ argv, clock })
+  const settings = { data: createTemporaryFolder(stack) }
+  const argv = ['--rocketmq.enabled', '--mq.min-free', '0', ...flags]
+  // A restarted server also stops after its clients.
+  const runs = stack.use(new AsyncDisposableStack())
+  const start = () => startControlPlane(runs, [mq, rocketmq], { settings, argv, clock })
   let app = await start()
-  stack.defer(() => app.stop())
-  const server = () => app.listeners.find(({ name }) => name === 'rocketmq')!
   const broker = () => brokerOf(app.context)
   return {
     clock,
     broker,
-    origin: () => `http://${server().address}`,
+    origin: () => `http://${app.addressOf('rocketmq')}`,
     subscription: () => broker().state.subscriptionOf('orders', 'mail')!,
     connect(id: string, headers = {}): Caller {
       const grpc = new GrpcClient(this.origin(), { clock: createManualClock() })

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createApp, defineModule } from '@settee/boot/internal'
+import { defineModule } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
 import { listInstances, type ListQuery } from '@settee/durable/internal/admin'
 import { attachKind, keepUndelivered, type Instances } from '@settee/durable/internal/server'
 import { scheduler } from '@settee/scheduler/internal/module'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { sagaKind } from '../admin/kind.ts'
 
 /** Starts a scheduler that has the sagas `0` to `11`, alternating between two versions. */
@@ -22,7 +23,8 @@ async function open() {
       return {}
     },
   })
-  const app = await createApp({ name: 'settee' }).use([scheduler, probe]).start({ argv: [] })
+  const stack = new AsyncDisposableStack()
+  await startControlPlane(stack, [scheduler, probe])
   for (let n = 0; n < 12; n++) {
     const call = { job: `saga:pay@${n % 2}`, id: `${n}`, payload: '[]', trace: '' }
     await instances.monitor.scheduler.enqueue({ ...call, at: 0, delayMs: 0, priority: 0 })
@@ -36,7 +38,7 @@ async function open() {
     }
     return pages
   }
-  return { instances, listPages, [Symbol.asyncDispose]: () => app.stop() }
+  return { instances, listPages, [Symbol.asyncDispose]: () => stack.disposeAsync() }
 }
 
 test('a page has the oldest open sagas of all versions, and examines no others', async () => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { OutgoingHttpHeaders } from 'node:http2'
 import { test, type TestContext } from 'node:test'
-import { createApp } from '@settee/boot'
 import { createManualClock, Secret, systemRandom } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { linkRocketMq } from '../../client/rocketmq-link.ts'
 import { mq } from '../../module.ts'
 import { blankEnvelope } from '../../protocol/message.ts'
@@ -12,11 +12,8 @@ import { pathOf } from '../protocol/messages.ts'
 
 async function startEngine(t: TestContext) {
   const clock = createManualClock(1e12)
-  const server = await createApp({ name: 'settee' })
-    .use(mq)
-    .use(rocketmq)
-    .start({ argv: ['--rocketmq.enabled', '--rocketmq.port=0'], clock })
-  const engine = linkRocketMq(server.listeners.find(({ name }) => name === 'rocketmq')!.address, {
+  const server = await startControlPlane(t, [mq, rocketmq], { argv: ['--rocketmq.enabled'], clock })
+  const engine = linkRocketMq(server.addressOf('rocketmq'), {
     client: 'test',
     accessKey: '',
     secret: new Secret(''),
@@ -25,7 +22,7 @@ async function startEngine(t: TestContext) {
     random: systemRandom,
     log: server.context.log,
   })
-  t.after(() => engine.close().finally(() => server.stop()))
+  t.after(() => engine.close())
   return engine
 }
 

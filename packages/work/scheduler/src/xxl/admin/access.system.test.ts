@@ -23,8 +23,9 @@ async function setUp(t: TestContext) {
   const dir = createTemporaryFolder(stack)
   const clock = createManualClock(Date.UTC(2027, 0))
   const access = new TestAccess({ jobs: { pay: { run: ['billing'] } } })
-  const argv = ['--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`, '--data', dir]
-  const start = () => startAdmin({ argv, clock }, [access.module])
+  const argv = ['--xxl.enabled', `--xxl.token=${token}`, '--data', dir]
+  const runs = stack.use(new AsyncDisposableStack())
+  const start = () => startAdmin(runs, { argv, clock }, [access.module])
   const fixture = {
     access,
     admin: await start(),
@@ -44,7 +45,6 @@ async function setUp(t: TestContext) {
       return { id, peer, post, registration, runs: () => peer.bodiesOf('/run') }
     },
   }
-  stack.defer(() => fixture.admin.app.stop())
   return fixture
 }
 
@@ -112,13 +112,12 @@ test('an executor without a token is known by its certificate, and is sent no to
     return Object.fromEntries(files.map(([kind]) => [`tls.${kind}`, join(dir, name + kind)]))
   }
   const tls = Object.entries(await settingsOf('settee')).map((pair) => `--${pair.join('=')}`)
-  const argv = [...tls, '--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`]
-  const admin = await startAdmin({ argv }, [
-    new TestAccess({ jobs: { pay: { run: ['billing'] } } }).module,
-  ])
+  const argv = [...tls, '--xxl.enabled', `--xxl.token=${token}`]
   await using stack = new AsyncDisposableStack()
   const executor = stack.use(await new FakePeer().listen())
-  stack.defer(() => admin.app.stop())
+  const admin = await startAdmin(stack, { argv }, [
+    new TestAccess({ jobs: { pay: { run: ['billing'] } } }).module,
+  ])
   executor.token = ''
   async function register(name: string): Promise<unknown> {
     const { admission } = await openAdmission(await settingsOf(name), systemClock)

@@ -14,12 +14,13 @@ import {
 import { createAddressRule } from './addresses.ts'
 
 const ok = { code: 200 }
-const on = ['--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`]
+const on = ['--xxl.enabled', `--xxl.token=${token}`]
 
 /** An admin with one fake executor, which reports every job as busy until `replies` are changed. */
 async function setUp(...flags: string[]) {
   const clock = createManualClock(Date.UTC(2027, 0))
-  const executor = await new FakePeer().listen()
+  const stack = new AsyncDisposableStack()
+  const executor = stack.use(await new FakePeer().listen())
   const replies: Record<string, Reply | undefined> = {
     beat: ok,
     run: ok,
@@ -37,7 +38,7 @@ async function setUp(...flags: string[]) {
           },
         }
       : replies[operation]
-  const start = (argv = on) => startAdmin({ argv: [...argv, ...flags], clock })
+  const start = (argv = on) => startAdmin(stack, { argv: [...argv, ...flags], clock })
   const fixture = {
     admin: await start(),
     clock,
@@ -69,10 +70,7 @@ async function setUp(...flags: string[]) {
       await fixture.admin.app.stop()
       fixture.admin = await start(argv)
     },
-    async [Symbol.asyncDispose](): Promise<void> {
-      await fixture.admin.app.stop()
-      await executor[Symbol.asyncDispose]()
-    },
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
   }
   await fixture.register()
   return fixture
@@ -262,7 +260,7 @@ it('an executor is removed when it deregisters, when another takes its address, 
   await are()
 })
 
-it('wrong tokens, browsers, foreign addresses and executors beyond the limit are refused', async () => {
+it('wrong tokens, browsers, foreign addresses and executors beyond the limit are refused', async (t) => {
   await using fixture = await setUp('--xxl.max-executors=1')
   const { url } = fixture.admin
   for (const [reply, message] of [
@@ -283,7 +281,7 @@ it('wrong tokens, browsers, foreign addresses and executors beyond the limit are
     ['--xxl.host=0.0.0.0', '--allow-plaintext=all=10.0.0.0/8'],
     ['--token=long-enough-to-be-one'],
   ]) {
-    await assert.rejects(startAdmin({ argv: ['--xxl.enabled', ...flags] }), /set --xxl.token/)
+    await assert.rejects(startAdmin(t, { argv: ['--xxl.enabled', ...flags] }), /set --xxl.token/)
   }
 })
 

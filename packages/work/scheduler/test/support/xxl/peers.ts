@@ -4,9 +4,11 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { createApp, type Module, type StartOptions } from '@settee/boot'
+import type { Module, StartOptions } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import type { ManualClock } from '@settee/kit'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import type { Owner } from '@settee/test-support/owner'
 import { until as pollUntil } from '@settee/test-support/until'
 import { historyOf } from '../../../src/core/history.ts'
 import type { Definition } from '../../../src/core/options.ts'
@@ -18,10 +20,12 @@ export type Body = Readonly<Record<string, unknown>>
 export type Reply = { code: number; msg?: string; content?: Body; data?: Body }
 export type Seen = { phase: string; endings: string[]; reasons: string; log: string }
 
-export async function startAdmin(options: StartOptions, modules: readonly Module[] = []) {
-  const app = await createApp({ name: 'settee' })
-    .use([...modules, scheduler, xxl])
-    .start(options)
+export async function startAdmin(
+  owner: Owner,
+  options: StartOptions,
+  modules: readonly Module[] = [],
+) {
+  const app = await startControlPlane(owner, [...modules, scheduler, xxl], options)
   const engine = schedulerOf(app.context)
   const define = (job: string, definition: Definition) =>
     engine.catalog.edit(job, {
