@@ -1,5 +1,4 @@
 /** Talks to the cluster with the real `kubectl`. */
-import { messageOf } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { runCommand } from './command.ts'
 
@@ -60,23 +59,10 @@ export async function readSecret(namespace: string, name: string): Promise<Recor
 }
 
 /** Repeats `check` until its result is truthy. A throw counts as "not yet". */
-export async function waitUntil<Value>(
+export function waitUntil<Value>(
   what: string,
   check: () => Value,
 ): Promise<NonNullable<Awaited<Value>>> {
-  let lastError: unknown
-  const attempt = async (): Promise<Awaited<Value> | undefined> => {
-    try {
-      return await check()
-    } catch (error) {
-      lastError = error
-      return undefined
-    }
-  }
-  return until(attempt, { what, timeoutMs: stepLimitMs - 10_000, intervalMs: 1000 }).catch(
-    (error: unknown) => {
-      if (lastError === undefined) throw error
-      throw new Error(`${messageOf(error)}: ${messageOf(lastError)}`)
-    },
-  )
+  const timeoutMs = stepLimitMs - 10_000
+  return until(check, { what, timeoutMs, intervalMs: 1000, retriesErrors: true })
 }

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { freePort } from '@settee/databases/free-port'
 import { startProgram, type JavaProgram, type JsonObject } from '@settee/interop/java'
-import { token, until, type Seen } from '../../../packages/work/scheduler/test/support/xxl/peers.ts'
+import { until } from '@settee/test-support/until'
+import { token, type Seen } from '../../../packages/work/scheduler/test/support/xxl/peers.ts'
 
 export interface Peer {
   readonly name: string
@@ -61,11 +62,14 @@ export class Fixture {
   /** Waits until the phase of its firing is `wanted`, or its log matches that. */
   async see(job: string, wanted: string | RegExp): Promise<Seen> {
     let seen!: Seen
-    await until(async () => {
-      await pause(100)
-      seen = await this.ask('see', job)
-      return typeof wanted === 'string' ? seen.phase === wanted : wanted.test(seen.log)
-    }).catch((cause: unknown) => {
+    await until(
+      async () => {
+        await pause(100)
+        seen = await this.ask('see', job)
+        return typeof wanted === 'string' ? seen.phase === wanted : wanted.test(seen.log)
+      },
+      { intervalMs: 20 },
+    ).catch((cause: unknown) => {
       throw new Error(`${job} is not ${wanted}: ${JSON.stringify(seen)}`, { cause })
     })
     return seen

@@ -3,7 +3,7 @@
  * begin with `fail`, and if they begin with `hold` waits for a file of that name.
  */
 import assert from 'node:assert/strict'
-import { until } from '../../../packages/work/scheduler/test/support/xxl/peers.ts'
+import { until } from '@settee/test-support/until'
 import type { Fixture } from './fixture.ts'
 
 async function hold(fixture: Fixture, job: string): Promise<void> {
@@ -13,8 +13,9 @@ async function hold(fixture: Fixture, job: string): Promise<void> {
 
 export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<void>>> = {
   async registers(fixture) {
-    await until(async () =>
-      /^billing@http:\/\/127.0.0.1:\d+\/$/.test(String(await fixture.ask('workers'))),
+    await until(
+      async () => /^billing@http:\/\/127.0.0.1:\d+\/$/.test(String(await fixture.ask('workers'))),
+      { intervalMs: 20 },
     )
   },
 
@@ -47,7 +48,7 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
 
   async 'shards run concurrently'(fixture) {
     await fixture.ask('fire', 'hold-shards', { shards: 3 })
-    await until(() => fixture.startsOf('hold-shards').length === 3)
+    await until(() => fixture.startsOf('hold-shards').length === 3, { intervalMs: 20 })
     fixture.touch('hold-shards')
     await fixture.see('hold-shards', 'succeeded')
     assert.deepEqual(fixture.startsOf('hold-shards'), ['0/3', '1/3', '2/3'])
@@ -81,8 +82,9 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
     await Promise.all(jobs.map((job) => hold(fixture, job)))
     await fixture.admin!.stop()
     fixture.touch('hold-meanwhile')
-    await until(() =>
-      /callback (fail|error)|Connection error after/.test(fixture.read('logs/**/*.log')),
+    await until(
+      () => /callback (fail|error)|Connection error after/.test(fixture.read('logs/**/*.log')),
+      { intervalMs: 20 },
     )
     await fixture.startAdmin()
     await fixture.see('hold-on', /first words/)
@@ -108,9 +110,9 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
 
   async 'an executor with a wrong token is refused, and the refusal is logged'(fixture) {
     const stranger = await fixture.startWithWrongToken()
-    await until(() => fixture.read('admin.log').includes('access token is wrong')).finally(() =>
-      stranger.stop(),
-    )
+    await until(() => fixture.read('admin.log').includes('access token is wrong'), {
+      intervalMs: 20,
+    }).finally(() => stranger.stop())
     assert.equal((await fixture.ask<string[]>('workers')).length, 1)
   },
 }

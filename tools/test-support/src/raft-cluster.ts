@@ -11,7 +11,7 @@ import { createManualClock, createSeededRandom, messageOf, systemClock } from '@
 import type { Clock, Logger } from '@settee/kit'
 import { startRaftNode, type RaftGroup, type RaftNode, type RaftNodeOptions } from '@settee/raft'
 import { createMemoryNetwork, type MemoryNetwork } from '@settee/raft/testing'
-import { until } from './until.ts'
+import { untilWith, type until } from './until.ts'
 import { createTemporaryFolder } from './folder.ts'
 
 export interface TestClusterOptions {
@@ -159,9 +159,7 @@ export class TestCluster {
 }
 
 /** Like `until`, but checks in each turn, so that little simulated time passes in between. */
-export function eventually<Value>(check: () => Value): Promise<NonNullable<Awaited<Value>>> {
-  return until(check, { intervalMs: 0, timeoutMs: 30_000 })
-}
+export const eventually: typeof until = untilWith({ intervalMs: 0, timeoutMs: 30_000 })
 
 /** Waits until one of the groups leads. */
 export function findLeader<Group extends Pick<RaftGroup<never, unknown>, 'isLeader'>>(

@@ -11,8 +11,12 @@ export interface UntilOptions {
   readonly timeoutMs?: number
   /** Real time between two checks; 0 checks on every turn of the event loop. Default 5. */
   readonly intervalMs?: number
-  /** Runs after each failed check, for example to advance a manual clock. */
-  readonly onPoll?: () => unknown
+  /** Runs after each failed check, with their number, for example to advance a manual clock. */
+  readonly onPoll?: (checkCount: number) => unknown
+  /** Whether a check that throws is repeated. The last error is then reported. Default false. */
+  readonly retriesErrors?: boolean
+  /** Returns further text for the error message, such as the log of a process. */
+  readonly explain?: () => string
 }
 
 /** Returns the first truthy result of `check`. Rejects if `check` throws or the time is up. */
@@ -20,16 +24,30 @@ export async function until<Value>(
   check: () => Value,
   options: UntilOptions = {},
 ): Promise<NonNullable<Awaited<Value>>> {
-  const { what = String(check), timeoutMs = 60_000, intervalMs = 5, onPoll } = options
+  const { what = String(check), timeoutMs = 60_000, intervalMs = 5, onPoll, explain } = options
   const deadlineMs = performance.now() + timeoutMs
-  for (;;) {
-    const value = await check()
-    if (value) return value
-    if (performance.now() > deadlineMs) throw new Error(`not within ${timeoutMs} ms: ${what}`)
-    await onPoll?.()
+  let cause: unknown
+  for (let checkCount = 1; ; checkCount++) {
+    try {
+      const value = await check()
+      if (value) return value
+    } catch (error) {
+      if (options.retriesErrors !== true) throw error
+      cause = error
+    }
+    if (performance.now() > deadlineMs) {
+      const lines = [what, cause instanceof Error && cause.message, explain?.()].filter(Boolean)
+      throw new Error(`not within ${timeoutMs} ms: ${lines.join('\n')}`, { cause })
+    }
+    await onPoll?.(checkCount)
     await new Promise((resolve) => {
       if (intervalMs === 0) realSetImmediate(resolve)
       else realSetTimeout(resolve, intervalMs)
     })
   }
+}
+
+/** Returns {@link until} with other defaults, for a fixture whose waits all need them. */
+export function untilWith(defaults: UntilOptions): typeof until {
+  return (check, options) => until(check, { ...defaults, ...options })
 }

@@ -9,6 +9,7 @@ import {
   systemClock,
   type Clock,
 } from '@settee/kit'
+import { untilWith } from '@settee/test-support/until'
 import { Listener, TimerWheel } from '@settee/wire/internal'
 import {
   createRegistryClient,
@@ -49,13 +50,7 @@ function connectClient(
   return client
 }
 
-/** Yields to the event loop until a condition is true. */
-async function until(holds: () => boolean, everyTurn: () => void = () => {}): Promise<void> {
-  while (!holds()) {
-    everyTurn()
-    await new Promise(setImmediate)
-  }
-}
+const until = untilWith({ intervalMs: 0 })
 
 describe('a consumer', () => {
   test('that is stalled has at most one pending list, and gets the newest when it resumes', async (t) => {
@@ -79,10 +74,9 @@ describe('a consumer', () => {
     for (let i = 0; i < 20; i++) {
       const push = await consumer.next()
       push.answer(i === 19)
-      await until(
-        () => consumer.pushes.length > 0 || i === 19,
-        () => clock.advance(100),
-      )
+      await until(() => consumer.pushes.length > 0 || i === 19, {
+        onPoll: () => clock.advance(100),
+      })
     }
     const [subscription] = [...server.data.values()][0]!.subscriptions.values()
     await until(() => subscription!.pushedVersion === subscription!.datum.version)
@@ -97,10 +91,7 @@ describe('a consumer', () => {
     // The response arrives after everything that the server has sent so far.
     await consumer.ask(comparisonTemplate, { digest: 0 })
     assert.equal(consumer.pushes.length, 0)
-    await until(
-      () => consumer.pushes.length > 0,
-      () => clock.advance(100),
-    )
+    await until(() => consumer.pushes.length > 0, { onPoll: () => clock.advance(100) })
   })
 
   test('is notified of each change that is visible to it, and of no other', async (t) => {
@@ -181,7 +172,7 @@ describe('client and server', () => {
           const [subscription] = datumOf()?.subscriptions.values() ?? []
           return subscription !== undefined && subscription.session !== session
         },
-        () => clock.advance(100),
+        { onPoll: () => clock.advance(100) },
       )
     }
     await until(isWhole)
@@ -224,7 +215,7 @@ describe('client and server', () => {
     await first.withdraw()
     const isThere = (): boolean =>
       [...server.data.values()].some(({ publishers }) => publishers.size === 1)
-    await until(isThere, () => clock.advance(1000))
+    await until(isThere, { onPoll: () => clock.advance(1000) })
   })
 
   test('a withdrawal is repeated until the registry accepts it', async (t) => {
@@ -252,10 +243,7 @@ describe('client and server', () => {
     const withdrawn = publication.withdraw()
     clock.advance(1000)
     await withdrawn
-    await until(
-      () => taken.includes('UNREGISTER'),
-      () => clock.advance(100),
-    )
+    await until(() => taken.includes('UNREGISTER'), { onPoll: () => clock.advance(100) })
     assert.equal(ignored, -1)
   })
 })
@@ -273,10 +261,7 @@ describe('an unreachable registry', () => {
     const log = { ...processLogger, info: (message: unknown) => void published.push(message) }
     const client = connectClient(t, address, { clock, onWarning, log })
     const acknowledged = client.publish('shop', 'x').acknowledged
-    await until(
-      () => warnings.length > 0,
-      () => clock.advance(100),
-    )
+    await until(() => warnings.length > 0, { onPoll: () => clock.advance(100) })
     for (let i = 0; i < 300; i++) {
       clock.advance(100)
       await new Promise(setImmediate)
@@ -290,10 +275,7 @@ describe('an unreachable registry', () => {
     )
     assert.equal(client.outage?.code, 'SETTEE_REGISTRY_UNREACHABLE')
     await startServer(t, { port })
-    await until(
-      () => client.outage === undefined,
-      () => clock.advance(100),
-    )
+    await until(() => client.outage === undefined, { onPoll: () => clock.advance(100) })
     await acknowledged
     assert.deepEqual(published, [`the registry at ${address} is reachable again`])
   })
@@ -311,10 +293,7 @@ describe('an unreachable registry', () => {
     const warned = Promise.withResolvers<unknown>()
     const client = connectClient(t, mute.address, { clock, onWarning: warned.resolve })
     await until(() => client.isConnected)
-    await until(
-      () => client.outage !== undefined,
-      () => clock.advance(100),
-    )
+    await until(() => client.outage !== undefined, { onPoll: () => clock.advance(100) })
     const timer = setInterval(() => clock.advance(100), 1)
     t.after(() => clearInterval(timer))
     assert.match(String(await warned.promise), /unreachable since .* sent nothing for 20000 ms/)
@@ -344,9 +323,6 @@ describe('an unreachable registry', () => {
     await connectClient(t, server.address).publish('shop', 'comes back').acknowledged
     await until(() => lists.length > before)
     assert.ok(lists.slice(before).every((urls) => urls.length === 2))
-    await until(
-      () => lists.at(-1)!.join() === 'comes back',
-      () => timers.advance(100),
-    )
+    await until(() => lists.at(-1)!.join() === 'comes back', { onPoll: () => timers.advance(100) })
   })
 })

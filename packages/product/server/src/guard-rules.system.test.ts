@@ -13,7 +13,7 @@ import { guard as guarded } from '@settee/guard/internal/module'
 import { createManualClock, processLogger, type Logger } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { until as poll } from '@settee/test-support/until'
+import { untilWith } from '@settee/test-support/until'
 import { guard } from './guard-rules.ts'
 
 const resource = '100% a+b/扣减'
@@ -48,7 +48,7 @@ async function start(t: TestContext, planeArgv: readonly string[], stockArgv: re
     clock.advance(250)
     return ask(url, '/health')
   }
-  const until = (holds: () => unknown) => poll(holds, { intervalMs: 0, onPoll })
+  const until = untilWith({ intervalMs: 0, onPoll })
   const command = async (name: string, fields = {}, headers = {}) => {
     await until(() => addressOf(plane, 'guard'))
     const body = String(new URLSearchParams(fields))

@@ -39,7 +39,7 @@ test('a rollout from the command line resumes at its step after the control plan
       return settingsOf(running.context, shop)
     }),
   )
-  const until = async (holds: (view: ApplicationView) => boolean): Promise<void> => {
+  const untilViewed = async (holds: (view: ApplicationView) => boolean): Promise<void> => {
     const topic = '/config/applications/stock'
     const following = await follow(url, topic)
     await following.until(topic, holds).finally(() => following.close())
@@ -47,17 +47,17 @@ test('a rollout from the command line resumes at its step after the control plan
   const command = 'config rollout stock shop.sale=true shop.motto=a=b --steps 10 --hold-ms 0s'
   const { stdout, stderr } = await runSettee([...command.split(' '), '--by=ada', '--url', url])
   assert.match(stdout, /\+ shop\.motto = a=b/, stderr)
-  await until(({ appliedCount }) => appliedCount === 3)
+  await untilViewed(({ appliedCount }) => appliedCount === 3)
 
   plane.child.kill('SIGKILL')
   await plane.ended
   plane = startServerProcess(`--http.port=${port}`)
   await plane.waitFor(ready)
-  await until(({ appliedCount, isRollingOut }) => appliedCount === 3 && isRollingOut)
+  await untilViewed(({ appliedCount, isRollingOut }) => appliedCount === 3 && isRollingOut)
   assert.equal(notified.length, 1, 'the same instance has had the new settings all the time')
 
   callsPerSample = 100
-  await until(({ version, appliedCount }) => version === 1 && appliedCount === 3)
+  await untilViewed(({ version, appliedCount }) => version === 1 && appliedCount === 3)
   assert.equal(notified.length, 3)
   assert.ok(stocks.every(({ sale, motto }) => sale && motto === 'a=b'))
 })

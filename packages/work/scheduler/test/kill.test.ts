@@ -10,7 +10,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { createApp } from '@settee/boot'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { startNode } from '@settee/test-support/process'
-import { until as pollUntil } from '@settee/test-support/until'
+import { untilWith } from '@settee/test-support/until'
 import { jobSettings } from '../src/index.ts'
 import { linkOf } from '../src/client/link.ts'
 
@@ -31,10 +31,8 @@ async function startCluster(test: TestContext, ...settings: string[]) {
   const events: ProcessEvent[] = []
   let stderr = ''
   const all = (what: string) => events.filter((one) => one.what === what)
-  const until = (check: () => unknown) =>
-    pollUntil(check, { timeoutMs: 50_000, intervalMs: 20 }).catch((cause: unknown) => {
-      throw new Error(`the processes have logged:\n${stderr}`, { cause })
-    })
+  const explain = () => `the processes have logged:\n${stderr}`
+  const until = untilWith({ timeoutMs: 50_000, intervalMs: 20, explain })
   const start = async (role: string, ...argv: string[]) => {
     const file = path.join(import.meta.dirname, 'node-process.ts')
     const { child: from } = startNode(test, [file, role, dir, ...argv], { stdio: 'pipe' })

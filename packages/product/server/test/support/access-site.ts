@@ -2,12 +2,13 @@
 import type { RuleFile } from '@settee/access/internal'
 import type { InstanceRow } from '@settee/access/internal/api'
 import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
-import { ask, until } from '@settee/boot/internal/testing'
+import { ask } from '@settee/boot/internal/testing'
 import {
   startControlPlane,
   withDefaultFlags,
   type TestControlPlane,
 } from '@settee/test-support/control-plane'
+import { until } from '@settee/test-support/until'
 import { createControlPlane, type ControlPlaneOptions } from '../../src/index.ts'
 
 export interface AccessSiteOptions extends ControlPlaneOptions {

@@ -1,5 +1,6 @@
 /** The code that both processes of `frozen-peers.test.ts` share. */
 import { defineContract, method, type Contract, type Method } from '@settee/rpc'
+import { until } from '@settee/test-support/until'
 
 export interface Order {
   readonly id: number
@@ -27,12 +28,10 @@ export const newestProvider = '127.0.0.1:65535'
  * has closed.
  */
 export async function untilDone(call: () => Promise<unknown>): Promise<void> {
-  for (;;) {
-    try {
-      await call()
-      return
-    } catch {
-      await new Promise(setImmediate)
-    }
-  }
+  await until(() => call().then(() => true), {
+    what: String(call),
+    intervalMs: 0,
+    timeoutMs: Infinity,
+    retriesErrors: true,
+  })
 }

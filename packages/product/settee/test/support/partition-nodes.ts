@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test'
 import { freePort } from '@settee/databases/free-port'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { commandFile, startNode, type TestProcess } from '@settee/test-support/process'
-import { until } from '@settee/test-support/until'
+import { untilWith } from '@settee/test-support/until'
 import { createApp, type Module, type RunningApp } from '../../src/index.ts'
 
 export interface PartitionNode {
@@ -27,9 +27,7 @@ export interface PartitionList {
 export const range = (length: number): number[] => Array.from({ length }, (_, i) => i)
 
 /** Like `until`, for a check that is too costly to repeat every few milliseconds. */
-export function poll<Value>(check: () => Value): Promise<NonNullable<Awaited<Value>>> {
-  return until(check, { intervalMs: 200, timeoutMs: 180_000 })
-}
+export const poll = untilWith({ intervalMs: 200, timeoutMs: 180_000 })
 
 /** The first node leads partition 0. */
 export async function startNodes(

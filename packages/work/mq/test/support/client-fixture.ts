@@ -7,7 +7,7 @@ import { createApp, defineModule, http, type Module, type RunningApp } from '@se
 import { createManualClock, messageOf, type Logger } from '@settee/kit'
 import { registry } from '@settee/registry/module'
 import { startControlPlane } from '@settee/test-support/control-plane'
-import { until as poll } from '@settee/test-support/until'
+import { untilWith } from '@settee/test-support/until'
 import { tx } from '@settee/tx/internal/module'
 import { producer, queueSettings } from '../../src/index.ts'
 import { brokerOf, mq } from '../../src/module.ts'
@@ -26,14 +26,13 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
   const started: RunningApp[] = []
 
   /** Polls on every turn of the event loop, and advances the clock by 100 ms every 20 turns. */
-  async function until(holds: () => unknown): Promise<void> {
-    let turn = 0
-    const onPoll = (): void => {
-      if (++turn > 100_000) throw new Error(`never true: ${String(holds)}\n${lines.join('\n')}`)
+  const until = untilWith({
+    intervalMs: 0,
+    onPoll(turn) {
+      if (turn > 100_000) throw new Error(`not within 500 s of the clock:\n${lines.join('\n')}`)
       if (turn % 20 === 0) clock.advance(100)
-    }
-    await poll(holds, { intervalMs: 0, onPoll })
-  }
+    },
+  })
   /** Advances the clock until `work` has settled. */
   async function during<Result>(work: Promise<Result>): Promise<Result> {
     let isOver = false
@@ -61,9 +60,9 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
   }
   const { context: ctx } = await start('shop')
   const { send, recall } = producer(ctx)
-  const pass = (ms: number): Promise<void> => {
+  const pass = async (ms: number): Promise<void> => {
     const end = clock.now() + ms
-    return until(() => clock.now() >= end)
+    await until(() => clock.now() >= end)
   }
   const broker = brokerOf(plane.context)
   return {

@@ -7,13 +7,14 @@ import { TestAccess } from '@settee/access/internal/testing'
 import { openAdmission } from '@settee/boot'
 import { createManualClock, systemClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
+import { until, untilWith } from '@settee/test-support/until'
 import { createCertificate } from '@settee/wire/internal/secure'
 import {
+  advancing,
   FakePeer,
   postJson,
   startAdmin,
   token,
-  until,
   type Reply,
 } from '../../../test/support/xxl/peers.ts'
 
@@ -29,7 +30,7 @@ async function setUp(t: TestContext) {
   const fixture = {
     access,
     admin: await start(),
-    until: (isDone: () => unknown) => until(isDone, clock),
+    until: untilWith(advancing(clock)),
     async restart() {
       await fixture.admin.app.stop()
       fixture.admin = await start()

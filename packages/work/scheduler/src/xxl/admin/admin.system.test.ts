@@ -3,12 +3,13 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
+import { until, untilWith } from '@settee/test-support/until'
 import {
+  advancing,
   FakePeer,
-  startAdmin,
   postJson,
+  startAdmin,
   token,
-  until,
   type Reply,
 } from '../../../test/support/xxl/peers.ts'
 import { createAddressRule } from './addresses.ts'
@@ -56,7 +57,7 @@ async function setUp(...flags: string[]) {
       postJson(fixture.admin.url, '/xxl-job-admin/api/callback', [
         { logId: fixture.runs()[index]!['logId'], ...result },
       ]),
-    until: (isDone: () => unknown) => until(isDone, clock),
+    until: untilWith(advancing(clock)),
     endings: () => fixture.admin.see('pay').endings,
     async begin(definition = {}): Promise<void> {
       await fixture.admin.fire('pay', definition)

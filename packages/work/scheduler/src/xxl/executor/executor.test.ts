@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createApp } from '@settee/boot'
+import { until } from '@settee/test-support/until'
 import { schedule } from '../../client/schedule.ts'
-import { postJson, until } from '../../../test/support/xxl/peers.ts'
+import { postJson } from '../../../test/support/xxl/peers.ts'
 import {
   scenarios,
   startWorker,

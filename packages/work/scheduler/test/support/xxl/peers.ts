@@ -9,7 +9,7 @@ import { ask } from '@settee/boot/internal/testing'
 import type { ManualClock } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import type { Owner } from '@settee/test-support/owner'
-import { until as pollUntil } from '@settee/test-support/until'
+import type { UntilOptions } from '@settee/test-support/until'
 import { historyOf } from '../../../src/core/history.ts'
 import type { Definition } from '../../../src/core/options.ts'
 import { scheduler, schedulerOf } from '../../../src/module.ts'
@@ -124,10 +124,7 @@ export async function postJson(
   return (await ask(url, path, { method: 'POST', headers, body: JSON.stringify(body) })).json()
 }
 
-/**
- * Waits until `isDone` is true, and advances the manual clock after each check, if one is given.
- */
-export async function until(isDone: () => unknown, clock?: ManualClock): Promise<void> {
-  const intervalMs = clock === undefined ? 20 : 1
-  await pollUntil(isDone, { timeoutMs: 50_000, intervalMs, onPoll: () => clock?.advance(250) })
+/** The options of `until` that advance `clock` after each check. */
+export function advancing(clock: ManualClock | undefined): UntilOptions {
+  return { intervalMs: clock === undefined ? 20 : 1, onPoll: () => clock?.advance(250) }
 }

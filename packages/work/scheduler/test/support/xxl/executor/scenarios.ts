@@ -5,9 +5,10 @@
 import assert from 'node:assert/strict'
 import { createApp, defineModule } from '@settee/boot'
 import { createManualClock, type Logger } from '@settee/kit'
+import { until } from '@settee/test-support/until'
 import type { Run } from '../../../../src/client/run.ts'
 import { schedule } from '../../../../src/client/schedule.ts'
-import { FakePeer, token, until, type Body, type Reply } from '../peers.ts'
+import { advancing, FakePeer, token, type Body, type Reply } from '../peers.ts'
 
 export type Client = (address: string, word: string, body: Body, token: string) => Promise<Reply>
 
@@ -97,7 +98,7 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
       [(await call('beat')).code, (await call('beat', {}, 'guess')).code],
       [200, 500],
     )
-    await until(() => received('registry').length > 1, clock)
+    await until(() => received('registry').length > 1, advancing(clock))
   },
 
   async 'params and shard reach the handler once per logId, and the outcome reaches the admin'({
@@ -170,7 +171,7 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
       return (content ?? data)!
     }
     await run(1, 'hold')
-    await until(async () => (await read(1))['toLineNum'] === 1, clock)
+    await until(async () => (await read(1))['toLineNum'] === 1, advancing(clock))
     assert.match(String((await read(1))['logContent']), /^2027\S+ &lt;b>你好\n$/)
     assert.partialDeepStrictEqual(await read(2), { logContent: '', isEnd: false })
     release()
@@ -188,11 +189,11 @@ export const scenarios: Readonly<Record<string, (fixture: Fixture) => Promise<vo
   }) {
     admin.answer = () => undefined
     for (const logId of [1, 2]) await run(logId, '')
-    await until(() => runs.length === 2 && received('callback').length > 2, clock)
+    await until(() => runs.length === 2 && received('callback').length > 2, advancing(clock))
     admin.answer = () => ({ code: 200 })
     await until(
       () => admin.calls.some(({ path, code }) => path.endsWith('callback') && code),
-      clock,
+      advancing(clock),
     )
     assert.deepEqual([await endOf(1), await endOf(2)], ['200', '200'])
   },
