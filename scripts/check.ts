@@ -129,7 +129,7 @@ const steps: readonly Step[] = [
   {
     name: 'reference',
     remedy: 'run `npm run docs:reference`',
-    run: () => runTool([process.execPath], ['tools/docs/src/write-reference.ts', '--check']),
+    run: () => runTool([process.execPath], ['scripts/docs/write-reference.ts', '--check']),
   },
   tidy('machine paths', 'use a relative path or a temporary folder', checkMachinePaths),
   tidy('registry', 'the lock must install from any registry', checkRegistry),

@@ -162,7 +162,7 @@ function install(): void {
 
 /** In a new process, because this one has loaded the list of modules without the new one. */
 function writeReference(): void {
-  const script = join(rootDirectory, 'tools/docs/src/write-reference.ts')
+  const script = join(rootDirectory, 'scripts/docs/write-reference.ts')
   execFileSync(process.execPath, ['--conditions=@settee/source', script], { cwd: rootDirectory })
 }
 

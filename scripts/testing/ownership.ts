@@ -30,11 +30,14 @@ const testedThrough: Readonly<Record<string, readonly string[]>> = {
 const protocolFile =
   /^packages\/codecs\/|\/src\/(.+\/)?(protocol|bolt|dubbo|grpc|http1|http2|nacos|remoting|rocketmq|seata|sofa|wire|xds|xxl|zookeeper)\//
 
+/** The examples, the tools, and the commands of a tool. */
+const ownedBySubfolder = /^(examples|tools|scripts\/(docs|sim))\//
+
 /** A file's package; otherwise `docs`, a tool, `shop`, or its folder in the root. */
 export function ownerOf(path: string): string {
   if (path.endsWith('.md')) return 'docs'
   const [top = '', second = ''] = path.split('/')
-  return packageNameOf(path) ?? (['examples', 'tools'].includes(top) ? second : top)
+  return packageNameOf(path) ?? (ownedBySubfolder.test(path) ? second : top)
 }
 
 /** The names in a first line such as `// covers: mq tx`; undefined without that line. */

@@ -1,4 +1,4 @@
-// The configuration of VitePress. tools/docs/src/build-site.ts writes the folder `pages`.
+// The configuration of VitePress. scripts/docs/build-site.ts writes the folder `pages`.
 import { readFileSync } from 'node:fs'
 
 const sidebars = JSON.parse(readFileSync(new URL('../pages/sidebars.json', import.meta.url)))

@@ -2,12 +2,12 @@
  * `npm run docs:site`: builds the manual into a static site with a search, in `tools/docs/site/dist`.
  * The first run installs the generator, VitePress, which `npm ci` leaves out.
  */
-import '../../../scripts/answer-help.ts'
+import '../answer-help.ts'
 import { execSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
-import { createSidebars } from './navigation.ts'
-import { readPages, rootDirectory, type Page } from './pages.ts'
+import { createSidebars } from '@settee/docs/navigation'
+import { readPages, rootDirectory, type Page } from '@settee/docs/pages'
 
 const siteDirectory = join(rootDirectory, 'tools', 'docs', 'site')
 const pagesDirectory = join(siteDirectory, 'pages')

@@ -3,13 +3,13 @@
  * of the console. It needs the Chromium that `npm run setup:integration` installs. The package ships
  * the pictures, so keep them few and small.
  */
-import '../../../scripts/answer-help.ts'
+import '../answer-help.ts'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { chromium, type Page } from 'playwright-core'
-import { rootDirectory } from './pages.ts'
+import { rootDirectory } from '@settee/docs/pages'
 
 const viewport = { width: 1200, height: 720 }
 const timeoutMs = 300_000

@@ -2,15 +2,15 @@
  * `npm run docs:reference [-- --check]`: generates the reference pages from the code, and copies
  * the files that other pages show. With `--check` it writes nothing, and fails if a page is out of date.
  */
-import '../../../scripts/answer-help.ts'
+import '../answer-help.ts'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { readPages, rootDirectory } from './pages.ts'
-import { cliFolder } from './reference/cli.ts'
-import { apiFolder } from './reference/entry-points.ts'
-import { renderReference } from './reference/pages.ts'
-import { renderShownFiles } from './shown-files.ts'
+import { readPages, rootDirectory } from '@settee/docs/pages'
+import { cliFolder } from '@settee/docs/reference/cli'
+import { apiFolder } from '@settee/docs/reference/entry-points'
+import { renderReference } from '@settee/docs/reference/pages'
+import { renderShownFiles } from '@settee/docs/shown-files'
 
 const { values: flags } = parseArgs({ options: { check: { type: 'boolean', default: false } } })
 

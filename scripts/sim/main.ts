@@ -5,14 +5,14 @@
  * `--seed`, a long run starts at a random seed, which it prints first. `--shard I/N` runs only that
  * part of the seeds. The last line is `N passed, N failed`. Without NAME it lists the simulations.
  */
-import '../../../scripts/answer-help.ts'
+import '../answer-help.ts'
 import { randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { messageOf } from '@settee/kit'
-import { loadProgram } from '../../../scripts/programs.ts'
-import { parseShard, rangeOfShard } from '../../../scripts/shard.ts'
-import type { Simulation } from './world/simulation.ts'
+import type { Simulation } from '@settee/sim/simulation'
+import { loadProgram } from '../programs.ts'
+import { parseShard, rangeOfShard } from '../shard.ts'
 
 const defaultSeedCounts = { short: 100, long: 2000 } as const
 /** The generators use 32 bits of a seed, so this limit keeps all seeds of a run distinct. */
