@@ -44,7 +44,7 @@ import {
   checkPureCores,
 } from './tidy/source-rules.ts'
 import { checkLicenses, checkRegistry } from './tidy/supply-rules.ts'
-import { checkTestImports, checkTestOwners } from './tidy/test-rules.ts'
+import { checkTestFixtures, checkTestImports, checkTestOwners } from './tidy/test-rules.ts'
 import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './tidy/text-rules.ts'
 import { rootDirectory, sourceEnvironment, toolCommand } from './tool.ts'
 
@@ -89,6 +89,7 @@ const steps: readonly Step[] = [
   tidy('cycles', 'move what both files need into a third, or pass an interface', checkCycles),
   tidy('dependencies', 'package.json lists exactly what the code imports', checkDependencies),
   tidy('test imports', 'make it a devDependency of the package', checkTestImports),
+  tidy('test fixtures', 'see tools/test-support/README.md', checkTestFixtures),
   tidy('test owners', 'begin the file with a line such as `// covers: mq tx`', checkTestOwners),
   tidy('relative imports', 'relative imports stay within a package', checkRelativeImports),
   tidy('exports', 'every entry needs its source file and its built names', checkExports),

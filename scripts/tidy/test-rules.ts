@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { declaredOwnersOf, ownerOf } from '../testing/ownership.ts'
 import { tierOf } from '../testing/tiers.ts'
-import type { Problem, Repository } from './repository.ts'
+import { isTestFile, type Problem, type Repository } from './repository.ts'
 import { importsOf, packageOf } from './source-text.ts'
 
 /**
@@ -65,5 +65,28 @@ export function checkTestOwners(repository: Repository): Problem[] {
         ? !/export const (needsClones|isLongOnly) = true/.test(source)
         : spansPackages.test(path) && tierOf(path) !== 'unit'
       return needsOwners ? [`${path} names no owners`] : []
+    })
+}
+
+/** A chain of calls from the definition of a control plane to `.start(`. */
+const directStart =
+  /\b(createControlPlane\(|createApp\(\{ name: 'settee').*(\n\s*\.use\(.*)*\s*\.start\(/
+const ownUntil = /\bfunction until\b|\bconst until = (async )?[(<]/
+/** The fixtures themselves, programs that a test spawns, and tests of the defaults of a release. */
+const needsNoFixtures =
+  /^(tools\/test-support|scripts)\/|\/(templates|fixtures)\/|-process\.ts$|\/compat\.system\.test\.ts$/
+
+/** Tests start control planes and poll with the shared fixtures. Only the usual forms are found. */
+export function checkTestFixtures(repository: Repository): Problem[] {
+  return repository.files
+    .filter((path) => path.endsWith('.ts') && isTestFile(path) && !needsNoFixtures.test(path))
+    .flatMap((path) => {
+      const source = repository.read(path)!
+      return [
+        ...(directStart.test(source)
+          ? [`${path} calls start() itself: use startControlPlane`]
+          : []),
+        ...(ownUntil.test(source) ? [`${path} defines its own until: use until or untilWith`] : []),
+      ]
     })
 }

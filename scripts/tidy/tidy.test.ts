@@ -20,7 +20,7 @@ import {
 } from './source-rules.ts'
 import { blankNonCode, importsOf } from './source-text.ts'
 import { checkLicenses, checkRegistry, isAllowedLicense } from './supply-rules.ts'
-import { checkTestImports } from './test-rules.ts'
+import { checkTestFixtures, checkTestImports } from './test-rules.ts'
 import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './text-rules.ts'
 
 function fakeRepository(texts: Readonly<Record<string, string>>): Repository {
@@ -165,6 +165,19 @@ const cases: readonly Case[] = [
       'packages/transactions/tx/test/support.ts': "import 'knip'\nimport 'pg'\n",
     },
     problems: [/a\.test\.ts needs knip through packages\/transactions\/tx\/test\/support\.ts/],
+  },
+  {
+    title: 'a test starts a control plane and polls with the shared fixtures',
+    rule: checkTestFixtures,
+    texts: {
+      'tx/a.test.ts': 'await createControlPlane().start()',
+      'tx/b.test.ts': "await createApp({ name: 'settee' })\n  .use(tx)\n  .start({ argv })",
+      'tx/c.test.ts': 'async function until(check) {}',
+      'tx/d.test.ts': 'await startControlPlane(t, createControlPlane())\nawait shop.start()',
+      'tx/e.test.ts': 'const until = untilWith({ intervalMs: 0 })',
+      'tx/test/node-process.ts': 'await createControlPlane().start()',
+    },
+    problems: [/a\.test\.ts calls start/, /b\.test\.ts calls start/, /c\.test\.ts defines/],
   },
   {
     title: 'our own packages move in lockstep',
