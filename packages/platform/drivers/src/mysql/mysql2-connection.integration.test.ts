@@ -105,11 +105,11 @@ describe('mysql2: connections', () => {
         callbackOutcome((done) => connection.ping(done as () => void)),
       ]),
     )
-    for (const [error] of outcomes) assert.notEqual(error, null)
+    for (const [error] of outcomes) assert.match(JSON.stringify(error), lossMessage)
     const [error] = await inside(() =>
       callbackOutcome((done) => connection.query('SELECT 4', done)),
     )
-    assert.notEqual(error, null)
+    assert.match(JSON.stringify(error), lossMessage)
   })
 
   test('`destroy` in the middle fails the statement; `end` waits for it', async () => {
