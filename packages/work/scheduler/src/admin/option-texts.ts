@@ -52,7 +52,13 @@ export function writeOption(name: string, value: unknown): string {
 }
 
 export function writeOptions({ timing, policy, payload }: Spec): Readonly<Record<string, string>> {
-  const { pastShards: _past, heldAt: _held, owner: _owner, ...options } = policy
+  const {
+    pastShards: _past,
+    heldAt: _held,
+    owner: _owner,
+    hasHeaderKeys: _keys,
+    ...options
+  } = policy
   const entries = Object.entries({ ...timing, ...options, payload })
   return Object.fromEntries(entries.map(([name, value]) => [name, writeOption(name, value)]))
 }

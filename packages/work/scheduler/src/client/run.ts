@@ -10,6 +10,7 @@ import {
 import type { LogFields, RequestContext, SetteeError } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { unescapeJobName } from '../protocol/header-keys.ts'
 import {
   maxLineLength,
   stoppingReason,
@@ -158,7 +159,7 @@ export class Attempt {
     if (this.eager?.defer(() => this.writeLog(level, message, fields))) return
     const { clock, log } = this.#ctx
     const { job, shard, attempt } = this.start
-    log[level](message, { job, shard, attempt, ...fields })
+    log[level](message, { job: unescapeJobName(job), shard, attempt, ...fields })
     this.#lines.push({
       at: Math.floor(clock.now()),
       text: formatLogLine(message, fields).slice(0, maxLineLength),
@@ -215,7 +216,7 @@ export class HandledRun<Payload> implements Run<Payload> {
 
   constructor(attempt: Attempt, payload: Payload) {
     const { start } = (this.#attempt = attempt)
-    this.job = start.job
+    this.job = unescapeJobName(start.job)
     this.payload = payload
     this.scheduledAt = new Date(start.scheduledAt)
     this.shard = start.shard
@@ -250,7 +251,7 @@ function contextOf(
   const inheritedContext = decodeJobTrace(trace)
   const span = tracer.open('consumer', `run ${handler}`, inheritedContext.span)
   if (span === undefined) return inheritedContext
-  span.set('job.name', job)
+  span.set('job.name', unescapeJobName(job))
   span.set('job.key', key)
   span.set('job.shard', shard)
   span.set('job.attempt', attempt)

@@ -254,6 +254,7 @@ export class Worker {
       concurrency: this.#concurrency,
       handlers: Array.from(this.#handlersByName.values(), ({ offer }) => offer),
       overlapsReports: true,
+      readsEscapedNames: true,
     })
     for (const message of refusals) log.error(message)
     // A restarted scheduler has lost the progress of running attempts, so send the progress again.

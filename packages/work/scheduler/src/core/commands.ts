@@ -57,6 +57,7 @@ export const policy = cachedJsonField(defaultPolicy, {
   pastShards: undefined,
   heldAt: undefined,
   owner: undefined,
+  hasHeaderKeys: undefined,
 })
 export const specFields = { timing, policy, payload: text, declared: text, edits: text }
 const attempt = { run: uint, token: uint }

@@ -108,6 +108,8 @@ export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backof
    * an operator or release 0.2.0 has stored it.
    */
   readonly owner?: ScheduleOwner | undefined
+  /** Written by the scheduler; not an option. See server/run-keys.ts. */
+  readonly hasHeaderKeys?: true | undefined
 }
 
 /** @format */
@@ -347,4 +349,18 @@ function checkChoice<Choice extends string>(
   throw badOption(
     `${optionName} must be one of ${choices.join(', ')}, not ${JSON.stringify(input)}`,
   )
+}
+
+/**
+ * Compares the schedules in two JSON-encoded option sets. If either cannot be parsed, the schedules
+ * count as equal.
+ */
+export function haveSameTiming(one: string, other: string): boolean {
+  if (one === other) return true
+  try {
+    const [first, second] = [one, other].map((json) => timingOf(JSON.parse(json) as Definition))
+    return JSON.stringify(first) === JSON.stringify(second)
+  } catch {
+    return true
+  }
 }

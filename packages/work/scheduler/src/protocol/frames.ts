@@ -54,7 +54,7 @@ const clampedUint: Field<number> = {
 const tokens = list(uint, maxHeld)
 
 const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
-const profileFields = struct<Omit<Profile, 'overlapsReports'>>({
+const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedNames'>>({
   app: text,
   zone: text,
   labels: list(struct({ name: text, value: text }), maxLabels),
@@ -62,16 +62,19 @@ const profileFields = struct<Omit<Profile, 'overlapsReports'>>({
   concurrency: uint,
   handlers: list(offer, maxHandlers),
 })
-/** Release 0.2.0 neither sends nor reads the last byte. */
+/** Release 0.2.0 neither sends nor reads the flags at the end, and 0.3.0 only the first. */
 export const profile: Field<Profile> = {
   write(writer, value) {
     profileFields.write(writer, value)
     if (value.overlapsReports) flag.write(writer, true)
+    if (value.readsEscapedNames) flag.write(writer, true)
   },
   read(reader) {
     const fields = profileFields.read(reader)
     if ((reader as ByteReader).remaining === 0) return fields
-    return { ...fields, overlapsReports: flag.read(reader) }
+    const overlapsReports = flag.read(reader)
+    if ((reader as ByteReader).remaining === 0) return { ...fields, overlapsReports }
+    return { ...fields, overlapsReports, readsEscapedNames: flag.read(reader) }
   },
 }
 

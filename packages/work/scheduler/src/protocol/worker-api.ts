@@ -55,6 +55,8 @@ export interface Profile {
   readonly handlers: readonly Offer[]
   /** The worker does not wait for the response to a small report before it sends the next one. */
   readonly overlapsReports?: boolean
+  /** The worker decodes a name from `escapeJobName`. Only with `overlapsReports`. */
+  readonly readsEscapedNames?: boolean
 }
 
 export interface Offer {

@@ -12,10 +12,10 @@ import {
   checkName,
   definitionOf,
   hasSchedule,
+  haveSameTiming,
   mergeEdits,
   setsSchedule,
   specOf,
-  timingOf,
 } from '../core/options.ts'
 import type { Definition, Edits, Policy } from '../core/options.ts'
 import { maxTimedCount } from '../core/planner.ts'
@@ -31,16 +31,18 @@ import type { Timetable } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
-import type { Offer } from '../protocol/worker-api.ts'
+import type { Offer, Profile } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
 import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
+import { markJob, type NodeReleases } from './run-keys.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { ShardCounts } from './shard-counts.ts'
 
 type Dependencies = Pick<
   SchedulerCore,
   'state' | 'roster' | 'dispatcher' | 'writer' | 'limits' | 'log' | 'now' | 'isWarming'
-> & { readonly isSecondary?: boolean }
+> &
+  NodeReleases & { readonly isSecondary?: boolean }
 
 /** A job declaration that was refused. */
 export interface Refusal {
@@ -312,7 +314,7 @@ export class Catalog {
         }
         newestOptions.set(`${job}/${app}`, offer.options)
         try {
-          this.#declare(app, offer, rights, drafts)
+          this.#declare(profile!, offer, rights, drafts)
         } catch (error) {
           refuse(job, app, error)
         }
@@ -324,12 +326,13 @@ export class Catalog {
   }
 
   #declare(
-    app: string,
+    declarer: Profile,
     { name, options, payload }: Offer,
     rights: JobRights,
     drafts: Map<string, Content<'define'>>,
   ): void {
     const job = this.#scheduler.state.jobs.get(name)
+    const { app } = declarer
     const owner = (drafts.get(name) ?? job)?.policy.app || app
     if (owner !== app) {
       throw badOption(
@@ -345,11 +348,9 @@ export class Catalog {
     const [edits, isUnchanged] = [job ? editsOf(job) : {}, declared === job?.declared]
     const ownsSchedule = setsSchedule(JSON.parse(options) as Edits) && !setsSchedule(edits)
     const scheduleOwner = ownsSchedule ? findOwner(job, rights, isUnchanged) : undefined
-    if (!isUnchanged || JSON.stringify(scheduleOwner) !== JSON.stringify(job?.policy.owner))
-      drafts.set(
-        name,
-        withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner),
-      )
+    if (isUnchanged && JSON.stringify(scheduleOwner) === JSON.stringify(job?.policy.owner)) return
+    const draft = withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner)
+    drafts.set(name, markJob(draft, declarer, this.#scheduler))
   }
 
   #buildDefinition(
@@ -377,9 +378,10 @@ export class Catalog {
     const pastShards =
       job &&
       (job.policy.shards === policy.shards ? job.policy.pastShards : this.#shardCounts.record(job))
+    const { owner, hasHeaderKeys } = job?.policy ?? {}
     const spec = {
       timing: timings.share({ ...timing, window: job?.timing.window }),
-      policy: policies.share({ ...policy, pastShards, owner: job?.policy.owner }),
+      policy: policies.share({ ...policy, pastShards, owner, hasHeaderKeys }),
       payload: payload.toWellFormed(),
     }
     return {
@@ -471,20 +473,6 @@ export class Catalog {
       'SETTEE_JOB_CONFLICT',
       `job "${name}" was enqueued, but no application has declared it yet`,
     )
-  }
-}
-
-/**
- * Compares the schedules in two JSON-encoded option sets. If either cannot be parsed, the schedules
- * count as equal.
- */
-function haveSameTiming(one: string, other: string): boolean {
-  if (one === other) return true
-  try {
-    const [first, second] = [one, other].map((json) => timingOf(JSON.parse(json) as Definition))
-    return JSON.stringify(first) === JSON.stringify(second)
-  } catch {
-    return true
   }
 }
 

@@ -33,6 +33,7 @@ import { checkCall } from '../protocol/call.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import type { Call, WorkerApi } from '../protocol/worker-api.ts'
 import { Catalog } from './catalog.ts'
+import { markFiring } from './run-keys.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
 import { EagerStarts } from './eager-starts.ts'
@@ -288,7 +289,7 @@ export class Scheduler {
   /** Resolves with the id of the firing once the firing is durable. */
   async enqueue(call: Call, cause: 'call' | 'person' = 'call', claim?: Claim): Promise<number> {
     const { state, limits } = this
-    const { job: name, id: key, payload, trace, delayMs, priority } = call
+    const { job: name, id: key, payload, delayMs, priority } = call
     if (hasLongHistory(name)) {
       await this.longHistories.launch(call, undefined, cause)
       return idOfCall(state, name, key)!
@@ -311,7 +312,15 @@ export class Scheduler {
       const idShortage = findIdShortage(state, limits, this.steadyMs)
       if (idShortage !== '') throw jobError('SETTEE_JOB_FULL', idShortage)
       const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
-      const content = { job: name, cause, key, payload, trace, at, priority }
+      const content = {
+        job: name,
+        cause,
+        key,
+        payload,
+        trace: markFiring(call, this),
+        at,
+        priority,
+      }
       const { isSibling } = parseJobName(name)
       const earlierNode = isSibling ? this.findEarlierNode(4) : undefined
       const kind = isSibling && earlierNode === undefined ? 'callSibling' : 'call'

@@ -5,7 +5,7 @@ import { stopLimitMs } from '../core/firings.ts'
 import { isLong } from '../core/long-memory.ts'
 import { lengthOf } from '../core/memory.ts'
 import type { JobRights, Member } from '../core/roster.ts'
-import { keyOf, type Ending, type Firing, type Run } from '../core/state.ts'
+import type { Ending, Firing, Run } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -35,6 +35,7 @@ import { buildFirstPage, maxShortHistoryLength } from './history-pages.ts'
 import type { LongAttempts } from './long-attempts.ts'
 import { findContinue } from './long-effects.ts'
 import { copyPrefix } from './attempt-logs.ts'
+import { keyPartsOf } from './run-keys.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming' | 'enqueue'> {
@@ -431,9 +432,10 @@ function addMemory(start: Start, firing: Firing, at: number): Start {
 /** Builds the start message for a leased run. */
 export function buildStart({ token, firing, shard, shardCount, attempt, attempts }: Run): Start {
   const { job, scheduledAt, results, trace } = firing
+  const sent = keyPartsOf(firing)
   // prettier-ignore
   return {
-    token, job: job.name, jobId: job.id, handler: job.policy.handler, key: keyOf(firing), scheduledAt,
+    token, job: sent.job, jobId: job.id, handler: job.policy.handler, key: sent.key, scheduledAt,
     startedAt: attempts.at(-1)!.startedAt, shard, shardCount, attempt, payload: firing.payload || job.payload,
     results, wantsResult: job.policy.next.length > 0, trace,
   }

@@ -1,0 +1,61 @@
+/**
+ * Decides which runs of ordinary jobs get the keys of protocol/header-keys.ts. A worker joins the
+ * name and the id that it is sent, so workers of all releases arrive at the same key.
+ *
+ * Nothing is marked beside a node of 0.3.0, which as the next leader would send the plain form.
+ */
+import { policy as policies, type Content } from '../core/commands.ts'
+import { keyOf, type Firing } from '../core/state.ts'
+import { escapeJobName, fitsHeader, toHeaderKey } from '../protocol/header-keys.ts'
+import { parseJobName } from '../protocol/job-name.ts'
+import type { Call, Profile, Start } from '../protocol/worker-api.ts'
+
+export interface NodeReleases {
+  readonly findEarlierNode: (minor: number) => string | undefined
+}
+
+/** It is among the trace headers of a firing, which follow-up jobs inherit. @format */
+const markHeader = 'settee-header-key'
+
+/** Returns the trace to store with a new firing. */
+export function markFiring({ job, id, trace }: Call, nodes: NodeReleases): string {
+  if (!needsMark(job, job + id, nodes)) return trace
+  return JSON.stringify({ ...readHeaders(trace), [markHeader]: '1' })
+}
+
+/** Only a new job is marked, because a replay needs the keys that the past times have had. */
+export function markJob(
+  draft: Content<'define'>,
+  declarer: Profile,
+  nodes: NodeReleases,
+): Content<'define'> {
+  const isNew = draft.version === 0 && declarer.readsEscapedNames === true
+  if (!isNew || !needsMark(draft.job, draft.job, nodes)) return draft
+  return { ...draft, policy: policies.share({ ...draft.policy, hasHeaderKeys: true }) }
+}
+
+/** The name and the id that a worker gets. */
+export function keyPartsOf(firing: Firing): Pick<Start, 'job' | 'key'> {
+  const { name, policy } = firing.job
+  const key = keyOf(firing)
+  if (policy.hasHeaderKeys) return { job: escapeJobName(name), key: toHeaderKey(key) }
+  const isMarked = !fitsHeader(key) && isOrdinary(name) && markHeader in readHeaders(firing.trace)
+  return { job: name, key: isMarked ? toHeaderKey(key) : key }
+}
+
+function needsMark(job: string, text: string, nodes: NodeReleases): boolean {
+  return !fitsHeader(text) && isOrdinary(job) && nodes.findEarlierNode(4) === undefined
+}
+
+function isOrdinary(job: string): boolean {
+  return parseJobName(job).kind === 'job'
+}
+
+/** As in a worker, an unreadable trace counts as empty. */
+function readHeaders(trace: string): object {
+  try {
+    return { ...(JSON.parse(trace || '{}') as object) }
+  } catch {
+    return {}
+  }
+}
