@@ -25,7 +25,7 @@ exports:
   services: { a.Orders: bank, 'a.Stock:2.0:eu': { to: loans@bank, protocols: dubbo, methods: get } }
   topics: { refunds: bank }
 imports:
-  bank: { services: b.Account, topics: [rates, { name: refunds, as: bank-refunds }] }
+  bank: { services: b.Account, topics: [rates.eu, { name: refunds, as: bank-refunds }] }
 `
   const files = {
     'gateway.yaml': yaml,
@@ -52,7 +52,7 @@ imports:
     { name: 'a.Stock:2.0:eu', protocols: ['dubbo'], to: ['loans@bank'], methods: ['get'], tcc: [] },
   ])
   assert.deepEqual(config.imports.topics, [
-    { name: 'rates', from: 'bank', as: 'rates' },
+    { name: 'rates%2Eeu', from: 'bank', as: 'rates%2Eeu' },
     { name: 'refunds', from: 'bank', as: 'bank-refunds' },
   ])
 })
@@ -97,6 +97,7 @@ test('a mistake is refused with its position, field and remedy', async () => {
     [withService({ to: 'bank', methods: 'get', tcc }), /try is not in methods/],
     [withService({ to: 'bank', methods: ['hold', 'book'], tcc }), /lets callers call "book"/],
     [{ exports: { services: { 'a.B': 'bank', 'a.B:1.0': 'post' } } }, /list each service once/],
+    [{ exports: { topics: { 'a.b': 'bank', 'a%2Eb': 'post' } } }, /list each topic once/],
     [{ imports: { bank: { services: 'a.B' }, post: { services: 'a.B' } } }, /from one site/],
     [{ imports: { bank: { topics: 't' }, post: { topics: 't' } } }, /as: post-t/],
     [{ ...withService('post'), imports: { bank: { services: 'a.B:1.0' } } }, /calls could loop/],

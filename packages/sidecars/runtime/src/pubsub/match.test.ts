@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { toQueueName } from '@settee/access/internal'
+import { toStoredTopic } from '@settee/mq/internal'
 import fc from 'fast-check'
 import { parseExactly, parseMatch } from './match.ts'
 
@@ -51,4 +52,14 @@ test("a topic's name in the queue can be decoded again", () => {
   })
   fc.assert(property, { seed: 1, numRuns: 300 })
   assert.equal(toQueueName('%DLQ%accounts'), '%DLQ%accounts')
+})
+
+test('the SDK and the runtime store a topic with a dot under the same name', () => {
+  const piece = fc.string({ unit: fc.constantFrom('a', '.', '%', '2E', '25', '|') })
+  const property = fc.property(
+    piece,
+    piece,
+    (start, end) => toStoredTopic(`${start}.${end}`) === toQueueName(`${start}.${end}`),
+  )
+  fc.assert(property, { seed: 1 })
 })
