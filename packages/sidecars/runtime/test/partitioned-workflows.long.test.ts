@@ -11,7 +11,7 @@ import { partitionOfFiring } from '@settee/scheduler/internal/module'
 import { definePartitions } from '@settee/scheduler/internal/partitions'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
-import { workflow } from '@settee/workflow/internal/module'
+import { workflow } from '@settee/runtime/internal/workflow-module'
 import { services, useControlPlane } from './support/runtime.ts'
 import { connectWorker, done, task, workflowClient } from './support/workflows.ts'
 

@@ -6,7 +6,7 @@ export type {
   Workflows,
   WorkflowStatus,
 } from './client/client-types.ts'
-export { daprWorkflow, defineWorkflow, workflowEvent } from './client/define.ts'
+export { defineWorkflow, workflowEvent } from './client/define.ts'
 export type { ChildOptions, Flow, FlowStepOptions, WorkflowStep } from './client/flow-types.ts'
 export type {
   Workflow,
@@ -16,3 +16,4 @@ export type {
 } from './client/workflow-types.ts'
 export { workflows } from './client/workflows.ts'
 export { workflowErrors, type WorkflowErrorCode } from './errors.ts'
+export { daprWorkflow } from './external/define.ts'

@@ -7,10 +7,3 @@ export function jobNameOf({ name, version }: { name: string; version: string }):
 
 /** The prefix of the ordinary job that starts a workflow on its schedule. */
 export const scheduleJobPrefix = 'workflow-schedule:'
-
-/** All Dapr workflows of an application share one name, because Dapr scopes their ids by application. */
-export const daprPrefix = 'dapr:'
-
-export function isDaprJob(job: string): boolean {
-  return job.startsWith(jobPrefix + daprPrefix)
-}

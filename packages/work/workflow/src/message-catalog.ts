@@ -1,7 +1,9 @@
 /** The problems and refusals that histories store or that the console translates, by stable code. */
 import { defineMessageCatalog } from '@settee/kit/internal/messages'
+import { externalMessages } from './external/format.ts'
 
 export const messageCatalog = defineMessageCatalog({
+  ...externalMessages,
   'workflow.lostCompensation': {
     text: 'step "{key}" may have taken effect, but the code has no compensation for it any more; deploy it again, or undo the step manually and skip "{undoKey}"',
   },
@@ -13,10 +15,6 @@ export const messageCatalog = defineMessageCatalog({
   },
   'workflow.earlierUndone': {
     text: '"{key}" began earlier and has been undone; retry from an earlier step',
-  },
-  'workflow.daprNoRewind': { text: 'a Dapr workflow cannot run again from a step that has ended' },
-  'workflow.daprRetry': {
-    text: 'in a Dapr workflow, only an activity that has run for an hour without a result can be retried',
   },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },

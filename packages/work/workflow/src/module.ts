@@ -4,27 +4,47 @@
  */
 import { defineModule, lazyHandlers, type Module } from '@settee/boot/internal'
 import { archiveSettings } from '@settee/boot/internal/archive'
-import { attachKind } from '@settee/durable/internal/server'
+import { attachKind, type Instances, type Service } from '@settee/durable/internal/server'
 import { workflowKind } from './admin/kind.ts'
 import { workflowApi } from './api.ts'
 
-const loadAnswers = () => import('./admin/client-answers.ts')
+/** What an external engine adds to the module. */
+export interface WorkflowExtension {
+  /** Returns undefined if the query is not one of its own. */
+  readonly answerQuery: (
+    instances: Instances,
+    job: string,
+    json: string,
+  ) => Promise<string> | undefined
+  readonly services: readonly Service[]
+}
 
-/** Serves the admin API of workflows. It must come after the scheduler in the list of modules. */
-export const workflow: Module = defineModule({
-  name: 'workflow',
-  summary: 'Shows workflows and accepts operator actions for them.',
-  settings: archiveSettings,
-  api: workflowApi,
-  cli: () => import('./cli.ts'),
-  create(ctx, settings) {
-    let answers: Awaited<ReturnType<typeof loadAnswers>> | undefined
-    const { instances, hooks } = attachKind(ctx, settings, workflowKind, {
-      answerQuery: async (...query) =>
-        (answers ??= await loadAnswers()).answerWorkflowQuery(...query),
-      loadServices: () => import('./admin/services.ts'),
-    })
-    const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
-    return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
-  },
-})
+/**
+ * Serves the admin API of workflows. It must come after the scheduler in the list of modules.
+ * @param loadExtension is called at the first query.
+ */
+export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtension>): Module {
+  const loadAnswers = () => Promise.all([loadExtension(), import('./admin/client-answers.ts')])
+  return defineModule({
+    name: 'workflow',
+    summary: 'Shows workflows and accepts operator actions for them.',
+    settings: archiveSettings,
+    api: workflowApi,
+    cli: () => import('./cli.ts'),
+    create(ctx, settings) {
+      let answers: Awaited<ReturnType<typeof loadAnswers>> | undefined
+      const { instances, hooks } = attachKind(ctx, settings, workflowKind, {
+        async answerQuery(...query) {
+          const [extension, { workflowQueries }] = (answers ??= await loadAnswers())
+          return extension.answerQuery(...query) ?? workflowQueries.answer(...query)
+        },
+        async loadServices() {
+          const sources = await Promise.all([loadExtension(), import('./admin/services.ts')])
+          return { services: sources.flatMap(({ services }) => services) }
+        },
+      })
+      const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
+      return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
+    },
+  })
+}

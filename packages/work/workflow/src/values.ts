@@ -4,9 +4,9 @@ import { causesOf, isSetteeError, messageOf, SetteeError } from '@settee/kit/int
 import { decodeReply, maxRecordBytes } from '@settee/scheduler/internal/long-history'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Signal } from './core/entries.ts'
-import { decodeDaprValue, isDaprText } from './dapr/texts.ts'
+import { decodeExternalValue, isExternalText } from './external/texts.ts'
 import { workflowError } from './errors.ts'
-import { isDaprJob } from './job.ts'
+import { isExternalJob } from './external/format.ts'
 
 /** 4 MiB, and room for an object around them. */
 const maxValueBytes = 4 * 2 ** 20 + 2 ** 16
@@ -38,10 +38,10 @@ export function encodeValue(value: unknown, subject: string): string | undefined
   )
 }
 
-/** Reads the output of {@link encodeValue} or of `writeValue`, or a text of a Dapr workflow. */
+/** Reads the output of {@link encodeValue} or of `writeValue`, or a text of an external workflow. */
 export function decodeValue(text: string | undefined): unknown {
   if (text === undefined) return undefined
-  if (isDaprText(text)) return decodeDaprValue(text)
+  if (isExternalText(text)) return decodeExternalValue(text)
   if (!text.startsWith(deflatedPrefix)) return readValue(text)
   const deflated = Buffer.from(text.slice(deflatedPrefix.length), 'base64')
   const { inflateRawSync } = process.getBuiltinModule('node:zlib')
@@ -68,11 +68,13 @@ export function encodeInput(input: unknown): string {
 
 /** The payload with which a client or a parent starts `workflow`. */
 export function encodeStart(
-  { daprName }: { readonly name: string; readonly daprName?: string },
+  { externalName }: { readonly name: string; readonly externalName?: string },
   input: unknown,
 ): string {
   if (input instanceof EncodedText) return input.text
-  return encodeInput(daprName === undefined ? input : { name: daprName, input: toPlainJson(input) })
+  return encodeInput(
+    externalName === undefined ? input : { name: externalName, input: toPlainJson(input) },
+  )
 }
 
 /** @param job of the workflow that gets the signal. */
@@ -83,7 +85,7 @@ export function encodeEvent(
 ): string {
   const { value } = signal
   if (value instanceof EncodedText) return value.text
-  const plain = isDaprJob(job) ? { ...signal, value: toPlainJson(value) } : signal
+  const plain = isExternalJob(job) ? { ...signal, value: toPlainJson(value) } : signal
   return encodeValue(plain, subject)!
 }
 

@@ -241,8 +241,8 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.endedWithProblem': '工作流已结束（{status}），但{error}',
   'workflow.noUnusedEvents': '工作流没有未使用的事件',
   'workflow.superseded': '该 ID 已有更晚的运行',
-  'workflow.daprNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
-  'workflow.daprRetry': '在 Dapr 工作流中，只能重试已运行一小时仍无结果的活动',
+  'workflow.externalNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
+  'workflow.externalRetry': '在 Dapr 工作流中，只能重试已运行一小时仍无结果的活动',
   'workflow.incomplete': '它的历史已不再完整保存',
   'workflow.needsStep': '它没有在某个步骤受阻；请选择要从哪个步骤重试',
   'workflow.unrecorded':

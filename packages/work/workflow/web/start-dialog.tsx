@@ -1,6 +1,7 @@
 /** The dialog that starts a workflow. */
 import { Choice, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { JsonField, parseFullName, titleOf, useVersions } from '@settee/durable/internal/web'
+import { parseFullName } from '@settee/durable/internal/client'
+import { JsonField, titleOf, useVersions } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import { linkToWorkflow, workflows } from './api.ts'
 import { TextField } from './fields.tsx'

@@ -1,7 +1,7 @@
 /** Records the actions with which an SDK answers a turn. */
 import { never } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
-import type { Begin, EntryData } from '@settee/workflow/internal/dapr'
+import type { Begin, EntryData } from '@settee/workflow/internal/external'
 import { endWait, recordResult } from './inputs.ts'
 import type { Instance } from './instance.ts'
 import type { Action, Timer, TurnResponse } from './messages.ts'

@@ -1,7 +1,7 @@
 /** The activities that one attempt of a workflow has handed to the application. */
 import type { Problem } from '@settee/durable/internal/core'
 import { writeTrace, type Clock, type RequestContext } from '@settee/kit/internal'
-import type { Operation } from '@settee/workflow/internal/dapr'
+import type { Operation } from '@settee/workflow/internal/external'
 import { actionOf } from './events.ts'
 import type { Instance } from './instance.ts'
 import type { ActivityResponse } from './messages.ts'

@@ -1,5 +1,9 @@
 /** Turns the operations of a history into the events that an SDK replays. */
-import { decodeResult, type Operation, type WorkflowResult } from '@settee/workflow/internal/dapr'
+import {
+  decodeResult,
+  type Operation,
+  type WorkflowResult,
+} from '@settee/workflow/internal/external'
 import type { Failure, HistoryEvent, StatusName } from './messages.ts'
 import { appOfJob, failureOf, readFailure, readTerminationOutput, readValueText } from './stored.ts'
 import type { DaprSignal, Start, StoredAction } from './stored.ts'

@@ -1,6 +1,6 @@
 /** Records what happens to a workflow between its turns: signals, timers and results of activities. */
 import { randomUUID } from 'node:crypto'
-import { historyFormat, type Operation } from '@settee/workflow/internal/dapr'
+import { historyFormat, type Operation } from '@settee/workflow/internal/external'
 import { readReply } from './events.ts'
 import type { Instance } from './instance.ts'
 import type { ActivityResponse } from './messages.ts'

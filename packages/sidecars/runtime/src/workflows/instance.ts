@@ -9,14 +9,14 @@
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
-import { History, readEntry, writeRecord } from '@settee/workflow/internal/dapr'
+import { History, readEntry, writeRecord } from '@settee/workflow/internal/external'
 import type {
   Entry,
   EntryData,
   EntryOf,
   Operation,
   WorkflowResult,
-} from '@settee/workflow/internal/dapr'
+} from '@settee/workflow/internal/external'
 import {
   actionOf,
   beginEventOf,

@@ -2,14 +2,14 @@
 import { decodeReply, type Reply } from '@settee/scheduler/internal/long-history'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import {
-  daprPrefix,
+  externalPrefix,
   decodeValue,
-  isDaprText,
+  isExternalText,
   jobNameOf,
   jobPrefix,
-} from '@settee/workflow/internal/dapr'
-import { readDaprText, writeDaprText } from '@settee/workflow/internal/dapr'
-import type { Signal, Summary } from '@settee/workflow/internal/dapr'
+} from '@settee/workflow/internal/external'
+import { readExternalText, writeExternalText } from '@settee/workflow/internal/external'
+import type { Signal, Summary } from '@settee/workflow/internal/external'
 import { failure, type Failure, type Timer } from './messages.ts'
 
 /** The first line of a payload. @format */
@@ -88,11 +88,11 @@ const maxFailureTextLength = 2 ** 15
 const maxCauseCount = 5
 
 export function jobOfApp(appId: string): string {
-  return jobNameOf({ name: daprPrefix + appId, version: '1' })
+  return jobNameOf({ name: externalPrefix + appId, version: '1' })
 }
 
 export function appOfJob(job: string): string {
-  return job.slice(jobPrefix.length, job.indexOf('@')).replace(daprPrefix, '')
+  return job.slice(jobPrefix.length, job.indexOf('@')).replace(externalPrefix, '')
 }
 
 export function isTooLarge(value = ''): boolean {
@@ -100,13 +100,13 @@ export function isTooLarge(value = ''): boolean {
 }
 
 export function writeStart(head: StartHead, input: string | undefined): string {
-  return writeDaprText('start', head, input)
+  return writeExternalText('start', head, input)
 }
 
 /** TypeScript and operators start a workflow with the input `{ name, input }`. */
 export function readStart(payload: string): Start {
-  if (isDaprText(payload)) {
-    const { head, value } = readDaprText<StartHead>(payload)
+  if (isExternalText(payload)) {
+    const { head, value } = readExternalText<StartHead>(payload)
     return { name: '', ...head, input: value }
   }
   const [start] = (payload === '' ? [] : decodeValue(payload)) as (Record<string, unknown> | null)[]
@@ -115,18 +115,18 @@ export function readStart(payload: string): Start {
 }
 
 export function writeValueText(value: string | undefined): string | undefined {
-  return value === undefined ? undefined : writeDaprText('value', undefined, value)
+  return value === undefined ? undefined : writeExternalText('value', undefined, value)
 }
 
 export function readValueText(text: string | undefined): string | undefined {
-  return text === undefined ? undefined : readDaprText(text).value
+  return text === undefined ? undefined : readExternalText(text).value
 }
 
 export function writeSignal(
   head: Omit<DaprSignal, 'at' | 'value'>,
   value: string | undefined,
 ): string {
-  return writeDaprText('signal', head, value)
+  return writeExternalText('signal', head, value)
 }
 
 /** An unreadable signal has no content, so that it does not block later ones. */
@@ -134,8 +134,8 @@ export function readDaprSignal({ at, text }: StoredSignal): DaprSignal {
   const reply = decodeReply(text)
   if (reply !== undefined) return { at, reply }
   try {
-    if (isDaprText(text)) {
-      const { head, value } = readDaprText<Omit<DaprSignal, 'reply'>>(text)
+    if (isExternalText(text)) {
+      const { head, value } = readExternalText<Omit<DaprSignal, 'reply'>>(text)
       return { ...head, at, value }
     }
     const { value, reply: _reply, ...head } = decodeValue(text) as Signal

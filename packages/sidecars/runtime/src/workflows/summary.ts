@@ -1,5 +1,5 @@
 /** Builds the summary of a Dapr workflow, from which lists and status queries are answered. */
-import type { OpenOperation, Operation } from '@settee/workflow/internal/dapr'
+import type { OpenOperation, Operation } from '@settee/workflow/internal/external'
 import type { Instance } from './instance.ts'
 import { writeValueText, type DaprSummary } from './stored.ts'
 

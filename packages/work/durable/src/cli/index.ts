@@ -11,4 +11,3 @@ export {
   renderPage,
   renderStart,
 } from './render.ts'
-export { parseFullName } from '../protocol/full-name.ts'

@@ -31,7 +31,8 @@ const pivot = saga.leaves.at(-2)!
 
 /** A point is a durable save, a call, or the effect of a call. */
 async function live(isRefused: boolean, victims: readonly string[], point: number) {
-  const world = new World(1, 0)
+  // With a few seeds in a hundred, a worker also loses its attempt when the control plane crashes.
+  const world = new World(2, 0)
   const cluster = new TestCluster(world, [saga])
   const { machine, processes } = cluster
   let [goal, pointCount, lastMs] = ['it ends', 0, 0]

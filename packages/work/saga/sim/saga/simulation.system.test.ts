@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { simulateSeed } from './simulate.ts'
 
-const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 14]
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8, 13, 14]
 
 it(`sagas complete or are fully compensated under faults, for ${seeds.length} seeds`, async () => {
   const met: string[] = []

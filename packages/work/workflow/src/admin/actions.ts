@@ -112,7 +112,7 @@ export async function retry(action: Action, step = ''): Promise<Outcome> {
 }
 
 function explainNoRetry(history: History, key: string): string {
-  if (history.isDapr) return messageCatalog.format('workflow.daprRetry')
+  if (history.isExternal) return messageCatalog.format('workflow.externalRetry')
   return messageCatalog.format('workflow.notRetryable', { key })
 }
 
@@ -121,7 +121,7 @@ function planRetry(found: Firing, history: History, step: string): Request {
   const retrying = isOpen(found) ? findRetryingSteps(found) : []
   if (step === '' && retrying.length === 0)
     throw refusalError(
-      messageCatalog.format(history.isDapr ? 'workflow.daprRetry' : 'workflow.needsStep'),
+      messageCatalog.format(history.isExternal ? 'workflow.externalRetry' : 'workflow.needsStep'),
     )
   const key = step === '' ? retrying[0]! : resolveKey(history, step)
   if (step === '' && needsJudgement(history, key))

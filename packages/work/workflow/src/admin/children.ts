@@ -15,7 +15,7 @@ export interface Child extends Identity {
 const startTimeoutMs = 3000
 const pollIntervalMs = 20
 
-/** An activity that another Dapr application runs is a step with a firing of its own. */
+/** In an external workflow, a step that another application runs has a firing of its own. */
 export function hasChild({ kind, target }: Begin): boolean {
   return kind === 'child' || (kind === 'step' && target !== undefined)
 }

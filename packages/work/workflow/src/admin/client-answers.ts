@@ -13,22 +13,12 @@ import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
 import { examineCancel } from './cancel.ts'
-import { answerDaprQuery, isDaprQuery } from './dapr-answers.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { awaitsEvent } from './views.ts'
 
 const groupsByStatus = { running: 'open', ...Object.fromEntries(endings.map((one) => [one, one])) }
 
 export const workflowQueries: ClientQueries = defineClientQueries(createAnswers)
-
-export function answerWorkflowQuery(
-  instances: Instances,
-  job: string,
-  json: string,
-): Promise<string> {
-  if (isDaprQuery(job, json)) return answerDaprQuery(instances, job, json)
-  return workflowQueries.answer(instances, job, json)
-}
 
 function createAnswers(instances: Instances): ClientAnswers {
   return {

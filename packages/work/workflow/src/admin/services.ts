@@ -3,7 +3,6 @@ import { sharedServices } from '@settee/durable/internal/admin'
 import type { Service } from '@settee/durable/internal/server'
 import { applyService } from './bulk.ts'
 import { workflowQueries } from './client-answers.ts'
-import { preparePurgeService } from './dapr-purge.ts'
 import { handlerServices } from './handlers.ts'
 import { historiesService } from './history-pages.ts'
 import { findReplyService } from './missed-replies.ts'
@@ -17,7 +16,6 @@ export const services: readonly Service[] = [
   applyService,
   findReplyService,
   historiesService,
-  preparePurgeService,
   terminateChildService,
   workflowQueries.service,
 ]

@@ -1,7 +1,8 @@
 /** Replays the open workflows of a control plane against the files of `settee workflow check`. */
 import { resolve } from 'node:path'
 import type { ApiClient } from '@settee/boot/internal/cli'
-import { parseFullName, importSource } from '@settee/durable/internal/cli'
+import { importSource } from '@settee/durable/internal/cli'
+import { parseFullName } from '@settee/durable/internal/client'
 import { messageOf, several } from '@settee/kit/internal'
 import { workflowApi, type HistoryPart } from '../api.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'

@@ -20,8 +20,8 @@ export interface InternalWorkflow<Input = never, Result = unknown> extends Workf
   readonly run: (flow: never, input: Input) => Promise<Result>
   readonly usesOf: (ctx: AppContext) => unknown
   readonly schema: StandardSchema<unknown> | undefined
-  /** Set by `daprWorkflow`: the name under which the application has registered it. */
-  readonly daprName?: string
+  /** Of an external workflow: the name under which the application has registered it. */
+  readonly externalName?: string
 }
 
 /** Options of `defineWorkflow`. */

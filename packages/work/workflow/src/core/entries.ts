@@ -8,6 +8,7 @@
  */
 import type { StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
+import { externalEntryKind, type externalMark, type ExternalEntry } from '../external/format.ts'
 
 export const historyFormat = 1
 
@@ -33,22 +34,8 @@ export interface Begin {
   readonly mayBeUnused?: readonly string[]
   /** The other workflow of a `child`, `start` or `signal`. */
   readonly target?: { readonly job: string; readonly id: string }
-  /** In a Dapr workflow: the action that began the operation. The value is its input. */
+  /** In an external workflow: the action that began the operation. The value is its input. */
   readonly action?: object
-}
-
-/**
- * What only the history of a Dapr workflow has. `turn`: the SDK has processed `count` new events, and
- * `size` entries follow for its actions. `status`: the value is the custom status. `fired`: the
- * timer `key` is due, after an event has ended its wait.
- */
-export interface DaprEntry {
-  readonly is: 'dapr'
-  readonly what: 'turn' | 'status' | 'fired'
-  readonly key?: string
-  readonly count?: number
-  readonly size?: number
-  readonly version?: { readonly name?: string | undefined; readonly patches: readonly string[] }
 }
 
 /** How one attempt of a step or compensation ended. The value is its result or its error. */
@@ -86,7 +73,7 @@ export interface Close {
   readonly how: 'returned' | 'failed' | 'cancelled' | 'continued'
   readonly reason?: string
   readonly job?: string
-  /** In a Dapr workflow: the indexes of the processed signals that the next generation gets again. */
+  /** In an external workflow: the indexes of the processed signals that the next generation gets again. */
   readonly kept?: readonly number[]
 }
 
@@ -97,10 +84,10 @@ export type EntryData = { readonly value?: string | undefined } &
         readonly is: 'start'
         readonly format: number
         readonly seed: string
-        readonly isDapr?: true
+        readonly [externalMark]?: true
       }
     | Begin
-    | DaprEntry
+    | ExternalEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
     | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
     /** The value is a note that the running attempt has stored. */
@@ -134,8 +121,8 @@ export interface Signal {
   /**
    * `retry` repeats a waiting step or compensation now, and rewinds to a step that has ended. `skip`
    * ends a step, compensation or sleep. `dismiss` drops the events that are invalid. A `cancel` with
-   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect. Only a
-   * Dapr workflow gets `suspend` and `resume`.
+   * the `key` of a pivot step says that the step, whose outcome is unknown, had no effect. Only an
+   * external workflow gets `suspend` and `resume`.
    */
   readonly order?: 'cancel' | 'retry' | 'skip' | 'dismiss' | 'suspend' | 'resume'
   readonly key?: string
@@ -149,12 +136,12 @@ export interface Signal {
 }
 
 // prettier-ignore
-export const entryKinds: Record<Exclude<Entry['is'], 'dapr'>, true> = {
+export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is']>, true> = {
   start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
   cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
 }
 
-const readableKinds = { ...entryKinds, dapr: true }
+const readableKinds = { ...entryKinds, [externalEntryKind]: true }
 
 /** Writes an object as one line of JSON, followed by its `value`. */
 export function writeRecord(record: { readonly value?: string | undefined }): string {

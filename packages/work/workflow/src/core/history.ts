@@ -1,5 +1,6 @@
 /** The state that follows from a workflow's entries. It needs none of the workflow's code. */
 import { stepKeyOf } from '@settee/durable/internal/text'
+import { externalEntryKind, externalMark } from '../external/format.ts'
 import { readEntry, type Entry, type EntryOf } from './entries.ts'
 import { Operation } from './operation.ts'
 
@@ -48,10 +49,10 @@ export class History {
     return this.close?.how === 'failed' || this.close?.how === 'cancelled'
   }
 
-  /** Whether a Dapr SDK runs the workflow's code. */
-  get isDapr(): boolean {
+  /** Whether an external engine runs the workflow's code. */
+  get isExternal(): boolean {
     const [start] = this.script
-    return start?.is === 'start' && start.isDapr === true
+    return start?.is === 'start' && start[externalMark] === true
   }
 
   /** Accepts the key of a compensation too. */
@@ -90,7 +91,7 @@ export class History {
         return this.#rewind(this.operations.get(entry.key)!.position)
       case 'close':
         return this.#close(entry)
-      case 'dapr':
+      case externalEntryKind:
         return undefined
       case 'finish':
         return (this.finish = entry)

@@ -26,7 +26,7 @@ export function findRetryPoints(history: History): Map<string, string> {
 }
 
 function findGeneralRefusal(history: History): string | undefined {
-  if (history.isDapr) return messageCatalog.format('workflow.daprNoRewind')
+  if (history.isExternal) return messageCatalog.format('workflow.externalNoRewind')
   if (history.cancellation !== undefined && history.finish === undefined)
     return messageCatalog.format('workflow.cancelling')
   if (history.close?.how === 'continued') return messageCatalog.format('workflow.continues')

@@ -1,5 +1,5 @@
 /**
- * The stored form of the values of Dapr workflows. For Dapr, a value is any text, and usually JSON.
+ * The stored form of the values of external workflows. Such a value is any text, and usually JSON.
  * It is stored unchanged after a line of its own, and parsed only for operators and TypeScript.
  *
  *     j                               a result, the input of an activity, or a custom status
@@ -10,29 +10,31 @@
  */
 import { reusingPrefix } from '@settee/scheduler/internal/long-history'
 
-const daprPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
+const externalPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
 
-export interface DaprText<Head> {
+export interface ExternalText<Head> {
   readonly head: Head
   readonly value: string | undefined
 }
 
 /** No output of `encodeValue` starts like these texts. */
-export function isDaprText(text: string): boolean {
+export function isExternalText(text: string): boolean {
   const [first] = text
-  return first === daprPrefixes.value || first === daprPrefixes.signal || first === reusingPrefix
+  return (
+    first === externalPrefixes.value || first === externalPrefixes.signal || first === reusingPrefix
+  )
 }
 
-export function writeDaprText(
-  kind: keyof typeof daprPrefixes,
+export function writeExternalText(
+  kind: keyof typeof externalPrefixes,
   head: object | undefined,
   value: string | undefined,
 ): string {
-  const line = daprPrefixes[kind] + (head === undefined ? '' : JSON.stringify(head))
+  const line = externalPrefixes[kind] + (head === undefined ? '' : JSON.stringify(head))
   return value === undefined ? line : `${line}\n${value}`
 }
 
-export function readDaprText<Head extends object>(text: string): DaprText<Partial<Head>> {
+export function readExternalText<Head extends object>(text: string): ExternalText<Partial<Head>> {
   const lineEnd = text.indexOf('\n')
   const line = text.slice(1, lineEnd < 0 ? undefined : lineEnd)
   const head = (line === '' ? {} : JSON.parse(line)) as Partial<Head>
@@ -40,11 +42,11 @@ export function readDaprText<Head extends object>(text: string): DaprText<Partia
 }
 
 /** Returns what `decodeValue` returns for the same kind of text of any other workflow. */
-export function decodeDaprValue(text: string): unknown {
-  const { head, value } = readDaprText<{ readonly name: string }>(text)
+export function decodeExternalValue(text: string): unknown {
+  const { head, value } = readExternalText<{ readonly name: string }>(text)
   const parsed = value === undefined || value === '' ? undefined : parseExactly(value)
-  if (text.startsWith(daprPrefixes.value)) return parsed
-  if (text.startsWith(daprPrefixes.signal)) return { ...head, value: parsed }
+  if (text.startsWith(externalPrefixes.value)) return parsed
+  if (text.startsWith(externalPrefixes.signal)) return { ...head, value: parsed }
   return [{ name: head.name, ...(parsed !== undefined && { input: parsed }) }]
 }
 

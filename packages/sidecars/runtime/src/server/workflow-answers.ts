@@ -1,15 +1,13 @@
-/** Answers the queries of dapr/queries.ts. The scheduler has checked the access rules. */
+/** Answers the queries of workflows/queries.ts. The scheduler has checked the access rules. */
 import { isOpen } from '@settee/durable/internal/admin'
 import { splitName, type Instances } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import { decodeValue, isExternalJob, isExternalText } from '@settee/workflow/internal/external'
+import type { WorkflowExtension } from '@settee/workflow/internal/module'
 import * as v from 'valibot'
-import { joinSignal } from '../dapr/queries.ts'
-import type { DaprQuery, RunCursor, RunHead, RunPage } from '../dapr/queries.ts'
-import { isDaprText } from '../dapr/texts.ts'
-import { badOption } from '../errors.ts'
-import { isDaprJob } from '../job.ts'
-import { decodeValue } from '../values.ts'
-import { findRun, purge } from './dapr-purge.ts'
+import { joinSignal } from '../workflows/queries.ts'
+import type { DaprQuery, RunCursor, RunHead, RunPage } from '../workflows/queries.ts'
+import { findRun, preparePurgeService, purge } from './workflow-purge.ts'
 
 /** In characters. With all escapes, a page still fits into a frame. */
 const maxPageLength = 2 ** 18
@@ -30,17 +28,19 @@ const querySchema = v.pipe(
   ]),
 )
 
-export function isDaprQuery(job: string, json: string): boolean {
-  return isDaprJob(job) && json.startsWith('{"dapr":')
+export const daprExtension: WorkflowExtension = {
+  answerQuery(instances, job, json) {
+    const parsed = isExternalJob(job) ? v.safeParse(querySchema, json) : undefined
+    return parsed?.success ? answerDaprQuery(instances, job, parsed.output) : undefined
+  },
+  services: [preparePurgeService],
 }
 
-export async function answerDaprQuery(
+async function answerDaprQuery(
   instances: Instances,
   job: string,
-  json: string,
+  query: DaprQuery,
 ): Promise<string> {
-  const { success, output: query } = v.safeParse(querySchema, json)
-  if (!success) throw badOption('this server does not understand the query')
   const identity = { name: splitName({ name: job }).name, id: query.id }
   if (query.dapr === 'purge') return JSON.stringify(await purge(instances, identity, query))
   return JSON.stringify(await readPage(instances, await findRun(instances, identity), query))
@@ -97,7 +97,7 @@ function headOf(firing: Firing, entryCount: number): RunHead {
 }
 
 function withoutInput(payload: string): string {
-  if (payload === '' || isDaprText(payload)) return payload.split('\n', 1)[0]!
+  if (payload === '' || isExternalText(payload)) return payload.split('\n', 1)[0]!
   const [start] = decodeValue(payload) as ({ readonly name?: unknown } | null | undefined)[]
   return JSON.stringify([{ name: typeof start?.name === 'string' ? start.name : '' }])
 }

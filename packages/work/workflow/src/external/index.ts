@@ -1,12 +1,11 @@
-/** What `@settee/runtime` needs to run Dapr workflows in the formats of this package. */
+/** What an external engine needs to run workflows in the formats of this package. */
 export { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
 export type { Begin, Entry, EntryData, EntryOf, Signal } from '../core/entries.ts'
 export { History } from '../core/history.ts'
 export type { Operation } from '../core/operation.ts'
 export { decodeResult, decodeSummary, encodeResult, encodeSummary } from '../core/summary.ts'
 export type { OpenOperation, Summary, WorkflowResult } from '../core/summary.ts'
-export { daprPrefix, jobNameOf, jobPrefix } from '../job.ts'
+export { jobNameOf, jobPrefix } from '../job.ts'
 export { decodeValue, EncodedText } from '../values.ts'
-export { splitSignal } from './queries.ts'
-export type { DaprQuery, PurgeResponse, RunCursor, RunHead, RunPage } from './queries.ts'
-export { isDaprText, readDaprText, writeDaprText } from './texts.ts'
+export { externalPrefix, isExternalJob } from './format.ts'
+export { isExternalText, readExternalText, writeExternalText } from './texts.ts'

@@ -10,11 +10,16 @@ import type { Identity } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
 import { isErased, type Firing } from '@settee/scheduler/internal/module'
-import { History } from '../core/history.ts'
-import type { DaprQuery, PurgeResponse } from '../dapr/queries.ts'
-import { childOf, hasChild, isChildOf, waitForStarts } from './children.ts'
-import { recordingsOf } from './recording.ts'
-import { stopFiring } from './terminate.ts'
+import { History } from '@settee/workflow/internal/external'
+import {
+  childOf,
+  hasChild,
+  isChildOf,
+  recordingsOf,
+  stopFiring,
+  waitForStarts,
+} from '@settee/workflow/internal/external-admin'
+import type { DaprQuery, PurgeResponse } from '../workflows/queries.ts'
 
 type Options = Pick<Extract<DaprQuery, { dapr: 'purge' }>, 'isRecursive' | 'isForced'>
 
