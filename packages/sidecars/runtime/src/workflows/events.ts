@@ -8,7 +8,7 @@ import type { Failure, HistoryEvent, StatusName } from './messages.ts'
 import { appOfJob, failureOf, readFailure, readTerminationOutput, readValueText } from './stored.ts'
 import type { DaprSignal, Start, StoredAction } from './stored.ts'
 
-export interface Ending {
+export interface DaprEnding {
   readonly status: StatusName
   readonly result?: string | undefined
   readonly failure?: Failure | undefined
@@ -62,7 +62,7 @@ export function endEventOf(operation: Operation, reply: DaprSignal['reply']): Hi
     : { taskCompleted: { id, result, executionId } }
 }
 
-function readOutcome({ outcome }: Operation): Omit<Ending, 'status'> {
+function readOutcome({ outcome }: Operation): Omit<DaprEnding, 'status'> {
   const { status, value } = outcome!
   return status === 'failed' ? { failure: readFailure(value!) } : { result: readValueText(value) }
 }
@@ -70,7 +70,7 @@ function readOutcome({ outcome }: Operation): Omit<Ending, 'status'> {
 export function readReply(
   { begin }: Operation,
   reply: NonNullable<DaprSignal['reply']>,
-): Omit<Ending, 'status'> {
+): Omit<DaprEnding, 'status'> {
   const subject = `the workflow with the id "${begin.target!.id}"`
   if (reply.kind === 'done') return {}
   const ending = reply.kind === 'ended' ? endingOf(decodeResult(reply.result)) : undefined
@@ -82,7 +82,7 @@ export function readReply(
   return { failure: failureOf('Refused', reply.result || `${subject} is ${reply.kind}`) }
 }
 
-export function endingOf({ status, value, reason = '' }: WorkflowResult): Ending {
+export function endingOf({ status, value, reason = '' }: WorkflowResult): DaprEnding {
   if (status === 'succeeded') return { status: 'COMPLETED', result: readValueText(value) }
   if (status === 'cancelled')
     return { status: 'TERMINATED', result: value && readTerminationOutput(value) }

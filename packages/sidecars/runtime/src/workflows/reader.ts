@@ -6,11 +6,11 @@ import { decodeResult, decodeSummary } from '@settee/workflow/internal/external'
 import type { DaprQuery, RunCursor, RunHead, RunPage } from './queries.ts'
 import { splitSignal } from './queries.ts'
 import { runtimeError } from '../errors.ts'
-import { endingOf, type Ending } from './events.ts'
+import { endingOf, type DaprEnding } from './events.ts'
 import { Instance, type Identity } from './instance.ts'
 import { appOfJob, jobOfApp, readStart, readValueText, type DaprSummary } from './stored.ts'
 
-export interface WorkflowState extends Ending {
+export interface WorkflowState extends DaprEnding {
   readonly id: string
   readonly name: string
   readonly hasEnded: boolean
@@ -128,10 +128,10 @@ async function readRun(
   }
 }
 
-function readEnding({ state }: RunHead, result: string): Ending {
+function readEnding({ state }: RunHead, result: string): DaprEnding {
   return state === 'terminated' ? { status: 'TERMINATED' } : endingOf(decodeResult(result))
 }
 
-function openStatusOf(summary: DaprSummary['dapr'], isContinued = false): Ending['status'] {
+function openStatusOf(summary: DaprSummary['dapr'], isContinued = false): DaprEnding['status'] {
   return summary?.state ?? (summary?.startedAt !== undefined || isContinued ? 'RUNNING' : 'PENDING')
 }

@@ -10,6 +10,7 @@ import {
   type SetteeError,
 } from '@settee/kit/internal'
 import { checkId, watchWaitMs } from '@settee/scheduler/internal/durable'
+import { buildCancellation } from '../core/cancellation.ts'
 import type { SagaEvent } from '../definition/event.ts'
 import { stepMessages } from '../message-catalog.ts'
 import { cursorPattern, maxListLimit, type Refusal, type Responses } from '../protocol/queries.ts'
@@ -109,7 +110,7 @@ export class DurableClient {
     const { reason = 'no reason was given' } = options
     if (typeof reason !== 'string' || reason.length > maxReasonLength)
       throw badInput(this.#kind, `reason must be a string of at most ${maxReasonLength} characters`)
-    const order = { order: 'cancel', value: reason, by: this.#ctx.identity.name }
+    const order = buildCancellation(reason, this.#ctx.identity.name)
     const call = this.#buildCall(definition, id, order)
     const result: { refusal?: Refusal; isDuplicate?: true; outcome?: string } =
       await (currentContext().xid === undefined

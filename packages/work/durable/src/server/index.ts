@@ -11,5 +11,11 @@ export { attachKind, type Instances, type Service } from './attach-kind.ts'
 export { durationBuckets } from './counters.ts'
 export { pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
 export { Monitor } from './monitor.ts'
-export { hasUnhandledEvents, problemOf, sanitize, unreadable } from './problem.ts'
+export {
+  hasUnhandledEvents,
+  problemOf,
+  reportedProblemOf,
+  sanitize,
+  unreadable,
+} from './problem.ts'
 export { keepUndelivered } from './undelivered.ts'

@@ -7,21 +7,28 @@ const maxMessageLength = 1000
 
 export const unreadable = 'the data that the worker stored cannot be read'
 
-/**
- * Whether the stored problem lists unused events. The text of a problem's message cannot match this
- * search by accident, because JSON escapes the quotes in it.
- */
-export function hasUnhandledEvents({ memory }: Firing): boolean {
-  return memory!.trouble.includes('"events":[')
+export function hasUnhandledEvents(firing: Firing): boolean {
+  return Array.isArray(reportedProblemOf(firing)?.events)
 }
 
-/** Returns why the firing is stuck, or undefined if it is not. */
-export function problemOf({ phase, runs, memory }: Firing): Problem | undefined {
-  if (phase === 'dead') return { key: '', sentence: sanitize(runs[0]?.reason ?? '') }
+/** Returns why the firing is stuck, ready for display, or undefined if it is not. */
+export function problemOf(firing: Firing): Problem | undefined {
+  const { phase, runs } = firing
+  const problem =
+    phase === 'dead' ? { key: '', sentence: runs[0]?.reason ?? '' } : reportedProblemOf(firing)
+  return problem && { ...problem, sentence: sanitize(problem.sentence) }
+}
+
+/** Returns the problem of the last checkpoint. Its message may contain secrets. */
+export function reportedProblemOf({ memory }: Firing): Problem | undefined {
   if (memory!.trouble === '') return undefined
   try {
-    const { key, sentence } = JSON.parse(memory!.trouble) as Problem
-    return { key: key.toWellFormed(), sentence: sanitize(sentence) }
+    const problem = JSON.parse(memory!.trouble) as Problem
+    return {
+      ...problem,
+      key: problem.key.toWellFormed(),
+      sentence: problem.sentence.toWellFormed(),
+    }
   } catch {
     return { key: '', sentence: unreadable }
   }

@@ -26,7 +26,7 @@ import { describeResult, minRoomBytes, readNote, restoreResult } from './transac
 import type { CommitNote, OverflowNote } from './transaction-notes.ts'
 
 type Options = Parameters<TransactionInterceptor>[0]
-type Run = Parameters<TransactionInterceptor>[1]
+type RunTransaction = Parameters<TransactionInterceptor>[1]
 type Recorded = CommitNote | OverflowNote
 
 /** The identity of the enclosing transaction, whose replay skips the transactions inside it. */
@@ -79,7 +79,7 @@ export class StepTransactions {
     if (this.#isUndo || openClients.size > 0) await this.#settle()
   }
 
-  async run(options: Options, run: Run): Promise<unknown> {
+  async run(options: Options, run: RunTransaction): Promise<unknown> {
     // Work that a successful step has left running is not part of the step.
     if (this.#state === 'succeeded') return run()
     const { id, release } = this.#identify(options)
@@ -147,7 +147,7 @@ export class StepTransactions {
     return { id, release: () => void ordinals.free.push(ordinal) }
   }
 
-  async #commit(id: string, name: string, run: Run): Promise<unknown> {
+  async #commit(id: string, name: string, run: RunTransaction): Promise<unknown> {
     let note: CommitNote | undefined
     let isRequested = false
     const beforeCommit = async (xid: string, result: unknown): Promise<void> => {

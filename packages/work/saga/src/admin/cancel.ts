@@ -2,6 +2,7 @@
 import { hasEnded, isRunning } from '@settee/durable/internal/admin'
 import type { CancelDecision, CancelState } from '@settee/durable/internal/admin'
 import type { Refusal } from '@settee/durable/internal/client'
+import { isCancellation } from '@settee/durable/internal/core'
 import { sanitize, unreadable } from '@settee/durable/internal/server'
 import { hash53 } from '@settee/kit/internal'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
@@ -39,9 +40,7 @@ function findCancelDecision(firing: Firing, signalId: string): CancelDecision | 
 }
 
 function hasPendingCancel({ memory }: Firing, { processed }: SagaLog): boolean {
-  return memory!.signals.some(
-    ({ text }, index) => !processed.has(index) && text.startsWith('{"order":"cancel"'),
-  )
+  return memory!.signals.some((signal, index) => !processed.has(index) && isCancellation(signal))
 }
 
 function refuse(cause: Refusal['cause'], message: string): CancelDecision {

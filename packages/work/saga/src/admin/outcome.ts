@@ -4,12 +4,12 @@ import type { Firing } from '@settee/scheduler/internal/module'
 import type { SagaView } from '../api.ts'
 import { readEntry } from './log-views.ts'
 
-type Outcome = Pick<SagaView, 'status' | 'why'>
+type SagaOutcome = Pick<SagaView, 'status' | 'why'>
 
-const outcomeCache = new WeakMap<Firing, Outcome>()
+const outcomeCache = new WeakMap<Firing, SagaOutcome>()
 
 /** Returns the status and reason of a saga that has ended. */
-export function outcomeOf(firing: Firing): Outcome {
+export function outcomeOf(firing: Firing): SagaOutcome {
   if (!outcomeCache.has(firing)) {
     const finishEntry = readEntry(
       firing.memory!.entries.findLast((one) => one.includes('"is":"finish"')) ?? '',

@@ -3,6 +3,7 @@
  * a worker then applies or refuses.
  */
 import { cancel, hasEnded, isOpen, requireLive } from '@settee/durable/internal/admin'
+import { buildCancellation } from '@settee/durable/internal/core'
 import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { undoSuffix } from '@settee/durable/internal/text'
@@ -22,7 +23,7 @@ import { findProcessing } from './processing.ts'
 import { recordingsOf, type Recordings } from './recording.ts'
 import { findRetryRefusals } from './retry-rules.ts'
 
-export type Outcome = ActionResult['outcome']
+export type ActionOutcome = ActionResult['outcome']
 
 /** One action on the latest run of one workflow. */
 export interface Action {
@@ -55,7 +56,7 @@ export async function sendEvent(
   action: Action,
   event: string,
   value: unknown,
-): Promise<{ readonly outcome: Outcome; readonly isNew: boolean }> {
+): Promise<{ readonly outcome: ActionOutcome; readonly isNew: boolean }> {
   if (event === '') throw badOption('name the event to send')
   const firing = await findLive(action)
   if (hasSignal(firing, action.signalId)) return { outcome: 'waiting', isNew: false }
@@ -68,7 +69,11 @@ export async function sendEvent(
 }
 
 /** @param pivot a pivot step with an unknown outcome, which the operator knows to have had no effect. */
-export async function cancelWorkflow(action: Action, reason: string, pivot = ''): Promise<Outcome> {
+export async function cancelWorkflow(
+  action: Action,
+  reason: string,
+  pivot = '',
+): Promise<ActionOutcome> {
   const { monitor, id, by, signalId } = action
   const firing = await findLive(action)
   if (!isOpen(firing) && !hasSignal(firing, signalId)) throw endedError(firing)
@@ -77,7 +82,7 @@ export async function cancelWorkflow(action: Action, reason: string, pivot = '')
     const key = resolveKey((await action.recordings.read(firing)).history, pivot)
     return send(action, firing, { order: 'cancel', key, value })
   }
-  const text = encodeValue({ order: 'cancel', value, by }, 'the reason')!
+  const text = encodeValue(buildCancellation(value, by), 'the reason')!
   const first = await cancel(monitor, examineCancel, firing, { id, signalId, text })
   const isDecided = 'refusal' in first || first.outcome === 'accepted'
   const decision = isDecided
@@ -88,7 +93,7 @@ export async function cancelWorkflow(action: Action, reason: string, pivot = '')
 }
 
 /** Without a step, resumes a dead workflow, or repeats the attempt that a workflow is waiting for. */
-export async function retry(action: Action, step = ''): Promise<Outcome> {
+export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
   const { monitor, recordings, signalId } = action
   const { writer, durables } = monitor.scheduler
   const found = await recordings.find(action)
@@ -143,7 +148,7 @@ function needsJudgement(history: History, key: string): boolean {
   return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
 }
 
-export async function skip(action: Action, step: string, value: unknown): Promise<Outcome> {
+export async function skip(action: Action, step: string, value: unknown): Promise<ActionOutcome> {
   const firing = await findLive(action)
   if (!isOpen(firing)) throw endedError(firing)
   const { history } = await action.recordings.read(firing)
@@ -154,7 +159,7 @@ export async function skip(action: Action, step: string, value: unknown): Promis
 }
 
 /** For an ended workflow this needs no worker, because its version may no longer be deployed. */
-export async function dismiss(action: Action): Promise<Outcome> {
+export async function dismiss(action: Action): Promise<ActionOutcome> {
   const firing = await findLive(action)
   if (hasEnded(firing) || !hasUnhandledEvents(firing))
     throw refusalError(messageCatalog.format('workflow.noUnusedEvents'))
@@ -189,7 +194,7 @@ function encodeSignal({ by, signalId }: Action, signal: Request): string {
   )!
 }
 
-async function send(action: Action, firing: Firing, signal: Request): Promise<Outcome> {
+async function send(action: Action, firing: Firing, signal: Request): Promise<ActionOutcome> {
   const { monitor, id, signalId } = action
   if (!isOpen(firing)) throw endedError(firing)
   const [text, from] = [encodeSignal(action, signal), firing.memory!.entries.length]
@@ -204,7 +209,7 @@ async function awaitProcessing(
   firing: Firing,
   text: string,
   from: number,
-): Promise<Outcome> {
+): Promise<ActionOutcome> {
   const processing = await poll(action, firing, (current) => {
     const index = current.memory!.signals.findLastIndex((one) => one.text === text)
     const start = current.id === firing.id ? from : 0

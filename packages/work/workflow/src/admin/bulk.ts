@@ -8,7 +8,7 @@ import type { BulkResult } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { cancelWorkflow, createAction, dismiss, refusalError, retry, sendEvent } from './actions.ts'
-import type { Action, Outcome } from './actions.ts'
+import type { Action, ActionOutcome } from './actions.ts'
 import { workflowKind } from './kind.ts'
 import { listWorkflows, type Handlers } from './queries.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
@@ -74,7 +74,10 @@ export async function applyToMany(
 }
 
 /** Validates the options of the action before any workflow is changed. */
-function prepareAction(request: BulkRequest, why: string): (action: Action) => Promise<Outcome> {
+function prepareAction(
+  request: BulkRequest,
+  why: string,
+): (action: Action) => Promise<ActionOutcome> {
   const { action: name, step, event = '', dryRun } = request
   if (step && name !== 'retry') throw badOption('--step applies only to retry')
   if ((event || request.value) && name !== 'signal')

@@ -1,6 +1,7 @@
 /** Reads from a workflow's summary what has become of a cancellation. */
 import { isOpen, isRunning } from '@settee/durable/internal/admin'
 import type { CancelDecision, CancelState } from '@settee/durable/internal/admin'
+import { isCancellation } from '@settee/durable/internal/core'
 import { sanitize, unreadable } from '@settee/durable/internal/server'
 import { hasSignal, type Firing } from '@settee/scheduler/internal/module'
 import type { Summary } from '../core/summary.ts'
@@ -24,9 +25,7 @@ export function examineCancel(firing: Firing, signalId: string): CancelState {
   // An ended workflow that an operator has just retried still has the summary of its end.
   if (summary.status !== 'running') return { isPending: false, mayBeRefused: true }
   if (summary.isCancelled || summary.isCompensating) return accepted
-  const index = firing.memory!.signals.findLastIndex(({ text }) =>
-    text.startsWith('{"order":"cancel"'),
-  )
+  const index = firing.memory!.signals.findLastIndex(isCancellation)
   const isPending = index >= summary.seen
   // The running attempt decides, because its pivot may yet fail without effect.
   if (isPending && isRunning(firing)) return { isPending }

@@ -91,9 +91,10 @@ function findCancelOptions(firing: Firing, { cancellation, pivots }: History): s
 /** Returns the steps and compensations that wait for their next attempt or for an operator. */
 export function findRetryingSteps(firing: Firing): string[] {
   const { phase, memory } = firing
-  if (phase === 'dead' || /"kind":"(mismatch|bug)"/.test(memory!.trouble)) return []
+  const problem = problemOf(firing)
+  if (phase === 'dead' || problem?.kind === 'mismatch' || problem?.kind === 'bug') return []
   const open = readSummary(memory!.summary)?.open ?? []
   const retrying = open.filter(({ kind, until }) => kind === 'step' && until !== undefined)
-  const blockedKey = memory!.trouble.includes('"kind":"step"') ? problemOf(firing)!.key : ''
+  const blockedKey = problem?.kind === 'step' ? problem.key : ''
   return [...new Set([blockedKey, ...retrying.map(({ key }) => key)])].filter(Boolean)
 }

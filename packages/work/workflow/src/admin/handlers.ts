@@ -18,7 +18,7 @@ import type { ActionResult } from '../api.ts'
 import { badOption } from '../errors.ts'
 import { encodeInput } from '../values.ts'
 import { cancelWorkflow, createAction, dismiss, retry, sendEvent, skip } from './actions.ts'
-import type { Action, Outcome } from './actions.ts'
+import type { Action, ActionOutcome } from './actions.ts'
 import { applyToMany } from './bulk.ts'
 import { workflowKind } from './kind.ts'
 import { queryHandlers, queryHandlersById, type Handlers } from './queries.ts'
@@ -65,7 +65,7 @@ function createHandlersById(
   'show' | 'value' | 'signal' | 'cancel' | 'terminate' | 'retry' | 'skip' | 'dismiss'
 > {
   /** @param verb begins the message in the change log, and is followed by the workflow. */
-  async function act<Result extends { readonly outcome: Outcome }>(
+  async function act<Result extends { readonly outcome: ActionOutcome }>(
     { workflow, id, signalId = randomUUID() }: ActionRequest,
     { by, describe }: ApiCall,
     apply: (action: Action) => Promise<Result>,
@@ -86,7 +86,7 @@ function createHandlersById(
     verb: string,
     fields: ActionRequest,
     call: ApiCall,
-    apply: (action: Action) => Promise<Outcome>,
+    apply: (action: Action) => Promise<ActionOutcome>,
   ) =>
     act(
       fields,

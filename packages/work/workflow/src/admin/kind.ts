@@ -1,5 +1,6 @@
 /** Describes workflows to the code that they share with sagas. */
-import { hasUnhandledEvents, type Kind } from '@settee/durable/internal/server'
+import { reportedProblemOf, type Kind } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
 import { endings } from '../api.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { workflowMetrics } from '../metrics.ts'
@@ -20,15 +21,13 @@ export const workflowKind: Kind = {
   archiveHintOf: (status) => (status === 'terminated' ? 'cancelled' : `"status":"${status}"`),
   // prettier-ignore
   incidentKinds: ['dead', 'unhandledEvent', 'mismatch', 'bug', 'compensation', 'troubled', 'afterPivot'],
-  // JSON escapes the quotes in a message, so these searches cannot match by accident.
   incidentKindOf(firing) {
-    const { trouble, summary } = firing.memory!
     if (firing.phase === 'dead') return 'dead'
-    if (hasUnhandledEvents(firing)) return 'unhandledEvent'
-    const [, kind] = /"kind":"(mismatch|bug)"/.exec(trouble) ?? []
-    if (kind !== undefined) return kind
-    if (trouble.includes('!undo","')) return 'compensation'
-    return readSummary(summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
+    const { key, kind, events } = reportedProblemOf(firing) ?? {}
+    if (events !== undefined) return 'unhandledEvent'
+    if (kind === 'mismatch' || kind === 'bug') return kind
+    if (key?.endsWith(undoSuffix)) return 'compensation'
+    return readSummary(firing.memory!.summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
   },
   describeIncident(kind, reason) {
     if (kind === 'dead')

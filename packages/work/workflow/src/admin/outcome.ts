@@ -4,17 +4,17 @@ import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings, type WorkflowView } from '../api.ts'
 import { decodeResult, decodeSummary, type Summary } from '../core/summary.ts'
 
-type Outcome = Pick<WorkflowView, 'status' | 'why'>
+type WorkflowOutcome = Pick<WorkflowView, 'status' | 'why'>
 
-const outcomeCache = new WeakMap<Firing, Outcome>()
+const outcomeCache = new WeakMap<Firing, WorkflowOutcome>()
 
 /** Returns the status and reason of a workflow that has ended. */
-export function outcomeOf(firing: Firing): Outcome {
+export function outcomeOf(firing: Firing): WorkflowOutcome {
   if (!outcomeCache.has(firing)) outcomeCache.set(firing, readOutcome(firing))
   return outcomeCache.get(firing)!
 }
 
-function readOutcome(firing: Firing): Outcome {
+function readOutcome(firing: Firing): WorkflowOutcome {
   const { isContinued, result = '' } = firing.memory!
   if (isContinued === true) return { status: 'continued', why: '' }
   if (isTerminated(firing)) return { status: 'terminated', why: '' }

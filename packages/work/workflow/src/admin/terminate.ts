@@ -15,7 +15,7 @@ import { splitName, type Instances, type Monitor } from '@settee/durable/interna
 import { messageOf, sleep, systemClock } from '@settee/kit/internal'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { badOption } from '../errors.ts'
-import { endedError, type Action, type Outcome } from './actions.ts'
+import { endedError, type Action, type ActionOutcome } from './actions.ts'
 import { childOf, hasChild, isChildOf, waitForStarts, type Child } from './children.ts'
 import { recordingsOf } from './recording.ts'
 
@@ -44,7 +44,7 @@ export function requireConfirmation(withoutCleanUp: boolean): void {
 /** The outcome is `waiting` if a worker has not confirmed that it has stopped. */
 export async function terminate(
   action: Action,
-): Promise<{ readonly outcome: Outcome; readonly childCount: number }> {
+): Promise<{ readonly outcome: ActionOutcome; readonly childCount: number }> {
   const { instances } = action
   const root = await action.recordings.find(action)
   if (!isOpen(root) && !isTerminated(root)) throw endedError(root)

@@ -39,7 +39,7 @@ export interface Begin {
 }
 
 /** How one attempt of a step or compensation ended. The value is its result or its error. */
-export interface Outcome extends StepEnding {
+export interface OutcomeEntry extends StepEnding {
   readonly is: 'outcome'
   readonly key: string
 }
@@ -92,7 +92,7 @@ export type EntryData = { readonly value?: string | undefined } &
     | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
     /** The value is a note that the running attempt has stored. */
     | { readonly is: 'note'; readonly key: string }
-    | Outcome
+    | OutcomeEntry
     | End
     | { readonly is: 'patch'; readonly name: string }
     | Cancel

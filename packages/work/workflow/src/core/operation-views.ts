@@ -1,5 +1,5 @@
 /** Describes the operations of a history for operators. */
-import type { Begin, End, OperationKind, Outcome, Signal } from './entries.ts'
+import type { Begin, End, OperationKind, OutcomeEntry, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
 import { decodeResult } from './summary.ts'
@@ -7,7 +7,7 @@ import { decodeResult } from './summary.ts'
 export interface AttemptView {
   readonly startedAt: number
   readonly endedAt: number | undefined
-  readonly status: Outcome['status'] | 'running'
+  readonly status: OutcomeEntry['status'] | 'running'
   readonly error: string | undefined
 }
 

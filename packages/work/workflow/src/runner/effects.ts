@@ -1,5 +1,6 @@
 /** Builds the entries that affect other workflows, and the effects that are stored with them. */
 import { hash } from 'node:crypto'
+import { buildCancellation } from '@settee/durable/internal/core'
 import type { Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
@@ -54,7 +55,7 @@ export function effectOfBegin(
 
 export function effectOfCancel(child: Operation, history: History, identity: Identity): Effect {
   const cause = history.cancellation === undefined ? 'has ended' : 'was cancelled'
-  const text = encodeValue({ order: 'cancel', value: `its parent ${cause}` }, 'a cancellation')!
+  const text = encodeValue(buildCancellation(`its parent ${cause}`), 'a cancellation')!
   const signalId = signalIdOf(child, history, identity)
   return { kind: 'signal', tag: '', ...child.begin.target!, signalId, text, isAction: true }
 }

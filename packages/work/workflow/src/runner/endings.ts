@@ -5,9 +5,9 @@ import type { EntryData } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeError, encodeValue } from '../values.ts'
-import { describeThrown, type Ending } from './execution.ts'
+import { describeThrown, type FunctionEnding } from './execution.ts'
 
-export function judgeEnding(ending: Ending, history: History): EntryData | Problem {
+export function judgeEnding(ending: FunctionEnding, history: History): EntryData | Problem {
   if (history.cancellation !== undefined) return { is: 'close', how: 'cancelled' }
   switch (ending.how) {
     case 'returned':

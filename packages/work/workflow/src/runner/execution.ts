@@ -20,7 +20,7 @@ import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
 import { cancelledError } from './settlement.ts'
 
-export type Ending =
+export type FunctionEnding =
   | { readonly how: 'returned'; readonly value: unknown }
   /** A step has failed, or the application has thrown one of its declared errors. */
   | { readonly how: 'failed'; readonly error: unknown }
@@ -52,7 +52,7 @@ export class Execution {
   /** What the code has done in this turn. */
   requests: Request[] = []
   newPatches: string[] = []
-  ending: Ending | undefined
+  ending: FunctionEnding | undefined
   cancellation: EntryOf<'cancel'> | undefined
   /** Whether the history already has this turn. */
   isReplaying = false
@@ -133,7 +133,7 @@ export class Execution {
     return this.#inScope(currentContext(), true, run)
   }
 
-  end(ending: Ending): void {
+  end(ending: FunctionEnding): void {
     if (this.#isInTurn) this.ending ??= ending
     else this.#endAsBug(foreignAwaitMessage)
   }
