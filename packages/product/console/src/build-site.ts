@@ -36,8 +36,9 @@ const sourcePatterns = [
   'packages/platform/observe/src/{alerts/former-names,core/readings,span-tree}.ts',
   'packages/sidecars/gateway/src/{config/names,sites/protocol,sites/try-periods,status/rows}.ts',
   'packages/transactions/tx/src/admin/manual-steps.ts',
-  'packages/work/durable/src/protocol/full-name.ts',
-  'packages/work/scheduler/src/{deprecated,statuses}.ts',
+  'packages/work/durable/src/{core/step-key,protocol/full-name,text}.ts',
+  'packages/work/mq/src/protocol/topic-name.ts',
+  'packages/work/scheduler/src/statuses.ts',
 ]
 
 /**
