@@ -88,6 +88,7 @@
   ./src/http/module.ts: discovery
 '@settee/registry/nacos':
   ./src/nacos/naming.ts: type NamingOptions, serveNaming
+  ./src/compat/members.ts:
 '@settee/registry/probes':
   ./src/health/probes.ts: probe, type Probed
 '@settee/registry/registration':
@@ -288,6 +289,7 @@
     type Archive, type ArchiveCursor, type ArchivePage, archiveSettings, createModuleArchive,
     describeIncompleteSearch, explainNotFound, findArchiveIncidents, parseTimeRange,
     type RecordCodec, type RecordReader, type RecordWriter, type TimeRange
+  ./src/compat/modules.ts:
 '@settee/boot/messages':
   ./src/message-catalog.ts: bootCatalog
 '@settee/boot/testing':
@@ -600,6 +602,7 @@
     BarrierCallTracker as Passages, type RepairChoice, repairChoices, type Resource,
     type ResourceHost, runInNewBranch, type TransactionHost, txError, txMessageCatalog,
     type UndoLogKey
+  ./src/compat/peer-members.ts:
 '@settee/tx/server':
   ./src/server.ts: >-
     type CoordinatorOptions, type CoordinatorState, createTxServer, type LockWaitView,

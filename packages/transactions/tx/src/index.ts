@@ -1,4 +1,5 @@
 import './compat/at-mode.ts'
+import './compat/peer-members.ts'
 
 export { barrier, type Barrier, type BarrierKey } from './barrier/barrier.ts'
 export type { BarrierDatabase } from './barrier/drivers.ts'
