@@ -17,7 +17,10 @@ import { createManualClock, withBusinessKey } from '@settee/kit'
 import { sidecarModule } from '@settee/mesh/internal/module'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import type { Page } from 'playwright-core'
-import { startControlPlane } from '@settee/test-support/control-plane'
+import {
+  listenerAddressOf as addressOf,
+  startControlPlane,
+} from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createFileOwner } from '@settee/test-support/owner'
 import { createControlPlane } from '../../src/index.ts'
@@ -40,20 +43,13 @@ const serviceName = 'shop.AccountService:1.0@bolt'
  * it.
  */
 const maxFirstLoad = 200_000
-
-function addressOf(controlPlane: RunningApp, part: string): string {
-  return controlPlane.listeners.find(({ name }) => name === part)!.address
-}
+const onFailed = assert.ifError
 
 /** The ports of a control plane, so that a replacement can listen on them. */
 function portsOf(controlPlane: RunningApp): Record<string, string> {
   const port = (part: string): string => addressOf(controlPlane, part).split(':').at(-1)!
-  return {
-    'tx.port': port('tx'),
-    'registry.port': port('registry'),
-    'observe.port': port('observe'),
-    'http.port': port('http'),
-  }
+  const listeners = ['tx', 'registry', 'observe', 'http']
+  return Object.fromEntries(listeners.map((name) => [`${name}.port`, port(name)]))
 }
 
 // oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
@@ -92,10 +88,8 @@ describe('the console in Chromium', () => {
   before(async () => {
     folder = createTemporaryFolder(owner)
     browser = await openTestBrowser()
-    controlPlane = await startControlPlane(owner, createControlPlane(), {
-      argv: [`--data=${folder}`],
-      onFailed: assert.ifError,
-    })
+    const argv = [`--data=${folder}`]
+    controlPlane = await startControlPlane(owner, createControlPlane(), { argv, onFailed })
     shop = openTestShop(addressOf(controlPlane, 'tx'))
     page = await browser.openPage()
     await open('/')
@@ -435,11 +429,8 @@ describe('the console in Chromium', () => {
     await newcomer.getByRole('heading', { name: 'Changes' }).waitFor()
     await expectText(/The control plane has not answered since/, newcomer)
     await keepScreenshot(newcomer, 'away-unseen')
-    controlPlane = await startControlPlane(owner, createControlPlane(), {
-      settings: ports,
-      argv: [`--data=${folder}`],
-      onFailed: assert.ifError,
-    })
+    const settings = { ...ports, data: folder }
+    controlPlane = await startControlPlane(owner, createControlPlane(), { settings, onFailed })
     await page.locator('.live[data-phase=live]').waitFor()
     await expectText('the script was wrong', newcomer)
     await newcomer.context().close()
@@ -456,7 +447,7 @@ describe('the console in Chromium', () => {
   test('changes that have lost their transaction are undone or kept', async () => {
     browser.expectFailures = true
     let forgetful = await startControlPlane(owner, createControlPlane(), {
-      onFailed: assert.ifError,
+      onFailed,
     })
     const clock = createManualClock(Date.now())
     const branches = openTestShop(addressOf(forgetful, 'tx'), clock)
@@ -472,7 +463,7 @@ describe('the console in Chromium', () => {
       // The control plane kept its state only in memory, so it has lost the transactions.
       forgetful = await startControlPlane(owner, createControlPlane(), {
         settings: ports,
-        onFailed: assert.ifError,
+        onFailed,
       })
       await visitor.goto(addressOf(forgetful, 'http'))
       while (!(await visitor.getByText('2 incidents need an operator').isVisible())) {
@@ -536,10 +527,8 @@ describe('the console in Chromium', () => {
 
   test('if the control plane requires a token, the console shows a field for it', async () => {
     browser.expectFailures = true
-    const guarded = await startControlPlane(owner, createControlPlane(), {
-      argv: ['--token=sesame'],
-      onFailed: assert.ifError,
-    })
+    const argv = ['--token=sesame']
+    const guarded = await startControlPlane(owner, createControlPlane(), { argv, onFailed })
     const visitor = await browser.openPage()
     try {
       await visitor.goto(`${addressOf(guarded, 'http')}/#/transactions`)
