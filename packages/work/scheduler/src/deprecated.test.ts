@@ -73,3 +73,18 @@ it('schedule accepts { create } in place of fromContext', async () => {
 it('reasons that earlier releases have stored are recognised', () => {
   assert.equal(messageCatalog.identify('its worker is gone')?.code, 'job.workerGone')
 })
+
+it('the former callbacks are called beside the listeners', async () => {
+  const cluster = await TestCluster.start()
+  const { state } = cluster.scheduler
+  const events: string[] = []
+  const record = (event: string) => (): void => void events.push(event)
+  cluster.scheduler.partitionObserver = { onJob: record('job'), onMessage() {}, onLayout() {} }
+  state.observer = { onJob() {}, onCursor() {}, onRun() {}, onFiring: record('firing') }
+  state.onDurableEnqueued = record('enqueued')
+  state.onDurableEnded = record('ended')
+  state.listeners.add({ onDurableEnded: record('listener') })
+  await cluster.addWorker('a', { 'saga:pay@1': [{}, () => {}] })
+  await cluster.call('saga:pay@1')
+  assert.deepEqual(events, ['job', 'enqueued', 'listener', 'ended', 'firing'])
+})

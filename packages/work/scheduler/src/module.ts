@@ -24,6 +24,7 @@ import type { Admin } from './admin/routing.ts'
 import { parseJobName } from './protocol/job-name.ts'
 import { createListener } from './server/listener.ts'
 import { adminService } from './server/partition-peers.ts'
+import type { Partitioning, PartitionProvider } from './server/partitioning.ts'
 import { Scheduler, type SchedulerContext, type SchedulerLimits } from './server/scheduler.ts'
 import { shareIncidents } from './server/shared-incidents.ts'
 
@@ -125,14 +126,16 @@ export const scheduler: Module = defineModule({
   cli: () => import('./cli.ts'),
   create(ctx, config) {
     const limits = limitsOf(config)
-    const isSecondary = partitionIndexOf(ctx) > 0
+    const partitioning = createPartitioning(ctx, (): void => listener?.disconnectClients())
     const findEarlierNode = (minor?: number) => describeEarlierNode(ctx.cluster?.peers, minor)
     const openRows: NonNullable<SchedulerContext['openRows']> = (replica) =>
       openRowStore(ctx, replica)
     const meter = leaderMeter(ctx)
-    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows, isSecondary }, limits)
+    const engine = new Scheduler({ ...ctx, meter, findEarlierNode, openRows, partitioning }, limits)
     // The node has one port for the clients of all its further partitions.
-    const listener = isSecondary ? undefined : createListener(engine, ctx, config.host, config.port)
+    const listener = engine.isSecondary
+      ? undefined
+      : createListener(engine, ctx, config.host, config.port)
     let subscriptions: (() => void)[] = []
     const diskModule = ctx.modules.find(({ module }) => module.name === 'disk')
     const monitor = new JobMonitor(engine, diskModule?.instance.incidents !== undefined)
@@ -155,7 +158,7 @@ export const scheduler: Module = defineModule({
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
-        await engine.partitioning?.prepare()
+        await partitioning.prepare()
         await listener?.start()
         Object.assign(limits, limitsOf(config))
         subscriptions = [
@@ -164,10 +167,10 @@ export const scheduler: Module = defineModule({
         ]
         engine.start()
         monitor.start()
-        engine.partitioning?.onStarted()
+        partitioning.onStarted()
       },
       async stop() {
-        engine.partitioning?.onStopping()
+        partitioning.onStopping()
         for (const unsubscribe of subscriptions) unsubscribe()
         monitor.stop()
         await engine.stop()
@@ -201,6 +204,29 @@ export function schedulerOf(
 /** Returns the partition whose journal the context writes to. */
 export function partitionIndexOf({ cluster }: Pick<AppContext, 'cluster'>): number {
   return cluster !== undefined && 'partition' in cluster ? Number(cluster.partition) : 0
+}
+
+/** Delegates to the module of partitions, which is created after the scheduler or not at all. */
+function createPartitioning(
+  ctx: AppContext,
+  disconnectClients: () => void,
+): Required<Partitioning> {
+  let provider: Partial<PartitionProvider> | undefined
+  const find = (): PartitionProvider['partitioning'] | undefined => {
+    provider ??= ctx.modules.find(({ module }) => module.name === 'partition')
+      ?.instance as typeof provider
+    return provider?.partitioning
+  }
+  return {
+    index: partitionIndexOf(ctx),
+    findPeers: () => find()?.findPeers(),
+    prepare: async () => find()?.prepare?.(),
+    onStarted: () => find()?.onStarted?.(),
+    onStopping: () => find()?.onStopping?.(),
+    welcome: (worker, caller) => find()?.welcome?.(worker, caller),
+    connect: (worker) => find()?.connect?.(worker),
+    disconnectClients,
+  }
 }
 
 /** Returns the function that loads the handlers, which also serve the requests of partition 0. */

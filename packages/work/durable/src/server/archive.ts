@@ -44,11 +44,11 @@ export function createArchive(
   })
   scheduler.rowHolders.add(() => archive.unwritten())
   replica.observe(archive)
-  const { onDurableErased } = state
-  state.onDurableErased = (erasure) => {
-    if (isOfKind(kind, splitCallName(erasure.subject).job)) archive.erase(erasure)
-    else onDurableErased?.(erasure)
-  }
+  state.listeners.add({
+    onDurableErased(erasure) {
+      if (isOfKind(kind, splitCallName(erasure.subject).job)) archive.erase(erasure)
+    },
+  })
   return archive
 }
 

@@ -56,17 +56,16 @@ export function attachKind(
   const counters = new Counters(monitor, ctx.meter)
   const instances = { monitor, archive, cluster: ctx.cluster }
   const { state, durables } = scheduler
-  // The listeners of the other kind get the firings that are not of this kind.
-  const { onDurableEnqueued, onDurableEnded } = state
-  state.onDurableEnqueued = (firing) => {
-    if (isOfKind(kind, firing.job.name)) counters.countStart(firing)
-    else onDurableEnqueued?.(firing)
-  }
-  state.onDurableEnded = (firing) => {
-    if (!isOfKind(kind, firing.job.name)) return onDurableEnded?.(firing)
-    archive.add(firing)
-    counters.countEnd(firing)
-  }
+  state.listeners.add({
+    onDurableEnqueued(firing) {
+      if (isOfKind(kind, firing.job.name)) counters.countStart(firing)
+    },
+    onDurableEnded(firing) {
+      if (!isOfKind(kind, firing.job.name)) return
+      archive.add(firing)
+      counters.countEnd(firing)
+    },
+  })
   durables.queryHandlers.set(`${kind.name}:`, (job, text) => answerQuery(instances, job, text))
   let loading: ReturnType<typeof loadServices> | undefined
   scheduler.services.set(kind.name, async ({ name, request }: { name: string; request: never }) => {

@@ -50,7 +50,7 @@ export class Counters {
   }
 
   get #isLeading(): boolean {
-    return this.#monitor.scheduler.state.observer !== undefined
+    return this.#monitor.scheduler.isRunning
   }
 
   #handlesOf(job: Job): Handles {

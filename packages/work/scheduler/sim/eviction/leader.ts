@@ -61,9 +61,11 @@ export class Leader {
     const openRows = () => this.#openRows()
     this.scheduler = new Scheduler({ ...ctx, openRows } as unknown as SchedulerContext, limits)
     this.scheduler.rowHolders.add(() => this.#unarchived)
-    this.scheduler.state.onDurableEnded = (firing) => {
-      if (checker.facts.unarchived.has(firing.id)) world.spawn(this.#archive(firing))
-    }
+    this.scheduler.state.listeners.add({
+      onDurableEnded: (firing) => {
+        if (checker.facts.unarchived.has(firing.id)) world.spawn(this.#archive(firing))
+      },
+    })
     storage.recover(this.#machine)
     this.compare()
     this.scheduler.start()

@@ -61,8 +61,10 @@ export class Storage {
   #startFollower(): void {
     this.follower = createMachine(rememberedCalls)
     this.recover(this.follower)
-    this.follower.state.onDurableEnqueued = (firing) => this.#checker.onEnqueued(firing)
-    this.follower.state.onDurableEnded = (firing) => this.#checker.onEnded(firing)
+    this.follower.state.listeners.add({
+      onDurableEnqueued: (firing) => this.#checker.onEnqueued(firing),
+      onDurableEnded: (firing) => this.#checker.onEnded(firing),
+    })
   }
 }
 

@@ -38,14 +38,11 @@ export class Checker {
 
   watch(index: number, state: State): void {
     this.#states[index] = state
-    state.onDurableEnqueued = (firing) => this.#onCreated(index, firing)
-    state.observer = {
-      onJob() {},
-      onCursor() {},
-      onRun() {},
+    state.listeners.add({
+      onDurableEnqueued: (firing) => this.#onCreated(index, firing),
       onFiring: (firing) => this.#onChanged(firing),
       onSignal: ({ key, memory }) => this.messages.onStored(key, memory!.signals.at(-1)!.text),
-    }
+    })
   }
 
   /** @param apply applies the command to the partition's follower. */

@@ -129,10 +129,12 @@ export class Cluster {
     }))
     if (index > 0) return
     const { state } = leader.scheduler
-    state.onLayoutApplied = () => {
-      node.map = indexOf(state.partition!.layout)
-      queueMicrotask(() => this.onPartitioned.forEach((notify) => notify()))
-    }
+    state.listeners.add({
+      onLayoutApplied: () => {
+        node.map = indexOf(state.partition!.layout)
+        queueMicrotask(() => this.onPartitioned.forEach((notify) => notify()))
+      },
+    })
   }
 
   #mayFail(leader: Leader): void {

@@ -58,7 +58,7 @@ export class Leader {
       random: world.chance.random,
       log,
       meter: silentMeter,
-      isSecondary: index > 0,
+      partitioning: { index, findPeers: () => this.partition?.peers },
       openRows: () => this.#openRows(),
       replicate: (machine: Machine) => {
         this.#machine = machine

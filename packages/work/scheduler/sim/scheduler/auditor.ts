@@ -61,12 +61,9 @@ export class Auditor {
     this.times = new TimeModel(world)
     this.attempts = new AttemptModel(world)
     this.#long = new LongModel(world, this.state, this.attempts)
-    this.state.observer = {
-      onJob() {},
-      onCursor() {},
-      onRun() {},
+    this.state.listeners.add({
       onFiring: (one) => this.#observed.set(one.id, one),
-    }
+    })
   }
 
   /** @param atMs when the record was written. */

@@ -119,7 +119,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
           mustQueue,
         )
     }
-    state.observer?.onCursor(job)
+    state.notify('onCursor', job)
     return 1
   },
 
@@ -183,7 +183,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     run.attempts = run.attempts.slice(1 - maxStoredAttempts).concat([
       { token, worker, startedAt: state.at, endedAt: 0, ending: 'running', reason: '', traceId: '' },
     ])
-    state.observer?.onRun(run)
+    state.notify('onRun', run)
     return 1
   },
 
@@ -213,7 +213,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       state.steadyMs,
       firing.job.policy.maxAttempts,
     )
-    state.observer?.onRun(run)
+    state.notify('onRun', run)
     endFiringIfDone(state, firing)
     return 1
   },
@@ -247,7 +247,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
       signalsLength: signalsLength + text.length + signalOverhead,
     })
     if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0)) fire(state, firing)
-    state.observer?.onSignal?.(firing)
+    state.notify('onSignal', firing)
     return 1
   },
 
@@ -286,8 +286,8 @@ function enqueue(state: State, name: string, content: Content<'call'>): number {
   const firing = makeFiring(++state.lastFiringId, state.jobOf(job), cause, at || state.at, content)
   state.recentCalls.set(name, firing.id)
   addOpenFiring(state, firing)
-  if (firing.memory !== undefined) state.onDurableEnqueued?.(firing)
-  if (at > state.at) state.observer?.onFiring(firing)
+  if (firing.memory !== undefined) state.notify('onDurableEnqueued', firing)
+  if (at > state.at) state.notify('onFiring', firing)
   else fire(state, firing)
   return firing.id
 }
@@ -295,7 +295,7 @@ function enqueue(state: State, name: string, content: Content<'call'>): number {
 function markJobChanged(state: State, job: Job): number {
   job.version++
   activateQueued(state, job)
-  state.observer?.onJob(job)
+  state.notify('onJob', job)
   return 1
 }
 
@@ -307,7 +307,7 @@ function recordUnfiredTime(
 ): void {
   const firing = Object.assign(makeFiring(++state.lastFiringId, job, 'time', at), outcome)
   addToHistory(state, firing)
-  state.observer?.onFiring(firing)
+  state.notify('onFiring', firing)
 }
 
 function firingsOf(state: State, { job, firing }: Content<'retry'>): Firing[] {

@@ -40,7 +40,7 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
   erasures.delete(name)
   erasures.set(name, at)
   if (erasures.size > maxErasures) erasures.delete(erasures.keys().next().value!)
-  state.onDurableErased?.({ subject: name, at })
+  state.notify('onDurableErased', { subject: name, at })
   return 1
 }
 

@@ -152,12 +152,12 @@ export function stopRun(state: State, run: Run, why: Run['stop']): void {
     state.steadyMs,
     Infinity,
   )
-  state.observer?.onRun(run)
+  state.notify('onRun', run)
 }
 
 export function dropRun(state: State, run: Run): void {
   state.leases.remove(run)
-  state.observer?.onRun(run)
+  state.notify('onRun', run)
 }
 
 /** Ends the firing or marks it dead, once all its runs are done or dead. */
@@ -175,18 +175,18 @@ export function endFiringIfDone(state: State, firing: Firing): void {
     closeFiring(state, firing, 'succeeded')
   } else if (stop === '') setPhase(firing, 'dead')
   else closeFiring(state, firing, stop as FiringPhase)
-  state.observer?.onFiring(firing)
+  state.notify('onFiring', firing)
   activateQueued(state, job)
   if (!startsDelay) return
   job.cursor = Math.max(job.cursor, state.at)
-  state.observer?.onCursor(job)
+  state.notify('onCursor', job)
 }
 
 function suspend(state: State, firing: Firing): void {
   firing.runs = emptyList
   setPhase(firing, 'deferred')
   if (hasUnseenSignal(firing.memory!)) fire(state, firing)
-  else state.observer?.onFiring(firing)
+  else state.notify('onFiring', firing)
 }
 
 /** Updates the stored data of an open durable firing. */
@@ -226,7 +226,7 @@ function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   removeOpenFiring(state, firing)
   if (isLong(firing)) retireLong(state, firing)
   else addToHistory(state, firing)
-  if (firing.memory !== undefined) state.onDurableEnded?.(firing)
+  if (firing.memory !== undefined) state.notify('onDurableEnded', firing)
 }
 
 function isLive({ phase }: Firing): boolean {

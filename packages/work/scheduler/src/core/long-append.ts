@@ -134,7 +134,7 @@ function continueAsNew(
   Object.assign(run.attempts.at(-1)!, { endedAt: state.at, ending: 'succeeded' })
   run.stop = ''
   state.leases.settle(run, { kind: 'ack', afterMs: 0, reason: '' }, state.steadyMs, Infinity)
-  state.observer?.onRun(run)
+  state.notify('onRun', run)
   endFiringIfDone(state, firing)
   openLong(state, { job, cause, key, payload, trace, at: 0, priority }, inherited)
 }

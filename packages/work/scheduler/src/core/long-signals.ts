@@ -112,7 +112,7 @@ export function addSignal(state: State, firing: LongFiring, text: string, at = s
   })
   if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0))
     fire(state, firing, true)
-  state.observer?.onSignal?.(firing)
+  state.notify('onSignal', firing)
 }
 
 export function addReply(state: State, firing: LongFiring, reply: Reply): void {

@@ -42,8 +42,8 @@ export function openLong(state: State, origin: Origin, fields: Partial<LongMemor
   const name = callName(job, key)
   if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, id)
   addOpenFiring(state, firing)
-  state.onDurableEnqueued?.(firing)
-  if (at > state.at) state.observer?.onFiring(firing)
+  state.notify('onDurableEnqueued', firing)
+  if (at > state.at) state.notify('onFiring', firing)
   else fire(state, firing, true)
   return firing
 }

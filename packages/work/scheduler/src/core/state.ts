@@ -186,24 +186,35 @@ export interface Attempt {
   traceId: string
 }
 
-/** Called in the middle of a command, so an observer must not change the state. */
-export interface Observer {
+/**
+ * A listener is called in the middle of a command, so it must not change the state. One that is added
+ * before the journal opens is also called during the replay and on a follower.
+ */
+export interface StateListener {
   /** The job was defined, changed, paused, resumed or removed. */
-  onJob(job: Job): void
+  onJob?(job: Job): void
   /** The job's next time may have changed. */
-  onCursor(job: Job): void
+  onCursor?(job: Job): void
   /** The firing was deferred, has died or has ended. */
-  onFiring(firing: Firing): void
+  onFiring?(firing: Firing): void
   /** An attempt has started, must stop, or has ended. */
-  onRun(run: Run): void
+  onRun?(run: Run): void
   /** A durable firing has a new signal. */
   onSignal?(firing: Firing): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void
   /** The outbox has a new message to the firing with this `callName`. */
   onMessage?(name: string): void
-  onLayout?(): void
+  /** The partitions have a new layout. */
+  onLayoutApplied?(): void
+  onDurableEnqueued?(firing: Firing): void
+  onDurableEnded?(firing: Firing): void
+  /** The firings whose `callName` is `subject` were erased. */
+  onDurableErased?(erasure: { subject: string; at: number }): void
 }
+
+type Events = Required<StateListener>
+type Observer = StateListener & Pick<Events, 'onJob' | 'onCursor' | 'onFiring' | 'onRun'>
 
 /** Texts that a later command consumes, because they do not fit into it or into a branch. */
 interface Staged {
@@ -257,19 +268,18 @@ export class State {
   /** The wall time and steady time of the last command. */
   at = 0
   steadyMs = 0
+  /** They are called in the order in which they were added. */
+  readonly listeners = new Set<StateListener>()
+  /** @deprecated Use {@link listeners}. */
   observer: Observer | undefined
-  /**
-   * Called when a durable firing has ended. Unlike `observer`, it is also set during a replay and
-   * on a follower. It must not change the state.
-   */
-  onDurableEnded: ((firing: Firing) => void) | undefined
-  /** Like `onDurableEnded`, when a durable firing was enqueued. */
-  onDurableEnqueued?: (firing: Firing) => void
-  /** Like `onDurableEnded`, when the firings whose `callName` is `subject` were erased. */
-  onDurableErased?: (erasure: { subject: string; at: number }) => void
-
-  /** Like `onDurableEnded`, when a new layout of the partitions was applied. */
-  onLayoutApplied?: () => void
+  /** @deprecated Use {@link listeners}. */
+  onDurableEnded: Events['onDurableEnded'] | undefined
+  /** @deprecated Use {@link listeners}. */
+  onDurableEnqueued?: Events['onDurableEnqueued']
+  /** @deprecated Use {@link listeners}. */
+  onDurableErased?: Events['onDurableErased']
+  /** @deprecated Use {@link listeners}. */
+  onLayoutApplied?: Events['onLayoutApplied']
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new InternalRecentIds(rememberedCalls)
@@ -278,6 +288,14 @@ export class State {
   /** @deprecated Use {@link blocked}. */
   get troubled(): Set<Firing> {
     return this.blocked
+  }
+
+  notify<Event extends keyof Events>(event: Event, ...args: Parameters<Events[Event]>): void {
+    type Target = Partial<Record<Event, (...all: typeof args) => void>>
+    for (const listener of this.listeners as Set<Target>) listener[event]?.(...args)
+    // The deprecated callbacks have the names of their events.
+    const former = (event in this ? this : this.observer) as Target | undefined
+    former?.[event]?.(...args)
   }
 
   /** Returns the job, and creates it on first use. */

@@ -6,7 +6,7 @@ import { maxPartitions, partitionOfToken } from '../protocol/partition-map.ts'
 import type { PartitionMap } from '../protocol/partition-map.ts'
 import type { ShareApi } from '../protocol/partitions.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
-import type { WorkerSession } from '../server/listener.ts'
+import type { WorkerSession } from '../server/partitioning.ts'
 import type { CallPartition, Session } from './services.ts'
 
 export interface SessionOptions {

@@ -9,6 +9,7 @@ import type { ClusterWithTables } from '@settee/boot/internal/tables'
 import type { Secret } from '@settee/kit/internal'
 import { badOption, jobError } from '../errors.ts'
 import { scheduler, schedulerOf } from '../module.ts'
+import type { PartitionProvider } from '../server/partitioning.ts'
 import { partitionApi } from './api.ts'
 import type { PartitionNode } from './node.ts'
 import { settings, topLevelSettings, type PartitionSettings } from './settings.ts'
@@ -36,7 +37,7 @@ function createInstance(
   ctx: AppContext,
   config: PartitionSettings,
   modules: readonly Module[],
-): ModuleInstance<typeof partitionApi.methods> {
+): ModuleInstance<typeof partitionApi.methods> & PartitionProvider {
   const engine = schedulerOf(ctx)
   const wantedCount = ctx.settings.values['partitions'] as number
   const url = (ctx.settings.values['journal'] as Secret | undefined)?.reveal() ?? ''
@@ -59,11 +60,14 @@ function createInstance(
     const hasJournals = hasDatabase && !config.journals.isEmpty
     if (wantedCount > 1 || hasJournals || engine.state.partition !== undefined) await load()
   }
-  engine.state.onLayoutApplied = () => {
-    if (node !== undefined) node.noteLayout()
-    else if (isOpen) queueMicrotask(() => void load().catch(ctx.fail))
-  }
-  engine.partitioning = {
+  engine.state.listeners.add({
+    onLayoutApplied() {
+      if (node !== undefined) node.noteLayout()
+      else if (isOpen) queueMicrotask(() => void load().catch(ctx.fail))
+    },
+  })
+  const partitioning: PartitionProvider['partitioning'] = {
+    findPeers: () => node?.peersOf(engine),
     prepare: loadIfUsed,
     onStarted: () => node?.startMain(),
     onStopping: () => node?.stopMain(),
@@ -72,6 +76,7 @@ function createInstance(
   }
   const admin = async () => (await import('./admin.ts')).createHandlers(await load())
   return {
+    partitioning,
     handlers: {
       list: async () => (node ? (await admin()).list() : describeSingle(ctx.cluster)),
       grow: async (request) => (await admin()).grow(request),

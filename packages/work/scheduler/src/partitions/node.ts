@@ -21,6 +21,8 @@ import { jobError } from '../errors.ts'
 import { partitionIndexOf, scheduler, schedulerOf } from '../module.ts'
 import { partitionsGreeting } from '../protocol/partitions.ts'
 import { clientExchanges, createClientListener } from '../server/listener.ts'
+import type { PartitionPeers } from '../server/partition-peers.ts'
+import type { PartitionProvider } from '../server/partitioning.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { ClientSession } from './client-session.ts'
 import { PartitionIncidents } from './incidents.ts'
@@ -59,6 +61,8 @@ export class PartitionNode {
   readonly led = new Map<number, Partition>()
   host!: PartitionHost
   wantedCount: number
+  /** They outlast the lead, for the requests that are still in progress. */
+  readonly #peers = new WeakMap<Scheduler, PartitionPeers>()
   readonly #options: NodeOptions
   readonly #listener: Listener
   readonly #routes: RoutesFeed
@@ -152,12 +156,16 @@ export class PartitionNode {
     if (this.#isPartitioned) return
     this.#isPartitioned = true
     // They connect again, and then get the greeting and a session that forwards.
-    queueMicrotask(() => this.main.disconnectClients?.())
+    queueMicrotask(() => this.main.partitioning.disconnectClients?.())
   }
 
   /** Returns undefined while there is only one partition. */
   welcome(worker: string, caller: Caller | undefined): Visit | undefined {
     return this.main.state.partition && this.#createVisit(worker, caller)
+  }
+
+  peersOf(engine: Scheduler): PartitionPeers | undefined {
+    return this.#peers.get(engine)
   }
 
   connect(client: Omit<Session, 'id'>): ClientSession {
@@ -263,9 +271,11 @@ export class PartitionNode {
     return defineModule({
       name: 'partition',
       summary: 'Connects the scheduler of one journal to the other partitions.',
-      create: (context) => {
+      create: (context): ModuleInstance & PartitionProvider => {
         const index = partitionIndexOf(context)
+        const engine = schedulerOf(context)
         return {
+          partitioning: { findPeers: () => this.peersOf(engine) },
           start: async () => this.#lead(index, context),
           stop: async () => this.#unlead(index),
         }
@@ -283,6 +293,7 @@ export class PartitionNode {
       lossCount: countLosses(context.cluster!.epoch),
     })
     this.led.set(index, partition)
+    this.#peers.set(partition.scheduler, partition.peers)
   }
 
   #unlead(index: number): void {

@@ -1,6 +1,8 @@
 /** Makes a running scheduler one of several partitions. It knows no sockets and no nodes. */
 import { runWithContext, type Access, type Timer } from '@settee/kit/internal'
+import type { StateListener } from '../core/state.ts'
 import { jobError } from '../errors.ts'
+import type { PartitionPeers } from '../server/partition-peers.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { shareIncidents, type ModuleIncident } from '../server/shared-incidents.ts'
 import { ClientRequests } from './client-requests.ts'
@@ -40,6 +42,12 @@ export class Partition {
   readonly listIncidents: () => ModuleIncident[]
   /** Only in partition 0. */
   readonly manager: LayoutManager | undefined
+  readonly peers: PartitionPeers
+  readonly #listener: StateListener = {
+    onJob: (job) => this.manager?.noteJob(job),
+    onMessage: (name) => this.relay.add(name),
+    onLayoutApplied: () => queueMicrotask(() => this.locator.prefetch()),
+  }
   #timer: Timer | undefined
   #stepCount = 0
 
@@ -72,12 +80,8 @@ export class Partition {
         )
       },
     }
-    scheduler.partitionPeers = createPeers(this, call)
-    scheduler.partitionObserver = {
-      onJob: (job) => this.manager?.noteJob(job),
-      onMessage: (name) => this.relay.add(name),
-      onLayout: () => queueMicrotask(() => this.locator.prefetch()),
-    }
+    this.peers = createPeers(this, call)
+    scheduler.state.listeners.add(this.#listener)
     // A receiver would take a new message with the number of a lost one for a repetition.
     const lastSequence = lossCount * sequencesPerLoss
     if (lastSequence > (scheduler.state.partition?.lastSequence ?? Infinity))
@@ -89,7 +93,7 @@ export class Partition {
 
   stop(): void {
     this.#timer?.cancel()
-    this.scheduler.partitionObserver = undefined
+    this.scheduler.state.listeners.delete(this.#listener)
     this.relay.stop()
     this.manager?.stop()
   }

@@ -20,6 +20,7 @@ import type { EagerStarts } from './eager-starts.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { LongHistories } from './long-histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
+import type { Partitioning } from './partitioning.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
@@ -38,38 +39,6 @@ export interface ListenerHandlers {
    */
   leave(worker: string): void
   readonly partitioning?: Partitioning
-  /** Set by {@link createListener}. */
-  disconnectClients?: () => void
-}
-
-/** How the module of partitions takes part in the life of the scheduler of partition 0. */
-export interface Partitioning {
-  /** Called before the scheduler accepts clients. */
-  prepare(): Promise<void>
-  onStarted(): void
-  onStopping(): void
-  /** Returns undefined while there is only one partition. */
-  welcome(worker: string, caller: Caller | undefined): Visit | undefined
-  /** Like `welcome`, for a worker that the control plane itself represents. */
-  connect(worker: RepresentedWorker): WorkerSession | undefined
-}
-
-export interface RepresentedWorker {
-  readonly worker: string
-  readonly caller: Caller | undefined
-  /** The worker is declared dead after this long without a request. */
-  readonly silenceMs: number
-}
-
-/** All partitions as one scheduler. */
-export interface WorkerSession {
-  readonly api: WorkerApi
-  partitionOf(token: number): number
-  /** Asks the attempt's partition whether it still counts it as running on this worker. */
-  holds(token: number): Promise<boolean>
-  /** Stops polling. Unlike `leave`, it does not tell the partitions that the worker is gone. */
-  detach(): void
-  leave(): void
 }
 
 const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges }
@@ -81,14 +50,15 @@ export function createListener(
   ctx: ExchangeServerContext,
   host: string,
   port: number,
-): Listener {
+): Listener & { disconnectClients(): void } {
   const connections = new Set<Connection>()
-  scheduler.disconnectClients = () => {
+  const disconnectClients = (): void => {
     for (const one of connections)
       one.close(jobError('SETTEE_JOB_CLOSED', 'the scheduler now has partitions'))
   }
-  return createClientListener(ctx, { name: 'job', host, port }, (worker, connection, caller) => {
-    const visit = scheduler.partitioning?.welcome(worker, caller)
+  const address = { name: 'job', host, port }
+  const listener = createClientListener(ctx, address, (worker, connection, caller) => {
+    const visit = scheduler.partitioning?.welcome?.(worker, caller)
     if (visit !== undefined) return visit
     connections.add(connection)
     const answerer = createAnswerer(scheduler, worker, rightsOf(ctx.access ?? openAccess, caller))
@@ -100,6 +70,7 @@ export function createListener(
       },
     }
   })
+  return Object.assign(listener, { disconnectClients })
 }
 
 /** Throws like {@link createListener}. */

@@ -34,7 +34,7 @@ it('of large ended firings, memory keeps the ids and the newest results', async 
   const long = await LongCluster.start()
   const { state, longHistories } = long.scheduler
   const archived: number[] = []
-  state.onDurableEnded = ({ memory }) => void archived.push(memory!.entriesLength)
+  state.listeners.add({ onDurableEnded: ({ memory }) => void archived.push(memory!.entriesLength) })
   await long.launch('long')
   await long.end('long', { entries: ['x'.repeat(2 ** 21)], result: 'small' })
   const { isTrimmed, entries } = long.firingOf('long').memory!

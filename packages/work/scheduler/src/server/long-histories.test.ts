@@ -148,7 +148,7 @@ it('a new generation gets the unread and the unseen signals, and the archive get
   for (const send of ['append', 'end'] as const) {
     const long = await LongCluster.start()
     const ended: Firing[] = []
-    long.scheduler.state.onDurableEnded = (firing) => void ended.push(firing)
+    long.scheduler.state.listeners.add({ onDurableEnded: (firing) => void ended.push(firing) })
     await long.launch('a')
     const outcome = long.scheduler.longHistories.outcome(job, 'a')
     for (const id of ['read', 'unread', 'unseen']) await long.signal('a', id)

@@ -26,7 +26,7 @@ import { Forecast } from '../core/forecast.ts'
 import { findIdShortage, totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { allRights, Roster } from '../core/roster.ts'
-import { type Firing, type Job, type Observer, type State } from '../core/state.ts'
+import { type Firing, type Job, type State, type StateListener } from '../core/state.ts'
 import { jobError, movedError, sharedIdError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
 import { checkCall } from '../protocol/call.ts'
@@ -41,7 +41,6 @@ import { Eviction } from './eviction/eviction.ts'
 import type { EvictionTuning } from './eviction/ports.ts'
 import { ImmediateStarts } from './immediate-starts.ts'
 import { findScheduleDenial } from './job-access.ts'
-import type { Partitioning } from './listener.ts'
 import { LongHistories } from './long-histories.ts'
 import { createMachine } from './machine.ts'
 import { ManagedJobs } from './managed-jobs.ts'
@@ -54,6 +53,7 @@ import type { Claim } from './scheduler-core.ts'
 import { shareGauges } from './shared-gauges.ts'
 import { JournalWriter } from './journal-writer.ts'
 import { logFiring } from './log-firing.ts'
+import { singlePartition, type Partitioning } from './partitioning.ts'
 
 export type SchedulerContext = Pick<
   AppContext,
@@ -62,7 +62,7 @@ export type SchedulerContext = Pick<
   Partial<Pick<AppContext, 'access'>> & {
     /** Describes a node of the cluster that is older than release 0.MINOR.0; by default 0.3.0. */
     readonly findEarlierNode?: (minor?: number) => string | undefined
-    readonly isSecondary?: boolean
+    readonly partitioning?: Partitioning
     /** Returns the table for waiting firings. Without one, they all stay in memory. */
     readonly openRows?: (replica: Replica<never, unknown>) => RowStore | undefined
   }
@@ -117,15 +117,13 @@ export class Scheduler {
   readonly managedJobs = new ManagedJobs(this)
   /** Whether this is a partition other than 0, which gets its job definitions from that one. */
   readonly isSecondary: boolean
-  /** Set while the scheduler serves as one of several partitions. */
-  partitionObserver?: Required<Pick<Observer, 'onJob' | 'onMessage' | 'onLayout'>> | undefined
+  readonly partitioning: Partitioning
   /** The handlers that other partitions can call, by a name such as `saga.list`. */
   readonly services = new Map<string, (request: never) => unknown>()
-  partitionPeers?: PartitionPeers
-  /** Set by the module of partitions, on the scheduler of partition 0. */
-  partitioning?: Partitioning
-  /** Closes the connections that were accepted while there was only one partition. */
-  disconnectClients?: () => void
+  /** @deprecated Use `state.listeners`. */
+  partitionObserver?:
+    | (Required<Pick<StateListener, 'onJob' | 'onMessage'>> & { onLayout(): void })
+    | undefined
   dispatcher!: Dispatcher
   #planner!: Planner
   readonly #workers = new WorkerRegistry(this)
@@ -152,12 +150,13 @@ export class Scheduler {
       access = openAccess,
       findEarlierNode,
       openRows,
-      isSecondary = false,
+      partitioning = singlePartition,
     }: SchedulerContext,
     limits: SchedulerLimits,
   ) {
     this.#access = access
-    this.isSecondary = isSecondary
+    this.partitioning = partitioning
+    this.isSecondary = partitioning.index > 0
     this.findEarlierNode = findEarlierNode ?? (() => undefined)
     const machine = createMachine(limits.rememberedCalls)
     this.clock = clock
@@ -193,7 +192,7 @@ export class Scheduler {
 
   /** Undefined while there is only one partition. */
   get peers(): PartitionPeers | undefined {
-    return this.state.partition && this.partitionPeers
+    return this.state.partition && this.partitioning.findPeers()
   }
 
   get isRunning(): boolean {
@@ -216,7 +215,7 @@ export class Scheduler {
     this.missedTimes.start()
     this.#workers.start()
     for (const job of state.jobs.values()) this.managedJobs.review(job)
-    state.observer = this.#observer
+    state.listeners.add(this.#listener)
     this.#isRunning = true
     this.eviction.start()
     this.#sweepTimer = this.clock.after(sweepIntervalMs, this.#sweep)
@@ -252,6 +251,16 @@ export class Scheduler {
   /** @deprecated Use {@link workerApiOf}. */
   deskOf(worker: string, silenceMs?: number): WorkerApi {
     return this.workerApiOf(worker, silenceMs)
+  }
+
+  /** @deprecated Use {@link peers}. */
+  get partitionPeers(): PartitionPeers | undefined {
+    return this.partitioning.findPeers()
+  }
+
+  /** @deprecated Use {@link partitioning}. */
+  disconnectClients(): void {
+    this.partitioning.disconnectClients?.()
   }
 
   /** @deprecated Use {@link writer}. */
@@ -436,7 +445,7 @@ export class Scheduler {
     this.wake()
   }
 
-  readonly #observer: Observer = {
+  readonly #listener: StateListener = {
     onJob: (job) => {
       this.catalog.unplanned.delete(job)
       this.#planner.plan(job)
@@ -445,7 +454,7 @@ export class Scheduler {
       this.partitionObserver?.onJob(job)
     },
     onMessage: (name) => this.partitionObserver?.onMessage(name),
-    onLayout: () => this.partitionObserver?.onLayout(),
+    onLayoutApplied: () => this.partitionObserver?.onLayout(),
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)

@@ -27,7 +27,12 @@ const job = 'pay'
 async function open(...declaration: Parameters<TestCluster['addWorker']>[1][string]) {
   // The first import takes real time, while the tests count the turns of a manual clock.
   await import('./index.ts')
-  const clusters = await Promise.all([0, 1, 2].map((i) => TestCluster.start({}, 0, i > 0)))
+  let partitions: Partition[] = []
+  const clusters = await Promise.all(
+    [0, 1, 2].map((i) =>
+      TestCluster.start({}, 0, { index: i, findPeers: () => partitions[i]?.peers }),
+    ),
+  )
   const away = new Set<number>()
   const call = (async (index: number, name: 'leave', request: never) => {
     if (away.has(index)) throw jobError('SETTEE_JOB_BUSY', `partition ${index} has no leader`)
@@ -41,7 +46,7 @@ async function open(...declaration: Parameters<TestCluster['addWorker']>[1][stri
     const listOwn = () => [...monitor.incidents()]
     return { admin, incidents: shareIncidents(scheduler, 'job', listOwn, incidentCombiners) }
   })
-  const partitions: Partition[] = clusters.map(
+  partitions = clusters.map(
     ({ scheduler }, index) => new Partition({ index, scheduler, access: openAccess, call }),
   )
   const pass = (ms: number) => Promise.all(clusters.map((one) => one.pass(ms)))

@@ -8,7 +8,7 @@ export function addToInbox(state: State, stub: Pick<Stub, 'job' | 'id'>, one: De
   if (!inboxes.has(stub.id)) inboxes.set(stub.id, { job: stub.job, deliveries: [] })
   inboxes.get(stub.id)!.deliveries.push(one)
   longStateOf(state).sizeBytes += sizeOf(one)
-  state.observer?.onStub?.(stub.job, stub.id)
+  state.notify('onStub', stub.job, stub.id)
 }
 
 export function takeInbox(state: State, id: number): readonly Delivery[] {

@@ -58,7 +58,7 @@ export function wake(state: State, content: Content<'wake'>): number {
   stubs.remove(stub)
   addOpenFiring(state, firing).job.backlog!.evictedCount--
   if (isCancelled) cancelAll(state, [firing], 'cancelled')
-  else state.observer?.onFiring(firing)
+  else state.notify('onFiring', firing)
   for (const one of takeInbox(state, id)) {
     if (one.kind === 'signal') sendSignal(state, callName(stub.job.name, firing.key), one)
     else if (!isCancelled) addSignal(state, firing as LongFiring, one.text, one.at)
@@ -92,7 +92,7 @@ export function cancelStubs(state: State, job: Job | undefined): number {
   const count = table.countAfter(table.cancelledUpTo)
   table.cancelledUpTo = state.lastFiringId
   table.resetTimers()
-  state.observer?.onStub?.(table.job)
+  state.notify('onStub', table.job)
   return count
 }
 

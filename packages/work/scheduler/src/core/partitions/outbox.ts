@@ -16,7 +16,7 @@ export function addToOutbox(state: State, envelope: Envelope): void {
   outbox.set(envelope.sequence, envelope)
   queues.set(name, (queues.get(name) ?? new Set()).add(envelope))
   longStateOf(state).sizeBytes += measureBytes(envelope)
-  state.observer?.onMessage?.(name)
+  state.notify('onMessage', name)
 }
 
 export function takeFromOutbox(state: State, sequence: number): Envelope | undefined {

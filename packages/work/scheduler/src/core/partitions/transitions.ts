@@ -18,8 +18,7 @@ export function adoptLayout(state: State, layout: Content<'layout'>): number {
   const wasWaiting = busyJobs.map((job) => waitsForTurn(state, job))
   partition.layout = layout
   for (const [i, job] of busyJobs.entries())
-    if (waitsForTurn(state, job) !== wasWaiting[i]) state.observer?.onJob(job)
-  state.observer?.onLayout?.()
-  state.onLayoutApplied?.()
+    if (waitsForTurn(state, job) !== wasWaiting[i]) state.notify('onJob', job)
+  state.notify('onLayoutApplied')
   return 1
 }

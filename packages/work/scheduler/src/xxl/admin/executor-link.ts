@@ -3,7 +3,7 @@ import type { Access, Caller } from '@settee/kit/internal'
 import type { Assignments, HeldRuns, Profile, Report } from '../../protocol/worker-api.ts'
 import type { WorkerApi } from '../../protocol/worker-api.ts'
 import { rightsOf } from '../../server/job-access.ts'
-import type { WorkerSession } from '../../server/listener.ts'
+import type { WorkerSession } from '../../server/partitioning.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 
 export interface LinkOptions {
@@ -80,6 +80,6 @@ export class ExecutorLink implements WorkerApi {
     if (this.#session !== undefined && identity === this.#sessionCaller) return this.#session
     this.#session?.detach()
     this.#sessionCaller = identity
-    return (this.#session = scheduler.partitioning?.connect({ worker, caller, silenceMs }))
+    return (this.#session = scheduler.partitioning.connect?.({ worker, caller, silenceMs }))
   }
 }

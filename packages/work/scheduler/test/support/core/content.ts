@@ -13,7 +13,7 @@ export function contentOf(state: State): string {
     leases,
     recentCalls,
     stubs,
-    observer: _,
+    listeners: _,
     long,
     partition,
     ...counters

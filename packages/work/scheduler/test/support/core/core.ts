@@ -38,7 +38,7 @@ export class Core implements Ports {
   dispatcher = new Dispatcher(this)
 
   constructor() {
-    this.state.observer = {
+    this.state.listeners.add({
       onJob: (job) => {
         this.observed.push('job')
         this.planner.plan(job)
@@ -56,7 +56,7 @@ export class Core implements Ports {
         this.observed.push(`run ${run.phase}`)
         if (run.phase !== 'leased') this.dispatcher.forget(run)
       },
-    }
+    })
   }
 
   readonly decide: Ports['decide'] = (kind, content) => void this.decided.push({ kind, content })

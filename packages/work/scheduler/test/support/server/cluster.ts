@@ -21,6 +21,7 @@ import type { JobOptions } from '../../../src/core/options.ts'
 import type { Firing } from '../../../src/core/state.ts'
 import { jobError } from '../../../src/errors.ts'
 import type { Call, WorkerApi } from '../../../src/protocol/worker-api.ts'
+import { singlePartition, type Partitioning } from '../../../src/server/partitioning.ts'
 import { Scheduler, type SchedulerLimits } from '../../../src/server/scheduler.ts'
 
 type Declared = Record<string, [JobOptions, Handler<unknown>, Job<unknown>['schema']?]>
@@ -43,13 +44,17 @@ export class TestCluster {
   })
   onTable: ((operation: string, when: 'before' | 'after') => Promise<void> | void) | undefined
   readonly #limits: SchedulerLimits
-  readonly #isSecondary: boolean
+  readonly #partitioning: Partitioning
   readonly #ctx
   #offsetMs = startAt
   #count = 0
 
-  private constructor(limits: Partial<SchedulerLimits>, lingerMs: number, isSecondary: boolean) {
-    this.#isSecondary = isSecondary
+  private constructor(
+    limits: Partial<SchedulerLimits>,
+    lingerMs: number,
+    partitioning: Partitioning,
+  ) {
+    this.#partitioning = partitioning
     this.journal = createMemoryJournal({ lingerMs, clock: this.clock })
     const writeLog = (message: unknown) => void this.logged.push(messageOf(message))
     const log: Logger = {
@@ -68,9 +73,9 @@ export class TestCluster {
   static async start(
     limits: Partial<SchedulerLimits> = {},
     lingerMs = 0,
-    isSecondary = false,
+    partitioning = singlePartition,
   ): Promise<TestCluster> {
-    const cluster = new TestCluster(limits, lingerMs, isSecondary)
+    const cluster = new TestCluster(limits, lingerMs, partitioning)
     await cluster.#boot()
     return cluster
   }
@@ -172,7 +177,7 @@ export class TestCluster {
     this.scheduler = new Scheduler(
       {
         ...this.#ctx,
-        isSecondary: this.#isSecondary,
+        partitioning: this.#partitioning,
         findEarlierNode: () => this.earlierNode,
         openRows: () => (this.#limits.evictAfterMs === undefined ? undefined : this.table),
         replicate: (machine) => {

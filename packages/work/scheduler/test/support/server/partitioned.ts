@@ -38,7 +38,8 @@ export class PartitionedCluster {
 
   async grow(count: number): Promise<void> {
     for (let index = this.clusters.length; index < count; index++) {
-      this.clusters.push(await TestCluster.start(this.#limits, 0, index > 0))
+      const partitioning = { index, findPeers: () => this.partitions[index]?.peers }
+      this.clusters.push(await TestCluster.start(this.#limits, 0, partitioning))
       this.#lead(index)
     }
     this.partitions[0]!.manager!.wantedCount = count
