@@ -12,6 +12,7 @@ export {
   type ResultCodec,
   type TransactionInterceptor,
 } from '@settee/tx/internal/resource'
+export { isUnknownRequest } from '@settee/bolt/internal'
 export { checkConfirmed, jobClientOf } from './client/jobs.ts'
 export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
@@ -29,6 +30,7 @@ export {
 } from './protocol/durable.ts'
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
 export { formatJobName, parseJobName } from './protocol/job-name.ts'
+export { isRefusal } from './protocol/refusals.ts'
 export { workerOf } from './shared-worker.ts'
 export { workerHolderOf } from './worker-holder.ts'
 

@@ -72,7 +72,7 @@ type Details = SetteeError['details']
 export interface Refusal {
   readonly code: string
   readonly message: string
-  /** They distinguish the causes of REFUSED. */
+  /** They distinguish the causes of REFUSED and FULL. */
   readonly details?: Details | undefined
 }
 

@@ -230,10 +230,11 @@ class ClientConnection {
     const { ctx, protocol } = this.#server
     if (!isSetteeError(error)) ctx.log.error(error)
     const code = isSetteeError(error) ? error.code : `${protocol.codePrefix}UNCONFIRMED`
+    const hasCauses = ['REFUSED', 'FULL'].some((kind) => code === protocol.codePrefix + kind)
     this.#respond(requestId, refusal, {
       code,
       message: messageOf(error).slice(0, maxMessageLength),
-      details: isSetteeError(error, `${protocol.codePrefix}REFUSED`) ? error.details : undefined,
+      details: hasCauses && isSetteeError(error) ? error.details : undefined,
     })
   }
 

@@ -1,5 +1,6 @@
 /** What differs between the client of sagas and the client of workflows. */
 import { isSetteeError, type ErrorFactory, type SetteeError } from '@settee/kit/internal'
+import { isRefusal } from '@settee/scheduler/internal/durable'
 import type { Refusal } from '../protocol/queries.ts'
 
 type Cause = 'BAD_OPTION' | 'CONFLICT' | 'NOT_FOUND' | 'TIMEOUT' | 'UNSUPPORTED'
@@ -50,9 +51,7 @@ export function translateError(kind: DurableKind, error: unknown): unknown {
   if (code === 'SETTEE_JOB_NOT_FOUND')
     return kind.error('NOT_FOUND', message, { status: 404, details })
   if (code === 'SETTEE_JOB_CONFLICT') return conflictError(kind, message, 'ended')
-  // The same code also reports a shortage of the scheduler, which can pass.
-  if (code === 'SETTEE_JOB_FULL' && /^the (unread )?signals of/.test(message))
-    return conflictError(kind, message, 'full')
+  if (isRefusal(error, 'signalLimit')) return conflictError(kind, message, 'full')
   if (code === 'SETTEE_JOB_TOO_LARGE' || code === 'SETTEE_JOB_BAD_OPTION')
     return kind.error('BAD_OPTION', message, { status: 400, details })
   return error

@@ -1,6 +1,7 @@
 /** The client of long histories. Only a process that uses sagas or workflows loads it. */
 import { randomUUID } from 'node:crypto'
-import { isSetteeError } from '@settee/kit/internal'
+import { isUnknownRequest } from '@settee/bolt/internal'
+import { messageOf } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
 import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
 import type { LongHistoryApi } from '../protocol/long-api.ts'
@@ -96,12 +97,8 @@ export class LongLink implements LongHistoryApi {
   }
 }
 
-function isUnknownRequest(error: unknown): error is Error {
-  return isSetteeError(error, 'SETTEE_JOB_REFUSED') && /unknown to this server/.test(error.message)
-}
-
 function explain(cause: unknown): never {
   if (!isUnknownRequest(cause)) throw cause
-  const message = `workflows need a control plane of 0.3.0 or later: ${cause.message}`
+  const message = `workflows need a control plane of 0.3.0 or later: ${messageOf(cause)}`
   throw jobError('SETTEE_JOB_REFUSED', message, { cause })
 }

@@ -56,7 +56,10 @@ it("a save returns the new signals to the run's worker, also after a restart", a
 it('the signal limit does not apply to operator actions, and after the end only a duplicate is accepted', async () => {
   const { signal, end } = await begin()
   for (let i = 0; i < 9; i++) await signal(`s${i}`, 'x'.repeat(30_000))
-  await assert.rejects(signal('more'), { code: 'SETTEE_JOB_FULL' })
+  await assert.rejects(signal('more'), {
+    code: 'SETTEE_JOB_FULL',
+    details: { cause: 'signalLimit' },
+  })
   await signal('order', '', true)
   await end({ seen: 10 })
   assert.equal(await signal('s0'), false)

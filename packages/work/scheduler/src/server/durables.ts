@@ -17,6 +17,7 @@ import {
 import type { Checkpoint, Receipt, SignalCall, WatchResult } from '../protocol/durable.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import { type LongCheckpoint } from '../protocol/long-history.ts'
+import { createRefusal } from '../protocol/refusals.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import type { History, LongHistories, Signal } from './long-histories.ts'
@@ -140,8 +141,8 @@ export class Durables {
     }
     if (hasSignal(firing, signalId)) return count > 0
     throw this.#isInProgress(firing)
-      ? jobError(
-          'SETTEE_JOB_FULL',
+      ? createRefusal(
+          'signalLimit',
           `the signals of "${id}" have reached the limit of ${maxLength} characters`,
         )
       : jobError(
@@ -190,7 +191,7 @@ export class Durables {
   async query(job: string, text: string): Promise<string> {
     const handler = this.queryHandlers.get(`${parseJobName(job).kind}:`)
     if (handler !== undefined) return handler(job, text)
-    throw jobError('SETTEE_JOB_REFUSED', `no module of this server answers queries about "${job}"`)
+    throw createRefusal('noModule', `no module of this server answers queries about "${job}"`)
   }
 
   isWatched(firing: Firing): boolean {

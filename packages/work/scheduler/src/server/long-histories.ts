@@ -17,6 +17,7 @@ import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import type { FiringOutcome } from '../protocol/long-history.ts'
 import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
+import { createRefusal } from '../protocol/refusals.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
@@ -262,8 +263,8 @@ export class LongHistories {
       throw jobError('SETTEE_JOB_BAD_PAYLOAD', `the text for ${subject} is not staged`)
     if (result !== 'full') return result
     const { maxUnseen, maxLength } = this.admission.signalLimits
-    throw jobError(
-      'SETTEE_JOB_FULL',
+    throw createRefusal(
+      'signalLimit',
       `the signals of "${id}" have reached the limit of ${maxUnseen} that no worker has seen, or of ${maxLength} characters in all`,
     )
   }
