@@ -671,7 +671,8 @@
   ./src/managed.ts: configOf, createLink, NotAttemptedError, type PutRequest, Worker
 '@settee/scheduler/module':
   ./src/module.ts: >-
-    callName, type Firing, historyCompleteSince, historyOf, incidentDelayMs, isOver, isSaga,
+    callName, type Firing, endedCompleteSince as historyCompleteSince, endedFiringsOf as historyOf,
+    incidentDelayMs, isOver, isSaga,
     type Job, makeEndedFiring, patienceMs, scheduler, type Scheduler, schedulerOf, shortageOf
 '@settee/scheduler/xxl-import':
   ./src/xxl/import/import.ts: type Ask, type Imported, importJobs, type ImportOptions

@@ -33,6 +33,7 @@ it('former exports and members of the scheduler are aliases of the new ones', as
   const signals: readonly Letter[] = cluster.firingsOf('pay@1')[0]!.memory!.signals
   assert.deepEqual(signals, [])
   assert.equal(scheduler.state.troubled, scheduler.state.blocked)
+  assert.equal(scheduler.state.history, scheduler.state.ended)
   assert.equal(
     scheduler.rounds.isTaken('call', () => true),
     false,

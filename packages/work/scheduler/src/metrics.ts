@@ -3,9 +3,9 @@
  * may be 200,000 jobs. Worker metrics are labelled by handler.
  */
 import { defineMetrics, type Histogram, type Meter } from '@settee/kit/internal'
-import { dueAtOf } from './core/memory.ts'
+import { dueAtOf } from './core/history.ts'
 import type { Roster } from './core/roster.ts'
-import type { Firing, Run, State } from './core/state.ts'
+import type { Firing, ShardRun, State } from './core/state.ts'
 
 export const metrics = defineMetrics({
   settee_job_jobs: { type: 'gauge', summary: 'Number of jobs.' },
@@ -67,7 +67,7 @@ export const metrics = defineMetrics({
 
 export interface Measures {
   countFiring(firing: Firing): void
-  countRun(run: Run): void
+  countRun(run: ShardRun): void
 }
 
 const outcomes = ['succeeded', 'dead', 'cancelled', 'replaced', 'skipped', 'missed']

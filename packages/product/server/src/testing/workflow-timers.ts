@@ -1,7 +1,6 @@
 /** Finds when the workflows of a test's control plane wake, so that a jump can stop there. */
 import type { AppContext } from '@settee/boot/internal'
-import { parseJobName } from '@settee/scheduler/internal/durable'
-import { schedulerOf } from '@settee/scheduler/internal/module'
+import { parseJobName, schedulerOf } from '@settee/scheduler/internal/module'
 
 /**
  * Returns one time for each open workflow, which is 0 if it is running or waits for a worker. A

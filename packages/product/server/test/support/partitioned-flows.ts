@@ -130,6 +130,6 @@ export async function forgetEndedWork(nodes: readonly RunningApp[]): Promise<voi
     const RecentIds = state.recentCalls.constructor as new (capacity: number) => unknown
     Object.assign(state, { recentCalls: new RecentIds(1000) })
     state.durables.clear()
-    state.history.clear()
+    state.ended.clear()
   }
 }

@@ -4,7 +4,12 @@
  * and the archive.
  */
 import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/internal/archive'
-import { parseJobName, historyOf, type Firing, type Job } from '@settee/scheduler/internal/module'
+import {
+  parseJobName,
+  endedFiringsOf,
+  type Firing,
+  type Job,
+} from '@settee/scheduler/internal/module'
 import { matchesName, parseFullName } from '../protocol/full-name.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import type { Monitor } from '../server/monitor.ts'
@@ -188,7 +193,7 @@ async function* listUnended(
 export function findInHistory(monitor: Monitor, query: ListQuery): Firing[] {
   return monitor
     .jobs(query.name)
-    .flatMap((job) => historyOf(monitor.scheduler.state, job))
+    .flatMap((job) => endedFiringsOf(monitor.scheduler.state, job))
     .filter((one) => matchesEnded(monitor, one, query))
     .sort((one, other) => other.endedAt - one.endedAt || other.id - one.id)
 }

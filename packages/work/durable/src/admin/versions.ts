@@ -2,7 +2,7 @@
  * Finds the versions of sagas or workflows in all partitions. Partition 0 has the declared ones, but
  * one that no application has declared exists only where its firings are.
  */
-import { historyOf, type Job } from '@settee/scheduler/internal/module'
+import { endedFiringsOf, type Job } from '@settee/scheduler/internal/module'
 import type { Instances } from '../server/attach-kind.ts'
 import { splitName } from '../server/kind.ts'
 import { countWaiting } from './list.ts'
@@ -43,7 +43,7 @@ export const listVersionsService = defineService(
     const { kind, scheduler } = monitor
     const stuck = monitor.stuck()
     return monitor.jobs().map((job) => {
-      const history = historyOf(scheduler.state, job)
+      const history = endedFiringsOf(scheduler.state, job)
       const ended = Map.groupBy(history, (one) => kind.outcomeOf(one).status)
       const counts: Record<string, number> = {
         stuck: stuck.get(job)?.length ?? 0,

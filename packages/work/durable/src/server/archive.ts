@@ -12,8 +12,8 @@ import {
   splitCallName,
   callName,
   copyErased,
-  historyCompleteSince,
-  historyOf,
+  endedCompleteSince,
+  endedFiringsOf,
 } from '@settee/scheduler/internal/module'
 import type { Firing } from '@settee/scheduler/internal/module'
 import { isOfKind, type Kind } from './kind.ts'
@@ -30,8 +30,10 @@ export function createArchive(
   const listRestored = () => {
     const jobs = [...state.jobs.values()].filter(({ name }) => isOfKind(kind, name))
     return {
-      items: jobs.flatMap((job) => historyOf(state, job)).filter((one) => !one.memory?.isTrimmed),
-      completeSince: jobs.reduce((at, job) => Math.max(at, historyCompleteSince(state, job)), 0),
+      items: jobs
+        .flatMap((job) => endedFiringsOf(state, job))
+        .filter((one) => !one.memory?.isTrimmed),
+      completeSince: jobs.reduce((at, job) => Math.max(at, endedCompleteSince(state, job)), 0),
     }
   }
   const archive = createModuleArchive(ctx, settings, {

@@ -1,7 +1,7 @@
 /** Checks that the journal's record of attempts matches what the handlers saw and did. */
 import type { Run as Handled } from '../../src/client/run.ts'
 import type { Content } from '../../src/core/commands.ts'
-import type { Ending, Firing, Run } from '../../src/core/state.ts'
+import type { Ending, Firing, ShardRun } from '../../src/core/state.ts'
 import type { Outcome } from '../../src/protocol/worker-api.ts'
 import type { World } from './world.ts'
 
@@ -13,7 +13,7 @@ interface RunRecord {
 }
 
 interface Attempt {
-  readonly run: Run
+  readonly run: ShardRun
   readonly worker: string
   readonly number: number
   /** The earliest virtual times for its timeout, its abandonment, and the next attempt. */
@@ -32,24 +32,24 @@ export class AttemptModel {
   lastToken = 0
   readonly attempts = new Map<number, Attempt>()
   readonly #world: World
-  readonly #records = new Map<Run, RunRecord>()
+  readonly #records = new Map<ShardRun, RunRecord>()
   readonly #firstTokens = new Map<number, number>()
   /** Tokens of workers that were rightly declared dead. */
   readonly orphans = new Set<number>()
   /** The placeholders of the runs that were reserved before the journal had created them, by token. */
-  readonly reserved = new Map<number, Run>()
+  readonly reserved = new Map<number, ShardRun>()
 
   constructor(world: World) {
     this.#world = world
   }
 
-  recordOf(run: Run): RunRecord {
+  recordOf(run: ShardRun): RunRecord {
     if (!this.#records.has(run)) this.#records.set(run, { fate: 'open', count: 0, lastToken: 0 })
     return this.#records.get(run)!
   }
 
   /** @param atMs when the journal record was written; the same applies to the next two methods. */
-  onStarted(run: Run, { token, worker }: Content<'start'>, atMs: number): void {
+  onStarted(run: ShardRun, { token, worker }: Content<'start'>, atMs: number): void {
     const world = this.#world
     const { name, policy } = run.firing.job
     const record = this.recordOf(run)
@@ -73,7 +73,7 @@ export class AttemptModel {
   }
 
   /** Called after each command `start`, with the run that it names. */
-  checkReserved(token: number, run: Run | undefined): void {
+  checkReserved(token: number, run: ShardRun | undefined): void {
     const placeholder = this.reserved.get(token)
     if (placeholder === undefined) return
     this.reserved.delete(token)
@@ -83,7 +83,7 @@ export class AttemptModel {
     this.#world.count('runs started with their trigger')
   }
 
-  onStopped(run: Run, why: string, atMs: number): void {
+  onStopped(run: ShardRun, why: string, atMs: number): void {
     const attempt = this.attempts.get(this.recordOf(run).lastToken)
     if (attempt?.ending !== 'running') return
     this.#world.check(

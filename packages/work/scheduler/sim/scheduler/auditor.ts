@@ -7,8 +7,8 @@ import type { Run as Handled } from '../../src/client/run.ts'
 import { applyRecord } from '../../src/core/apply.ts'
 import type { Command, JournalRecord } from '../../src/core/commands.ts'
 import { longCommandFields } from '../../src/core/long-commands.ts'
-import { isLong } from '../../src/core/long-memory.ts'
-import { State, type Firing, type Job, type Run } from '../../src/core/state.ts'
+import { isLong } from '../../src/core/long-history.ts'
+import { State, type Firing, type Job, type ShardRun } from '../../src/core/state.ts'
 import type { Call } from '../../src/protocol/worker-api.ts'
 import { AttemptModel } from './attempt-model.ts'
 import { LongModel, type AnyCommand } from './long-model.ts'
@@ -126,7 +126,7 @@ export class Auditor {
   #checkCommand(
     command: AnyCommand,
     result: number,
-    run: Run | undefined,
+    run: ShardRun | undefined,
     firing: Firing | undefined,
     lastFiringId: number,
   ): void {
@@ -158,7 +158,7 @@ export class Auditor {
   }
 
   /** A barrier identifies a time by its shards, so a replay with other shards would repeat work. */
-  #checkShards({ firing, shardCount }: Run): void {
+  #checkShards({ firing, shardCount }: ShardRun): void {
     const { job, key, scheduledAt, id } = firing
     const name = `${job.id}/${key || scheduledAt}`
     const first = this.#splits.get(name) ?? { id, shardCount }

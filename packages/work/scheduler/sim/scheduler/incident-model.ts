@@ -24,7 +24,7 @@ export function checkIncidents(world: World, scheduler: Scheduler): void {
     world.check(isReported, 'work without a worker is reported', job.name)
     world.count('jobs reported without a worker')
   }
-  for (const entries of scheduler.state.history.values()) {
+  for (const entries of scheduler.state.ended.values()) {
     for (const { id, job, phase, count, scheduledAt } of entries) {
       if (phase !== 'missed' || count > 0) continue
       const isReplayed = entries.some((one) => one.id > id && one.scheduledAt === scheduledAt)

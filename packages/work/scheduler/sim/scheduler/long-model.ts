@@ -3,8 +3,8 @@
  * the auditor does not predict their phases; the workflow simulation checks what they do.
  */
 import type { Command, Kind } from '../../src/core/commands.ts'
-import { isLong, signalCountOf, sizeOfLong, sizeOfSignal } from '../../src/core/long-memory.ts'
-import type { Run, State } from '../../src/core/state.ts'
+import { isLong, signalCountOf, sizeOfLong, sizeOfSignal } from '../../src/core/long-history.ts'
+import type { ShardRun, State } from '../../src/core/state.ts'
 import type { AttemptModel } from './attempt-model.ts'
 import type { World } from './world.ts'
 
@@ -22,7 +22,7 @@ export class LongModel {
   }
 
   /** Called for a command that has changed the run. */
-  onRun({ kind, content }: AnyCommand, run: Run, atMs: number): void {
+  onRun({ kind, content }: AnyCommand, run: ShardRun, atMs: number): void {
     const attempts = this.#attempts
     if (kind === 'start') attempts.onStarted(run, content, atMs)
     else if (kind === 'timeout') attempts.onStopped(run, kind, atMs)

@@ -12,7 +12,7 @@ import {
 import { causesOf, silentMeter, sleep } from '@settee/kit'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { JournalRecord } from '../../src/core/commands.ts'
-import { dueAtOf } from '../../src/core/memory.ts'
+import { dueAtOf } from '../../src/core/history.ts'
 import { contentOf } from '../../test/support/core/content.ts'
 import type { Machine as StateMachine } from '../../src/server/machine.ts'
 import {

@@ -5,7 +5,7 @@
 import type { Content } from '../../src/core/commands.ts'
 import type { Policy } from '../../src/core/options.ts'
 import { pastShardCount } from '../../src/core/past-shards.ts'
-import type { Run, State } from '../../src/core/state.ts'
+import type { ShardRun, State } from '../../src/core/state.ts'
 import type { Profile } from '../../src/protocol/worker-api.ts'
 import { isSuspect, mustRunAlone, SuspectModel } from './suspect-model.ts'
 import type { World } from './world.ts'
@@ -18,7 +18,7 @@ interface Seen {
 }
 
 interface Place {
-  readonly run: Run
+  readonly run: ShardRun
   readonly worker: string
   readonly group: string
 }
@@ -29,16 +29,16 @@ const graceMs = 5000
 export class PlaceModel {
   readonly #world: World
   readonly #state: State
-  readonly #isLoaded: (run: Run) => boolean
+  readonly #isLoaded: (run: ShardRun) => boolean
   readonly #silenceMs: number
   readonly #startedMs: number
   readonly #suspects: SuspectModel
   readonly #workers = new Map<string, Seen>()
   /** By token. */
   readonly #places = new Map<number, Place>()
-  readonly #lastTokens = new Map<Run, number>()
+  readonly #lastTokens = new Map<ShardRun, number>()
 
-  constructor(world: World, state: State, silenceMs: number, isLoaded: (run: Run) => boolean) {
+  constructor(world: World, state: State, silenceMs: number, isLoaded: (run: ShardRun) => boolean) {
     this.#world = world
     this.#state = state
     this.#isLoaded = isLoaded
@@ -59,7 +59,7 @@ export class PlaceModel {
   }
 
   /** @param placeholder has the values of the run, which the state does not have yet. */
-  onReserved(start: Content<'start'>, placeholder: Run): void {
+  onReserved(start: Content<'start'>, placeholder: ShardRun): void {
     for (const other of this.#state.leases.open.values()) {
       const isOvertaken = this.#waits(other) && this.#obstacleOf(other, start.worker) === ''
       this.#world.check(!isOvertaken, 'a new run overtakes no older one', other.firing.job.name)
@@ -71,7 +71,7 @@ export class PlaceModel {
     this.#places.delete(token)
   }
 
-  onStart({ run: id, token, worker }: Content<'start'>, placeholder?: Run): void {
+  onStart({ run: id, token, worker }: Content<'start'>, placeholder?: ShardRun): void {
     const world = this.#world
     const { open } = this.#state.leases
     const run = placeholder ?? open.get(id)!
@@ -135,7 +135,7 @@ export class PlaceModel {
     return this.#isSilent(worker)
   }
 
-  #place(run: Run, token: number, worker: string): void {
+  #place(run: ShardRun, token: number, worker: string): void {
     this.#places.set(token, { run, worker, group: run.firing.job.policy.group })
   }
 
@@ -167,7 +167,7 @@ export class PlaceModel {
    * Whether the run could start on any worker. A shard that is bound to a worker, or a suspect, may
    * hold a slot of its job and block the others.
    */
-  #waits(run: Run): boolean {
+  #waits(run: ShardRun): boolean {
     const isDecided = (this.#lastTokens.get(run) ?? 0) > this.#state.leases.lastToken
     if (run.phase !== 'ready' || isDecided) return false
     // An evicted history is still being read from the table.
@@ -192,7 +192,7 @@ export class PlaceModel {
     return this.#count((one) => one.worker === worker) >= this.#seen(worker).profile!.concurrency
   }
 
-  #obstacleOf({ firing: { job, cause } }: Run, worker: string): string {
+  #obstacleOf({ firing: { job, cause } }: ShardRun, worker: string): string {
     const { handler, concurrency, group, groupConcurrency } = job.policy
     if (job.isPaused && cause !== 'person') return 'a pause'
     if (!this.#mayRun(worker, job.policy)) return 'routing'
@@ -209,6 +209,6 @@ export class PlaceModel {
   }
 }
 
-function priorityOf({ firing }: Run): number {
+function priorityOf({ firing }: ShardRun): number {
   return firing.priority || firing.job.policy.priority
 }

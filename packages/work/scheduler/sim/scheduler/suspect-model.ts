@@ -1,6 +1,6 @@
 /** Runs whose worker has died start one by one, and their last attempt has a worker to itself. */
 import { stripLog } from '../../src/core/failure-log.ts'
-import type { Run } from '../../src/core/state.ts'
+import type { ShardRun } from '../../src/core/state.ts'
 import { messageCatalog } from '../../src/message-catalog.ts'
 import type { World } from './world.ts'
 
@@ -13,14 +13,14 @@ interface Start {
 const apartMs = 5000 - 2
 const aloneMs = 30_000 - 2
 
-export function isSuspect({ attempts }: Run): boolean {
+export function isSuspect({ attempts }: ShardRun): boolean {
   const last = attempts.findLast(({ ending }) => ending !== 'released')
   if (last?.ending !== 'lost') return false
   const code = messageCatalog.identify(stripLog(last.reason))?.code
   return code === 'job.workerSilent' || code === 'job.workerGone'
 }
 
-export function mustRunAlone(run: Run): boolean {
+export function mustRunAlone(run: ShardRun): boolean {
   return isSuspect(run) && run.attempt + 1 >= run.firing.job.policy.maxAttempts
 }
 
@@ -37,7 +37,7 @@ export class SuspectModel {
   }
 
   /** @param others the tokens that the worker has already. */
-  onStart(run: Run, token: number, others: readonly number[]): void {
+  onStart(run: ShardRun, token: number, others: readonly number[]): void {
     const world = this.#world
     const { name } = run.firing.job
     for (const other of others) {

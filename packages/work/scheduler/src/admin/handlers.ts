@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { isDuration, parseDuration, several } from '@settee/kit/internal'
 import { catchUp, keepsTimes, maxMissedCount } from '../core/catch-up.ts'
-import { historyOf } from '../core/history.ts'
+import { endedFiringsOf } from '../core/ended-lists.ts'
 import { instantOf, hasSchedule } from '../core/options.ts'
 import { keyOf, type Job } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -98,7 +98,7 @@ function checkScheduleUnchanged({ state, now }: Scheduler, job: Job, from: numbe
   // A fixed delay has no scheduled times to compare.
   if (job.timing.fixedDelayMs > 0) return
   const timetable = timetableOf({ ...job.timing, except: [] })
-  const times = [...historyOf(state, job), ...(job.backlog?.firings ?? [])]
+  const times = [...endedFiringsOf(state, job), ...(job.backlog?.firings ?? [])]
     .filter(({ cause, runs }) => cause === 'time' && runs.length > 0)
     .map(({ scheduledAt }) => scheduledAt)
   const lastAt = times.reduce(

@@ -5,7 +5,7 @@ import { oneLine } from '@settee/kit/internal'
 import type { jobApi, JobDetail, JobView, WorkerView } from '../api.ts'
 import { keepsTimes, findDueTimes } from '../core/catch-up.ts'
 import { readLog, type StoredLog } from '../core/failure-log.ts'
-import { findFiring, historyOf } from '../core/history.ts'
+import { findFiring, endedFiringsOf } from '../core/ended-lists.ts'
 import {
   defaultPolicy,
   defaultTiming,
@@ -15,7 +15,7 @@ import {
   type Definition,
 } from '../core/options.ts'
 import type { Member } from '../core/roster.ts'
-import type { Firing, Job, Run, State } from '../core/state.ts'
+import type { Firing, Job, ShardRun, State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { editsOf } from '../server/catalog.ts'
@@ -117,10 +117,10 @@ export function jobQueries(
       const scan = await scanCached(job)
       const openFirings = scan.firings.of(statusFilter)
       const views = new Views(scheduler, monitor)
-      const history = historyOf(state, job)
+      const allEnded = endedFiringsOf(state, job)
       const matchesFilter = (one: Firing) =>
         statusFilter === undefined || views.status(one) === statusFilter
-      const endedFirings = history.filter(matchesFilter).reverse()
+      const endedFirings = allEnded.filter(matchesFilter).reverse()
       const resident = openFirings.items.filter(matchesFilter)
       const hasDeferred = (statusFilter ?? 'deferred') === 'deferred'
       const evicted = await listEvicted(scheduler, job, hasDeferred ? limit - resident.length : 0)
@@ -129,8 +129,8 @@ export function jobQueries(
         .map((one) => views.firing(one))
       return {
         count: openFirings.count + endedFirings.length,
-        counts: countFirings(scan, history, views),
-        keptSince: views.keptSince(job, history),
+        counts: countFirings(scan, allEnded, views),
+        keptSince: views.keptSince(job, allEnded),
         items,
       }
     },
@@ -143,8 +143,8 @@ function countJobs({ jobs }: JobScan) {
     .filter((one) => one.count > 0)
 }
 
-function countFirings(scan: JobScan, history: readonly Firing[], views: Views) {
-  const ended = Map.groupBy(history, (one) => views.status(one))
+function countFirings(scan: JobScan, allEnded: readonly Firing[], views: Views) {
+  const ended = Map.groupBy(allEnded, (one) => views.status(one))
   const counts = statuses.map(
     (one) => [one, scan.firings.of(one).count + (ended.get(one)?.length ?? 0)] as const,
   )
@@ -183,9 +183,9 @@ function rankOf({ status, incident }: JobView): number {
  * other jobs. Without this order, hundreds of healthy jobs could push the problem jobs out of the
  * list.
  */
-function listProblemsFirst({ history }: State, views: Views, { jobs }: JobScan): Row[] {
+function listProblemsFirst({ ended }: State, views: Views, { jobs }: JobScan): Row[] {
   const problemRows = statuses.filter(hasProblem).flatMap((status) => jobs.of(status).items)
-  const recentlyFailed = history
+  const recentlyFailed = ended
     .values()
     .flatMap((entries) => entries.slice(-1))
     .filter(({ job }) => !managerOf(job.name))
@@ -290,7 +290,7 @@ export function firingQueries(
  */
 function logOf(
   { attemptLogs }: Scheduler,
-  run: Run | undefined,
+  run: ShardRun | undefined,
   token: number,
 ): StoredLog | undefined {
   const storedLog = readLog(run?.attempts.find((one) => one.token === token)?.reason ?? '')
@@ -318,7 +318,7 @@ export function findNewestFiring(
   evicted: readonly Firing[],
 ): Firing | undefined {
   const hasStarted = ({ runs }: Firing) => runs.some(({ attempts }) => attempts.length > 0)
-  const firings = [...historyOf(state, job), ...(job.backlog?.firings ?? []), ...evicted]
+  const firings = [...endedFiringsOf(state, job), ...(job.backlog?.firings ?? []), ...evicted]
   const startedFirings = firings.filter(hasStarted)
   if (firings.length === 0) return undefined
   return (startedFirings.length > 0 ? startedFirings : firings).reduce((one, other) =>

@@ -11,7 +11,7 @@ import {
   type Attempt,
   type Firing,
   type Job,
-  type Run,
+  type ShardRun,
   type State,
 } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -49,7 +49,7 @@ export function statusOf(state: State, firing: Firing, now: number): Status {
   return worstStatus === 'dead' ? 'retrying' : worstStatus
 }
 
-export function statusOfRun(state: State, run: Run, now: number): Status {
+export function statusOfRun(state: State, run: ShardRun, now: number): Status {
   const { phase, firing, attempts } = run
   const lastAttempt = attempts.at(-1)
   if (phase === 'dead') return phase
@@ -98,12 +98,13 @@ function isLong(state: State, job: Job, ms: number): boolean {
 }
 
 /** Returns the median duration of recent successful firings; Infinity if there are too few. */
-export function medianDurationMs({ history }: State, job: Job): number {
-  const entries = history.get(job.name)
+export function medianDurationMs({ ended }: State, job: Job): number {
+  const entries = ended.get(job.name)
   const newestFiring = entries?.at(-1)
   if (newestFiring === undefined) return Infinity
   if (!medianCache.has(newestFiring)) {
-    const durationOf = ({ attempts }: Run) => attempts.at(-1)!.endedAt - attempts.at(-1)!.startedAt
+    const durationOf = ({ attempts }: ShardRun) =>
+      attempts.at(-1)!.endedAt - attempts.at(-1)!.startedAt
     const durations = entries!
       .filter(({ phase }) => phase === 'succeeded')
       .slice(-maxSamples)

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { TimelineEvent } from '@settee/boot/internal'
 import { businessKeyName, several } from '@settee/kit/internal'
 import { idOfCall } from '../core/call-ids.ts'
-import { historyOf } from '../core/history.ts'
+import { endedFiringsOf } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
 import { managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
@@ -36,7 +36,7 @@ export async function timelineOf(
   const job = state.jobs.get(key)
   const firings = job
     ? [
-        ...historyOf(state, job).slice(-maxTimelineFirings),
+        ...endedFiringsOf(state, job).slice(-maxTimelineFirings),
         ...(job.backlog?.firings.values().take(maxTimelineFirings) ?? []),
         ...(await listEvicted(
           scheduler,
@@ -92,7 +92,7 @@ async function findEvictedByKey({ state, eviction }: Scheduler, key: string): Pr
 }
 
 async function findFiringsByKey(
-  { firings, history, lastFiringId }: State,
+  { firings, ended, lastFiringId }: State,
   key: string,
 ): Promise<Firing[]> {
   const member = `${businessKeyName}=${encodeURIComponent(key.toWellFormed())}`
@@ -109,6 +109,6 @@ async function findFiringsByKey(
     addIfMatching(firing)
     if (++count % sliceLength === 0) await turn()
   }
-  for (const entries of history.values()) entries.forEach(addIfMatching)
+  for (const entries of ended.values()) entries.forEach(addIfMatching)
   return [...matches]
 }

@@ -5,10 +5,10 @@ import { oneLine } from '@settee/kit/internal'
 import type { FiringView, JobView, Mark, ShardView, Why } from '../api.ts'
 import { lateMs, maxMissedCount } from '../core/catch-up.ts'
 import { stripLog } from '../core/failure-log.ts'
-import { historyOf, mayHaveEvictedHistory } from '../core/history.ts'
+import { endedFiringsOf, mayHaveDroppedEnded } from '../core/ended-lists.ts'
 import { hasSchedule, scheduleOptionNames } from '../core/options.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
-import { keyOf, type Firing, type Job, type Run, type State } from '../core/state.ts'
+import { keyOf, type Firing, type Job, type ShardRun, type State } from '../core/state.ts'
 import type { Timing } from '../core/timing.ts'
 import { displayTimeOf } from '../server/missed-times.ts'
 import type { Scheduler } from '../server/scheduler.ts'
@@ -48,7 +48,7 @@ export class Views {
   job(row: Row, spanMs: number): JobView {
     const { job } = row
     const { timing, backlog, dueAt } = job
-    const history = historyOf(this.#state, job)
+    const ended = endedFiringsOf(this.#state, job)
     const whenKind = scheduleOptionNames.find((name) => timing[name])
     const after = Math.max(job.cursor, this.now)
     const isUpcoming = dueAt > this.now && dueAt < Infinity
@@ -65,16 +65,16 @@ export class Views {
       workerCount: this.#scheduler.roster.workersOf(job).length,
       openCount: this.#scheduler.openWork.count(job),
       deadCount: backlog?.deadCount ?? 0,
-      last: history.length === 0 ? null : this.#buildMark(history.at(-1)!),
-      ...this.#timelineOf(row, history, spanMs),
-      keptSince: this.keptSince(job, history),
+      last: ended.length === 0 ? null : this.#buildMark(ended.at(-1)!),
+      ...this.#timelineOf(row, ended, spanMs),
+      keptSince: this.keptSince(job, ended),
       times:
         job.plan === 'none' ? [] : timesOf(this.#state, timing, isUpcoming ? job.cursor : after),
     }
   }
 
-  keptSince(job: Job, history: readonly Firing[]): number | null {
-    return mayHaveEvictedHistory(this.#state, job) ? (history[0]?.scheduledAt ?? this.now) : null
+  keptSince(job: Job, ended: readonly Firing[]): number | null {
+    return mayHaveDroppedEnded(this.#state, job) ? (ended[0]?.scheduledAt ?? this.now) : null
   }
 
   status(firing: Firing): Status {
@@ -100,7 +100,7 @@ export class Views {
     }
   }
 
-  shard(run: Run): ShardView {
+  shard(run: ShardRun): ShardView {
     const { attemptLogs, steadyMs } = this.#scheduler
     const status = statusOfRun(this.#state, run, this.now)
     const { done = 0, total = 0 } = attemptLogs.pageOf(run.attempts.at(-1)?.token ?? 0) ?? {}
@@ -165,7 +165,7 @@ export class Views {
 
   #timelineOf(
     { job, firing }: Row,
-    history: readonly Firing[],
+    ended: readonly Firing[],
     spanMs: number,
   ): Pick<JobView, 'marks' | 'incident'> {
     if (spanMs === 0) return { marks: [], incident: null }
@@ -177,8 +177,8 @@ export class Views {
       const slot = Math.floor((one.endedAt * slotCount) / spanMs)
       slots.set(slot, worseOf(slots.get(slot), one))
     }
-    for (const one of history) if (one.endedAt >= from) addToSlot(one)
-    const worstFiring = slots.values().reduce<Firing | undefined>(worseOf, history.at(-1))
+    for (const one of ended) if (one.endedAt >= from) addToSlot(one)
+    const worstFiring = slots.values().reduce<Firing | undefined>(worseOf, ended.at(-1))
     const openFirings = job.backlog?.firings.values().take(maxOpenMarks) ?? []
     const shownFirings = new Set([...slots.values(), ...openFirings, ...(firing ? [firing] : [])])
     return {
@@ -236,7 +236,7 @@ export class Views {
       : buildReason(kind, job)
   }
 
-  #explainRun({ firing, phase, attempt, attempts, stop }: Run, status: Status): Why | null {
+  #explainRun({ firing, phase, attempt, attempts, stop }: ShardRun, status: Status): Why | null {
     const { job } = firing
     const { maxAttempts: limit, timeoutMs } = job.policy
     const reason = attempts.findLast(hasFailed)?.reason

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { historyOf } from './history.ts'
+import { endedFiringsOf } from './ended-lists.ts'
 import { keyOf } from './state.ts'
 import { Core } from '../../test/support/core/core.ts'
 
@@ -46,7 +46,7 @@ it('each time fires, is skipped or is missed once', () => {
   assert.deepEqual([core.observed, job.cursor, job.firedAt], [['missed', 'cursor'], 30, 30])
   core.fire(job, [30, 40, 50, 60], missed)
   core.fire(job, [60, 70], { mustQueue: true })
-  const all = [...historyOf(core.state, job), ...job.backlog!.firings]
+  const all = [...endedFiringsOf(core.state, job), ...job.backlog!.firings]
   assert.deepEqual(
     all.map((one) =>
       [one.id, one.cause, one.phase, one.scheduledAt, one.endedAt, one.count].join(' '),
@@ -85,7 +85,7 @@ it('a job is removed with its history, and not while a firing is open', () => {
   assert.equal(core.apply('remove', { job: 'pay' }), 0)
   core.cancel(firing)
   assert.equal(core.apply('remove', { job: 'pay' }), 1)
-  assert.deepEqual([core.state.jobs.size, core.state.history.size, job.plan], [0, 0, 'none'])
+  assert.deepEqual([core.state.jobs.size, core.state.ended.size, job.plan], [0, 0, 'none'])
 })
 
 it('a calendar changes the jobs that use it', () => {

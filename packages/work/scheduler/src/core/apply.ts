@@ -18,23 +18,23 @@ import {
   fire,
   makeFiring,
   makeRuns,
-  updateMemory,
+  updateHistory,
   addOpenFiring,
   stopRun,
 } from './firings.ts'
-import { removeFromHistory, addToHistory } from './history.ts'
+import { removeEndedOfJob, addToEnded } from './ended-lists.ts'
 import { append } from './long-append.ts'
 import { longResults } from './long-commands.ts'
-import { isLong } from './long-memory.ts'
+import { isLong } from './long-history.ts'
 import { post, replyToParents } from './long-signals.ts'
 import { launch, reopen } from './long-starts.ts'
-import { addSignalId, extend, hasSignal } from './memory.ts'
+import { addSignalId, extend, hasSignal } from './history.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
 import { stage, unstage } from './staging.ts'
-import type { Ending, Firing, Job, Run, State } from './state.ts'
+import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
 
 const maxStoredAttempts = 10
 /**
@@ -68,7 +68,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const job = state.jobs.get(name)
     if (job === undefined || job.backlog !== undefined) return 0
     state.removeJob(name)
-    removeFromHistory(state, job)
+    removeEndedOfJob(state, job)
     job.isPaused = true
     return markJobChanged(state, job)
   },
@@ -226,7 +226,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const newEntries = entries.slice(memory.entries.length - from)
     const entriesLength = memory.entriesLength + lengthOfEntries(newEntries)
     if (entriesLength > maxEntriesLength) return 0
-    updateMemory(state, firing!, {
+    updateHistory(state, firing!, {
       entries: extend(memory.entries, newEntries),
       entriesLength,
       seen,
@@ -242,7 +242,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     if (hasSignal(firing, signalId)) return 0
     const { signals, signalsLength, wakeAt } = firing.memory
     addSignalId(firing.memory, signalId)
-    updateMemory(state, firing, {
+    updateHistory(state, firing, {
       signals: extend(signals, [{ at: state.at, text }]),
       signalsLength: signalsLength + text.length + signalOverhead,
     })
@@ -306,7 +306,7 @@ function recordUnfiredTime(
   outcome: Pick<Firing, 'phase' | 'count' | 'endedAt'>,
 ): void {
   const firing = Object.assign(makeFiring(++state.lastFiringId, job, 'time', at), outcome)
-  addToHistory(state, firing)
+  addToEnded(state, firing)
   state.notify('onFiring', firing)
 }
 
@@ -317,7 +317,10 @@ function firingsOf(state: State, { job, firing }: Content<'retry'>): Firing[] {
 }
 
 /** The fencing check: returns the run only if this token is its current attempt. */
-function findLeasedRun({ leases }: State, { run: id, token }: Content<'timeout'>): Run | undefined {
+function findLeasedRun(
+  { leases }: State,
+  { run: id, token }: Content<'timeout'>,
+): ShardRun | undefined {
   const run = leases.open.get(id)
   return run?.phase === 'leased' && run.token === token ? run : undefined
 }

@@ -20,7 +20,7 @@ import { waitsForTurn } from './partitions/ownership.ts'
 import { isUnstarted, pastShardCount } from './past-shards.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
-import type { Job, Run } from './state.ts'
+import type { Job, ShardRun } from './state.ts'
 import { isolationOfRun, Suspects } from './suspects.ts'
 
 /** The reason why a ready run cannot start. */
@@ -40,13 +40,13 @@ const repollMs = 10
 
 export class Dispatcher {
   readonly #ports: Ports
-  readonly #tickets = new Map<Run, Ticket>()
+  readonly #tickets = new Map<ShardRun, Ticket>()
   /** The tickets of runs that the state does not have yet, by token. */
   readonly #reserved = new Map<number, Ticket>()
   /** The ready runs whose histories are not loaded. */
-  readonly #unloaded = new Set<Run>()
+  readonly #unloaded = new Set<ShardRun>()
   /** The shard counts of the splits that were decided, by the run that they replace. */
-  readonly #splitCounts = new WeakMap<Run, number>()
+  readonly #splitCounts = new WeakMap<ShardRun, number>()
   readonly #limiters = new Map<Job, JobLimiter>()
   readonly #lanes = new Map<string, Lane>()
   /** The lanes for which a worker may be available. */
@@ -127,7 +127,7 @@ export class Dispatcher {
    * @param run a placeholder with the id that the run will have.
    * @param starter the only worker that may get the run. It needs no open poll.
    */
-  reserve(run: Run, starter?: Member): Content<'start'> | undefined {
+  reserve(run: ShardRun, starter?: Member): Content<'start'> | undefined {
     const { job } = run.firing
     const { policy } = job
     const isLimited = (this.#limiters.get(job)?.passedCount ?? -1) >= policy.concurrency
@@ -143,7 +143,7 @@ export class Dispatcher {
   }
 
   /** Call this when a run has been leased. It replaces the placeholder, if the run was reserved. */
-  confirm(run: Run): void {
+  confirm(run: ShardRun): void {
     const ticket = this.#reserved.get(run.token)
     if (ticket === undefined) return
     const { job, key } = ticket.run.firing
@@ -161,7 +161,7 @@ export class Dispatcher {
   }
 
   /** Ends the current attempt of a run, unless its end was already decided. */
-  end(run: Run, outcome: Omit<Content<'end'>, 'run' | 'token'>): void {
+  end(run: ShardRun, outcome: Omit<Content<'end'>, 'run' | 'token'>): void {
     const ticket = this.#tickets.get(run)
     if (ticket?.phase !== 'placed') return
     this.#free(ticket)
@@ -177,7 +177,7 @@ export class Dispatcher {
   }
 
   /** Drops the ticket of a run that has changed in the state and is not leased. */
-  forget(run: Run): void {
+  forget(run: ShardRun): void {
     const ticket = this.#tickets.get(run)
     if (ticket !== undefined) this.#free(ticket)
     this.#tickets.delete(run)
@@ -185,7 +185,7 @@ export class Dispatcher {
   }
 
   /** Call this when the history of the run's firing has been loaded. */
-  resume(run: Run): void {
+  resume(run: ShardRun): void {
     if (this.#unloaded.delete(run)) this.#admit(run)
   }
 
@@ -208,11 +208,11 @@ export class Dispatcher {
   }
 
   /** Returns 0 if the run has yet to be split. A split counts as soon as it is decided. */
-  shardCountOf(run: Run): number {
+  shardCountOf(run: ShardRun): number {
     return this.#splitCounts.get(run) ?? run.shardCount
   }
 
-  obstacleOf(run: Run): Obstacle {
+  obstacleOf(run: ShardRun): Obstacle {
     const { policy, isPaused } = run.firing.job
     const isLimited = this.#tickets.get(run)?.phase === 'limited'
     if (isLimited && isPaused) return 'paused'
@@ -263,14 +263,14 @@ export class Dispatcher {
    * Whether the run must be replaced by new runs, because its scheduled time had a different shard
    * count when it first fired. If so, writes the `reshard` command.
    */
-  #reshardIfNeeded({ firing, shard, shardCount: count }: Run): boolean {
+  #reshardIfNeeded({ firing, shard, shardCount: count }: ShardRun): boolean {
     const shardCount = pastShardCount(firing) ?? count
     if (count === 0 || shardCount === count || !isUnstarted(firing)) return false
     if (shard === 0) this.#ports.decide('reshard', { firing: firing.id, shardCount })
     return true
   }
 
-  #isHeld({ firing: { job, cause } }: Run): boolean {
+  #isHeld({ firing: { job, cause } }: ShardRun): boolean {
     return (job.isPaused && cause !== 'person') || waitsForTurn(this.#ports.state, job)
   }
 
@@ -283,7 +283,7 @@ export class Dispatcher {
     return (this.#lastToken = token > last ? token : token + maxPartitions)
   }
 
-  #makeTicket(run: Run): Ticket {
+  #makeTicket(run: ShardRun): Ticket {
     const { policy } = run.firing.job
     // prettier-ignore
     const ticket: Ticket = { run, policy, isolation: isolationOfRun(run), phase: 'limited', limiter: undefined, lane: undefined, member: undefined, token: 0 }
@@ -291,7 +291,7 @@ export class Dispatcher {
     return ticket
   }
 
-  #admit(run: Run): void {
+  #admit(run: ShardRun): void {
     const ticket = this.#makeTicket(run)
     const { job } = run.firing
     // The ticket waits until `review` is called for its job.

@@ -1,14 +1,14 @@
 /** Rebuilds an ended durable firing outside the state, for an archive. */
 import { hasLongHistory } from '../protocol/job-name.ts'
 import { makeFiring, makeRun } from './firings.ts'
-import { makeLong } from './long-memory.ts'
-import { type Memory, makeJob, type Firing } from './state.ts'
+import { makeLong } from './long-history.ts'
+import { type History, makeJob, type Firing } from './state.ts'
 
 export interface EndedFiring
   extends
     Pick<Firing, 'id' | 'key' | 'scheduledAt' | 'endedAt' | 'phase' | 'payload'>,
     Pick<
-      Memory,
+      History,
       'entries' | 'signals' | 'summary' | 'result' | 'generation' | 'parent' | 'isContinued'
     > {
   readonly job: Record<'name' | 'app' | 'payload', string>

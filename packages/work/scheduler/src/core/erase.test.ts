@@ -4,7 +4,7 @@ import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { eraseRecord, liveErased } from '../../test/support/core/erased.ts'
 import { applyRecord } from './apply.ts'
 import { isErased } from './erase.ts'
-import { historyOf } from './history.ts'
+import { endedFiringsOf } from './ended-lists.ts'
 import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { State } from './state.ts'
 
@@ -16,7 +16,7 @@ it('a snapshot has the erased firing, and the erasure for the archives', () => {
   const firing = state.durables.get('workflow:w@/b')!
   const { entries, signals, result } = firing.memory!
   assert.deepEqual([isErased(firing), entries, signals.length, result], [true, ['e'], 1, 'r'])
-  assert.deepEqual(historyOf(state, firing.job), [firing])
+  assert.deepEqual(endedFiringsOf(state, firing.job), [firing])
   assert.deepEqual([...state.long!.erasures], [['workflow:w@/b', 1000]])
 })
 

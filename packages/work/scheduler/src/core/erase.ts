@@ -2,9 +2,9 @@
 import { list, struct, text, uint, type ValueOf } from '@settee/kit/internal/fields'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { longSignals, longText } from '../protocol/long-fields.ts'
-import { replaceInHistory } from './history.ts'
-import { isLong, longStateOf } from './long-memory.ts'
-import { isOver } from './memory.ts'
+import { replaceInEnded } from './ended-lists.ts'
+import { isLong, longStateOf } from './long-history.ts'
+import { isOver } from './history.ts'
 import type { Firing, State } from './state.ts'
 
 /** The payload of an erased firing. No encoded value looks like it. @format */
@@ -34,7 +34,7 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
   const firing = state.durables.get(name)
   if ((firing?.id ?? 0) !== content.firing || state.firings.has(content.firing)) return 0
   if (state.stubs.find(name) !== undefined) return 0
-  if (firing !== undefined) replaceInHistory(state, firing, copyErased(firing, content.remains))
+  if (firing !== undefined) replaceInEnded(state, firing, copyErased(firing, content.remains))
   const at = Math.max(state.at, content.endedAt)
   const { erasures } = longStateOf(state)
   erasures.delete(name)

@@ -2,12 +2,12 @@
 import { hash53, MinHeap } from '@settee/kit/internal'
 import { maxShards } from '../protocol/worker-api.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
-import { addToHistory } from './history.ts'
+import { addToEnded } from './ended-lists.ts'
 import { retireLong } from './long-ended.ts'
-import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-memory.ts'
-import { indexDurable, lengthOf, createMemory } from './memory.ts'
+import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-history.ts'
+import { indexDurable, lengthOf, createHistory } from './history.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
-import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
+import type { Firing, FiringPhase, Job, ShardRun, State } from './state.ts'
 
 /** How long a handler has to end after its signal is aborted. */
 export const stopLimitMs = 30_000
@@ -33,7 +33,7 @@ export function makeFiring(
   // prettier-ignore
   return {
     id, job, cause, key, scheduledAt, priority, payload, results, trace, phase: 'deferred', stop: '',
-    endedAt: 0, count: 1, runs: emptyList, memory: createMemory(job.name),
+    endedAt: 0, count: 1, runs: emptyList, memory: createHistory(job.name),
   }
 }
 
@@ -43,7 +43,7 @@ export function makeRun(
   shard: number,
   shardCount: number,
   home: string,
-): Run {
+): ShardRun {
   // prettier-ignore
   return {
     offset, order: 0, sizeBytes: 0, at: 0, phase: 'ready', attempt: 0, token: 0, dueMs: 0, consumer: '',
@@ -104,7 +104,7 @@ export function makeRuns(
   shardCount: number,
   homes: readonly string[],
 ): void {
-  const runs = new Array<Run>(Math.max(shardCount, 1))
+  const runs = new Array<ShardRun>(Math.max(shardCount, 1))
   for (let shard = 0; shard < runs.length; shard++) {
     runs[shard] = makeRun(++state.lastRunId, firing, shard, shardCount, homes[shard] ?? '')
     state.leases.restore(runs[shard]!)
@@ -143,7 +143,7 @@ export function cancelAll(
   }
 }
 
-export function stopRun(state: State, run: Run, why: Run['stop']): void {
+export function stopRun(state: State, run: ShardRun, why: ShardRun['stop']): void {
   if (run.stop !== '') return
   run.stop = why
   state.leases.settle(
@@ -155,7 +155,7 @@ export function stopRun(state: State, run: Run, why: Run['stop']): void {
   state.notify('onRun', run)
 }
 
-export function dropRun(state: State, run: Run): void {
+export function dropRun(state: State, run: ShardRun): void {
   state.leases.remove(run)
   state.notify('onRun', run)
 }
@@ -190,7 +190,7 @@ function suspend(state: State, firing: Firing): void {
 }
 
 /** Updates the stored data of an open durable firing. */
-export function updateMemory<One extends Firing>(
+export function updateHistory<One extends Firing>(
   state: State,
   firing: One,
   change: Partial<NonNullable<One['memory']>>,
@@ -225,7 +225,7 @@ function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   setPhase(firing, phase)
   removeOpenFiring(state, firing)
   if (isLong(firing)) retireLong(state, firing)
-  else addToHistory(state, firing)
+  else addToEnded(state, firing)
   if (firing.memory !== undefined) state.notify('onDurableEnded', firing)
 }
 

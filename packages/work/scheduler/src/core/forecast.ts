@@ -15,12 +15,12 @@ import { isStaged } from '../protocol/marked-text.ts'
 import { callName, idOfCall } from './call-ids.ts'
 import type { Command, Content } from './commands.ts'
 import { makeFiring, makeRun } from './firings.ts'
-import { hasUnseenSignal, isLong } from './long-memory.ts'
+import { hasUnseenSignal, isLong } from './long-history.ts'
 import { judgeSignal } from './long-signals.ts'
 import { judgeStart } from './long-starts.ts'
-import { hasSignal } from './memory.ts'
+import { hasSignal } from './history.ts'
 import { mayCreate } from './partitions/ownership.ts'
-import type { Firing, Job, Run, State } from './state.ts'
+import type { Firing, Job, ShardRun, State } from './state.ts'
 
 /** The commands that can make a firing due at once. */
 export type Trigger = { [K in TriggerKind]: Command<K> }[TriggerKind]
@@ -66,7 +66,7 @@ export class Forecast {
    * Returns a placeholder for the run that the command will create, or undefined unless exactly one
    * ready run is certain. The command must be the next one in the journal.
    */
-  findRun(trigger: Trigger): Run | undefined {
+  findRun(trigger: Trigger): ShardRun | undefined {
     if (!this.isCertain) return undefined
     const firing = this.#findDueFiring(trigger)
     if (firing === undefined || this.#names.has(callName(firing.job.name, firing.key)))
@@ -75,7 +75,7 @@ export class Forecast {
   }
 
   /** Call this in place of {@link add} for a trigger with the result of {@link findRun}. */
-  addRun(record: PendingRecord, { offset, firing }: Run): void {
+  addRun(record: PendingRecord, { offset, firing }: ShardRun): void {
     const name = callName(firing.job.name, firing.key)
     this.#lastRunId = offset
     this.#names.add(name)
@@ -171,7 +171,7 @@ export class Forecast {
     return firing.phase === 'deferred' && firing.memory!.wakeAt > 0
   }
 
-  #findLeasedRun({ run: id, token }: Content<'timeout'>): Run | undefined {
+  #findLeasedRun({ run: id, token }: Content<'timeout'>): ShardRun | undefined {
     const run = this.#state.leases.open.get(id)
     return run?.phase === 'leased' && run.token === token ? run : undefined
   }
@@ -194,7 +194,7 @@ export class Forecast {
   }
 
   /** Returns the run if its end creates no other run. */
-  #findQuietEnd(record: PendingRecord, end: Content<'end'>): Run | undefined {
+  #findQuietEnd(record: PendingRecord, end: Content<'end'>): ShardRun | undefined {
     const run = this.#findLeasedRun(end)
     if (run === undefined || end.ending !== 'succeeded') return undefined
     const { firing } = run

@@ -1,146 +1,68 @@
-/**
- * The history of ended firings. Each job has its own list, so a job that fires every second does
- * not evict the history of a nightly job. Beyond 1,000 jobs, the jobs that are not declared in code
- * share one list.
- */
-import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
-import { hasLongHistory } from '../protocol/job-name.ts'
-import { payloadLengthOf } from './eviction/stored-rows.ts'
-import { isLong, overheadBytes } from './long-memory.ts'
-import { indexDurable, lengthOf, unindexDurable } from './memory.ts'
-import type { Firing, Job, State } from './state.ts'
+/** Creates, indexes and reads the history of a durable firing; see protocol/durable.ts. */
+import { hash53 } from '@settee/kit/internal'
+import { marksEnd } from '../protocol/durable.ts'
+import { parseJobName } from '../protocol/job-name.ts'
+import { callName } from './call-ids.ts'
+import type { Firing, History, State } from './state.ts'
 
-const maxLists = 1000
-const sharedList = ''
-const sharedListLength = 2000
-/**
- * `runBudget` is the approximate total number of runs in all lists. The other two constants limit
- * the length of one list.
- */
-const runBudget = 10_000
-const minListLength = 10
-const maxListLength = 500
-/**
- * The approximate size limit for the ended durable firings of one job, and the overhead that is
- * counted for each firing, both in characters.
- */
-const durableBudget = 2 ** 23
-const durableOverhead = 2000
-const maxStoredPayloadLength = 500
-/** The result of a long history counts up to this length here; long-ended.ts limits larger ones. */
-export const maxSmallResultLength = 2 ** 16
+/** A shorter list is copied when it grows, which saves the spare capacity, and has no index. */
+const minGrowingLength = 32
+/** An index of each long list of signal ids. It is built on first use. */
+const signalIdSets = new WeakMap<readonly number[], Set<number>>()
 
-export function addToHistory(state: State, firing: Firing): void {
-  const { history } = state
-  const { job, phase, runs } = firing
-  const hasOwnList = history.has(job.name) || history.size < maxLists || job.declared !== ''
-  const name = hasOwnList ? job.name : sharedList
-  let entries = history.get(name)
-  if (entries === undefined) history.set(name, (entries = []))
-  const last = entries.at(-1)
-  if (phase === 'skipped' && last?.phase === phase && last.job === job) {
-    last.count++
-    last.endedAt = firing.endedAt
-    return
+export function createHistory(job: string): History | undefined {
+  if (!parseJobName(job).isDurable) return undefined
+  return {
+    entries: [],
+    signals: [],
+    signalIds: [],
+    entriesLength: 0,
+    signalsLength: 0,
+    seen: 0,
+    wakeAt: 0,
+    trouble: '',
   }
-  if (firing.memory === undefined) firing.payload = toHistoryPayload(firing.payload)
-  if (firing.results.length > 0) firing.results = []
-  firing.trace = ''
-  for (const run of runs) run.result = ''
-  entries.push(firing)
-  if (hasOwnList && firing.memory !== undefined) return trimBySize(state, entries)
-  const maxRuns = hasOwnList ? Math.min(runBudget / history.size, maxListLength) : sharedListLength
-  const maxLength = maxRuns / Math.max(runs.length, 1)
-  while (entries.length > Math.max(maxLength, minListLength))
-    unindexDurable(state, entries.shift()!)
 }
 
-/** Returns the form in which the history stores a payload. */
-export function toHistoryPayload(payload: string): string {
-  return payload.length > maxStoredPayloadLength ? `(${payload.length} characters)` : payload
+export function indexDurable({ durables }: State, firing: Firing): void {
+  if (firing.memory !== undefined) durables.set(callName(firing.job.name, firing.key), firing)
 }
 
-/** The total size of each list of durable firings. It is recomputed after a restart. */
-const listSizes = new WeakMap<Firing[], number>()
-
-function sizeOf(firing: Firing): number {
-  const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing)
-  if (!isLong(firing)) return size
-  const { summary, result, signalIds } = firing.memory
-  const resultLength = Math.min(result.length, maxSmallResultLength)
-  return size + summary.length + resultLength + signalIds.length * overheadBytes.signalId
+export function unindexDurable({ durables, long }: State, firing: Firing): void {
+  long?.largeResults.delete(firing)
+  if (firing.memory !== undefined) durables.delete(callName(firing.job.name, firing.key))
 }
 
-function trimBySize(state: State, entries: Firing[]): void {
-  const previousSize =
-    listSizes.get(entries) ?? entries.slice(0, -1).reduce((sum, one) => sum + sizeOf(one), 0)
-  let totalSize = previousSize + sizeOf(entries.at(-1)!)
-  for (; totalSize > durableBudget; unindexDurable(state, entries.shift()!))
-    totalSize -= sizeOf(entries[0]!)
-  listSizes.set(entries, totalSize)
+export function hasSignal({ memory }: Firing, signalId: string): boolean {
+  const { signalIds } = memory!
+  if (signalIds.length <= minGrowingLength) return signalIds.includes(hash53(signalId))
+  if (!signalIdSets.has(signalIds)) signalIdSets.set(signalIds, new Set(signalIds))
+  return signalIdSets.get(signalIds)!.has(hash53(signalId))
 }
 
-/** Returns the ended firings of a job, in the order in which they ended. */
-export function historyOf({ history }: State, job: Job): readonly Firing[] {
-  return history.get(job.name) ?? history.get(sharedList)?.filter((one) => one.job === job) ?? []
+export function addSignalId(memory: History, signalId: string): void {
+  const hash = hash53(signalId)
+  memory.signalIds = extend(memory.signalIds, [hash])
+  signalIdSets.get(memory.signalIds)?.add(hash)
 }
 
-/**
- * The history has all durable firings of the job that ended after the returned time. That is 0 if
- * the list is so small that even the largest firing would not have been evicted from it.
- */
-export function historyCompleteSince({ history, long }: State, job: Job): number {
-  const ownList = history.get(job.name)
-  const entries = ownList ?? history.get(sharedList) ?? []
-  const maxFiringSize = 2 * (maxEntriesLength + maxSignalsLength)
-  const mayBeFull =
-    ownList === undefined
-      ? entries.length >= minListLength
-      : entries.reduce((sum, one) => sum + sizeOf(one), 0) > durableBudget - maxFiringSize
-  const omittedAt = hasLongHistory(job.name) ? (long?.omittedAt ?? 0) : 0
-  return Math.max(mayBeFull ? entries[0]!.endedAt : 0, omittedAt)
+/** Returns the list with the items at its end, in a time that does not depend on its length. */
+export function extend<Item>(list: readonly Item[], items: readonly Item[]): readonly Item[] {
+  if (list.length < minGrowingLength) return list.concat(items)
+  for (const item of items) (list as Item[]).push(item)
+  return list
 }
 
-/** Finds an ended firing of the job. */
-export function findFiring(state: State, job: Job, id: number): Firing | undefined {
-  return historyOf(state, job).findLast((one) => one.id === id)
+/** Whether the work of a durable firing has ended, and the firing remains only as an incident. */
+export function isOver({ memory }: Firing): boolean {
+  return marksEnd(memory!)
 }
 
-/** Whether firings of the job may have been evicted from the history. */
-export function mayHaveEvictedHistory({ history }: State, job: Job): boolean {
-  const entries = history.get(job.name) ?? history.get(sharedList) ?? []
-  return entries.length >= minListLength
+export function lengthOf({ memory }: Firing): number {
+  return memory === undefined ? 0 : memory.entriesLength + memory.signalsLength
 }
 
-/** Puts a smaller copy of an ended durable firing in its place. */
-export function replaceInHistory(state: State, firing: Firing, copy: Firing): void {
-  for (const name of [firing.job.name, sharedList]) {
-    const entries = state.history.get(name) ?? []
-    const index = entries.lastIndexOf(firing)
-    if (index < 0) continue
-    entries[index] = copy
-    listSizes.delete(entries)
-  }
-  unindexDurable(state, firing)
-  indexDurable(state, copy)
-}
-
-/** Removes one ended firing. */
-export function dropFromHistory(state: State, firing: Firing): void {
-  for (const name of [firing.job.name, sharedList]) {
-    const entries = state.history.get(name) ?? []
-    const index = entries.lastIndexOf(firing)
-    if (index < 0) continue
-    entries.splice(index, 1)
-    listSizes.delete(entries)
-  }
-  unindexDurable(state, firing)
-}
-
-export function removeFromHistory(state: State, job: Job): void {
-  const { history } = state
-  for (const firing of historyOf(state, job)) unindexDurable(state, firing)
-  history.delete(job.name)
-  const remainingFirings = history.get(sharedList)?.filter((one) => one.job !== job)
-  if (remainingFirings !== undefined) history.set(sharedList, remainingFirings)
+/** Returns when a deferred firing is due. */
+export function dueAtOf({ memory, scheduledAt }: Firing): number {
+  return memory?.wakeAt || scheduledAt
 }

@@ -2,13 +2,13 @@
 import type { Isolation, MinHeap } from '@settee/kit/internal'
 import type { Policy } from './options.ts'
 import type { Member, SharedLoad } from './roster.ts'
-import type { Job, Run } from './state.ts'
+import type { Job, ShardRun } from './state.ts'
 import type { Suspects } from './suspects.ts'
 
 /** A run that is being dispatched. Heaps may still contain stale tickets, whose phase is `over`. */
 export interface Ticket {
   /** A placeholder while the ticket is reserved. */
-  run: Run
+  run: ShardRun
   readonly policy: Policy
   readonly isolation: Isolation
   phase: 'limited' | 'admitted' | 'placed' | 'over'
@@ -121,11 +121,11 @@ export function takeFirst(tickets: MinHeap<Ticket>): Ticket | undefined {
   return ticket
 }
 
-export function priorityOf({ firing }: Run): number {
+export function priorityOf({ firing }: ShardRun): number {
   return firing.priority || firing.job.policy.priority
 }
 
-export function rankOf(run: Run): number {
+export function rankOf(run: ShardRun): number {
   return run.offset - priorityOf(run) * priorityWeight
 }
 

@@ -2,25 +2,29 @@
 import { marksEnd, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
-import { endFiringIfDone, updateMemory } from './firings.ts'
+import { endFiringIfDone, updateHistory } from './firings.ts'
 import type { DecidedEffect } from './long-commands.ts'
 import type { SignalLimits } from './signal-content.ts'
-import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-memory.ts'
-import { signalCountOf, signalsFrom, sizeOfEntries } from './long-memory.ts'
-import type { LongFiring, LongMemory } from './long-memory.ts'
+import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-history.ts'
+import { signalCountOf, signalsFrom, sizeOfEntries } from './long-history.ts'
+import type { LongFiring, LongHistory } from './long-history.ts'
 import { addReply, addressOf, replyToParent, sendSignal } from './long-signals.ts'
 import { isIdFree, openChild, openLong } from './long-starts.ts'
-import { extend, isOver } from './memory.ts'
+import { extend, isOver } from './history.ts'
 import type { Message } from './partitions/commands.ts'
 import { send } from './partitions/outbox.ts'
 import { mustSend } from './partitions/ownership.ts'
 import { takeStaged } from './staging.ts'
-import type { Run, State } from './state.ts'
+import type { ShardRun, State } from './state.ts'
 
 type EffectOf<Kind> = Extract<DecidedEffect, { kind: Kind }>
 
 /** @param run undefined if the attempt no longer owns it. */
-export function append(state: State, run: Run | undefined, content: Content<'append'>): number {
+export function append(
+  state: State,
+  run: ShardRun | undefined,
+  content: Content<'append'>,
+): number {
   const { from, entries, effects } = content
   const last = effects.at(-1)
   const next = last?.kind === 'continue' ? last : undefined
@@ -31,7 +35,7 @@ export function append(state: State, run: Run | undefined, content: Content<'app
   const storedCount = entryCountOf(memory) - from
   if (storedCount < 0 || carried.length !== (next?.carriedCount ?? 0)) {
     // If the attempt now succeeds, the firing must neither end nor wait.
-    updateMemory(state, firing, { wakeAt: 1 })
+    updateHistory(state, firing, { wakeAt: 1 })
     return 0
   }
   // A delayed repeat must not undo a later checkpoint.
@@ -48,13 +52,13 @@ export function append(state: State, run: Run | undefined, content: Content<'app
   storeProgress(state, firing, content)
   if (next === undefined) return 1
   if (firing.stop === '') continueAsNew(state, run!, next, carried)
-  else updateMemory(state, firing, { wakeAt: 1 })
+  else updateHistory(state, firing, { wakeAt: 1 })
   return 1
 }
 
 function addEntries(state: State, firing: LongFiring, newEntries: readonly string[]): void {
   const { entries, entriesLength, sizeBytes } = firing.memory
-  updateMemory(state, firing, {
+  updateHistory(state, firing, {
     entries: extend(entries, newEntries),
     entriesLength: entriesLength + lengthOfEntries(newEntries),
     sizeBytes: sizeBytes + sizeOfEntries(newEntries),
@@ -65,10 +69,10 @@ function storeProgress(state: State, firing: LongFiring, content: Content<'appen
   const { memory } = firing
   const { wakeAt, trouble, summary = memory.summary, result = memory.result } = content
   const seen = Math.min(content.seen, signalCountOf(memory))
-  updateMemory(state, firing, { seen, wakeAt, trouble, summary, result })
+  updateHistory(state, firing, { seen, wakeAt, trouble, summary, result })
   // The work has not ended while a signal is unseen.
   if (marksEnd({ trouble }) && hasUnseenSignal(memory))
-    updateMemory(state, firing, { wakeAt: 1, trouble: '' })
+    updateHistory(state, firing, { wakeAt: 1, trouble: '' })
   if (isOver(firing)) replyToParent(state, firing)
 }
 
@@ -111,14 +115,14 @@ function sendEffect(
 
 function continueAsNew(
   state: State,
-  run: Run,
+  run: ShardRun,
   { job, payload, carryFrom }: EffectOf<'continue'>,
   carried: readonly StoredSignal[],
 ): void {
   const firing = run.firing as LongFiring
   const { cause, key, trace, priority, memory } = firing
   const { generation, parent, replyTag, inputHash, signalIds } = memory
-  const inherited: Partial<LongMemory> = {
+  const inherited: Partial<LongHistory> = {
     generation: generation + 1,
     parent,
     replyTag,
@@ -128,7 +132,7 @@ function continueAsNew(
     signalIds: signalIds.length > 2 * keptSignalIds ? signalIds.slice(-keptSignalIds) : signalIds,
   }
   // prettier-ignore
-  updateMemory(state, firing, {
+  updateHistory(state, firing, {
     isContinued: true, replyTag: '', signalIds: [], seen: signalCountOf(memory), wakeAt: 0, trouble: '',
   })
   Object.assign(run.attempts.at(-1)!, { endedAt: state.at, ending: 'succeeded' })

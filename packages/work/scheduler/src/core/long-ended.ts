@@ -7,9 +7,9 @@
  */
 import { callName } from './call-ids.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
-import { addToHistory, dropFromHistory, maxSmallResultLength } from './history.ts'
-import { keptSignalIds, longStateOf, type LongFiring } from './long-memory.ts'
-import { lengthOf } from './memory.ts'
+import { addToEnded, dropFromEnded, maxSmallResultLength } from './ended-lists.ts'
+import { keptSignalIds, longStateOf, type LongFiring } from './long-history.ts'
+import { lengthOf } from './history.ts'
 import type { State } from './state.ts'
 
 /** In characters. */
@@ -26,7 +26,7 @@ export function retireLong(state: State, firing: LongFiring): void {
   if (state.recentCalls.get(name) === undefined) state.recentCalls.set(name, firing.id)
   const kept = isLarge ? copyTrimmed(firing) : firing
   state.durables.set(name, kept)
-  addToHistory(state, kept)
+  addToEnded(state, kept)
   if (memory.replyTag !== '') long.endedChildren.push(kept)
   if (memory.result.length > maxSmallResultLength) addLargeResult(state, kept)
 }
@@ -50,7 +50,7 @@ function addLargeResult(state: State, firing: LongFiring): void {
   for (const oldest of largeResults) {
     if (length <= largeResultBudget) return
     length -= oldest.memory!.result!.length
-    dropFromHistory(state, oldest)
+    dropFromEnded(state, oldest)
     state.long!.omittedAt = Math.max(state.long!.omittedAt, oldest.endedAt)
   }
 }

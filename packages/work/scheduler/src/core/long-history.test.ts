@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { Core } from '../../test/support/core/core.ts'
 import type { Content } from './commands.ts'
 import { longResults } from './long-commands.ts'
-import type { Run } from './state.ts'
+import type { ShardRun } from './state.ts'
 
 const job = 'workflow:w@1'
 const limits = { maxUnseen: 9, maxLength: 900 }
@@ -17,7 +17,7 @@ function createFixture() {
     const origin = { job, cause: 'call', key, payload, trace: '', at: 0, priority: 0 } as const
     return longResults[core.apply('launch', { ...origin, signal })]
   }
-  const append = ({ offset: run, token }: Run, more: Partial<Content<'append'>>) => {
+  const append = ({ offset: run, token }: ShardRun, more: Partial<Content<'append'>>) => {
     const progress = { seen: 0, wakeAt: 0, trouble: '', summary: undefined, result: undefined }
     core.apply('append', {
       run,

@@ -4,12 +4,12 @@ import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { addToInbox } from './eviction/inbox.ts'
 import type { Delivery } from './eviction/stubs.ts'
-import { fire, updateMemory } from './firings.ts'
+import { fire, updateHistory } from './firings.ts'
 import type { LongResult } from './long-commands.ts'
 import type { SignalContent } from './signal-content.ts'
-import { isLong, overheadBytes, signalCountOf, sizeOfSignal } from './long-memory.ts'
-import type { LongFiring } from './long-memory.ts'
-import { addSignalId, extend, hasSignal, isOver } from './memory.ts'
+import { isLong, overheadBytes, signalCountOf, sizeOfSignal } from './long-history.ts'
+import type { LongFiring } from './long-history.ts'
+import { addSignalId, extend, hasSignal, isOver } from './history.ts'
 import type { Address } from './partitions/commands.ts'
 import { send } from './partitions/outbox.ts'
 import { mustSend } from './partitions/ownership.ts'
@@ -105,7 +105,7 @@ export function post(state: State, { job, key, signal }: Content<'post'>): LongR
 /** Stores a signal regardless of any limit, and wakes the firing. */
 export function addSignal(state: State, firing: LongFiring, text: string, at = state.at): void {
   const { signals, signalsLength, sizeBytes, wakeAt } = firing.memory
-  updateMemory(state, firing, {
+  updateHistory(state, firing, {
     signals: extend(signals, [{ at, text }]),
     signalsLength: signalsLength + text.length + overheadBytes.signal,
     sizeBytes: sizeBytes + sizeOfSignal(text),
@@ -140,7 +140,7 @@ export function replyToParent(state: State, child: LongFiring): void {
 export function collectReplies(state: State, parent: LongFiring): void {
   const isOwing = (one: Firing): one is LongFiring =>
     isLong(one) && one.memory.replyTag !== '' && one.memory.parent!.id === parent.key
-  const children = [[...state.blocked].filter(isOver), ...state.history.values()]
+  const children = [[...state.blocked].filter(isOver), ...state.ended.values()]
     .flatMap((firings) => firings.filter(isOwing))
     .sort((one, other) => one.id - other.id)
   for (const child of children) replyToParent(state, child)

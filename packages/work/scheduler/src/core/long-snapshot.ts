@@ -4,12 +4,12 @@ import type { FieldReader, FieldWriter } from '@settee/kit/internal/fields'
 import { longSignals, longText } from '../protocol/long-fields.ts'
 import { callName } from './call-ids.ts'
 import { parentField } from './long-commands.ts'
-import { longStateOf, makeLong, type LongFiring, type LongMemory } from './long-memory.ts'
+import { longStateOf, makeLong, type LongFiring, type LongHistory } from './long-history.ts'
 import { stage } from './staging.ts'
 import type { Firing, State } from './state.ts'
 
 // prettier-ignore
-const memory = struct<Omit<LongMemory, 'rows'>>({
+const memory = struct<Omit<LongHistory, 'rows'>>({
   entries: list(longText), signals: longSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, trouble: longText, summary: longText, result: longText, generation: uint,
   parent: parentField, isContinued: flag, isTrimmed: flag, replyTag: text, inputHash: uint, sizeBytes: uint,

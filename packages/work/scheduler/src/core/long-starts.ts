@@ -8,12 +8,12 @@ import { callName, idOfCall } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { isErased } from './erase.ts'
 import { addOpenFiring, cancelAll, fire, makeFiring } from './firings.ts'
-import { dropFromHistory } from './history.ts'
+import { dropFromEnded } from './ended-lists.ts'
 import type { LongResult } from './long-commands.ts'
-import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './long-memory.ts'
-import { keptSignalIds, sizeOfSignal, type LongFiring, type LongMemory } from './long-memory.ts'
+import { isLong, longStateOf, makeLong, overheadBytes, sizeOfEntries } from './long-history.ts'
+import { keptSignalIds, sizeOfSignal, type LongFiring, type LongHistory } from './long-history.ts'
 import { addSignal, collectReplies, isTerminated, judgeSignal, postSignal } from './long-signals.ts'
-import { addSignalId, hasSignal, isOver } from './memory.ts'
+import { addSignalId, hasSignal, isOver } from './history.ts'
 import type { Address } from './partitions/commands.ts'
 import { takeLateReplies } from './partitions/late-replies.ts'
 import { mayCreate } from './partitions/ownership.ts'
@@ -23,7 +23,7 @@ import type { State } from './state.ts'
 type Origin = Omit<Content<'launch'>, 'signal'>
 
 /** Adds a firing, and makes it due unless `at` is in the future. */
-export function openLong(state: State, origin: Origin, fields: Partial<LongMemory>): LongFiring {
+export function openLong(state: State, origin: Origin, fields: Partial<LongHistory>): LongFiring {
   const { job, cause, key, payload, at } = origin
   const { entries = [], signals = [], signalIds = [] } = fields
   longStateOf(state)
@@ -76,7 +76,7 @@ export function isIdFree(state: State, job: string, key: string, payload = ''): 
 function releaseId(state: State, job: string, key: string): void {
   const ended = state.durables.get(callName(job, key))
   if (ended === undefined) return
-  dropFromHistory(state, ended)
+  dropFromEnded(state, ended)
   const long = longStateOf(state)
   long.omittedAt = Math.max(long.omittedAt, ended.endedAt)
 }
@@ -148,7 +148,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
     cancelAll(state, [current], 'cancelled')
   }
   const ended = state.durables.get(callName(job, key))
-  if (ended !== undefined) dropFromHistory(state, ended)
+  if (ended !== undefined) dropFromEnded(state, ended)
   const payload = items[0]!.text
   const origin = { job, cause: 'person', key, payload, trace: '', at: 0, priority: 0 } as const
   const firing = openLong(state, origin, {

@@ -2,15 +2,15 @@
  * Records how many shards each past time of a job had. A run's idempotency key includes its shard,
  * so a replayed time must get its original shard count, whatever the job's options are now.
  *
- * The history evicts old firings. The counts are therefore copied from the history into the job's
+ * Old ended firings are dropped. The counts are therefore copied from them into the job's
  * policy before a replay, and before the shard count changes. A firing that has no shard count yet
  * is assigned a count at that point, because its replay may start before the counts are copied
  * again.
  */
 import { maxShards } from '../protocol/worker-api.ts'
-import { historyOf, mayHaveEvictedHistory } from './history.ts'
+import { endedFiringsOf, mayHaveDroppedEnded } from './ended-lists.ts'
 import type { PastShards } from './options.ts'
-import type { Firing, Job, Run, State } from './state.ts'
+import type { Firing, Job, ShardRun, State } from './state.ts'
 
 /**
  * The count for times that had one shard per worker, when the number of workers is no longer known.
@@ -30,7 +30,7 @@ export function recordShards(
   state: State,
   job: Job,
   workerCount: number,
-  countOf: (run: Run) => number,
+  countOf: (run: ShardRun) => number,
   pendingUntil = 0,
 ): PastShards | undefined {
   const { shards, pastShards = [] } = job.policy
@@ -44,10 +44,10 @@ export function recordShards(
   // Without a worker, the last known count is the best estimate of "all".
   const estimateWorkerCount = (): number =>
     Math.min(workerCount, maxShards) || ranges.at(-1)?.[1] || 1
-  const startedFirings = [...historyOf(state, job), ...(job.backlog?.firings ?? [])]
+  const startedFirings = [...endedFiringsOf(state, job), ...(job.backlog?.firings ?? [])]
     .filter((firing) => canRepeat(firing) && hasBegun(firing))
     .sort((one, other) => one.scheduledAt - other.scheduledAt || one.id - other.id)
-  if (mayHaveEvictedHistory(state, job)) {
+  if (mayHaveDroppedEnded(state, job)) {
     const evictedUntil =
       startedFirings.length > 0 ? startedFirings[0]!.scheduledAt - 1 : job.firedAt
     if (shards === 'all') addRange(evictedUntil, unknownCount)

@@ -10,7 +10,7 @@
  */
 import { catchUp, keepsTimes, lastTimeUpTo, lateMs, timeRangeOf } from './catch-up.ts'
 import type { Content } from './commands.ts'
-import { historyOf } from './history.ts'
+import { endedFiringsOf } from './ended-lists.ts'
 import { hasSchedule } from './options.ts'
 import type { Firing, Job, State } from './state.ts'
 import type { Timetable, Timing } from './timing.ts'
@@ -64,7 +64,7 @@ export function planScheduleChange(change: ScheduleChange): ScheduleChangePlan {
 /** Returns the latest time for which the job has fired, or 0. A replay does not reset it. */
 export function lastFiredAt(state: State, job: Job, now: number): number {
   let lastAt = 0
-  for (const one of [...historyOf(state, job), ...(job.backlog?.firings ?? [])]) {
+  for (const one of [...endedFiringsOf(state, job), ...(job.backlog?.firings ?? [])]) {
     const hasFired = one.cause === 'time' && one.phase !== 'missed' && one.phase !== 'skipped'
     if (hasFired && one.scheduledAt <= now) lastAt = Math.max(lastAt, one.scheduledAt)
   }

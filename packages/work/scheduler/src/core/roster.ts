@@ -1,7 +1,7 @@
 /** The known workers. They register again after a restart, so the journal does not store them. */
 import { anyHandler, type Offer, type Profile } from '../protocol/worker-api.ts'
 import type { Policy, ScheduleOwner } from './options.ts'
-import type { Job, Run } from './state.ts'
+import type { Job, ShardRun } from './state.ts'
 
 /** Returns the refusal, or undefined if the access rules allow the action. */
 export type JobRights = ((action: 'enqueue' | 'run', job: string) => Error | undefined) & {
@@ -38,7 +38,7 @@ export class Member {
   isDraining = false
   isConnected = false
   /** The worker's runs by token, from the decision to start them until the decision to end them. */
-  readonly runs = new Map<number, Run>()
+  readonly runs = new Map<number, ShardRun>()
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
   /** What the worker runs for other partitions, as of its last poll. */
@@ -52,7 +52,7 @@ export class Member {
    * The tokens of attempts that have not been sent to the worker yet, although attempts with higher
    * tokens have been sent.
    */
-  skippedTokens: WeakMap<Run, number> | undefined
+  skippedTokens: WeakMap<ShardRun, number> | undefined
 
   constructor(id: string, silenceMs: number) {
     this.id = id

@@ -1,5 +1,5 @@
 /**
- * The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls.
+ * The whole state as bytes: format, counters, calendars, jobs, open and ended firings, recent calls.
  * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
  * firings, and is written only while the state refers to rows. Version 4 adds partitions.
  */
@@ -22,13 +22,13 @@ import { specFields } from './commands.ts'
 import { readStubs, refersToRows, writeStubs } from './eviction/snapshot.ts'
 import { addRows, storedRows, withoutRows } from './eviction/stored-rows.ts'
 import { makeFiring, makeRun, addOpenFiring } from './firings.ts'
-import { isLong } from './long-memory.ts'
+import { isLong } from './long-history.ts'
 import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
-import { indexDurable } from './memory.ts'
+import { indexDurable } from './history.ts'
 import { readPartition, writePartition } from './partitions/snapshot.ts'
 import {
   type LongFields,
-  type Memory,
+  type History,
   causes,
   endings,
   firingPhases,
@@ -69,7 +69,7 @@ const firingFields = struct({
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
 // prettier-ignore
-const memory = struct<Omit<Memory, keyof LongFields | 'rows'>>({
+const memory = struct<Omit<History, keyof LongFields | 'rows'>>({
   entries: list(text), signals: storedSignals, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
   seen: uint, wakeAt: uint, trouble: text,
 })
@@ -87,7 +87,7 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
     calendars: Array.from(state.calendars, ([name, except]) => ({ name, except })),
     jobs: [...state.jobs.values()],
     firings: [...state.firings.values()],
-    history: Array.from(state.history, ([name, entries]) => ({ name, entries })),
+    ended: Array.from(state.ended, ([name, entries]) => ({ name, entries })),
     recentCalls: state.recentCalls.save(),
   })
   if (hasLong) writeLongState(writer, state)
@@ -104,8 +104,8 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   const body = createBodyCodec(state, hasLong, hasRows).read(reader)
   state.leases.lastToken = body.lastToken
   for (const { name, except } of body.calendars) state.calendars.set(name, except)
-  for (const { name, entries } of body.history) state.history.set(name, [...entries])
-  for (const firing of body.history.flatMap(({ entries }) => entries)) indexDurable(state, firing)
+  for (const { name, entries } of body.ended) state.ended.set(name, [...entries])
+  for (const firing of body.ended.flatMap(({ entries }) => entries)) indexDurable(state, firing)
   for (const firing of body.firings) {
     for (const one of addOpenFiring(state, firing).runs)
       if (one.phase !== 'done') state.leases.restore(one)
@@ -154,6 +154,6 @@ function createBodyCodec(state: State, hasLong: boolean, hasRows: boolean) {
     },
   }
   const firings = list(firing)
-  const history = list(struct({ name: text, entries: firings }))
-  return struct({ lastToken: uint, calendars, jobs, firings, history, recentCalls })
+  const ended = list(struct({ name: text, entries: firings }))
+  return struct({ lastToken: uint, calendars, jobs, firings, ended, recentCalls })
 }

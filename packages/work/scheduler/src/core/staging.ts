@@ -3,7 +3,7 @@ import type { StoredSignal } from '../protocol/durable.ts'
 import { parseMark, stagedRef } from '../protocol/marked-text.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
-import { longStateOf, sizeOfSignal } from './long-memory.ts'
+import { longStateOf, sizeOfSignal } from './long-history.ts'
 import type { State } from './state.ts'
 
 /** Each workflow has its own stage ids. No job name starts with the prefix. */

@@ -108,10 +108,10 @@ export interface LongFields {
 }
 
 /**
- * The extra data of a durable firing; see protocol/durable.ts. The lists of an open firing may grow
+ * What a durable firing stores; see protocol/durable.ts. The lists of an open firing may grow
  * in place.
  */
-export interface Memory extends Partial<LongFields> {
+export interface History extends Partial<LongFields> {
   entries: readonly string[]
   signals: readonly StoredSignal[]
   /**
@@ -152,15 +152,16 @@ export interface Firing {
   endedAt: number
   /** How many times were skipped or missed. */
   count: number
-  runs: readonly Run[]
-  readonly memory: Memory | undefined
+  runs: readonly ShardRun[]
+  /** Undefined unless the firing is durable. Releases have published this member's name. */
+  readonly memory: History | undefined
 }
 
 /**
  * One shard of a firing. `offset` is the run's id, `consumer` is its most recent worker, and
  * `graceMs` is that worker's heartbeat timeout.
  */
-export interface Run extends Task {
+export interface ShardRun extends Task {
   readonly firing: Firing
   readonly shard: number
   /** For `shards: 'all'`, 0 until the number of workers is known. */
@@ -198,7 +199,7 @@ export interface StateListener {
   /** The firing was deferred, has died or has ended. */
   onFiring?(firing: Firing): void
   /** An attempt has started, must stop, or has ended. */
-  onRun?(run: Run): void
+  onRun?(run: ShardRun): void
   /** A durable firing has a new signal. */
   onSignal?(firing: Firing): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
@@ -228,7 +229,7 @@ interface Staged {
 export class LongState {
   /** The size of all open long histories and staged texts. */
   sizeBytes = 0
-  /** When a firing last ended whose entries the history of ended firings does not have. */
+  /** When a firing last ended whose entries the lists of ended firings do not have. */
   omittedAt = 0
   readonly staged = new Map<string, Staged>()
   /** The ended firings that have a large result, oldest first; see long-ended.ts. */
@@ -249,10 +250,10 @@ export class State {
   /** The open firings that are in memory, by id. */
   readonly firings = new Map<number, Firing>()
   readonly stubs = new Stubs<Job>()
-  readonly leases = new Leases<Run>()
+  readonly leases = new Leases<ShardRun>()
   readonly recentCalls: InternalRecentIds
-  /** The ended firings, by job name; see history.ts. */
-  readonly history = new Map<string, Firing[]>()
+  /** The ended firings, by job name; see ended-lists.ts. */
+  readonly ended = new Map<string, Firing[]>()
   /** The open and ended durable firings that are in memory, by `callName`. */
   readonly durables = new Map<string, Firing>()
   /** The open durable firings whose last checkpoint reported a problem. */
@@ -288,6 +289,11 @@ export class State {
   /** @deprecated Use {@link blocked}. */
   get troubled(): Set<Firing> {
     return this.blocked
+  }
+
+  /** @deprecated Use {@link ended}. */
+  get history(): Map<string, Firing[]> {
+    return this.ended
   }
 
   notify<Event extends keyof Events>(event: Event, ...args: Parameters<Events[Event]>): void {
@@ -342,6 +348,6 @@ export function keyOf({ key, scheduledAt }: Firing): string {
   return lastTime.text
 }
 
-export function hasSucceeded(run: Run): boolean {
+export function hasSucceeded(run: ShardRun): boolean {
   return run.attempts.at(-1)?.ending === 'succeeded'
 }

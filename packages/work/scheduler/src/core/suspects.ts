@@ -8,7 +8,7 @@
 import { isolationOf, maxDrainMs, mayRunTogether, type Isolation } from '@settee/kit/internal'
 import { stoppingReason } from '../protocol/worker-api.ts'
 import type { Member } from './roster.ts'
-import type { Attempt, Run } from './state.ts'
+import type { Attempt, ShardRun } from './state.ts'
 
 const firstApartMs = 5000
 
@@ -22,7 +22,7 @@ interface Placement {
 /**
  * Returns the isolation level of the running attempt, or of the next attempt if none is running.
  */
-export function isolationOfRun({ attempts, attempt, phase, firing }: Run): Isolation {
+export function isolationOfRun({ attempts, attempt, phase, firing }: ShardRun): Isolation {
   if (attempts.length === 0) return 'none'
   const lastEnded = attempts.findLast(({ ending }) => ending !== 'running' && ending !== 'released')
   const attemptNumber = phase === 'leased' ? attempt : attempt + 1
@@ -44,7 +44,7 @@ function wasLost({ ending, reason }: Attempt): boolean {
 export class Suspects {
   /** Steady ms, as of the last step of the dispatcher. */
   nowMs = 0
-  readonly #placements = new Map<Member, Map<Run, Placement>>()
+  readonly #placements = new Map<Member, Map<ShardRun, Placement>>()
   /** Workers that get no new runs so that a suspect can run alone, and until when. */
   readonly #reservedUntil = new Map<Member, number>()
 
@@ -66,9 +66,9 @@ export class Suspects {
   }
 
   /** Call this before adding the run to the worker's runs. */
-  add(member: Member, run: Run, isolation: Isolation): void {
+  add(member: Member, run: ShardRun, isolation: Isolation): void {
     if (isolation === 'none') return
-    const placements = this.#placements.get(member) ?? new Map<Run, Placement>()
+    const placements = this.#placements.get(member) ?? new Map<ShardRun, Placement>()
     const isFinalAttempt = isolation === 'alone'
     const lossCount = run.attempts.filter(wasLost).length
     placements.set(run, {
@@ -79,7 +79,7 @@ export class Suspects {
     this.#placements.set(member, placements)
   }
 
-  remove(member: Member, run: Run): void {
+  remove(member: Member, run: ShardRun): void {
     const placements = this.#placements.get(member)
     if (placements?.delete(run) && placements.size === 0) this.#placements.delete(member)
   }

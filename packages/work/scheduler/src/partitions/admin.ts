@@ -9,15 +9,15 @@ import type { Partitions } from './api.ts'
 import { describeProblems } from './incidents.ts'
 import type { PartitionNode } from './node.ts'
 
-interface Outcome {
+interface ActionResult {
   readonly outcome: string
 }
 
 interface Handlers {
   list(): Partitions
-  grow(request: { readonly count: number }): Promise<Outcome>
-  drain(request: { readonly address: string }): Promise<Outcome>
-  resume(request: { readonly address: string }): Promise<Outcome>
+  grow(request: { readonly count: number }): Promise<ActionResult>
+  drain(request: { readonly address: string }): Promise<ActionResult>
+  resume(request: { readonly address: string }): Promise<ActionResult>
 }
 
 /** How long `grow` waits before it reports that the growth is still in progress. */
@@ -67,7 +67,7 @@ function listPartitions({ host, layout, urlOf }: PartitionNode): Partitions {
   return { items, drained, spread: namesOf(false), gathered: namesOf(true) }
 }
 
-async function grow(node: PartitionNode, count: number): Promise<Outcome> {
+async function grow(node: PartitionNode, count: number): Promise<ActionResult> {
   const { clock } = node.ctx
   const current = node.layout.journalIds.length
   if (count > maxPartitions) throw badOption(`the limit is ${maxPartitions} partitions`)

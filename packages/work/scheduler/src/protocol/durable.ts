@@ -43,7 +43,7 @@ export interface Receipt {
   readonly signals: readonly StoredSignal[]
 }
 
-export interface MemorySnapshot extends Receipt {
+export interface HistorySnapshot extends Receipt {
   readonly entries: readonly string[]
 }
 

@@ -95,7 +95,7 @@ const startFields = struct<Omit<Start, 'memory' | 'history'>>({
   wantsResult: flag,
   trace: text,
 })
-/** The form of a start's memory and of an outcome's checkpoint. Release 0.2.0 lacks `long`. */
+/** The form of a start's history and of an outcome's checkpoint. Release 0.2.0 lacks `long`. */
 const form = oneOf(['none', 'short', 'long'])
 const memory = struct({ at: uint, entries: list(text), signals: storedSignals })
 const longStart = struct({ payload: longText, history: historyPage })

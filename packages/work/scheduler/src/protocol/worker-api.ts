@@ -8,7 +8,7 @@
  * A poll lists the runs that the worker has, and the response is the difference from what it should
  * have. So any request may safely be lost or repeated.
  */
-import type { DurableApi, MemorySnapshot } from './durable.ts'
+import type { DurableApi, HistorySnapshot } from './durable.ts'
 import type { HistoryPage, LongCheckpoint } from './long-history.ts'
 
 export interface WorkerApi {
@@ -115,7 +115,7 @@ export interface Start {
   /** The trace and baggage headers as JSON, or empty. */
   readonly trace: string
   /** The stored entries and signals of a durable firing. */
-  readonly memory?: MemorySnapshot | undefined
+  readonly memory?: HistorySnapshot | undefined
   /** Replaces `memory` if the firing has a long history. */
   readonly history?: HistoryPage | undefined
 }

@@ -2,9 +2,9 @@
 import { callName } from '../core/call-ids.ts'
 import { isErased } from '../core/erase.ts'
 import type { Forecast } from '../core/forecast.ts'
-import { isLong } from '../core/long-memory.ts'
+import { isLong } from '../core/long-history.ts'
 import { isInProgress } from '../core/long-signals.ts'
-import { hasSignal, isOver } from '../core/memory.ts'
+import { hasSignal, isOver } from '../core/history.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { checkId, checkPayload } from '../protocol/call.ts'
@@ -20,7 +20,7 @@ import { type LongCheckpoint } from '../protocol/long-history.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
-import type { History, LongHistories, Signal } from './long-histories.ts'
+import type { HistoryCopy, LongHistories, Signal } from './long-histories.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
 
@@ -77,7 +77,7 @@ export class Durables {
   }
 
   /** Returns a copy of the history as it is now. It is empty if `memory.isTrimmed`. */
-  async readHistory(firing: Firing): Promise<History> {
+  async readHistory(firing: Firing): Promise<HistoryCopy> {
     await this.#scheduler.eviction.load(firing)
     const { payload, memory } = firing
     return { payload, entries: memory!.entries.slice(), signals: memory!.signals.slice() }

@@ -1,7 +1,7 @@
 /** Divides a long history into pages that fit into a frame. */
-import { entryCountOf, signalCountOf, type LongFiring } from '../core/long-memory.ts'
-import { lengthOf } from '../core/memory.ts'
-import type { Memory } from '../core/state.ts'
+import { entryCountOf, signalCountOf, type LongFiring } from '../core/long-history.ts'
+import { lengthOf } from '../core/history.ts'
+import type { History } from '../core/state.ts'
 import type { HistoryPage, LongReceipt } from '../protocol/long-history.ts'
 
 /** The lengths are in characters, each of which takes up to 3 bytes. */
@@ -50,7 +50,7 @@ export function buildFirstPage(firing: LongFiring, at: number): HistoryPage {
 
 /** @param takesAnySize whether the first unseen signal is included even if it is large. */
 export function buildReceipt(
-  memory: Memory,
+  memory: History,
   at: number,
   seen: number,
   takesAnySize: boolean,
@@ -74,7 +74,7 @@ function fillPage(
   }
 }
 
-function fillReceipt(memory: Memory, at: number, from: number, budget: Budget): LongReceipt {
+function fillReceipt(memory: History, at: number, from: number, budget: Budget): LongReceipt {
   const signals = budget.take(memory.signals, from, ({ text }) => text)
   // `at` promises that the attempt knows all earlier signals.
   const omittedAt = memory.signals[from + signals.length]?.at ?? at

@@ -4,7 +4,7 @@
  */
 import type { Command, Content } from '../core/commands.ts'
 import type { Forecast, Trigger, TriggerKind } from '../core/forecast.ts'
-import type { Run } from '../core/state.ts'
+import type { ShardRun } from '../core/state.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import type { Claim, SchedulerCore } from './scheduler-core.ts'
 
@@ -53,12 +53,12 @@ export class ImmediateStarts {
   }
 
   /** Call this when a run has been leased. Returns whether its worker gets it as a grant. */
-  confirm(run: Run): boolean {
+  confirm(run: ShardRun): boolean {
     this.#scheduler.dispatcher.confirm(run)
     return this.#claimed.delete(run.token)
   }
 
-  #findRun(trigger: Trigger): Run | undefined {
+  #findRun(trigger: Trigger): ShardRun | undefined {
     const { dispatcher, writer, forecast, eviction } = this.#scheduler
     // The dispatcher is missing until the scheduler has started.
     if (dispatcher === undefined || !forecast.isCertain || !writer.hasRoom) return undefined

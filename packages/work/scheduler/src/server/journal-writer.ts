@@ -11,7 +11,7 @@ import { evictionCommandFields } from '../core/eviction/commands.ts'
 import type { Forecast, PendingRecord } from '../core/forecast.ts'
 import { longCommandFields } from '../core/long-commands.ts'
 import { partitionCommandFields } from '../core/partitions/commands.ts'
-import type { Run } from '../core/state.ts'
+import type { ShardRun } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
@@ -101,7 +101,7 @@ export class JournalWriter {
    *
    * @param run from `Forecast.findRun` for the first command.
    */
-  submitWithRun(commands: readonly Command[], run: Run): Promise<number> {
+  submitWithRun(commands: readonly Command[], run: ShardRun): Promise<number> {
     return new Promise((resolve, reject) => {
       const batch = this.#lastBatch()
       for (const [i, command] of commands.entries())

@@ -7,7 +7,7 @@
 import { defaultLongLimits, describeEvictedLimit, findIdShortage } from '../core/limits.ts'
 import { shortageOf, totalShortageOf } from '../core/limits.ts'
 import type { SignalLimits } from '../core/signal-content.ts'
-import { overheadBytes } from '../core/long-memory.ts'
+import { overheadBytes } from '../core/long-history.ts'
 import { jobError } from '../errors.ts'
 import { maxHistoryLength, maxRecordBytes } from '../protocol/long-history.ts'
 import type { SchedulerCore } from './scheduler-core.ts'

@@ -2,9 +2,9 @@
 import { messageOf } from '@settee/kit/internal'
 import type { Content } from '../core/commands.ts'
 import type { DecidedEffect } from '../core/long-commands.ts'
-import { entryCountOf, isLong, signalCountOf, type LongFiring } from '../core/long-memory.ts'
+import { entryCountOf, isLong, signalCountOf, type LongFiring } from '../core/long-history.ts'
 import { allRights, type JobRights } from '../core/roster.ts'
-import type { Firing, Run } from '../core/state.ts'
+import type { Firing, ShardRun } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
 import { measureBytes } from '../protocol/long-fields.ts'
@@ -29,7 +29,7 @@ export interface AttemptDependencies extends Pick<
   }
 }
 
-interface LongRun extends Run {
+interface LongRun extends ShardRun {
   readonly firing: LongFiring
 }
 
@@ -120,7 +120,12 @@ export class LongAttempts {
   }
 
   /** Writes the checkpoint of an outcome. Returns the outcome with which the attempt ends. */
-  conclude(run: Run, outcome: Outcome, rights: JobRights, carried: Carried | undefined): Outcome {
+  conclude(
+    run: ShardRun,
+    outcome: Outcome,
+    rights: JobRights,
+    carried: Carried | undefined,
+  ): Outcome {
     const { writer } = this.#scheduler
     const { firing } = run as LongRun
     const { checkpoint } = outcome
@@ -156,7 +161,7 @@ export class LongAttempts {
     return writer.isBusy ? state.at : now
   }
 
-  #findRun(worker: string, token: number): Run | undefined {
+  #findRun(worker: string, token: number): ShardRun | undefined {
     const run = this.#scheduler.roster.members.get(worker)?.runs.get(token)
     return run?.token === token ? run : undefined
   }

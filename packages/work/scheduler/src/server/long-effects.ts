@@ -1,7 +1,7 @@
 /** Validates a checkpoint of a long history, and decides which of its effects are refused. */
 import { messageOf } from '@settee/kit/internal'
 import type { DecidedEffect } from '../core/long-commands.ts'
-import type { LongFiring } from '../core/long-memory.ts'
+import type { LongFiring } from '../core/long-history.ts'
 import { isIdFree } from '../core/long-starts.ts'
 import { checkName } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'

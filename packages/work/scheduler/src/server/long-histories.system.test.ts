@@ -1,7 +1,7 @@
 /** Long histories at their full size. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { historyCompleteSince } from '../core/history.ts'
+import { endedCompleteSince } from '../core/ended-lists.ts'
 import { never } from '../protocol/durable.ts'
 import { idleJob, job, LongCluster, startOf } from '../../test/support/server/long.ts'
 
@@ -39,7 +39,7 @@ it('of large ended firings, memory keeps the ids and the newest results', async 
   await long.end('long', { entries: ['x'.repeat(2 ** 21)], result: 'small' })
   const { isTrimmed, entries } = long.firingOf('long').memory!
   assert.deepEqual([isTrimmed, entries, archived], [true, [], [2 ** 21 + 1]])
-  assert.equal(historyCompleteSince(state, state.jobs.get(job)!), state.at)
+  assert.equal(endedCompleteSince(state, state.jobs.get(job)!), state.at)
   await long.launch('result')
   await long.end('result', { result: 'r'.repeat(100_000) })
   await long.checkRecovery()

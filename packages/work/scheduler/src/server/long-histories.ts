@@ -5,7 +5,7 @@ import { longResults, type LongResult } from '../core/long-commands.ts'
 import type { SignalContent, SignalLimits } from '../core/signal-content.ts'
 import { isErased } from '../core/erase.ts'
 import type { Forecast } from '../core/forecast.ts'
-import { isLong } from '../core/long-memory.ts'
+import { isLong } from '../core/long-history.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { isIdFree, judgeStart } from '../core/long-starts.ts'
 import { resolveText } from '../core/staging.ts'
@@ -29,7 +29,7 @@ import { Waits } from './waits.ts'
 
 export type Signal = Pick<SignalCall, 'signalId' | 'text'>
 
-export interface History extends Pick<Firing, 'payload'> {
+export interface HistoryCopy extends Pick<Firing, 'payload'> {
   readonly entries: readonly string[]
   readonly signals: NonNullable<Firing['memory']>['signals']
 }
@@ -40,7 +40,7 @@ interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 
   readonly durables: {
     /** Throws SETTEE_JOB_NOT_FOUND. */
     find(job: string, id: string): Promise<Firing>
-    readHistory(firing: Firing): Promise<History>
+    readHistory(firing: Firing): Promise<HistoryCopy>
     refuseErased(firing: Firing): void
   }
 }

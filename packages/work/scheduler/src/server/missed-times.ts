@@ -4,7 +4,7 @@
  * that time's idempotency key.
  */
 import { idOfCall } from '../core/call-ids.ts'
-import { historyOf } from '../core/history.ts'
+import { endedFiringsOf } from '../core/ended-lists.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
 import { keyOf, type Firing } from '../core/state.ts'
 import { never } from '../protocol/durable.ts'
@@ -22,7 +22,7 @@ export class MissedTimes {
 
   /** Call this after the journal has been replayed. */
   start(): void {
-    for (const entries of this.#scheduler.state.history.values())
+    for (const entries of this.#scheduler.state.ended.values())
       for (const firing of entries) this.add(firing)
   }
 
@@ -64,7 +64,7 @@ export class MissedTimes {
       return true
     const isSameTime = (one: Firing): boolean =>
       one.key === key || (one.cause === 'time' && one.scheduledAt === record.scheduledAt)
-    return historyOf(state, job).some(
+    return endedFiringsOf(state, job).some(
       (one) => one.id > id && one.phase !== 'missed' && isSameTime(one),
     )
   }

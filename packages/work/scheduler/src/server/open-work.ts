@@ -1,5 +1,5 @@
 /** Counts and lists the open firings of a job, both resident and evicted ones. */
-import { dueAtOf } from '../core/memory.ts'
+import { dueAtOf } from '../core/history.ts'
 import type { Firing, FiringPhase, Job, State, Stub } from '../core/state.ts'
 import type { Eviction } from './eviction/eviction.ts'
 

@@ -6,7 +6,7 @@ import { isSetteeError } from '@settee/kit/internal'
 import { idOfCall } from '../core/call-ids.ts'
 import { isErased } from '../core/erase.ts'
 import { payloadLengthOf } from '../core/eviction/stored-rows.ts'
-import { findFiring, toHistoryPayload } from '../core/history.ts'
+import { findFiring, toEndedPayload } from '../core/ended-lists.ts'
 import type { Firing, State } from '../core/state.ts'
 import { hasLongHistory } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
@@ -90,5 +90,5 @@ function compareWithOriginal(
 function hasPayload(original: Firing, payload: string, isOpen: boolean): boolean {
   // If the rows of an evicted firing could not be read, only the payload's length is known.
   if (original.payload === '') return payloadLengthOf(original) === payload.length
-  return original.payload === payload || (!isOpen && original.payload === toHistoryPayload(payload))
+  return original.payload === payload || (!isOpen && original.payload === toEndedPayload(payload))
 }

@@ -3,7 +3,7 @@ import { policy as policies, type Content } from '../core/commands.ts'
 import { withFollowUpJobs } from '../core/limits.ts'
 import type { PastShards } from '../core/options.ts'
 import { lastPendingAt, recordShards, unknownUntil } from '../core/past-shards.ts'
-import type { Job, Run } from '../core/state.ts'
+import type { Job, ShardRun } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
@@ -20,7 +20,7 @@ export class ShardCounts {
 
   record(job: Job, pendingUntil = 0): PastShards | undefined {
     const { state, roster, dispatcher } = this.#scheduler
-    const countOf = (run: Run): number => dispatcher.shardCountOf(run)
+    const countOf = (run: ShardRun): number => dispatcher.shardCountOf(run)
     return recordShards(state, job, roster.workersOf(job).length, countOf, pendingUntil)
   }
 

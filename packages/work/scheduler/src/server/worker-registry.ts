@@ -2,10 +2,10 @@
 import { backoffMs } from '@settee/kit/internal'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
-import { isLong } from '../core/long-memory.ts'
-import { lengthOf } from '../core/memory.ts'
+import { isLong } from '../core/long-history.ts'
+import { lengthOf } from '../core/history.ts'
 import type { JobRights, Member } from '../core/roster.ts'
-import type { Ending, Firing, Run } from '../core/state.ts'
+import type { Ending, Firing, ShardRun } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { managerOf } from '../protocol/job-name.ts'
@@ -214,7 +214,7 @@ export class WorkerRegistry {
   }
 
   /** Notes that the worker gets the run in the response to its enqueue, and not from its poll. */
-  markGranted({ consumer, token }: Run): void {
+  markGranted({ consumer, token }: ShardRun): void {
     const member = this.#scheduler.roster.members.get(consumer)
     if (member === undefined) return
     for (const [earlier, run] of member.runs) {
@@ -263,7 +263,7 @@ export class WorkerRegistry {
     }
   }
 
-  abandon(run: Run): void {
+  abandon(run: ShardRun): void {
     const text = messageCatalog.format('job.abortIgnored', {
       seconds: stopLimitMs / 1000,
       why: run.stop,
@@ -290,7 +290,7 @@ export class WorkerRegistry {
     })
   }
 
-  #end(run: Run, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
+  #end(run: ShardRun, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
     const { dispatcher, random, writer } = this.#scheduler
     if (checkpoint !== undefined && !fitsInRecord(checkpoint))
       return this.#end(run, {
@@ -318,7 +318,7 @@ export class WorkerRegistry {
   }
 
   #fence(
-    run: Run,
+    run: ShardRun,
     token: number,
     ending: 'lost' | 'abandoned',
     text: string,
@@ -348,7 +348,11 @@ export class WorkerRegistry {
    * Appends the attempt's log to the failure reason if the run is now dead. No log is appended for
    * a saga, because its saga log already records what happened.
    */
-  #appendLogIfDead({ firing, attempt, token }: Run, ending: Ending, workerText: string): string {
+  #appendLogIfDead(
+    { firing, attempt, token }: ShardRun,
+    ending: Ending,
+    workerText: string,
+  ): string {
     const { state, attemptLogs } = this.#scheduler
     // A worker's text must not be mistaken for a stored log.
     const reason = stripLog(workerText)
@@ -408,7 +412,7 @@ function computeAssignments(
       hasFinalAttempt ||= isFinalAttempt
       member.skippedTokens?.delete(run)
       member.sentToken = Math.max(member.sentToken, token)
-      const start = addMemory(buildStart(run), run.firing, at)
+      const start = addHistory(buildStart(run), run.firing, at)
       starts[isFinalAttempt ? 'unshift' : 'push'](start)
       length +=
         start.key.length +
@@ -421,7 +425,7 @@ function computeAssignments(
   return { isUnknown: false, starts, stops }
 }
 
-function addMemory(start: Start, firing: Firing, at: number): Start {
+function addHistory(start: Start, firing: Firing, at: number): Start {
   if (isLong(firing))
     return { ...start, payload: firing.payload, history: buildFirstPage(firing, at) }
   if (firing.memory === undefined) return start
@@ -430,7 +434,14 @@ function addMemory(start: Start, firing: Firing, at: number): Start {
 }
 
 /** Builds the start message for a leased run. */
-export function buildStart({ token, firing, shard, shardCount, attempt, attempts }: Run): Start {
+export function buildStart({
+  token,
+  firing,
+  shard,
+  shardCount,
+  attempt,
+  attempts,
+}: ShardRun): Start {
   const { job, scheduledAt, results, trace } = firing
   const sent = keyPartsOf(firing)
   // prettier-ignore

@@ -24,7 +24,7 @@ export interface JobSummary {
   readonly hasLastFailed: boolean
 }
 
-export interface Outcome<Name extends Method> {
+export interface LocalResult<Name extends Method> {
   readonly response: ResponseOf<Name>
   readonly difference?: Difference | undefined
 }
@@ -35,10 +35,10 @@ type AnswerOf<Name extends keyof Service> = Awaited<ReturnType<Service[Name]>>
 export function createService(scheduler: Scheduler, local: Handlers, scanCached: CachedScan) {
   const { state, roster, openWork } = scheduler
   const reading: ApiCall = { by: '', why: '', describe() {} }
-  const isUsed = ({ name, backlog }: Job) => backlog !== undefined || state.history.has(name)
+  const isUsed = ({ name, backlog }: Job) => backlog !== undefined || state.ended.has(name)
   async function summarize(job: Job): Promise<JobSummary> {
     const { jobs } = await scanCached(job)
-    const last = state.history.get(job.name)?.at(-1)
+    const last = state.ended.get(job.name)?.at(-1)
     return {
       job: job.name,
       status: statuses.find((one) => jobs.of(one).count > 0)!,
@@ -131,10 +131,10 @@ export class ServiceClient {
     method: Name,
     request: RequestOf<Name> & { job: string },
     partitions?: readonly number[],
-  ): Promise<{ outcomes: Outcome<Name>[]; missing: PartitionAnswers<never>['missing'] }> {
+  ): Promise<{ outcomes: LocalResult<Name>[]; missing: PartitionAnswers<never>['missing'] }> {
     const { answers, missing } = await this.askEach('invoke', { method, request }, partitions)
     return {
-      outcomes: answers.flatMap(({ response }) => (response as Outcome<Name>) ?? []),
+      outcomes: answers.flatMap(({ response }) => (response as LocalResult<Name>) ?? []),
       missing,
     }
   }
@@ -144,8 +144,10 @@ export class ServiceClient {
     partition: number,
     method: Name,
     request: RequestOf<Name> & { job: string },
-  ): Promise<Outcome<Name> | undefined> {
+  ): Promise<LocalResult<Name> | undefined> {
     const call = { name: 'invoke', request: { method, request } }
-    return (await this.peers.call<Outcome<Name> | null>(partition, adminService, call)) ?? undefined
+    return (
+      (await this.peers.call<LocalResult<Name> | null>(partition, adminService, call)) ?? undefined
+    )
   }
 }

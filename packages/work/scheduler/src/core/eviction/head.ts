@@ -3,7 +3,7 @@ import { list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/
 import type { ValueOf } from '@settee/kit/internal/fields'
 import { longSignals, longText } from '../../protocol/long-fields.ts'
 import { parentField } from '../long-commands.ts'
-import { isLong } from '../long-memory.ts'
+import { isLong } from '../long-history.ts'
 import { causes, type Firing } from '../state.ts'
 
 /** A longer list of signal ids stays in the replicated state. */

@@ -1,5 +1,5 @@
 /** Keeps what other firings send to an evicted one, because `apply` cannot read its row. */
-import { longStateOf, sizeOfSignal } from '../long-memory.ts'
+import { longStateOf, sizeOfSignal } from '../long-history.ts'
 import type { State, Stub } from '../state.ts'
 import type { Delivery } from './stubs.ts'
 

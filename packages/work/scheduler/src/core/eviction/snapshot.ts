@@ -20,8 +20,8 @@ const stubs = struct({
 })
 
 /** Returns the firings in memory, open or ended, whose history begins in rows. */
-export function* listFiringsWithRows({ firings, history }: State): Generator<Firing> {
-  for (const group of [firings.values(), ...history.values()])
+export function* listFiringsWithRows({ firings, ended }: State): Generator<Firing> {
+  for (const group of [firings.values(), ...ended.values()])
     for (const firing of group) if (firing.memory?.rows !== undefined) yield firing
 }
 

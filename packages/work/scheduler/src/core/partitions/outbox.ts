@@ -1,7 +1,7 @@
 /** Stores the messages to workflows that may be in other partitions; see messages.ts. */
 import { measureBytes } from '../../protocol/long-fields.ts'
 import { callName } from '../call-ids.ts'
-import { longStateOf } from '../long-memory.ts'
+import { longStateOf } from '../long-history.ts'
 import type { State } from '../state.ts'
 import type { Envelope } from './commands.ts'
 

@@ -11,7 +11,7 @@ import { callName, findDurableStub } from '../../core/call-ids.ts'
 import { listFiringsWithRows } from '../../core/eviction/snapshot.ts'
 import { fillHistory } from '../../core/eviction/stored-rows.ts'
 import { rebuildFiring } from '../../core/eviction/transitions.ts'
-import { findFiring } from '../../core/history.ts'
+import { findFiring } from '../../core/ended-lists.ts'
 import type { Firing, Job, Stub } from '../../core/state.ts'
 import { jobError } from '../../errors.ts'
 import { measureEviction } from '../../metrics.ts'
@@ -67,7 +67,7 @@ export class Eviction {
     const shared = { host, store, tuning, failures, isRunning: () => this.#isRunning }
     const reader = (this.#reader = new RowReader(shared, failures))
     function* listEnded(): Generator<Firing> {
-      for (const firings of host.state.history.values()) yield* firings
+      for (const firings of host.state.ended.values()) yield* firings
       for (const listHeld of rowHolders) yield* listHeld()
     }
     const collector = (this.#collector = new RowCollector({ ...shared, reader, listEnded }))

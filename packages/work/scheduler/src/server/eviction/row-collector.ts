@@ -1,6 +1,6 @@
 /**
  * Removes the rows that nothing refers to. Most are known: an eviction has replaced them, or their
- * firing has left the history. A slow search of the whole table finds the others, such as those of
+ * firing has left the state. A slow search of the whole table finds the others, such as those of
  * a crash before the command `evict`, or of a restore.
  */
 import type { RowKey } from '@settee/journal/internal/tables'
@@ -65,7 +65,7 @@ export class RowCollector {
     this.#addUnused(refs.map((ref) => rowKeyOf(owner, ref)))
   }
 
-  /** The rows of an ended firing are removed when neither the history nor an archive needs them. */
+  /** The rows of an ended firing are removed when neither the state nor an archive needs them. */
   noteEnded(firing: Firing): void {
     const rows = firing.memory?.rows
     if (rows === undefined) return

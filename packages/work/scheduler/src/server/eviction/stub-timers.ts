@@ -5,7 +5,7 @@
  */
 import { isSetteeError, type Timer } from '@settee/kit/internal'
 import { hasRoomToWake } from '../../core/limits.ts'
-import { dueAtOf } from '../../core/memory.ts'
+import { dueAtOf } from '../../core/history.ts'
 import type { Job, Stub } from '../../core/state.ts'
 import { isRowError, type Failures } from './failures.ts'
 import type { EvictionPorts } from './ports.ts'

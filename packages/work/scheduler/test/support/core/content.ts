@@ -1,7 +1,7 @@
 /** Compares states without the snapshot codec, which would hide any field that it omits. */
 import { withoutRows } from '../../../src/core/eviction/stored-rows.ts'
 import type { PartitionState } from '../../../src/core/partitions/state.ts'
-import type { Firing, Job, Run, State } from '../../../src/core/state.ts'
+import type { Firing, Job, ShardRun, State } from '../../../src/core/state.ts'
 
 /** Returns everything that a journal replay must restore, as text. */
 export function contentOf(state: State): string {
@@ -9,7 +9,7 @@ export function contentOf(state: State): string {
     jobs,
     calendars,
     firings,
-    history,
+    ended,
     leases,
     recentCalls,
     stubs,
@@ -25,7 +25,7 @@ export function contentOf(state: State): string {
     [...calendars],
     Array.from(jobs.values(), jobOf),
     Array.from(firings.values(), firingOf),
-    Array.from(history, ([name, entries]) => [name, entries.map(firingOf)]),
+    Array.from(ended, ([name, entries]) => [name, entries.map(firingOf)]),
     [leases.open, leases.dead, leases.leased].map((runs) =>
       Array.from(runs.values(), ({ offset }) => offset).sort((one, other) => one - other),
     ),
@@ -71,6 +71,6 @@ function firingOf(firing: Firing): unknown {
 }
 
 /** No journal record marks the end of a retry pause. */
-function runOf(run: Run): unknown {
+function runOf(run: ShardRun): unknown {
   return { ...run, firing: run.firing.id, phase: run.phase === 'waiting' ? 'ready' : run.phase }
 }

@@ -12,7 +12,13 @@ import { defaultLimits } from '../../../src/core/limits.ts'
 import { specOf, type Definition } from '../../../src/core/options.ts'
 import { Planner, type Ports } from '../../../src/core/planner.ts'
 import { Roster, type Member } from '../../../src/core/roster.ts'
-import { State, type Ending, type Firing, type Job, type Run } from '../../../src/core/state.ts'
+import {
+  State,
+  type Ending,
+  type Firing,
+  type Job,
+  type ShardRun,
+} from '../../../src/core/state.ts'
 import type { Timetable } from '../../../src/core/timing.ts'
 import type { Profile } from '../../../src/protocol/worker-api.ts'
 import type { Checkpoint } from '../../../src/protocol/durable.ts'
@@ -114,17 +120,17 @@ export class Core implements Ports {
     return this.apply('cancel', { job: job.name, firing: id, isDeadOnly: false })
   }
 
-  start({ runs }: Firing, shard = 0): Run {
+  start({ runs }: Firing, shard = 0): ShardRun {
     const token = this.state.leases.lastToken + 2
     this.apply('start', { run: runs[shard]!.offset, token, worker: 'ann', silenceMs: 7 })
     return runs[shard]!
   }
 
-  end({ offset, token }: Run, ending: Ending = 'succeeded', text = ''): number {
+  end({ offset, token }: ShardRun, ending: Ending = 'succeeded', text = ''): number {
     return this.apply('end', { run: offset, token, ending, pauseMs: 20, text, traceId: 't' })
   }
 
-  save({ offset: run, token }: Run, more: Partial<Checkpoint> = {}): number {
+  save({ offset: run, token }: ShardRun, more: Partial<Checkpoint> = {}): number {
     return this.apply('save', { run, token, checkpoint: { ...emptyCheckpoint, ...more } })
   }
 

@@ -15,7 +15,7 @@ import type { Identity, Logger } from '@settee/kit'
 import type { Job } from '../../../src/client/job.ts'
 import type { Handler } from '../../../src/client/run.ts'
 import { Worker } from '../../../src/client/worker.ts'
-import { historyOf } from '../../../src/core/history.ts'
+import { endedFiringsOf } from '../../../src/core/ended-lists.ts'
 import { defaultLimits } from '../../../src/core/limits.ts'
 import type { JobOptions } from '../../../src/core/options.ts'
 import type { Firing } from '../../../src/core/state.ts'
@@ -158,7 +158,7 @@ export class TestCluster {
   /** Returns the open and ended firings, oldest first. */
   firingsOf(name: string): Firing[] {
     const job = this.scheduler.catalog.jobOf(name)
-    return [...historyOf(this.scheduler.state, job), ...(job.backlog?.firings ?? [])].sort(
+    return [...endedFiringsOf(this.scheduler.state, job), ...(job.backlog?.firings ?? [])].sort(
       (one, other) => one.id - other.id,
     )
   }

@@ -10,7 +10,7 @@ import type { ManualClock } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import type { Owner } from '@settee/test-support/owner'
 import type { UntilOptions } from '@settee/test-support/until'
-import { historyOf } from '../../../src/core/history.ts'
+import { endedFiringsOf } from '../../../src/core/ended-lists.ts'
 import type { Definition } from '../../../src/core/options.ts'
 import { scheduler, schedulerOf } from '../../../src/module.ts'
 import { xxl } from '../../../src/xxl/module.ts'
@@ -61,7 +61,7 @@ export async function startAdmin(
     /** Returns the job's first firing that has runs. */
     see(name: string): Seen {
       const job = engine.catalog.jobOf(name)
-      const firing = [...historyOf(engine.state, job), ...(job.backlog?.firings ?? [])].find(
+      const firing = [...endedFiringsOf(engine.state, job), ...(job.backlog?.firings ?? [])].find(
         ({ runs }) => runs.length > 0,
       )
       const attempts = firing?.runs.flatMap((run) => run.attempts) ?? []

@@ -1,8 +1,8 @@
 /** The data of firings with a long history, and how it is counted; see protocol/long-history.ts. */
 import type { StoredSignal } from '../protocol/durable.ts'
-import { LongState, type Firing, type LongFields, type Memory, type State } from './state.ts'
+import { LongState, type Firing, type LongFields, type History, type State } from './state.ts'
 
-export interface LongMemory extends Omit<Memory, keyof LongFields>, LongFields {
+export interface LongHistory extends Omit<History, keyof LongFields>, LongFields {
   /** The tag of the reply that the parent has yet to get. Empty if it expects none. */
   replyTag: string
   /** The hash of the first generation's payload, with which a repeated start is compared. */
@@ -15,7 +15,7 @@ export interface LongMemory extends Omit<Memory, keyof LongFields>, LongFields {
 }
 
 export interface LongFiring extends Firing {
-  readonly memory: LongMemory
+  readonly memory: LongHistory
 }
 
 /** What a firing, an entry, a signal and a signal id count in addition to their texts. */
@@ -32,7 +32,7 @@ export function isLong(firing: Firing | undefined): firing is LongFiring {
 }
 
 /** Gives a new durable firing a long history. */
-export function makeLong(firing: Firing, fields: Partial<LongMemory>): LongFiring {
+export function makeLong(firing: Firing, fields: Partial<LongHistory>): LongFiring {
   // prettier-ignore
   const defaults = {
     summary: '', result: '', generation: 0, parent: undefined, isContinued: false, isTrimmed: false,
@@ -42,20 +42,20 @@ export function makeLong(firing: Firing, fields: Partial<LongMemory>): LongFirin
   return firing as LongFiring
 }
 
-export function entryCountOf({ entries }: Memory): number {
+export function entryCountOf({ entries }: History): number {
   return entries.length
 }
 
-export function signalCountOf({ signals }: Memory): number {
+export function signalCountOf({ signals }: History): number {
   return signals.length
 }
 
 /** A command may call this only with an index of at least `memory.seen`. */
-export function signalsFrom({ signals }: Memory, index: number): readonly StoredSignal[] {
+export function signalsFrom({ signals }: History, index: number): readonly StoredSignal[] {
   return signals.slice(index)
 }
 
-export function hasUnseenSignal(memory: Memory): boolean {
+export function hasUnseenSignal(memory: History): boolean {
   return signalCountOf(memory) > memory.seen
 }
 

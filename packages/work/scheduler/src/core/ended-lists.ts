@@ -1,0 +1,146 @@
+/**
+ * The recently ended firings. Each job has its own list, so a job that fires every second does
+ * not displace those of a nightly job. Beyond 1,000 jobs, the jobs that are not declared in code
+ * share one list.
+ */
+import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
+import { hasLongHistory } from '../protocol/job-name.ts'
+import { payloadLengthOf } from './eviction/stored-rows.ts'
+import { isLong, overheadBytes } from './long-history.ts'
+import { indexDurable, lengthOf, unindexDurable } from './history.ts'
+import type { Firing, Job, State } from './state.ts'
+
+const maxLists = 1000
+const sharedList = ''
+const sharedListLength = 2000
+/**
+ * `runBudget` is the approximate total number of runs in all lists. The other two constants limit
+ * the length of one list.
+ */
+const runBudget = 10_000
+const minListLength = 10
+const maxListLength = 500
+/**
+ * The approximate size limit for the ended durable firings of one job, and the overhead that is
+ * counted for each firing, both in characters.
+ */
+const durableBudget = 2 ** 23
+const durableOverhead = 2000
+const maxStoredPayloadLength = 500
+/** The result of a long history counts up to this length here; long-ended.ts limits larger ones. */
+export const maxSmallResultLength = 2 ** 16
+
+export function addToEnded(state: State, firing: Firing): void {
+  const { ended } = state
+  const { job, phase, runs } = firing
+  const hasOwnList = ended.has(job.name) || ended.size < maxLists || job.declared !== ''
+  const name = hasOwnList ? job.name : sharedList
+  let entries = ended.get(name)
+  if (entries === undefined) ended.set(name, (entries = []))
+  const last = entries.at(-1)
+  if (phase === 'skipped' && last?.phase === phase && last.job === job) {
+    last.count++
+    last.endedAt = firing.endedAt
+    return
+  }
+  if (firing.memory === undefined) firing.payload = toEndedPayload(firing.payload)
+  if (firing.results.length > 0) firing.results = []
+  firing.trace = ''
+  for (const run of runs) run.result = ''
+  entries.push(firing)
+  if (hasOwnList && firing.memory !== undefined) return trimBySize(state, entries)
+  const maxRuns = hasOwnList ? Math.min(runBudget / ended.size, maxListLength) : sharedListLength
+  const maxLength = maxRuns / Math.max(runs.length, 1)
+  while (entries.length > Math.max(maxLength, minListLength))
+    unindexDurable(state, entries.shift()!)
+}
+
+/** Returns the form in which a list stores a payload. */
+export function toEndedPayload(payload: string): string {
+  return payload.length > maxStoredPayloadLength ? `(${payload.length} characters)` : payload
+}
+
+/** The total size of each list of durable firings. It is recomputed after a restart. */
+const listSizes = new WeakMap<Firing[], number>()
+
+function sizeOf(firing: Firing): number {
+  const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing)
+  if (!isLong(firing)) return size
+  const { summary, result, signalIds } = firing.memory
+  const resultLength = Math.min(result.length, maxSmallResultLength)
+  return size + summary.length + resultLength + signalIds.length * overheadBytes.signalId
+}
+
+function trimBySize(state: State, entries: Firing[]): void {
+  const previousSize =
+    listSizes.get(entries) ?? entries.slice(0, -1).reduce((sum, one) => sum + sizeOf(one), 0)
+  let totalSize = previousSize + sizeOf(entries.at(-1)!)
+  for (; totalSize > durableBudget; unindexDurable(state, entries.shift()!))
+    totalSize -= sizeOf(entries[0]!)
+  listSizes.set(entries, totalSize)
+}
+
+/** Returns the ended firings of a job, in the order in which they ended. */
+export function endedFiringsOf({ ended }: State, job: Job): readonly Firing[] {
+  return ended.get(job.name) ?? ended.get(sharedList)?.filter((one) => one.job === job) ?? []
+}
+
+/**
+ * The list has all durable firings of the job that ended after the returned time. That is 0 if
+ * the list is so small that even the largest firing would not have been dropped from it.
+ */
+export function endedCompleteSince({ ended, long }: State, job: Job): number {
+  const ownList = ended.get(job.name)
+  const entries = ownList ?? ended.get(sharedList) ?? []
+  const maxFiringSize = 2 * (maxEntriesLength + maxSignalsLength)
+  const mayBeFull =
+    ownList === undefined
+      ? entries.length >= minListLength
+      : entries.reduce((sum, one) => sum + sizeOf(one), 0) > durableBudget - maxFiringSize
+  const omittedAt = hasLongHistory(job.name) ? (long?.omittedAt ?? 0) : 0
+  return Math.max(mayBeFull ? entries[0]!.endedAt : 0, omittedAt)
+}
+
+/** Finds an ended firing of the job. */
+export function findFiring(state: State, job: Job, id: number): Firing | undefined {
+  return endedFiringsOf(state, job).findLast((one) => one.id === id)
+}
+
+/** Whether firings of the job may have been dropped from its list. */
+export function mayHaveDroppedEnded({ ended }: State, job: Job): boolean {
+  const entries = ended.get(job.name) ?? ended.get(sharedList) ?? []
+  return entries.length >= minListLength
+}
+
+/** Puts a smaller copy of an ended durable firing in its place. */
+export function replaceInEnded(state: State, firing: Firing, copy: Firing): void {
+  for (const name of [firing.job.name, sharedList]) {
+    const entries = state.ended.get(name) ?? []
+    const index = entries.lastIndexOf(firing)
+    if (index < 0) continue
+    entries[index] = copy
+    listSizes.delete(entries)
+  }
+  unindexDurable(state, firing)
+  indexDurable(state, copy)
+}
+
+/** Removes one ended firing. */
+export function dropFromEnded(state: State, firing: Firing): void {
+  for (const name of [firing.job.name, sharedList]) {
+    const entries = state.ended.get(name) ?? []
+    const index = entries.lastIndexOf(firing)
+    if (index < 0) continue
+    entries.splice(index, 1)
+    listSizes.delete(entries)
+  }
+  unindexDurable(state, firing)
+}
+
+export function removeEndedOfJob(state: State, job: Job): void {
+  const { ended } = state
+  for (const firing of endedFiringsOf(state, job)) unindexDurable(state, firing)
+  ended.delete(job.name)
+  const remainingFirings = ended.get(sharedList)?.filter((one) => one.job !== job)
+  if (remainingFirings !== undefined) ended.set(sharedList, remainingFirings)
+}
