@@ -56,10 +56,7 @@ export class Checker {
     if (kind === 'call' && result > lastFiringId && !state.firings.get(result)!.memory)
       this.#onCreated(index, state.firings.get(result)!)
     else if (kind === 'start') this.#onStarted(index, content as Content<'start'>)
-    else if (kind === 'signal') {
-      const { firing, text } = content as Content<'signal'>
-      this.messages.onStored(state.firings.get(firing)!.key, text)
-    } else if (kind === 'layout') {
+    else if (kind === 'layout') {
       const { version, turns } = content as Content<'layout'>
       this.#world.trace.add('', `partition ${index} has layout ${version}`)
       if (turns.some(({ holder = 0 }) => holder > 0)) this.#world.count('turns')
