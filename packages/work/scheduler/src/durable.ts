@@ -29,7 +29,7 @@ export {
   watchWaitMs,
 } from './protocol/durable.ts'
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
-export { formatJobName, parseJobName } from './protocol/job-name.ts'
+export { parseJobName } from './protocol/job-name.ts'
 export { isRefusal } from './protocol/refusals.ts'
 export { workerOf } from './shared-worker.ts'
 export { workerHolderOf } from './worker-holder.ts'

@@ -1,4 +1,5 @@
 /** Converts Dapr's values to the texts of Settee's workflows, and back. All fields here are stored. */
+import { parseJobName } from '@settee/scheduler/internal/durable'
 import { decodeReply, type Reply } from '@settee/scheduler/internal/long-history'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import {
@@ -6,7 +7,6 @@ import {
   decodeValue,
   isExternalText,
   jobNameOf,
-  jobPrefix,
 } from '@settee/workflow/internal/external'
 import { readExternalText, writeExternalText } from '@settee/workflow/internal/external'
 import type { Signal, Summary } from '@settee/workflow/internal/external'
@@ -92,7 +92,7 @@ export function jobOfApp(appId: string): string {
 }
 
 export function appOfJob(job: string): string {
-  return job.slice(jobPrefix.length, job.indexOf('@')).replace(externalPrefix, '')
+  return parseJobName(job).name.replace(externalPrefix, '')
 }
 
 export function isTooLarge(value = ''): boolean {

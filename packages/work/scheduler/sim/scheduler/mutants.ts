@@ -27,7 +27,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'missed-time-unreported': ['server/missed-times', 'if (isMissedByChange(firing)) this', 'if (false) this', { knownSeeds: [25] }],
   'suspects-run-together': ['core/suspects', "this.size === 0 && isolation === 'none'", 'true'],
   'edit-fires-again': ['core/apply', 'Math.max(cursor, job.firedAt)', 'cursor'],
-  'repeated-call-fires': ['core/apply', 'if (existingId !== undefined) return existingId', ''],
+  'repeated-call-fires': ['core/apply', 'idOfFamilyCall(state, job, name, key) ?? ', ''],
   'release-counts': ['core/apply', "released: 'release'", "released: 'retry'", { knownSeeds: [14] }],
   'all-catches-up-last': ['core/catch-up', "policy.catchUp === 'all' ? dueAt", 'false ? dueAt', { knownSeeds: [17] }],
   'queue-overlaps': ['core/firings', 'activeCount === 0', 'activeCount <= 1'],

@@ -9,7 +9,7 @@ import {
   listVersions,
   rowOf,
 } from '@settee/durable/internal/admin'
-import type { ListRequest as FamilyListRequest, Row } from '@settee/durable/internal/admin'
+import type { ListRequest as SharedListRequest, Row } from '@settee/durable/internal/admin'
 import { pageOf, type Instances, type Service } from '@settee/durable/internal/server'
 import type { Firing } from '@settee/scheduler/internal/module'
 import { endings, type workflowApi } from '../api.ts'
@@ -31,7 +31,7 @@ const maxTimelineSteps = 30
 /** Earlier generations are listed only for a given id. */
 const listService = defineService(
   'list',
-  (instances, { awaits, ...filter }: FamilyListRequest & Pick<ListRequest, 'awaits'>) => {
+  (instances, { awaits, ...filter }: SharedListRequest & Pick<ListRequest, 'awaits'>) => {
     const accepts = awaits ? (row: Row) => awaitsEvent(row, awaits) : undefined
     const acceptsEnded = ({ memory }: Firing) => memory!.isContinued !== true || Boolean(filter.id)
     return listOwnForOperator(instances, { ...filter, accepts, acceptsEnded }, viewOf)

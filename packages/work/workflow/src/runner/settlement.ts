@@ -1,6 +1,7 @@
 /** Builds the value or the error that the code gets for an operation, always from what is stored. */
 import { writeValue } from '@settee/bolt/internal'
 import type { SetteeError } from '@settee/kit/internal'
+import { parseJobName } from '@settee/scheduler/internal/durable'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import type { Operation } from '../core/operation.ts'
@@ -36,7 +37,7 @@ export function cancelledError({ reason }: EntryOf<'cancel'>): SetteeError {
 
 function replyError(begin: EntryOf<'begin'>, reply: NonNullable<Signal['reply']>): SetteeError {
   const { job, id } = begin.target!
-  const subject = `workflow "${job.replaceAll(/^\w+:|@.*/g, '')}" with id "${id}"`
+  const subject = `workflow "${parseJobName(job).name}" with id "${id}"`
   if (reply.kind === 'missing')
     return workflowError('SETTEE_WORKFLOW_NOT_FOUND', `${subject} does not exist`)
   if (reply.kind === 'full')
