@@ -137,9 +137,7 @@ const steps: readonly Step[] = [
   {
     name: 'dead code',
     remedy: 'remove it, or name its entry in knip.json',
-    // Git ignores the generated entry points, which are the only users of some exports.
-    run: () =>
-      runTool(toolCommand('knip'), ['--no-gitignore', '--no-progress', '--no-config-hints']),
+    run: () => runTool(toolCommand('knip'), ['--no-progress', '--no-config-hints']),
   },
   tidy('licences', 'the list is in scripts/tidy/supply-rules.ts', checkLicenses),
 ]
