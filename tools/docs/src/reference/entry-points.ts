@@ -19,7 +19,8 @@ export const apiFolder = 'docs/reference/api'
 export function renderEntryPoints(): Map<string, string> {
   const repository = openRepository(rootDirectory)
   const api = readPublicApi(repository)
-  using signatures = createSignaturePrinter(repository)
+  const documented = listSupportedEntries(api).flatMap((each) => [...api.exportsOf(each).keys()])
+  using signatures = createSignaturePrinter(repository, new Set(documented))
   const pages = new Map([['docs/reference/entry-points.md', renderIndex(api)]])
   for (const entryPoint of listSupportedEntries(api)) {
     const exported = [...api.exportsOf(entryPoint)]

@@ -4,11 +4,12 @@ import type {
   Class,
   Function as FunctionNode,
   Node,
+  TSInterfaceDeclaration,
   TSTypeAliasDeclaration,
   VariableDeclaration,
 } from 'oxc-parser'
 import { isPropertySignatureDeclaration } from 'typescript/unstable/ast/is'
-import { API } from 'typescript/unstable/sync'
+import { API, type Checker } from 'typescript/unstable/sync'
 import type { Declaration } from '../../../../releases/src/names/declarations.ts'
 import type { Repository } from '../../../../scripts/tidy/repository.ts'
 import { rootDirectory } from '../pages.ts'
@@ -23,7 +24,11 @@ const noTruncation = 1
 /** The members of a longer inferred type are left out. */
 const maxTypeLength = 100
 
-export function createSignaturePrinter(repository: Repository): SignaturePrinter {
+/** @param documented the names that have a section in the reference. */
+export function createSignaturePrinter(
+  repository: Repository,
+  documented: ReadonlySet<string>,
+): SignaturePrinter {
   const compiler = new API({ cwd: rootDirectory })
   const config = join(rootDirectory, 'tsconfig.check.json')
   const { checker } = compiler.updateSnapshot({ openProjects: [config] }).getProject(config)!
@@ -48,16 +53,18 @@ export function createSignaturePrinter(repository: Repository): SignaturePrinter
     const isSelection =
       typeAnnotation.type === 'TSTypeReference' &&
       /^(Omit|Pick)<\s*\w+,/.test(textOf(file, typeAnnotation))
-    if (!isSelection) return rename(textOf(file, node), node, name)
-    const type = checker.getTypeAtPosition(join(rootDirectory, file), id.start)!
-    const members = checker
-      .getPropertiesOfType(type)
-      .map(({ declarations }) => declarations[0]!.resolve()!)
-    // The members of a type that is inferred from a schema are code.
-    if (!members.every(isPropertySignatureDeclaration))
-      return rename(textOf(file, node), node, name)
-    const texts = members.map((member) => member.getSourceFile().text.slice(member.pos, member.end))
-    return `type ${name} = {${texts.join('')}\n}`
+    const members = isSelection ? printMembers(checker, file, id) : undefined
+    return members === undefined
+      ? rename(textOf(file, node), node, name)
+      : `type ${name} = ${members}`
+  }
+
+  /** Lists the inherited options too, if their interface has no page. */
+  function printInterface(file: string, node: TSInterfaceDeclaration): string {
+    const text = textOf(file, node)
+    const [, head, base] = /^(.*) extends (\w+Options) \{/.exec(text) ?? []
+    const members = base && !documented.has(base) && printMembers(checker, file, node.id)
+    return members ? `${head} ${members}` : text
   }
 
   function textOf(file: string, { start, end }: Node): string {
@@ -75,6 +82,8 @@ export function createSignaturePrinter(repository: Repository): SignaturePrinter
         return rename(printClass(source, node), node, name)
       case 'TSTypeAliasDeclaration':
         return printAlias(name, file, node)
+      case 'TSInterfaceDeclaration':
+        return rename(printInterface(file, node), node, name)
       default:
         return rename(textOf(file, node), node, name)
     }
@@ -91,6 +100,17 @@ export function createSignaturePrinter(repository: Repository): SignaturePrinter
     },
     [Symbol.dispose]: () => compiler.close(),
   }
+}
+
+/** Returns undefined for a type that is inferred from a schema, because its members are code. */
+function printMembers(checker: Checker, file: string, id: Node): string | undefined {
+  const type = checker.getTypeAtPosition(join(rootDirectory, file), id.start)!
+  const members = checker
+    .getPropertiesOfType(type)
+    .map(({ declarations }) => declarations[0]!.resolve()!)
+  if (!members.every(isPropertySignatureDeclaration)) return undefined
+  const texts = members.map((member) => member.getSourceFile().text.slice(member.pos, member.end))
+  return `{${texts.join('')}\n}`
 }
 
 /** An entry point may export a declaration under another name. */

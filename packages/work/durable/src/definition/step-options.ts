@@ -22,8 +22,8 @@ export interface AttemptOptions {
    */
   readonly ifUnrecorded?: 'compensate' | 'skip'
   /**
-   * After this many failed attempts, the saga is compensated. If a pivot step may have taken
-   * effect, the step instead keeps being retried and raises an incident. An error that the
+   * After this many failed attempts, the step fails, which compensates a saga. If a pivot step may
+   * have taken effect, the step instead keeps being retried and raises an incident. An error that the
    * application has declared with `retryable: false` ends the attempts at once. Default 3.
    */
   readonly maxAttempts?: number

@@ -108,7 +108,7 @@ export type WorkflowStatus<Result> =
     }
 
 /** Options of {@link Workflows.list}. */
-export interface WorkflowListOptions extends Omit<ListOptions, 'status'> {
+export interface WorkflowListOptions extends ListOptions {
   readonly status?: WorkflowStatus<unknown>['status'] | undefined
 }
 
