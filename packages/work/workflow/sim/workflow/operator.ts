@@ -23,7 +23,8 @@ export class Operator {
   readonly #link: SimulatedLink
   /** Each wait gets one event, so a wait that misses its event never ends. */
   readonly #fedWaits = new Set<string>()
-  readonly #actionCounts = new Map<Instance, number>()
+  /** A child that a retry starts again continues its count, or the actions would multiply with the depth. */
+  readonly #actionCounts = new Map<string, number>()
   #pendingCount = 0
 
   constructor(world: World, cluster: TestCluster) {
@@ -121,8 +122,9 @@ export class Operator {
         instance.label,
       )
     }
-    const count = (this.#actionCounts.get(instance) ?? 0) + (world.isCalm ? 1 : 0)
-    this.#actionCounts.set(instance, count)
+    const firstLabel = instance.label.replaceAll(/(?<=\d)r\d+/g, '')
+    const count = (this.#actionCounts.get(firstLabel) ?? 0) + (world.isCalm ? 1 : 0)
+    this.#actionCounts.set(firstLabel, count)
     if (count > maxActionCount) return this.#command('cancel', firing)
     if (key === '' || decodeSummary(instance.last.summary).open.length === 0)
       return this.#retryFromStep(instance)
