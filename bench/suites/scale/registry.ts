@@ -9,10 +9,7 @@ import type { Subject } from './control-plane.ts'
 
 /** Each client would report the restart. */
 const log = { ...processLogger, info() {}, warn() {} }
-/**
- * While all clients register again, one turn of the server's event loop can outlast its keep-alive
- * timeout. It would then reset a reused connection with the unread request.
- */
+/** A reused connection can be reset while the server is busy with all the registrations. */
 const ownConnection = { headers: { connection: 'close' } }
 
 export const registry: Subject = {
