@@ -203,3 +203,7 @@ test('a ! in quotes, in a block or within a text stays text', () => {
   const fields = read('a.yaml', 'a: "!"\nb: go ! now\nc: !!str 1\nd: |-\n  !')
   assert.deepEqual(fields, { a: '!', b: 'go ! now', c: '1', d: '!' })
 })
+
+test('a ! between a key and its quoted value is accepted, as in 0.3.0', () => {
+  assert.deepEqual(read('a.yaml', `a: ! '*'\nb: ! "1"`), { a: '*', b: '1' })
+})

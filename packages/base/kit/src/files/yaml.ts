@@ -75,12 +75,18 @@ function* tokenize(yaml: typeof Yaml, source: Source): Generator<Yaml.CST.Token>
   let isScalar = false
   for (const lexeme of new yaml.Lexer().lex(source.text)) {
     // YAML reads `! name` as `name`, which would turn a denial in an access rule into a permission.
-    if (lexeme === '!' && !isScalar) source.refuse(parser.offset, unknownTagMessage)
+    if (lexeme === '!' && !isScalar && !marksQuotedValue(source.text, parser.offset))
+      source.refuse(parser.offset, unknownTagMessage)
     isScalar = lexeme === yaml.CST.SCALAR
     yield* parser.next(lexeme)
     source.checkDepth(parser.stack.length - stackMargin, parser.offset)
   }
   yield* parser.end()
+}
+
+/** Some programs write `key: ! 'text'`, where the `!` has no effect. Denials are items of lists. */
+function marksQuotedValue(text: string, offset: number): boolean {
+  return /^: ! ['"]/.test(text.slice(Math.max(offset - 2, 0), offset + 3))
 }
 
 /** Removes the source text that some parser messages quote, because that text may be a password. */
