@@ -50,3 +50,4 @@ export {
 } from './template.ts'
 export { internedText } from './text.ts'
 export { readValue, writeJson, writeValue } from './value-text.ts'
+export { maxDepth as maxValueDepth } from './value-writer.ts'

@@ -1,6 +1,6 @@
 /** Parses the JSON that an operator gives to a saga or workflow, without rounding any number. */
-import { readValue } from '@settee/bolt/internal'
-import { isSetteeError, Literal } from '@settee/kit/internal'
+import { maxValueDepth, readValue } from '@settee/bolt/internal'
+import { isSetteeError, Literal, parseWithLongNumbers } from '@settee/kit/internal'
 import type { Kind } from '../server/kind.ts'
 
 /**
@@ -10,9 +10,8 @@ import type { Kind } from '../server/kind.ts'
  */
 export function parseJsonOption(kind: Kind, name: string, text = ''): unknown {
   if (text === '') return undefined
-  function keepDigits(_key: string, value: unknown, context?: { source?: string }): unknown {
-    if (typeof value !== 'number') return value
-    const source = context!.source!
+  function keepDigits(source: string): number | bigint {
+    const value = Number(source)
     if (/^-?\d+$/.test(source)) return Number.isSafeInteger(value) ? value : BigInt(source)
     if (new Literal(source, value, () => name).isExact) return value
     throw kind.badOption(
@@ -21,9 +20,20 @@ export function parseJsonOption(kind: Kind, name: string, text = ''): unknown {
   }
   try {
     // A tilde starts the form of `writeValue`, which has tags for Map, Set and bytes.
-    return text.startsWith('~') ? readValue(text) : (JSON.parse(text, keepDigits) as unknown)
+    if (text.startsWith('~')) return readValue(text)
+    const value = parseWithLongNumbers(text, keepDigits)
+    if (!isDeeperThan(value, maxValueDepth)) return value
   } catch (error) {
     if (isSetteeError(error)) throw error
-    throw kind.badOption(`the ${name} is not valid JSON; put a string in double quotes`)
+    if (!(error instanceof RangeError))
+      throw kind.badOption(`the ${name} is not valid JSON; put a string in double quotes`)
   }
+  throw kind.badOption(`the ${name} is nested more than ${maxValueDepth} levels deep; flatten it`)
+}
+
+function isDeeperThan(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  if (depth === 0) return true
+  for (const item of Object.values(value)) if (isDeeperThan(item, depth - 1)) return true
+  return false
 }

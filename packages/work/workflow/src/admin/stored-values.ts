@@ -73,9 +73,10 @@ export function valueViewOf(
 
 /** Returns the text of `writeValue`, in which secrets are masked as in a log. */
 export function formatValue({ decode }: StoredValue): string {
-  const text = writeValue(decode()) ?? '~{"$undefined":0}'
-  const marker = text.startsWith('~') ? '~' : ''
+  const decoded = decode()
+  const text = writeValue(decoded) ?? '~{"$undefined":0}'
   const mask = (name: string, value: unknown): unknown =>
     typeof value === 'string' ? hideSecretsOf(name, value) : value
-  return marker + JSON.stringify(JSON.parse(text.slice(marker.length)), mask)
+  if (!text.startsWith('~')) return JSON.stringify(decoded, mask)
+  return `~${JSON.stringify(JSON.parse(text.slice(1)), mask)}`
 }

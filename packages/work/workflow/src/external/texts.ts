@@ -8,6 +8,7 @@
  *
  * Without a value, the text ends with that line. @format
  */
+import { parseWithLongNumbers } from '@settee/kit/internal'
 import { reusingPrefix } from '@settee/scheduler/internal/long-history'
 
 const externalPrefixes = { value: 'j', signal: 'e', start: reusingPrefix } as const
@@ -53,13 +54,13 @@ export function decodeExternalValue(text: string): unknown {
 /** Returns the text itself if it is not JSON. */
 function parseExactly(json: string): unknown {
   try {
-    return /\d{16}/.test(json) ? JSON.parse(json, keepDigits) : JSON.parse(json)
+    return parseWithLongNumbers(json, keepDigits)
   } catch {
     return json
   }
 }
 
-function keepDigits(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
-  const isRounded = typeof value === 'number' && !Number.isSafeInteger(value)
-  return isRounded && /^-?\d+$/.test(context!.source!) ? BigInt(context!.source!) : value
+function keepDigits(source: string): number | bigint {
+  const value = Number(source)
+  return !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value
 }
