@@ -19,6 +19,7 @@ export { encodeJobTrace } from './client/job-trace.ts'
 export { configOf, linkOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { checkId, checkPayload, findNewIdProblem } from './protocol/call.ts'
+export { fitsHeader, toHeaderKey } from './protocol/header-keys.ts'
 export {
   endedProblem,
   lengthOfEntries,

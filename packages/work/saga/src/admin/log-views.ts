@@ -17,6 +17,7 @@ const entryOfKind = <Fields extends v.ObjectEntries>(is: Entry['is'], fields: Fi
   v.object({ is: v.literal(is), at, ...fields })
 const entrySchema = v.variant('is', [
   entryOfKind('start', {}),
+  entryOfKind('headerKeys', {}),
   entryOfKind('begin', { key }),
   entryOfKind('enter', { key, until: v.optional(at) }),
   entryOfKind('end', {
@@ -67,7 +68,7 @@ export function entryViewsOf({ job, memory, scheduledAt }: Firing, from = 0): En
   let lastAt = scheduledAt
   return memory!.entries.slice(from).flatMap((text) => {
     const entry = readEntry(text)
-    if (entry !== undefined && 'note' in entry) return []
+    if (entry !== undefined && ('note' in entry || entry.is === 'headerKeys')) return []
     lastAt = entry?.at ?? lastAt
     const state = entry && 'key' in entry ? definition.stateAt(String(entry.key)) : undefined
     return {
@@ -102,6 +103,7 @@ export function signalViewOf(
 function toViewFields(entry: Entry, signals: readonly StoredSignal[]): Partial<EntryView> {
   switch (entry.is) {
     case 'start':
+    case 'headerKeys':
       return { kind: entry.is }
     case 'begin':
     case 'enter':

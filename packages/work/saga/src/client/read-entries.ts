@@ -5,6 +5,7 @@ import type { Entry } from '../core/saga-log.ts'
 
 const knownKinds: Record<Entry['is'], true> = {
   start: true,
+  headerKeys: true,
   begin: true,
   enter: true,
   end: true,

@@ -21,9 +21,11 @@ import { stepKeyOf, undoSuffix } from '@settee/durable/internal/text'
 import { describeError } from '@settee/kit/internal'
 import {
   endedProblem,
+  fitsHeader,
   maxEntriesLength,
   maxEntryBytes,
   never,
+  toHeaderKey,
 } from '@settee/scheduler/internal/durable'
 import type {
   Attempt,
@@ -33,7 +35,7 @@ import type {
 } from '@settee/scheduler/internal/durable'
 import { decide, shapeOf } from '../core/engine.ts'
 import { findWaitWithSchema } from '../core/events.ts'
-import type { Ending, Graph, Variables, Wait } from '../core/graph.ts'
+import type { Ending, Flow, Graph, Variables, Wait } from '../core/graph.ts'
 import type { Call } from '../core/pass.ts'
 import { SagaLog, type Signal } from '../core/saga-log.ts'
 import { readUndoneStep } from '../core/undone-step.ts'
@@ -97,6 +99,15 @@ function loadLog(graph: Graph, entries: readonly string[]): SagaLog | Problem {
   }
 }
 
+function needsHeaderKeys(graph: Graph): boolean {
+  const hasValidNames = ({ states }: Flow): boolean =>
+    states.every(
+      (state) =>
+        fitsHeader(state.name) && (!('flows' in state) || state.flows.every(hasValidNames)),
+    )
+  return !fitsHeader(graph.name) || !hasValidNames(graph)
+}
+
 class SagaEngine implements Engine {
   readonly quietMs = 200
   readonly store: SagaStore
@@ -129,6 +140,10 @@ class SagaEngine implements Engine {
     this.#input = input
     this.#sagaLog = sagaLog
     this.#addSignals(attempt.start.memory!.signals)
+    if (sagaLog.entries.length === 0 && needsHeaderKeys(options.graph)) {
+      sagaLog.add({ is: 'start', shape: shapeOf(options.graph), at: channel.entryTime })
+      sagaLog.add({ is: 'headerKeys', at: channel.entryTime })
+    }
   }
 
   get hasWork(): boolean {
@@ -210,12 +225,14 @@ class SagaEngine implements Engine {
   #startStep(call: Call): void {
     const { action, variables, key } = call
     const id = this.#channel.attempt.start.key
-    const idempotencyKey = `saga ${this.#options.graph.name}/${encodeURIComponent(id)}/${key}`
+    const plainKey = `saga ${this.#options.graph.name}/${encodeURIComponent(id)}/${stepKeyOf(key)}`
+    const stepKey = this.#sagaLog.hasHeaderKeys ? toHeaderKey(plainKey) : plainKey
+    const isUndo = key.endsWith(undoSuffix)
     const { attempts, earlier } = this.#sagaLog.slots.get(key)!
     this.calls.start({
       key,
-      idempotencyKey,
-      undoes: key.endsWith(undoSuffix) ? stepKeyOf(idempotencyKey) : undefined,
+      idempotencyKey: isUndo ? stepKey + undoSuffix : stepKey,
+      undoes: isUndo ? stepKey : undefined,
       attempt: attempts,
       earlier,
       timeoutMs: action.timeoutMs,

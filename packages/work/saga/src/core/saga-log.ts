@@ -14,6 +14,11 @@ export type EntryData =
   /** `shape` detects a definition that was changed without a new version. */
   | { readonly is: 'start'; readonly shape: number }
   /**
+   * Follows `start` if a name is not valid in a header. The idempotency keys then have the form of
+   * `toHeaderKey`. Workers up to 0.3.0 would use other keys, and refuse this kind of entry.
+   */
+  | { readonly is: 'headerKeys' }
+  /**
    * Made durable before the step is called. `isFinal` means that the step cannot be undone. `code`
    * is the hash of the release; see `decideUnrecorded`.
    */
@@ -92,6 +97,7 @@ export class SagaLog {
   readonly processed = new Set<number>()
   turn: Extract<Entry, { is: 'turn' }> | undefined
   isFinished = false
+  hasHeaderKeys = false
 
   constructor(entries: readonly Entry[] = []) {
     for (const entry of entries) this.add(entry)
@@ -100,6 +106,7 @@ export class SagaLog {
   add(entry: Entry): void {
     this.entries.push(entry)
     if ('note' in entry) return this.#addNote(entry.key.slice(0, -noteSuffix.length), entry.note)
+    if (entry.is === 'headerKeys') this.hasHeaderKeys = true
     if (entry.is === 'turn') this.turn = entry
     if (entry.is === 'heard') this.processed.add(entry.index)
     else this.isFinished = entry.is === 'finish'

@@ -84,8 +84,15 @@ export type EntryData = { readonly value?: string | undefined } &
         readonly is: 'start'
         readonly format: number
         readonly seed: string
+        /** Set if the history may get the entry `headerKeys`. Release 0.3.0 does not set it. */
+        readonly keyForm?: 2
         readonly [externalMark]?: true
       }
+    /**
+     * Precedes the first attempt whose idempotency key needs the form of `toHeaderKey`. Workers of
+     * 0.3.0 would use other keys, and refuse this kind of entry.
+     */
+    | { readonly is: 'headerKeys' }
     | Begin
     | ExternalEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
@@ -136,12 +143,12 @@ export interface Signal {
 }
 
 // prettier-ignore
-export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is']>, true> = {
+export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | 'headerKeys'>, true> = {
   start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
   cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
 }
 
-const readableKinds = { ...entryKinds, [externalEntryKind]: true }
+const readableKinds = { ...entryKinds, [externalEntryKind]: true, headerKeys: true }
 
 /** Writes an object as one line of JSON, followed by its `value`. */
 export function writeRecord(record: { readonly value?: string | undefined }): string {

@@ -91,6 +91,7 @@ export class History {
         return this.#rewind(this.operations.get(entry.key)!.position)
       case 'close':
         return this.#close(entry)
+      case 'headerKeys':
       case externalEntryKind:
         return undefined
       case 'finish':

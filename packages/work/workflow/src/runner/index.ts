@@ -49,7 +49,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
       attempt.checkpoint = suspendUnreadable(channel, error, faultPauseMs)
       return
     }
-    const steps = new StepCalls(options, channel, instance.identity, datedRelease)
+    const steps = new StepCalls(options, channel, datedRelease)
     attempt.checkpoint = await runEngine(
       new WorkflowEngine(options, channel, instance, steps),
       channel,

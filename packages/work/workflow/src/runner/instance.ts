@@ -24,6 +24,7 @@ import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
+import { StepKeys } from './step-keys.ts'
 import { validate, validateInput } from './validation.ts'
 
 export interface InstanceOptions {
@@ -48,6 +49,8 @@ export interface Call {
   readonly key: string
   readonly operation: Operation
   readonly code: StepCode
+  /** The idempotency key of the step, also in its compensation. */
+  readonly stepKey: string
 }
 
 /** Beyond this length of the script, `replaysEveryStep` replays only when the length has doubled. */
@@ -66,6 +69,7 @@ export class Instance implements Host {
   signalsLength = 0
   readonly #options: InstanceOptions
   readonly #payload: string
+  readonly #keys: StepKeys
   /** The waits that the mailbox has dropped. */
   readonly #dormant = new Set<Operation>()
   #replay!: Replay
@@ -79,6 +83,7 @@ export class Instance implements Host {
     this.identity = identity
     this.tagPrefix = tagPrefixOf(identity)
     this.#payload = payload
+    this.#keys = new StepKeys(identity)
     this.#restart()
   }
 
@@ -143,7 +148,9 @@ export class Instance implements Host {
     if (texts.length === 0) return true
     const { rewindCount } = this.history
     for (const text of texts) {
-      this.history.add(readEntry(text))
+      const entry = readEntry(text)
+      this.history.add(entry)
+      this.#keys.onEntry(entry)
       this.unsaved.addSaved(text)
     }
     if (this.history.rewindCount > rewindCount) this.#restart()
@@ -188,9 +195,10 @@ export class Instance implements Host {
     const isUndo = key !== operation.key
     const code = isUndo ? compensable.get(operation.key) : open.get(key)?.draft.step
     const recordsCode = !isUndo && operation.begin.hasCompensation === true
+    if (this.#keys.needsEntry(key)) this.add({ is: 'headerKeys' })
     this.add({ is: 'attempt', key, ...(recordsCode && { code: this.#options.code }) })
     this.running.add(key)
-    this.calls.push({ key, operation, code: code! })
+    this.calls.push({ key, operation, code: code!, stepKey: this.#keys.keyOf(operation) })
   }
 
   isDormant(wait: Operation): boolean {
@@ -215,6 +223,7 @@ export class Instance implements Host {
 
   #apply(entry: Entry): void {
     this.history.add(entry)
+    this.#keys.onEntry(entry)
     if (entry.is === 'outcome') this.running.delete(entry.key)
     if (entry.is === 'rewind') this.#restart()
     else this.#decider.onEntry(entry)
@@ -257,7 +266,7 @@ export class Instance implements Host {
     const { workflow, random } = this.#options
     const { value, problem } = await validateInput(workflow, this.#payload)
     const seed = random.u32().toString(36) + random.u32().toString(36)
-    this.add({ is: 'start', format: historyFormat, seed, value })
+    this.add({ is: 'start', format: historyFormat, seed, keyForm: 2, value })
     if (problem !== undefined)
       this.add(closeWithError(badOption(`the input is invalid: ${problem}`)))
   }

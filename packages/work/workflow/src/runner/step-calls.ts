@@ -18,7 +18,6 @@ import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue, encodeError, encodeValue } from '../values.ts'
 import { describeThrown } from './execution.ts'
 import type { Call } from './instance.ts'
-import type { Identity } from './request.ts'
 
 /** An entry that a step has caused. */
 export interface Arrival {
@@ -44,28 +43,19 @@ export class StepCalls {
   readonly running: RunningSteps
   readonly #channel: AttemptChannel
   readonly #release: Release
-  readonly #keyPrefix: string
   /** The running steps, without the compensations. */
   readonly #cancellable = new Map<RunningStep, Call>()
 
-  constructor(
-    environment: StepEnvironment,
-    channel: AttemptChannel,
-    identity: Identity,
-    release: Release,
-  ) {
-    const { name, id, generation } = identity
+  constructor(environment: StepEnvironment, channel: AttemptChannel, release: Release) {
     this.running = new RunningSteps(environment, channel.attempt, errors)
     this.#channel = channel
     this.#release = release
-    this.#keyPrefix = `workflow ${name}/${encodeURIComponent(id)}/${generation}/`
   }
 
   start(call: Call): void {
-    const { key, operation, code } = call
+    const { key, operation, code, stepKey } = call
     const { outcome } = operation
     const isUndo = key !== operation.key
-    const stepKey = this.#keyPrefix + operation.effectKey
     const earlier = earlierOutcomesOf(call)
     const started = this.running.start({
       key,
