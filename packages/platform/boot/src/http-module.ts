@@ -61,10 +61,8 @@ export function http(options: HttpModuleOptions): Module {
           const { createApiRoutes } = await import('./http/api-routes.ts')
           const routes = createApiRoutes(ctx, identity.version)
           if (compat === undefined) return routes
-          return (await import('./http/compat-option.ts')).addDeprecatedRoutes(
-            routes,
-            compat.routes,
-          )
+          const { addDeprecatedRoutes } = await import('./http/compat-option.ts')
+          return addDeprecatedRoutes(routes, compat.routes)
         },
         notReadyReasons: () => ctx.notReadyReasons().map(({ message }) => message),
         versionOf(address) {

@@ -2,3 +2,4 @@
 export { stepKeyOf, undoSuffix } from './core/step-key.ts'
 export { entryLabels, statusLabels } from './labels.ts'
 export { stepMessages } from './message-catalog.ts'
+export { parseFullName } from './protocol/full-name.ts'

@@ -1,6 +1,6 @@
 /** The dialog that starts a workflow. */
 import { Choice, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
-import { parseFullName } from '@settee/durable/internal/client'
+import { parseFullName } from '@settee/durable/internal/text'
 import { JsonField, titleOf, useVersions } from '@settee/durable/internal/web'
 import { useState, type ReactNode } from 'react'
 import { linkToWorkflow, workflows } from './api.ts'

@@ -1,5 +1,4 @@
 /** What the clients of sagas and workflows share. It loads at their first call. */
-export { parseFullName } from '../protocol/full-name.ts'
 export type { Refusal, SagaProgress } from '../protocol/queries.ts'
 export { DurableClient, type ListOptions, type SignalOptions } from './durable-client.ts'
 export { badInput, hasCause, type Definition, type DurableKind } from './durable-kind.ts'

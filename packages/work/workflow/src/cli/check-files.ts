@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { ApiClient } from '@settee/boot/internal/cli'
 import { importSource } from '@settee/durable/internal/cli'
-import { parseFullName } from '@settee/durable/internal/client'
+import { parseFullName } from '@settee/durable/internal/text'
 import { messageOf, several } from '@settee/kit/internal'
 import { workflowApi, type HistoryPart } from '../api.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
