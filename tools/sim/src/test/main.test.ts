@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { it } from 'node:test'
 
-const main = fileURLToPath(new URL('../main.ts', import.meta.url))
+const main = fileURLToPath(new URL('../../../../scripts/sim/main.ts', import.meta.url))
 
 function run(...args: readonly string[]): { status: number | null; lines: readonly string[] } {
   const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], {
