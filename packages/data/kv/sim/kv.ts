@@ -1,7 +1,6 @@
 /** `npm run sim -- kv`: real nodes and clients of the key-value store, under faults and recoveries. */
-import { runExplainedSeedsWithMutants } from '@settee/sim/seed-run'
+import { runSimulation } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
-import { loadSimulation } from './kv/mutants.ts'
 import { faults } from './kv/world.ts'
 
 export const seedCounts: SeedCounts = { short: 6, long: 1000 }
@@ -20,12 +19,9 @@ const situations = [
 const expectedFaults = faults.filter((fault) => fault !== 'clock jumps')
 
 /** Whether all seeds passed. */
-export async function run(options: SimulationOptions): Promise<boolean> {
-  const worker = new URL('./kv/seed-worker.ts', import.meta.url)
+export function run(options: SimulationOptions): Promise<boolean> {
+  const url = import.meta.resolve('./kv/simulate.ts')
   const requiredCounts =
     options.seedCount < minSeedsForCoverage ? [] : [...expectedFaults, ...situations]
-  return runExplainedSeedsWithMutants(
-    { ...options, name: 'kv', worker, requiredCounts },
-    await loadSimulation(options.mutant),
-  )
+  return runSimulation({ ...options, name: 'kv', url, requiredCounts, omitsStackTraces: true })
 }

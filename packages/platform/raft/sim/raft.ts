@@ -1,8 +1,7 @@
 /** `npm run sim -- raft`: real nodes under faults of networks, disks, clocks and processes. */
-import { runExplainedSeedsWithMutants } from '@settee/sim/seed-run'
+import { runSimulation } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { testChecker } from '@settee/test-support/linearizability/self-test'
-import { loadSimulation } from './raft/mutants.ts'
 import { faults } from '@settee/sim/raft/world'
 
 export const seedCounts: SeedCounts = { short: 20, long: 2000 }
@@ -19,14 +18,10 @@ const situations = [
 ]
 
 /** Whether all seeds passed. */
-export async function run(options: SimulationOptions): Promise<boolean> {
+export function run(options: SimulationOptions): Promise<boolean> {
   const { goodCount, badCount } = testChecker(500)
   console.log(`the checker accepts ${goodCount} good histories and rejects ${badCount} bad ones`)
-  const worker = new URL('./raft/seed-worker.ts', import.meta.url)
-  const simulateSeed = await loadSimulation(options.mutant)
+  const url = import.meta.resolve('./raft/simulate.ts')
   const requiredCounts = options.seedCount < minSeedsForCoverage ? [] : [...faults, ...situations]
-  return runExplainedSeedsWithMutants(
-    { ...options, name: 'raft', worker, requiredCounts },
-    simulateSeed,
-  )
+  return runSimulation({ ...options, name: 'raft', url, requiredCounts, omitsStackTraces: true })
 }

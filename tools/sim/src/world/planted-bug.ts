@@ -10,9 +10,6 @@ import { globSync, readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { sep } from 'node:path'
 import { assert } from '@settee/kit'
-import type { SeedResult } from './seeded-world.ts'
-
-export type SimulateSeed = (seed: number) => Promise<SeedResult>
 
 export interface Patch {
   /** From the root of the repository. */
@@ -103,19 +100,6 @@ export function findBug<Bug extends { readonly name: string }>(
   if (bug !== undefined) return bug
   const names = bugs.map((one) => one.name).join(', ')
   throw new Error(`no mutant is called ${name}; there are ${names}`)
-}
-
-/**
- * Loads `simulateSeed` of the module `url`.
- * @param name the bug to plant; undefined for the unchanged code.
- */
-export async function importSimulation(
-  url: string,
-  bugs: readonly PlantedBug[],
-  name: string | undefined,
-): Promise<SimulateSeed> {
-  const [module] = await importWith(name === undefined ? undefined : findBug(bugs, name), [url])
-  return (module as { simulateSeed: SimulateSeed }).simulateSeed
 }
 
 /**

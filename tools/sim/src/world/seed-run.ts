@@ -1,6 +1,7 @@
 /** Runs many seeds of a simulation in worker threads, and prints the results. */
 import { parentPort, Worker } from 'node:worker_threads'
 import { messageOf } from '@settee/kit'
+import { loaderOf } from './load-simulation.ts'
 import type { SimulationOptions } from './simulation.ts'
 
 export interface SeedOutcome {
@@ -12,12 +13,19 @@ export interface SeedOutcome {
 
 export interface SeedRunOptions extends SimulationOptions {
   readonly name: string
-  /** A module that calls {@link serveSeeds}; its `workerData` has `mutant`. */
+  /** A module that calls {@link serveSeeds}; its `workerData` has the other options, except `explain`. */
   readonly worker: URL
   /** Prints what has happened in a seed that failed. */
   readonly explain: (seed: number) => Promise<void>
   /** The run fails if no seed has increased one of these counters. */
   readonly requiredCounts?: readonly string[]
+}
+
+export interface SimulationRunOptions extends Omit<SeedRunOptions, 'worker' | 'explain'> {
+  /** A module that exports `simulateSeed`; see {@link loaderOf}. */
+  readonly url: string
+  /** Saves the workers the cost of stack traces. The main thread runs a failed seed again with them. */
+  readonly omitsStackTraces?: boolean
 }
 
 /** Failures that are shown in full. */
@@ -40,29 +48,17 @@ export async function runSeeds(options: SeedRunOptions): Promise<boolean> {
   return failureCount === 0
 }
 
-/** Runs a simulation that explains its failed seeds and has no named mutants. */
-export function runExplainedSeeds(
-  options: Omit<SeedRunOptions, 'explain'>,
-  simulate: (seed: number) => Promise<{ readonly explanation: string }>,
-): Promise<boolean> {
-  const { name, mutant } = options
-  if (mutant !== undefined)
-    throw new Error(`the mutants of ${name} have no names: npm run mutants -- ${name}`)
-  return runExplainedSeedsWithMutants(options, simulate)
-}
-
-/** Runs a simulation that has named mutants; `simulate` must already apply `options.mutant`. */
-export function runExplainedSeedsWithMutants(
-  options: Omit<SeedRunOptions, 'explain'>,
-  simulate: (seed: number) => Promise<{ readonly explanation: string }>,
-): Promise<boolean> {
+/** Runs a simulation that explains its own failed seeds. Returns whether all seeds passed. */
+export async function runSimulation(options: SimulationRunOptions): Promise<boolean> {
+  // Reports an unknown mutant before the workers start.
+  const simulate = await loaderOf(options.url)(options.mutant)
   const mutant = options.mutant === undefined ? '' : ` --mutant ${options.mutant}`
   const explain = async (seed: number): Promise<void> => {
     const command = `npm run sim -- ${options.name} --seed ${seed}${mutant}`
     console.log(`\nFAIL seed ${seed}, run it again with: ${command}`)
     console.log((await simulate(seed)).explanation)
   }
-  return runSeeds({ ...options, explain })
+  return runSeeds({ ...options, worker: new URL('./seed-worker.ts', import.meta.url), explain })
 }
 
 /** In a thread of {@link runSeeds}: runs the seeds that it is given, one after the other. */
@@ -119,8 +115,8 @@ class SeedRun {
   }
 
   #runWorker(): Promise<void> {
-    const { mutant } = this.#options
-    const worker = new Worker(this.#options.worker, { workerData: { mutant } })
+    const { worker: workerUrl, explain: _explain, ...workerData } = this.#options
+    const worker = new Worker(workerUrl, { workerData })
     let current: number | undefined
     const next = (): void => {
       current = this.#hasMore() ? this.#nextSeed++ : undefined

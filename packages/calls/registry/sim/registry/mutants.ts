@@ -1,10 +1,5 @@
 /** Deliberate bugs, each with the invariant that it must break. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['registry'], {
@@ -17,8 +12,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['registry'], {
   'leases-never-expire': ['server/leases', 'ageMs <= lease.expiresMs', 'true', { breaks: 'all subscribers converge' }],
   'follows-the-clock': ['core/versions', 'this.#last = Math.max(this.#last, version)', 'return', { breaks: 'versions only grow' }],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

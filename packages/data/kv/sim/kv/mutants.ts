@@ -1,10 +1,5 @@
 /** Deliberate bugs, each with the invariant that it must break. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['kv'], {
@@ -19,8 +14,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['kv'], {
   'recovery-keeps-sequences': ['core/new-history', 'last + BigInt(floor - old.floor)', 'last', { breaks: 'sequences grow' }],
   'recovery-frees-locks': ['core/new-history', 'const isHolder = ', 'const isHolder = false && ', { breaks: 'a lock has one holder', knownSeeds: [31] }],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,10 +1,5 @@
 /** Deliberate bugs, each with the invariant that it must break. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 const selector = 'server/database/server-selector'
 
@@ -54,8 +49,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['cluster'], {
     ['server/engine/table-database', 'readonly #options: TableOptions', 'readonly #options: TableOptions\n#isRead = false'],
     ['server/engine/table-database', 'await this.#owner.load()', "this.#isRead = purpose === 'read'"]] }],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,10 +1,5 @@
 /** Deliberate bugs, each with the invariant that it must break. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['raft'], {
@@ -17,8 +12,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['raft'], {
   'reads-without-quorum': ['core/reads', 'this.#waiting[0]!.round <= round', 'true', { breaks: 'the history is linearizable', knownSeeds: [18] }],
   'stays-idle': ['core/raft-core', 'id === this.leader && this.#timer.isIdle', 'false', { breaks: 'an idle group replaces its leader' }],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

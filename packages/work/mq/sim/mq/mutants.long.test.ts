@@ -1,7 +1,10 @@
+import { loaderOf } from '@settee/sim/load-simulation'
 import { testMutants } from '@settee/sim/mutant-tests'
 import { seedCounts } from '../mq.ts'
-import { loadSimulation, mutants } from './mutants.ts'
+import { mutants } from './mutants.ts'
 import { World } from './world.ts'
+
+const loadSimulation = loaderOf(import.meta.resolve('./simulate.ts'))
 
 // Only the long form has enough seeds for `removed-tag-is-dropped`, which is very rare.
 testMutants(mutants, loadSimulation, { maxSeeds: seedCounts.long, canShow, skipsErrors: true })

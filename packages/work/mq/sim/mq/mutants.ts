@@ -1,12 +1,7 @@
 /**
  * Deliberate bugs. The simulation must catch each one; otherwise a passing run would prove nothing.
  */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
@@ -29,8 +24,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false', { knownSeeds: [540] }],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)', { knownSeeds: [16] }],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,10 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['saga', 'durable', 'scheduler'], {
@@ -20,8 +15,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['saga', 'durable', 'sc
   'poll-restarts-eager-run': ['scheduler/src/client/eager-run', 'if (isOwn) this', 'if (false) this', { knownSeeds: [22] }],
   'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

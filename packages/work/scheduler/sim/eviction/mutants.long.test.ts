@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { loaderOf } from '@settee/sim/load-simulation'
 import { testMutants } from '@settee/sim/mutant-tests'
-import { loadSimulation, mutants } from './mutants.ts'
+import { mutants } from './mutants.ts'
+
+const loadSimulation = loaderOf(import.meta.resolve('./simulate.ts'))
 
 testMutants(mutants, loadSimulation, { maxSeeds: 300 })
 

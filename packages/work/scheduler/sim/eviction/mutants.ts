@@ -1,10 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
@@ -26,8 +21,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'never-heals': ['server/eviction/waker', '    void this.#retry()\n', '', { knownSeeds: [55] }],
   'refill-skips-payload': ['core/eviction/transitions', 'firing!.payload = payload', ''],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,10 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
@@ -30,8 +25,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'late-join-stays': ['scheduler/src/partitions/client-requests', 'this.#joinIds.get(member.profile) !== joinId', 'false', { knownSeeds: [16] }],
   'main-node-gets-extra': ['cluster/src/core/balance', 'Math.floor(holders.length / nodes.length) - 1', 'Math.ceil(holders.length / nodes.length) - 1'],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,5 +1,8 @@
+import { loaderOf } from '@settee/sim/load-simulation'
 import { testMutants } from '@settee/sim/mutant-tests'
-import { loadSimulation, mutants } from './mutants.ts'
+import { mutants } from './mutants.ts'
+
+const loadSimulation = loaderOf(import.meta.resolve('./simulate.ts'))
 
 /**
  * Only about one seed in 300 reveals this bug. Any change to the size of journal records, even a

@@ -1,10 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
@@ -41,8 +36,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['scheduler'], {
   'snapshot-forgets-token': ['core/snapshot', 'state.leases.lastToken = body.lastToken', ''],
   'no-daylight-saving': ['core/time/next-times', '? everyOccurrence : firstOccurrence', '? everyOccurrence : everyOccurrence'],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

@@ -1,10 +1,5 @@
 /** Planted bugs. The simulation must catch each one, which shows that its checks are effective. */
-import {
-  defineBugs,
-  importSimulation,
-  type PlantedBug,
-  type SimulateSeed,
-} from '@settee/sim/planted-bug'
+import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable', 'scheduler'], {
@@ -33,8 +28,3 @@ export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable',
   'evicted-without-row': ['scheduler/src/server/eviction/evictor', "await failures.watch('write', store.put(rows))", "void failures.watch('write', store.put(rows)).catch(() => {})", { knownSeeds: [52] }],
   'eviction-forgets-signal-ids': ['scheduler/src/core/eviction/head', '[] : [...memory.signalIds]', '[] : []'],
 })
-
-/** @param name the bug to plant; undefined loads the unchanged code. */
-export function loadSimulation(name?: string): Promise<SimulateSeed> {
-  return importSimulation(import.meta.resolve('./simulate.ts'), mutants, name)
-}

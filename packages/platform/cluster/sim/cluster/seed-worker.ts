@@ -1,6 +1,0 @@
-/** A thread of `npm run sim -- cluster`. */
-import { workerData } from 'node:worker_threads'
-import { serveSeeds } from '@settee/sim/seed-run'
-import { loadSimulation } from './mutants.ts'
-
-serveSeeds(await loadSimulation((workerData as { readonly mutant?: string }).mutant))
