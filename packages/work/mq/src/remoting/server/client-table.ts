@@ -53,11 +53,6 @@ export class ClientTable implements RequestApi {
     addMember(this.#byReplyId, replyId, client)
   }
 
-  /** The consumer groups that have members. */
-  listConsumerGroups(): string[] {
-    return [...this.#consumers.keys()]
-  }
-
   addProducer(client: Client, group: string): void {
     const { producerGroups } = client
     if (producerGroups.has(group) || group === '' || !client.isOpen) return
