@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { hash32, hash53 } from './hash.ts'
+import { fnv1a, hash32, hash53 } from './hash.ts'
 
 /** Text, hash32 with the seed 3, hash53. */
 const goldenHashes = [
@@ -21,4 +21,9 @@ it('hashes match the values that are stored in files', () => {
 it('ids that count up do not collide', () => {
   const hashes = Array.from({ length: 5000 }, (_, i) => hash53(`order-${i}`))
   assert.equal(new Set(hashes.filter(Number.isSafeInteger)).size, 5000)
+})
+
+it('fnv1a gives the standard values, and continues the hash of a prefix', () => {
+  assert.equal(fnv1a('a'), 0xe40c292c)
+  assert.equal(fnv1a('bar', fnv1a('foo')), 0xbf9cf968)
 })

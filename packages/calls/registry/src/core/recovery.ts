@@ -4,7 +4,7 @@
  * for the former, and held back from the latter, until each endpoint that it had before has
  * registered or unregistered, or until the time is up.
  */
-import { hashOf } from '../protocol/digest.ts'
+import { fnv1a } from '@settee/kit/internal'
 import { dataInfoIdOf, type PublisherRegister } from '../protocol/messages.ts'
 import type { DataInfo } from '../protocol/names.ts'
 import { addressOf } from './drains.ts'
@@ -97,5 +97,5 @@ export class Recovery {
 }
 
 export function fingerprintOf({ registId, dataList }: PublisherRegister): Fingerprint {
-  return [hashOf(registId), hashOf(dataList.map(({ data }) => addressOf(data)).join())]
+  return [fnv1a(registId), fnv1a(dataList.map(({ data }) => addressOf(data)).join())]
 }

@@ -2,17 +2,14 @@
  * Hashes the keys and addresses of consistent hashing. Callers of different releases must send a key
  * to the same provider, so the results of this file must never change.
  */
+import { fnv1a } from '@settee/kit/internal'
 
 /** Objects below this depth are ignored, which also ends a circular reference. */
 const maxDepth = 8
 
 /** Returns an unsigned 32-bit hash. `7`, `7n` and `'7'` are the same key, and property order is ignored. */
 export function hashKey(key: unknown): number {
-  const text = formatKey(key, 0)
-  // FNV-1a over UTF-16 code units.
-  let hash = 0x811c_9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193)
-  return mixBits(hash)
+  return mixBits(fnv1a(formatKey(key, 0)))
 }
 
 /** The finalizer of MurmurHash3: each input bit affects every output bit. */

@@ -2,6 +2,7 @@
  * Builds a statement from ranges of the client's text and generated SQL. A syntax tree is never
  * printed.
  */
+import { countBefore } from '@settee/kit/internal'
 import type { Outline } from './outline.ts'
 import type { Range } from './ranges.ts'
 
@@ -63,13 +64,7 @@ export function allWithin<Part extends Pick<Range, 'start'>>(
 
 /** The index of the first of these sorted ranges that begins at `start` or later. */
 export function firstFrom(ranges: readonly Pick<Range, 'start'>[], start: number): number {
-  let [low, high] = [0, ranges.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (ranges[middle]!.start < start) low = middle + 1
-    else high = middle
-  }
-  return low
+  return countBefore(ranges, (range) => range.start < start)
 }
 
 export function commas(pieces: readonly Piece[]): Piece {

@@ -2,6 +2,7 @@
  * PostgreSQL's syntax tree as plain records. Nodes have a start offset in bytes but no end, so
  * ranges come from the tokens, which are scanned on demand.
  */
+import { countBefore } from '@settee/kit/internal'
 import type { PostgresGrammar, SqlText, Token } from '@settee/sql/internal/postgres'
 import type { Range } from '../core/ranges.ts'
 
@@ -70,13 +71,8 @@ export class Text {
   indexOf(node: Fields): number {
     const { tokens } = this
     const location = Number(node['location'] ?? 0)
-    let low = 0
-    for (let high = tokens.length; low < high;) {
-      const middle = (low + high) >>> 1
-      if (tokens[middle]!.startByte < location) low = middle + 1
-      else high = middle
-    }
-    return tokens[low]?.startByte === location ? low : 0
+    const index = countBefore(tokens, (token) => token.startByte < location)
+    return tokens[index]?.startByte === location ? index : 0
   }
 
   startOf(node: Fields): number {

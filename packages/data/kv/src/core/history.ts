@@ -1,7 +1,7 @@
 /** The recent changes of a range, from which watches are served. */
+import { countBefore } from '@settee/kit/internal'
 import type { Interval } from '../protocol/keys.ts'
 import { sizeOf, type Item, type ReplyOf } from '../protocol/messages.ts'
-import { countBefore } from './sorted-map.ts'
 
 /** A reply ends with the transaction that exceeds this size. */
 const replyBytes = 256 * 1024

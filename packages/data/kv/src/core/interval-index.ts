@@ -3,8 +3,8 @@
  * It is a B-tree ordered by start. A search spends its time on cache misses, so a node keeps the
  * bounds of its entries in arrays.
  */
+import { countBefore } from '@settee/kit/internal'
 import type { Interval } from '../protocol/keys.ts'
-import { countBefore } from './sorted-map.ts'
 
 export interface Indexed {
   readonly interval: Interval

@@ -6,20 +6,6 @@ const maxBlockLength = 256
 const placesPerKey = 4
 const maxPlaces = 2 ** 22
 
-/** The number of leading items for which `isBefore` holds. */
-export function countBefore<Value>(
-  items: readonly Value[],
-  isBefore: (item: Value) => boolean,
-): number {
-  let low = 0
-  for (let high = items.length; low < high;) {
-    const middle = (low + high) >>> 1
-    if (isBefore(items[middle]!)) low = middle + 1
-    else high = middle
-  }
-  return low
-}
-
 export class SortedMap<Value extends { readonly key: string }> {
   size = 0
   /** Only a single block can be empty. */

@@ -1,4 +1,5 @@
 /** Ranges of the key-value store. Their bounds are UTF-8, with one character for each byte. */
+import { countBefore } from '@settee/kit/internal'
 
 /** The keys from `start` to before `end`. */
 export interface KeyRange {
@@ -49,12 +50,7 @@ export class RangeBounds {
   /** One key for each part of the range. The same patterns match all keys of a part. */
   listSamples({ start, end }: KeyRange): readonly string[] {
     const bounds = this.#bounds
-    let [low, high] = [0, bounds.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (bounds[middle]! <= start) low = middle + 1
-      else high = middle
-    }
+    let low = countBefore(bounds, (bound) => bound <= start)
     const samples = [decodeKey(start)]
     for (; low < bounds.length && bounds[low]! < end; low++) samples.push(decodeKey(bounds[low]!))
     return samples

@@ -3,8 +3,8 @@
  * to a maximum number per second. The decision depends on a hash of the trace id, so all fragments
  * of a trace are treated alike.
  */
+import { fnv1a } from '@settee/kit/internal'
 import type { TraceSpan } from '../api.ts'
-import { hashText } from './terms.ts'
 
 export interface SamplingOptions {
   /** The number of ordinary traces to keep per second. */
@@ -32,7 +32,7 @@ export class Sampling {
       return true
     this.#count++
     this.#adjustProbability(nowMs)
-    return hashText(traceId) < this.#probability * 2 ** 32
+    return fnv1a(traceId) < this.#probability * 2 ** 32
   }
 
   #isAlwaysKept({ error, durationMs, attributes }: TraceSpan): boolean {

@@ -4,36 +4,30 @@
  * that contain its terms. Hashes can collide, so every candidate trace is checked against the
  * query.
  */
+import { fnv1a, includesSorted } from '@settee/kit/internal'
 import type { TraceSpan } from '../api.ts'
 
 /** Longer values, such as SQL statements, are not indexed. */
 const maxTermLength = 256
 
-/** FNV-1a over UTF-16 units: fast, and the same in every process. */
-export function hashText(text: string, seed = 0x811c9dc5): number {
-  let hash = seed
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return hash >>> 0
-}
-
 const seeds = {
-  service: hashText('service\n'),
-  name: hashText('name\n'),
-  value: hashText('value\n'),
-  slow: hashText('slow\n'),
-  failed: hashText('failed\n'),
+  service: fnv1a('service\n'),
+  name: fnv1a('name\n'),
+  value: fnv1a('value\n'),
+  slow: fnv1a('slow\n'),
+  failed: fnv1a('failed\n'),
 }
 
 export const failedTerm = seeds.failed
-export const serviceTerm = (service: string): number => hashText(service, seeds.service)
-export const nameTerm = (name: string): number => hashText(name, seeds.name)
+export const serviceTerm = (service: string): number => fnv1a(service, seeds.service)
+export const nameTerm = (name: string): number => fnv1a(name, seeds.name)
 /**
  * The term of a value or of `name=value`. A search for `a=b` could mean either, so both get the
  * same hash.
  */
 export const valueTerm = (value: string): number =>
-  value.includes('=') ? hashText(value) : hashText(value, seeds.value)
-const attributeTerm = (name: string, value: string): number => hashText(value, hashText(`${name}=`))
+  value.includes('=') ? fnv1a(value) : fnv1a(value, seeds.value)
+const attributeTerm = (name: string, value: string): number => fnv1a(value, fnv1a(`${name}=`))
 
 /** Powers of two from 64 ms to 18 hours. A trace has the term of each threshold that it reached. */
 const slowThresholds = { first: 6, last: 26 }
@@ -41,7 +35,7 @@ const slowThresholds = { first: 6, last: 26 }
 /** Returns the term of traces that took about `durationMs` or longer, or undefined below 64 ms. */
 export function slowTerm(durationMs: number): number | undefined {
   const exponent = Math.min(Math.floor(Math.log2(durationMs)), slowThresholds.last)
-  return exponent < slowThresholds.first ? undefined : hashText(String(exponent), seeds.slow)
+  return exponent < slowThresholds.first ? undefined : fnv1a(String(exponent), seeds.slow)
 }
 
 /** Adds the search terms of a trace to `terms`. */
@@ -55,7 +49,7 @@ export function addTerms(
     exponent <= slowThresholds.last && 2 ** exponent <= durationMs;
     exponent++
   ) {
-    terms.add(hashText(String(exponent), seeds.slow))
+    terms.add(fnv1a(String(exponent), seeds.slow))
   }
   for (const { service, name, error, attributes } of spans) {
     terms.add(serviceTerm(service))
@@ -72,14 +66,5 @@ export function addTerms(
 }
 
 export function hasTerms(sortedTerms: Uint32Array, requiredTerms: readonly number[]): boolean {
-  return requiredTerms.every((term) => {
-    let low = 0
-    let high = sortedTerms.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (sortedTerms[middle]! < term) low = middle + 1
-      else high = middle
-    }
-    return sortedTerms[low] === term
-  })
+  return requiredTerms.every((term) => includesSorted(sortedTerms, term))
 }

@@ -12,12 +12,12 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import { refuseNewerVersion } from '@settee/kit/internal'
+import { fnv1a, refuseNewerVersion } from '@settee/kit/internal'
 import type { TraceLog, TraceSpan } from '../api.ts'
 import { addCounts, type FlowCounts } from './flows.ts'
 import type { CallStats } from './call-stats.ts'
 import { copyText } from './otlp-span.ts'
-import { addTerms, hashText, hasTerms } from './terms.ts'
+import { addTerms, hasTerms } from './terms.ts'
 
 /** The part of a trace that arrived within a few seconds. It is stored as JSON. */
 export interface Fragment {
@@ -131,7 +131,7 @@ export class TraceDatabase {
     this.#transact(() => {
       const { block, trace } = this.#statements
       const { lastInsertRowid } = block.run(firstAt, lastAt, spanCount, packedTerms, body)
-      for (const { traceId } of fragments) trace.run(hashText(traceId), lastInsertRowid)
+      for (const { traceId } of fragments) trace.run(fnv1a(traceId), lastInsertRowid)
     })
     this.#spanCount += spanCount
   }
@@ -143,16 +143,14 @@ export class TraceDatabase {
   read(traceId: string): readonly Fragment[] {
     const start = `${traceIdPrefix}${traceId}"`
     let length = 0
-    return this.#statements.blocksOf
-      .all(hashText(traceId))
-      .flatMap(({ block }, index): Fragment[] => {
-        if (index >= maxTraceBlocks || length >= maxTraceLength) {
-          return [{ traceId, spans: [], logs: [], omittedCount: 1 }]
-        }
-        const lines = this.#linesOf(Number(block)).filter((line) => line.startsWith(start))
-        for (const line of lines) length += line.length
-        return lines.map((line) => JSON.parse(line) as Fragment)
-      })
+    return this.#statements.blocksOf.all(fnv1a(traceId)).flatMap(({ block }, index): Fragment[] => {
+      if (index >= maxTraceBlocks || length >= maxTraceLength) {
+        return [{ traceId, spans: [], logs: [], omittedCount: 1 }]
+      }
+      const lines = this.#linesOf(Number(block)).filter((line) => line.startsWith(start))
+      for (const line of lines) length += line.length
+      return lines.map((line) => JSON.parse(line) as Fragment)
+    })
   }
 
   /**
@@ -161,7 +159,7 @@ export class TraceDatabase {
    */
   hasEach(traceIds: readonly string[]): readonly boolean[] {
     if (traceIds.length === 0) return []
-    const hashes = traceIds.map((traceId) => hashText(traceId))
+    const hashes = traceIds.map((traceId) => fnv1a(traceId))
     const rows = this.#statements.storedHashes.all(JSON.stringify(hashes))
     const storedHashes = new Set(rows.map(({ hash }) => hash))
     return hashes.map((hash) => storedHashes.has(hash))

@@ -20,6 +20,7 @@ import {
   backoffOption,
   countRange,
   createSeededRandom,
+  fnv1a,
   numberOptions,
   type BackoffOptions,
 } from '@settee/kit/internal'
@@ -323,12 +324,5 @@ function takeFirst<Attempt>(attempts: ReadonlySet<Attempt>, count: number): Atte
 
 /** {@link backoffMs} with a deterministic jitter derived from `text`. */
 export function jitteredBackoffMs(text: string, failures: number, retry: BackoffOptions): number {
-  return backoffMs(failures, retry, createSeededRandom(hashOf(text) + failures))
-}
-
-/** FNV-1a over UTF-16 units. */
-function hashOf(text: string): number {
-  let hash = 0x811c9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return hash >>> 0
+  return backoffMs(failures, retry, createSeededRandom(fnv1a(text) + failures))
 }

@@ -2,7 +2,7 @@
  * A list of 32-bit fingerprints of the ids that a partition holds. With it, a later owner of those
  * ids knows without a request that nearly every new id is not there.
  */
-import { hash32, visitRecentHashes } from '@settee/kit/internal'
+import { hash32, includesSorted, visitRecentHashes } from '@settee/kit/internal'
 import { parseJobName } from '../../protocol/job-name.ts'
 import { slotOf, slotOfWord } from '../../protocol/partition-map.ts'
 import { hashCallName } from '../eviction/name-index.ts'
@@ -46,13 +46,6 @@ export class IdFilter {
   }
 
   #has(fingerprint: number): boolean {
-    const [all, wanted] = [this.#fingerprints, fingerprint | 0]
-    let [low, high] = [0, all.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (all[middle]! < wanted) low = middle + 1
-      else high = middle
-    }
-    return all[low] === wanted
+    return includesSorted(this.#fingerprints, fingerprint | 0)
   }
 }

@@ -1,6 +1,7 @@
 /** Compares the scheduler's stream in a backup with the rows in that backup. */
 import { unpack, type JournalCut } from '@settee/journal/internal'
 import type { StoredRow } from '@settee/journal/internal/tables'
+import { includesSorted } from '@settee/kit/internal'
 import { list, struct } from '@settee/kit/internal/fields'
 import { ByteReader } from '@settee/wire/internal'
 import { head } from '../../core/eviction/head.ts'
@@ -45,7 +46,7 @@ export async function checkRows(
   const examples: string[] = []
   let lostCount = 0
   for (const { id, job } of listOpenWithRows(state)) {
-    if (includes(completeIds, id)) continue
+    if (includesSorted(completeIds, id)) continue
     if (lostCount++ < maxExamples) examples.push(`firing ${id} of "${job.name}"`)
   }
   const evictedCount = state.stubs.size + [...listFiringsWithRows(state)].length
@@ -91,14 +92,4 @@ function* listOpenWithRows({ stubs, firings }: State): Generator<OpenFiring> {
   for (const { job, pages } of stubs.tables.values())
     for (const page of pages) for (let i = 0; i < page.length; i++) yield { id: page.idAt(i), job }
   for (const firing of firings.values()) if (firing.memory?.rows !== undefined) yield firing
-}
-
-function includes(sorted: readonly number[], value: number): boolean {
-  let [low, high] = [0, sorted.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (sorted[middle]! < value) low = middle + 1
-    else high = middle
-  }
-  return sorted[low] === value
 }
