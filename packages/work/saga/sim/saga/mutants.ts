@@ -3,7 +3,7 @@ import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: readonly PlantedBug[] = defineBugs(['saga', 'durable', 'scheduler'], {
-  'no-record-no-compensation': ['durable/src/steps/running-step', "if (decision !== 'ask') return decision", "return 'skip'", { knownSeeds: [29] }],
+  'no-record-no-compensation': ['durable/src/steps/running-step', "if (decision !== 'ask') return decision", "return 'skip'", { knownSeeds: [2] }],
   'doubt-trusts-new-barrier': ['durable/src/core/unrecorded', 'release !== undefined &&', 'false &&', { knownSeeds: [40] }],
   'declared-error-retried-at-pivot': ['durable/src/core/step-failure', "return { status: 'unknown', error, isHopeless: true }", "return { status: 'unknown', error }", { knownSeeds: [46] }],
   'listed-error-not-refused': ['durable/src/core/step-failure', 'isRefusal(thrown, refusesOn))', 'isRefusal(thrown, []))'],
@@ -13,5 +13,5 @@ export const mutants: readonly PlantedBug[] = defineBugs(['saga', 'durable', 'sc
   'declined-start-goes-on': ['durable/src/runner/attempt-channel', 'this.attempt.stopReason !== undefined) return false', 'this.attempt.stopReason !== undefined) return true'],
   'retry-gets-no-grant': ['scheduler/src/server/eager-starts', " || verdict === 'duplicate'", ''],
   'poll-restarts-eager-run': ['scheduler/src/client/eager-run', 'if (isOwn) this', 'if (false) this', { knownSeeds: [22] }],
-  'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?'],
+  'ends-over-unseen-signal': ['scheduler/src/server/durables', 'return hasUnseen ?', 'return false ?', { knownSeeds: [31] }],
 })
