@@ -16,7 +16,7 @@ export interface JobName {
   readonly version: string
   /** The name without its `@` and what follows, as access rules have it. */
   readonly resource: string
-  /** The name up to and including its `@`. Partitions place the jobs of a family together. */
+  /** The name up to and including its `@`. Within a family, equal ids go to one partition. */
   readonly family: string
   /** Whether its firings have a history. The stored formats give one to every name with an `@`. */
   readonly isDurable: boolean
