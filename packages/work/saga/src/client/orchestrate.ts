@@ -9,6 +9,7 @@ import { configOf, HandledRun, linkOf, workerHolderOf } from '@settee/scheduler/
 import type { Flow } from '../core/graph.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
+import { limitListens } from './listen-link.ts'
 import type { RunnerOptions, runSaga } from './saga-engine.ts'
 
 /** Only a process that runs sagas loads the engine. */
@@ -57,13 +58,10 @@ export function orchestrate(
       graph,
       uses: usesOf(ctx),
       api: linkOf(ctx),
-      link: {
-        // Only a saga with a slow step loads this.
-        listen: async (token, seen) =>
-          (await import('@settee/scheduler/internal/long-history'))
-            .longHistoryOf(ctx)
-            .listen(token, seen),
-      },
+      // Only a saga with a slow step loads this.
+      link: limitListens(async () =>
+        (await import('@settee/scheduler/internal/long-history')).longHistoryOf(ctx),
+      ),
       isDraining: () => holder.worker!.isDraining,
       release: {
         code: hash53(ctx.identity.version + sourceOf(graph)),
