@@ -60,6 +60,12 @@ test('a warning names each repeated key, and no value', () => {
   assert.doesNotMatch(warnings.join(), /hunter2/)
 })
 
+test('with uniqueKeys, a repeated key is refused by its name', () => {
+  const strict = { uniqueKeys: 'true' }
+  assert.throws(() => openFile('{"a": "1", "a": "2"}', strict), /the key "a" is given twice/)
+  assert.deepEqual(openFile('{"a": "1"}', strict), openFile('{"a": "1"}'))
+})
+
 test('an invalid file is refused without quoting its values', () => {
   for (const content of ['{"a": hunter2}', '["hunter2"]', '{"a:b": "hunter2", "a": {"b": 1}}']) {
     assert.throws(

@@ -27,7 +27,9 @@ export function openSecretStore(
   warn: (message: string) => void = () => {},
 ): SecretStore {
   const isFile = component.type === 'local.file'
-  const names = isFile ? ['secretsFile', 'nestedSeparator', 'multiValued'] : ['prefix']
+  const names = isFile
+    ? ['secretsFile', 'nestedSeparator', 'multiValued', 'uniqueKeys']
+    : ['prefix']
   checkMetadataNames(component, names, warn)
   if (isFile) return readSecretsFile(component, warn)
   const prefix = component.metadata.get('prefix') ?? ''
@@ -47,12 +49,20 @@ function readSecretsFile(component: Component, warn: (message: string) => void):
   }
   const path = metadata.get('secretsfile') || refuse('set the metadata "secretsFile"')
   const separator = metadata.get('nestedseparator') || ':'
-  const multiValued = (metadata.get('multivalued') || 'false').toLowerCase()
-  if (multiValued !== 'true' && multiValued !== 'false')
-    refuse('the metadata "multiValued" must be true or false')
+  const readFlag = (name: string): boolean => {
+    const text = (metadata.get(name.toLowerCase()) || 'false').toLowerCase()
+    if (text !== 'true' && text !== 'false') refuse(`the metadata "${name}" must be true or false`)
+    return text === 'true'
+  }
+  const [isMultiValued, hasUniqueKeys] = [readFlag('multiValued'), readFlag('uniqueKeys')]
+  const onRepeatedKey = (key: string): void => {
+    const problem = `${path}: the key ${JSON.stringify(key)} is given twice`
+    if (hasUniqueKeys) throw badOption(`${problem}; remove one`)
+    warn(`${problem}, and its last value is used; remove one`)
+  }
   let fields: ReadonlyMap<string, unknown>
   try {
-    fields = membersOf(parseSecrets(readTextFile(path), path, warn))!
+    fields = membersOf(parseSecrets(readTextFile(path), path, onRepeatedKey))!
   } catch (error) {
     return refuse(messageOf(error))
   }
@@ -64,7 +74,7 @@ function readSecretsFile(component: Component, warn: (message: string) => void):
     }
     return values
   }
-  if (multiValued === 'false')
+  if (!isMultiValued)
     return new Map(Array.from(flatten(fields), ([name, value]) => [name, { [name]: value }]))
   return new Map(
     Array.from(fields, ([name, value]) => [
@@ -75,13 +85,10 @@ function readSecretsFile(component: Component, warn: (message: string) => void):
 }
 
 /** Dapr takes any standard JSON, in which the last value of a repeated key counts. */
-function parseSecrets(text: string, path: string, warn: (message: string) => void): unknown {
+function parseSecrets(text: string, path: string, onRepeatedKey: (key: string) => void): unknown {
   const isStandard = text.trimStart().startsWith('{') && asJsonText(Buffer.from(text)) !== undefined
   if (!isStandard) return parseDataFile(text, path, 'json').fields
-  for (const key of new Set(listRepeatedKeys(text)))
-    warn(
-      `${path}: the key ${JSON.stringify(key)} is given twice, and its last value is used; remove one`,
-    )
+  for (const key of new Set(listRepeatedKeys(text))) onRepeatedKey(key)
   return JSON.parse(text, (_, value: unknown, context?: { source?: string }) =>
     typeof value === 'number' ? context!.source : value,
   )
