@@ -350,7 +350,7 @@ export class Catalog {
     const scheduleOwner = ownsSchedule ? findOwner(job, rights, isUnchanged) : undefined
     if (isUnchanged && JSON.stringify(scheduleOwner) === JSON.stringify(job?.policy.owner)) return
     const draft = withOwner(this.#buildDefinition(name, declared, edits, drafts), scheduleOwner)
-    drafts.set(name, markJob(draft, declarer, this.#scheduler))
+    drafts.set(name, markJob(draft, declarer, job?.backlog?.firings ?? [], this.#scheduler))
   }
 
   #buildDefinition(

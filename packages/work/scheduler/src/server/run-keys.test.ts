@@ -35,3 +35,18 @@ for (const [job, id, isUpgraded, key] of [
     assert.deepEqual(keys, [key, key])
   })
 }
+
+for (const [earlierNode, key] of [
+  ['the node b is of release 0.3.0', 'job 扣/a/0'],
+  [undefined, 'job %E6%89%A3/a/0'],
+]) {
+  it(`a run that was enqueued before its job was declared gets the key ${key}`, async () => {
+    const cluster = await TestCluster.start()
+    cluster.earlierNode = earlierNode
+    await cluster.call('扣', { id: 'a' })
+    cluster.earlierNode = undefined
+    const keys = await addWorker(cluster, '扣')
+    await cluster.pass(40_000)
+    assert.deepEqual(keys, [key, key])
+  })
+}

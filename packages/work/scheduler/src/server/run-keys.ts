@@ -23,14 +23,20 @@ export function markFiring({ job, id, trace }: Call, nodes: NodeReleases): strin
   return JSON.stringify({ ...readHeaders(trace), [markHeader]: '1' })
 }
 
-/** Only a new job is marked, because a replay needs the keys that the past times have had. */
+/**
+ * Only a new job is marked, because a replay needs the keys that the past times have had.
+ * @param waiting the firings that were enqueued before this declaration. One of an earlier release
+ *   may have run with the plain key, if the state is from a backup.
+ */
 export function markJob(
   draft: Content<'define'>,
   declarer: Profile,
+  waiting: Iterable<Firing>,
   nodes: NodeReleases,
 ): Content<'define'> {
   const isNew = draft.version === 0 && declarer.readsEscapedNames === true
   if (!isNew || !needsMark(draft.job, draft.job, nodes)) return draft
+  if (![...waiting].every(hasMark)) return draft
   return { ...draft, policy: policies.share({ ...draft.policy, hasHeaderKeys: true }) }
 }
 
@@ -39,8 +45,12 @@ export function keyPartsOf(firing: Firing): Pick<Start, 'job' | 'key'> {
   const { name, policy } = firing.job
   const key = keyOf(firing)
   if (policy.hasHeaderKeys) return { job: escapeJobName(name), key: toHeaderKey(key) }
-  const isMarked = !fitsHeader(key) && isOrdinary(name) && markHeader in readHeaders(firing.trace)
+  const isMarked = !fitsHeader(key) && isOrdinary(name) && hasMark(firing)
   return { job: name, key: isMarked ? toHeaderKey(key) : key }
+}
+
+function hasMark({ trace }: Firing): boolean {
+  return markHeader in readHeaders(trace)
 }
 
 function needsMark(job: string, text: string, nodes: NodeReleases): boolean {
