@@ -2,14 +2,7 @@
 import { parentPort, Worker } from 'node:worker_threads'
 import { messageOf } from '@settee/kit'
 import { loaderOf } from './load-simulation.ts'
-import type { SimulationOptions } from './simulation.ts'
-
-export interface SeedOutcome {
-  readonly seed: number
-  readonly violation: { readonly invariant: string; readonly text: string } | undefined
-  /** Counters by name, which show how often the run reached each interesting situation. */
-  readonly counts: object
-}
+import type { SeedOutcome, SimulationOptions } from './simulation.ts'
 
 export interface SeedRunOptions extends SimulationOptions {
   readonly name: string

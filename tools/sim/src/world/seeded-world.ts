@@ -4,7 +4,7 @@
  */
 import { createChance, type Chance } from './chance.ts'
 import { EventQueue } from './event-queue.ts'
-import type { SeedOutcome } from './seed-run.ts'
+import type { SeedOutcome } from './simulation.ts'
 import { Trace } from './trace.ts'
 
 interface Violation {

@@ -15,3 +15,10 @@ export interface SimulationOptions {
   readonly mutant: string | undefined
   readonly workerCount: number
 }
+
+export interface SeedOutcome {
+  readonly seed: number
+  readonly violation: { readonly invariant: string; readonly text: string } | undefined
+  /** Counters by name, which show how often the run reached each interesting situation. */
+  readonly counts: object
+}
