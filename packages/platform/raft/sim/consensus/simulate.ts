@@ -1,6 +1,6 @@
 /** One seed: random work and faults, and then the checks that the healed group makes progress. */
 import { messageOf } from '@settee/kit'
-import type { SeedOutcome } from '@settee/sim/seed-run'
+import type { SeedOutcome } from '@settee/sim/simulation'
 import type { LeaderRole, Member } from '../../src/core/index.ts'
 import { createEmptyDisk } from '../../test/support/memory-disk.ts'
 import { check, Violation } from '../../test/support/core-auditor.ts'
