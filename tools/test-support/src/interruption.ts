@@ -53,6 +53,8 @@ export async function interruptAtEachStep<Fixture>(
     const description = await scenario.interrupt(fixture, step, owner)
     if (description === undefined) break
     descriptions.push(description)
+    // The test runner ends a process that prints nothing for ten minutes.
+    console.log(`interrupted at step ${step}, ${description}`)
     await scenario.check(fixture, owner).catch((cause: unknown) => {
       throw new Error(`failed after an interruption at step ${step}, ${description}`, { cause })
     })
