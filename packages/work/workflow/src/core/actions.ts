@@ -1,5 +1,5 @@
 /** Applies or refuses cancellations and the actions of operators. */
-import { undoSuffix } from '@settee/durable/internal/text'
+import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
 import type { Signal } from './entries.ts'
@@ -67,7 +67,7 @@ export class Actions {
   #dismiss(): string | undefined {
     const { invalid } = this.#mailbox
     if (invalid.size === 0) return 'the workflow has no invalid events'
-    const refusal = 'an operator dismissed the event'
+    const refusal = stepMessages.format('saga.eventDismissed')
     for (const signal of invalid.keys()) this.#agenda.host.add({ is: 'processed', signal, refusal })
     invalid.clear()
     return undefined

@@ -2,6 +2,7 @@
  * One generation of a workflow in a worker's memory: its history, its function and its decider. It
  * does no I/O, and can outlive the attempt that has loaded it.
  */
+import { stepMessages } from '@settee/durable/internal/text'
 import { retryPolicy, type Problem } from '@settee/durable/internal/core'
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { LogFields, Random } from '@settee/kit/internal'
@@ -308,7 +309,7 @@ export class Instance implements Host {
     const { value, problem } = schema ? await validate(schema, data, by !== undefined) : {}
     if (problem === undefined)
       return this.add({ is: 'end', key, status: 'succeeded', signal: index, value })
-    const refusal = `the data of event "${event}" is invalid: ${problem}`
+    const refusal = stepMessages.format('saga.invalidEvent', { event: event!, problem })
     this.driver.log('warn', refusal)
     if (by === undefined) this.#decider.mailbox.invalid.set(index, refusal)
     else this.add({ is: 'processed', signal: index, refusal })
