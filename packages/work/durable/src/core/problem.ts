@@ -10,9 +10,38 @@ export interface Problem {
   /** The message. @format */
   readonly sentence: string
   /** Absent for a saga. `mismatch`: the code does not fit the history. `bug`: it has thrown or is stuck. */
-  readonly kind?: 'mismatch' | 'bug' | 'step' | 'events' | 'format' | 'full' | undefined
+  readonly kind?:
+    | 'mismatch'
+    | 'bug'
+    | 'step'
+    | 'events'
+    | 'format'
+    | 'full'
+    | Report['kind']
+    | undefined
   /** For unused or invalid events: their indexes among the signals. */
   readonly events?: readonly number[]
+  /** Has no ids or counters, so that it is equal for all problems with one cause. */
+  readonly cause?: string | undefined
+  readonly stack?: string | undefined
+  /** A process that starts later may solve the problem. */
+  readonly awaitsNewCode?: true
+}
+
+/** What an operator must learn about a run, although it does not stop the run. It is stored. */
+export interface Report {
+  /**
+   * - `failed`: the run has failed, and not because of a refusal.
+   * - `cleanUp`: its clean-up has failed.
+   * - `unreadError`: an operation has failed, and the code has not looked at the error.
+   * - `leftEffect`: an operation that the code has left behind may have taken effect.
+   */
+  readonly kind: 'failed' | 'cleanUp' | 'unreadError' | 'leftEffect'
+  /** The key of the operation, or empty. */
+  readonly key: string
+  /** Like {@link Problem.cause}. */
+  readonly cause: string
+  readonly sentence: string
 }
 
 export function encodeProblem(problem: Problem | undefined): string {

@@ -23,4 +23,14 @@ export interface StepEnding {
    * until an operator acts.
    */
   readonly undecided?: string
+  /**
+   * If set, the step raises an incident, and neither fails nor is compensated. It is retried after
+   * `retryMs`, if that is set, or by an operator. After a `mistake` in the code or the deployment,
+   * a process that has started since retries it too.
+   */
+  readonly incident?: 'mistake' | 'outage'
+  /** The `code` of the error, or else its name. Failures with one cause are one incident. */
+  readonly cause?: string
+  /** Where the error was thrown. */
+  readonly stack?: string
 }

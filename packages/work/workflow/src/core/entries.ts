@@ -6,7 +6,7 @@
  *
  * The workflow's code receives `start`, `end` and `cancel`, and produces `begin`, `patch` and `close`.
  */
-import type { StepEnding } from '@settee/durable/internal/core'
+import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
 import { externalEntryKind, type externalMark, type ExternalEntry } from '../external/format.ts'
 
@@ -72,6 +72,9 @@ export interface Close {
   readonly is: 'close'
   readonly how: 'returned' | 'failed' | 'cancelled' | 'continued'
   readonly reason?: string
+  /** After a failure: the operation whose error has left the function, if any. */
+  readonly key?: string | undefined
+  readonly stack?: string | undefined
   readonly job?: string
   /** In an external workflow: the indexes of the processed signals that the next generation gets again. */
   readonly kept?: readonly number[]
@@ -110,7 +113,7 @@ export type EntryData = { readonly value?: string | undefined } &
     /** The operations from the step `key` on are discarded, and the function starts again. */
     | { readonly is: 'rewind'; readonly key: string; readonly signal: number }
     | Close
-    | { readonly is: 'finish'; readonly status: FinalStatus }
+    | { readonly is: 'finish'; readonly status: FinalStatus; readonly report?: Report | undefined }
   )
 
 /** `at` is in ms since the Unix epoch, by the clock of the control plane. */

@@ -58,9 +58,9 @@ function describe(operation: Operation, isCompensating: boolean): OpenOperation 
 
 /** The history must have finished. */
 export function resultOf({ finish, close, cancellation }: History): WorkflowResult {
-  const { status } = finish!
-  if (cancellation !== undefined) return { status, reason: cancellation.reason }
-  return { status, reason: close!.reason, value: close!.value }
+  const { status, report } = finish!
+  if (cancellation !== undefined) return { status, reason: cancellation.reason, report }
+  return { status, reason: close!.reason, report, value: close!.value }
 }
 
 /** The indexes of the events and cancellations that no entry has consumed. */

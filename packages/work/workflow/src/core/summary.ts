@@ -3,6 +3,7 @@
  * Lists and `status()` read only these. They are stored, so their field names
  * must not change.
  */
+import type { Report } from '@settee/durable/internal/core'
 import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
 
 export interface OpenOperation {
@@ -43,6 +44,7 @@ export interface WorkflowResult {
   /** The result, for `decodeValue`. Without success: the error, if any, for `decodeError`. */
   readonly value?: string | undefined
   readonly reason?: string | undefined
+  readonly report?: Report | undefined
 }
 
 /** Leaves out open operations, and then events, until the text has at most `maxLength` characters. */
