@@ -18,6 +18,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { FlowPromise } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
+import { scopeKey } from './scope.ts'
 import { cancelledError } from './settlement.ts'
 
 export type FunctionEnding =
@@ -27,7 +28,6 @@ export type FunctionEnding =
   | { readonly how: 'continued'; readonly job: string; readonly payload: string }
   | { readonly how: 'bug'; readonly error: unknown }
 
-const scopeKey = Symbol('settee.workflowScope')
 type ScopedContext = RequestContext & {
   readonly [scopeKey]?: { readonly execution: Execution; readonly isCleanUp: boolean }
 }
