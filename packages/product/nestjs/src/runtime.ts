@@ -42,6 +42,7 @@ const optionNames: OptionNames<SetteeModuleOptions> = {
   labels: true,
   dataDir: true,
   embedded: true,
+  stepDefaults: true,
   modules: true,
   argv: true,
   env: true,

@@ -8,6 +8,7 @@ import {
 } from '@settee/boot/internal'
 import type { App, AppOptions, StartOptions } from '@settee/boot/internal'
 import { dynamicSettings } from '@settee/config/internal'
+import { provideStepDefaults, type StepDefaults } from '@settee/durable/internal'
 import { guard } from '@settee/guard/internal/module'
 import { queueSettings } from '@settee/mq/internal'
 import { log } from '@settee/observe/internal/log'
@@ -23,6 +24,11 @@ export interface ApplicationOptions extends AppOptions {
    * turns it off. Default: the control plane is a separate server.
    */
   readonly embedded?: string | undefined
+  /**
+   * The retry policy for the steps of all sagas and workflows that this application orchestrates,
+   * such as `{ retryForMs: Infinity }`. Default: three attempts.
+   */
+  readonly stepDefaults?: StepDefaults | undefined
 }
 
 const embeddedSettings = defineModule({
@@ -53,7 +59,7 @@ const embeddedSettings = defineModule({
  * ms.
  */
 export function createApp(options: ApplicationOptions): App {
-  const { embedded = '', ...appOptions } = options
+  const { embedded = '', stepDefaults, ...appOptions } = options
   if (typeof embedded !== 'string') {
     const message = 'embedded must be a folder, such as "./state", or the URL of a database'
     throw bootError('SETTEE_BOOT_BAD_OPTION', message)
@@ -68,6 +74,8 @@ export function createApp(options: ApplicationOptions): App {
     .use(dynamicSettings)
     .use(access)
     .use(embeddedSettings)
+  if (stepDefaults !== undefined)
+    app.use(provideStepDefaults(stepDefaults, (text) => bootError('SETTEE_BOOT_BAD_OPTION', text)))
   const startAlone = app.start.bind(app)
   app.start = (startOptions = {}) =>
     embedded === '' && !mayEmbed(startOptions)

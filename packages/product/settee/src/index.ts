@@ -73,6 +73,7 @@ export {
   type SagaEvent,
   type Sagas,
   type Step,
+  type StepDefaults,
   type Steps,
 } from '@settee/saga'
 export {

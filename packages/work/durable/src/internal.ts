@@ -4,6 +4,14 @@ export { sagaEvent, type SagaEvent } from './definition/event.ts'
 export { jobLimits, orchestrateOptionNames } from './definition/job-options.ts'
 export type { OrchestrateOptions } from './definition/job-options.ts'
 export { checkName, findDefinitionProblem } from './definition/names.ts'
-export { readStepOptions } from './definition/step-options.ts'
+export {
+  checkStepDefaults,
+  provideStepDefaults,
+  stepDefaultsOf,
+  usesDefaultPolicy,
+  warnAboutDefaultPolicy,
+  type StepDefaults,
+} from './definition/step-defaults.ts'
+export { attemptOptionNames, readStepOptions } from './definition/step-options.ts'
 export type { AttemptOptions, StepSettings } from './definition/step-options.ts'
 export { refuse, type Step } from './definition/step.ts'

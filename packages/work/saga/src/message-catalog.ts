@@ -46,6 +46,9 @@ export const messageCatalog = defineMessageCatalog({
     text: 'step "{key}" has failed and will not be retried automatically: {error}',
     former: ['{key} has failed, and is not tried again: {error}'],
   },
+  'saga.stepMistake': {
+    text: 'the saga waits at step "{key}" for a fix of the code or the deployment: {error}',
+  },
   'saga.noCompensation': {
     text: 'step "{key}" may have taken effect and has no compensation; undo it manually, then skip its compensation',
     former: [

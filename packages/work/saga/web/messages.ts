@@ -50,6 +50,7 @@ export const sagaMessages = defineMessages(
     'saga.stepFailed': '步骤“{key}”失败：{error}',
     'saga.stepRetrying': '步骤“{key}”已失败 {attempts} 次，仍在重试：{error}',
     'saga.stepNotRetried': '步骤“{key}”已失败，不再自动重试：{error}',
+    'saga.stepMistake': '该 Saga 停在步骤“{key}”，等待修复代码或部署：{error}',
     'saga.noCompensation': '步骤“{key}”可能已生效且没有补偿；请手动撤销后跳过其补偿',
     'saga.cannotCompensate': '步骤“{key}”可能已生效且无法补偿：{error}；请手动撤销后跳过其补偿',
     'saga.pastPivot': '步骤“{key}”已生效或正在运行，无法撤销',

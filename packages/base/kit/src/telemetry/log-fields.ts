@@ -245,7 +245,7 @@ function withStringKey([key, value]: readonly [unknown, unknown]): readonly [str
 }
 
 /** Returns a stack without its message, which is logged separately. */
-function framesOf({ stack, message }: Error): string | undefined {
+export function framesOf({ stack, message }: Error): string | undefined {
   if (typeof stack !== 'string') return undefined
   // The message may have lines that look like frames.
   const frames = stack.replace(`: ${message}`, '').match(/(?<=^ {4})at .*/gm)

@@ -20,7 +20,7 @@ export interface StepEnding {
   /**
    * Set if the attempt stopped because nobody knows whether this global transaction of an earlier
    * attempt has committed. The step is then an incident: it is neither retried nor compensated
-   * until an operator acts.
+   * until an operator acts. Together with `incident`, it is no xid, and only stops workers of 0.3.0.
    */
   readonly undecided?: string
   /**
@@ -31,6 +31,6 @@ export interface StepEnding {
   readonly incident?: 'mistake' | 'outage'
   /** The `code` of the error, or else its name. Failures with one cause are one incident. */
   readonly cause?: string
-  /** Where the error was thrown. */
+  /** Where the error was thrown. An attempt that repeats an earlier `cause` may omit it. */
   readonly stack?: string
 }

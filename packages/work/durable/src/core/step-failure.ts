@@ -8,6 +8,7 @@ import {
 } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
 import type { StepEnding } from './step-ending.ts'
+import { findMistake, unretriedMistakes } from './step-mistakes.ts'
 
 /**
  * A step that must succeed is first retried after 1 s. The delay doubles up to ten minutes, and
@@ -20,20 +21,38 @@ export const retryPolicy = {
   maxAttempts: 100,
 }
 
+/** A step with `retryForMs` raises an incident at the first of these limits. */
+const outageThreshold = { elapsedMs: 60_000, attempts: 20 }
+/**
+ * Every attempt is stored. From the 100th on, the shortest pause therefore grows with each attempt,
+ * so that a step has about 350 attempts in its first month, and then one a day.
+ */
+const slowdown = { fromAttempt: 100, minMs: 1000, factor: 1.05, maxMs: 86_400_000 }
+
+/** An attempt whose process died may have no time. */
+type PastEnding = StepEnding & { readonly at?: number }
+
 export interface FailurePolicy {
   readonly maxAttempts: number
+  readonly retryForMs?: number | undefined
+  readonly whenExhausted?: 'fail' | 'wait' | undefined
   /** The error codes that mean the same as `refuse`. */
   readonly refusesOn: readonly string[]
   /** Returns the pause after a failed attempt. The first attempt has the number 1. */
   readonly pauseMsAfter: (attempt: number) => number
 }
 
-/** @param earlier the outcomes of the previous attempts. */
+/**
+ * @param earlier the outcomes of the previous attempts.
+ * @param now by the clock of the control plane.
+ */
 export function classifyFailure(
   thrown: unknown,
-  earlier: readonly StepEnding[],
-  { maxAttempts, refusesOn, pauseMsAfter }: FailurePolicy,
+  earlier: readonly PastEnding[],
+  policy: FailurePolicy,
+  now = 0,
 ): StepEnding {
+  const { refusesOn } = policy
   const error = describeError(thrown, maxErrorLength)
   if (isRefusal(thrown, refusesOn)) {
     // A refusal proves that the step had no effect only if no earlier attempt may have had an
@@ -45,9 +64,62 @@ export function classifyFailure(
   const declared = findSetteeError(thrown)
   if (declared !== undefined && isExpectedError(declared))
     return { status: 'unknown', error, isHopeless: true }
-  const attempt = earlier.length + 1
-  if (attempt >= maxAttempts) return { status: 'unknown', error }
-  return { status: 'unknown', error, retryMs: Math.ceil(pauseMsAfter(attempt)) }
+  return classifyMistake(thrown, earlier, refusesOn) ?? applyPolicy(error, earlier, policy, now)
+}
+
+/**
+ * Returns undefined unless the error proves a mistake.
+ * @param handledCodes the codes that the definition expects.
+ */
+export function classifyMistake(
+  thrown: unknown,
+  earlier: readonly StepEnding[],
+  handledCodes: readonly string[],
+): StepEnding | undefined {
+  const cause = findMistake(thrown)?.code
+  if (cause === undefined || handledCodes.includes(cause)) return undefined
+  const ending = { ...holdStep('mistake', describeError(thrown, maxErrorLength)), cause }
+  if (unretriedMistakes.has(cause)) return ending
+  const { minMs, maxMs } = retryPolicy
+  const pauseMs = Math.min(minMs * 2 ** earlier.filter(isMistake).length, maxMs)
+  return { ...ending, isHopeless: false, retryMs: slowDown(pauseMs, earlier) }
+}
+
+/**
+ * The outcome of a step that waits with an incident. Workers of 0.3.0 ignore `incident`, and
+ * `undecided` keeps them from compensating.
+ */
+export function holdStep(incident: 'mistake' | 'outage', error: string): StepEnding {
+  return { status: 'unknown', error, incident, isHopeless: true, undecided: incident }
+}
+
+/** A mistake uses up no attempt, and the duration begins again after it. */
+function applyPolicy(
+  error: string,
+  earlier: readonly PastEnding[],
+  { maxAttempts, retryForMs, whenExhausted, pauseMsAfter }: FailurePolicy,
+  now: number,
+): StepEnding {
+  const attempt = earlier.length - earlier.filter(isMistake).length + 1
+  const failures = earlier.slice(earlier.findLastIndex(isMistake) + 1)
+  const elapsedMs = now - (failures.find(({ at }) => at !== undefined)?.at ?? now)
+  const leftMs = Math.ceil((retryForMs ?? Infinity) - elapsedMs)
+  if (attempt >= maxAttempts || leftMs <= 0)
+    return whenExhausted === 'wait' ? holdStep('outage', error) : { status: 'unknown', error }
+  const retryMs = Math.min(slowDown(pauseMsAfter(attempt), earlier), leftMs)
+  const isLong = elapsedMs >= outageThreshold.elapsedMs || attempt >= outageThreshold.attempts
+  const isOutage = retryForMs !== undefined && isLong
+  return { status: 'unknown', error, retryMs, ...(isOutage && { incident: 'outage' }) }
+}
+
+function slowDown(pauseMs: number, { length }: readonly StepEnding[]): number {
+  const { fromAttempt, minMs, factor, maxMs } = slowdown
+  const excess = length + 1 - fromAttempt
+  return Math.ceil(Math.max(pauseMs, excess < 0 ? 0 : Math.min(minMs * factor ** excess, maxMs)))
+}
+
+function isMistake({ incident }: StepEnding): boolean {
+  return incident === 'mistake'
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { Clock, Tracer } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { CallResult } from '../core/step-ending.ts'
+import type { StepDefaults } from '../definition/step-defaults.ts'
 import type { Calls } from '../runner/run-loop.ts'
 import { runAttempt, RunningStep } from './running-step.ts'
 import type { StepAttempt, StepNotes } from './step-attempt.ts'
@@ -10,6 +11,8 @@ export interface StepEnvironment {
   readonly uses: unknown
   readonly clock: Clock
   readonly tracer: Tracer
+  /** Those of the application. */
+  readonly stepDefaults?: StepDefaults
 }
 
 /** What an engine says about the call of a step or compensation. */

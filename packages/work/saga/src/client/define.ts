@@ -3,12 +3,15 @@
  */
 import type { AppContext, FromContext } from '@settee/boot/internal'
 import {
+  attemptOptionNames,
   checkEventData,
   checkName,
+  checkStepDefaults,
   findDefinitionProblem,
   readStepOptions,
+  usesDefaultPolicy,
 } from '@settee/durable/internal'
-import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
+import type { AttemptOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
 import { badOption, classifyFailure, maxErrorLength } from '@settee/durable/internal/core'
 import { checkOptionNames, describeError, numberOption } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
@@ -34,6 +37,8 @@ export interface SagaOptions {
    * is compensated, unless a pivot step may have taken effect. Default: no limit.
    */
   readonly timeoutMs?: number
+  /** The retry policy of all steps, such as `{ retryForMs: Infinity }`. It needs no new version. */
+  readonly stepDefaults?: StepDefaults
 }
 
 /** Options of {@link Steps.step}. */
@@ -67,17 +72,8 @@ type AllOf<List> = List extends readonly [infer First, ...infer Rest]
   ? First & AllOf<Rest>
   : unknown
 
-const stepOptionNames = {
-  run: 1,
-  compensate: 1,
-  ifUnrecorded: 1,
-  kind: 1,
-  money: 1,
-  maxAttempts: 1,
-  refusesOn: 1,
-  backoff: 1,
-  timeoutMs: 1,
-}
+const sagaOptionNames = { version: 1, timeoutMs: 1, stepDefaults: 1 }
+const stepOptionNames = { run: 1, compensate: 1, kind: 1, money: 1, ...attemptOptionNames }
 /** Ten years. */
 const longDurationRange = { min: 1, max: 3653 * 86_400_000, unit: 'ms' }
 
@@ -99,7 +95,8 @@ export function defineSaga<Input = void>(
   name: string,
   options: SagaOptions = {},
 ): Steps<Input, unknown, undefined> {
-  checkOptionNames('defineSaga()', options, { version: true, timeoutMs: true }, badOption)
+  checkOptionNames('defineSaga()', options, sagaOptionNames, badOption)
+  checkStepDefaults(options.stepDefaults, badOption)
   const version = String(options.version ?? 1)
   const problem = findDefinitionProblem('a saga', name, version)
   if (problem !== undefined) throw badOption(problem)
@@ -109,7 +106,7 @@ export function defineSaga<Input = void>(
   const graph: Graph = {
     name, version, timeoutMs, recover: 'compensate', compensatesFailures: true, inputs: ['input'], variablesOf, start: '', states: [],
   }
-  return new Steps(graph, () => undefined)
+  return new Steps(graph, () => undefined, options.stepDefaults)
 }
 
 /** The immutable builder of a saga. Each method returns a new builder. */
@@ -117,10 +114,12 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   readonly graph: Graph
   readonly usesOf: (ctx: AppContext) => Uses
   declare readonly types?: (input: Input) => Results
+  readonly #defaults: StepDefaults | undefined
 
-  constructor(graph: Graph, usesOf: (ctx: AppContext) => Uses) {
+  constructor(graph: Graph, usesOf: (ctx: AppContext) => Uses, defaults?: StepDefaults) {
     this.graph = graph
     this.usesOf = usesOf
+    this.#defaults = defaults
   }
 
   /**
@@ -135,7 +134,11 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   ): Steps<Input, Results, Made> {
     if (this.graph.states.length > 0)
       throw badOption('using() must be called before the first step')
-    return new Steps(this.graph, typeof factory === 'function' ? factory : factory.create)
+    return new Steps(
+      this.graph,
+      typeof factory === 'function' ? factory : factory.create,
+      this.#defaults,
+    )
   }
 
   /** Adds a step. Later steps see its result under its name. */
@@ -143,7 +146,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
     name: Name,
     options: StepOptions<Seen<Input, Results>, Uses, Result>,
   ): Steps<Input, With<Results, Name, Awaited<Result>>, Uses> {
-    const task = buildTask(name, options as unknown as AnyStep)
+    const task = buildTask(name, options as unknown as AnyStep, this.#defaults)
     return this.#add({ ...task, reads: readsOf(task.run, namesOf(this.graph)), writes: [name] })
   }
 
@@ -213,7 +216,9 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
     }
   ): Steps<Input, Results & AllOf<Each>, Uses> {
     const flows = branches.map((branch): Flow => {
-      const graph = branch(new Steps({ ...this.graph, start: '', states: [] }, this.usesOf))?.graph
+      const graph = branch(
+        new Steps({ ...this.graph, start: '', states: [] }, this.usesOf, this.#defaults),
+      )?.graph
       if (!graph?.start)
         throw badOption(`a branch of "${name}" has no steps; return the result of step()`)
       return { start: graph.start, states: graph.states }
@@ -236,13 +241,13 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
       throw badOption(
         `the name "${duplicateName}" is already used in saga "${this.graph.name}"; rename the step`,
       )
-    return new Steps({ ...this.graph, ...flow }, this.usesOf)
+    return new Steps({ ...this.graph, ...flow }, this.usesOf, this.#defaults)
   }
 }
 
 type AnyStep = StepOptions<object, never, unknown>
 
-function buildTask(name: string, options: AnyStep): Task {
+function buildTask(name: string, options: AnyStep, defaults: StepDefaults | undefined): Task {
   checkOptionNames(`step "${name}"`, options, stepOptionNames, badOption)
   const { run, compensate, money, kind = 'compensable' } = options
   const hasValidKind =
@@ -256,11 +261,16 @@ function buildTask(name: string, options: AnyStep): Task {
   }
   if (![undefined, 'debit', 'credit'].includes(money))
     throw badOption(`money must be "debit" or "credit", not "${money}"`)
-  const { timeoutMs, policy, ifUnrecorded } = readStepOptions(options)
-  const judge: Action['judge'] = (outcome, _, earlierAttempts) =>
+  const { timeoutMs, policyWith, ifUnrecorded } = readStepOptions(options)
+  const judge: Action['judge'] = (outcome, _, earlier, context) =>
     'result' in outcome
       ? { status: 'succeeded', writes: { [name]: outcome.result } }
-      : classifyFailure(outcome.error, earlierAttempts, policy)
+      : classifyFailure(
+          outcome.error,
+          earlier,
+          policyWith(defaults, context?.stepDefaults),
+          context?.now,
+        )
   const undo: Action = {
     ...(ifUnrecorded && { ifUnrecorded }),
     name: `compensate ${name}`,
@@ -279,6 +289,7 @@ function buildTask(name: string, options: AnyStep): Task {
     timeoutMs,
     run,
     judge,
+    usesDefaultPolicy: (inherited) => usesDefaultPolicy([options, defaults, inherited]),
     ...(money && { money }),
     ...(compensate && { undo }),
   }

@@ -1,7 +1,12 @@
 /** `orchestrate`: the module that runs a saga in an application. */
 import { fromContext, type AppContext, type Module } from '@settee/boot/internal'
-import { jobLimits, orchestrateOptionNames } from '@settee/durable/internal'
-import type { OrchestrateOptions } from '@settee/durable/internal'
+import {
+  jobLimits,
+  orchestrateOptionNames,
+  stepDefaultsOf,
+  warnAboutDefaultPolicy,
+} from '@settee/durable/internal'
+import type { OrchestrateOptions, StepDefaults } from '@settee/durable/internal'
 import { badOption } from '@settee/durable/internal/core'
 import { checkOptionNames, hash53 } from '@settee/kit/internal'
 import { schedule, type Handler } from '@settee/scheduler/internal'
@@ -57,6 +62,7 @@ export function orchestrate(
       tracer,
       graph,
       uses: usesOf(ctx),
+      stepDefaults: stepDefaultsOf(ctx),
       api: linkOf(ctx),
       // Only a saga with a slow step loads this.
       link: limitListens(async () =>
@@ -90,11 +96,23 @@ export function orchestrate(
     allowEagerStarts(ctx, jobNameOf(graph))
     for (const { message, rule, position } of checkSaga(graph))
       ctx.log.warn(message, { saga: graph.name, rule, position })
+    if (failsByDefault(graph, stepDefaultsOf(ctx))) warnAboutDefaultPolicy(ctx, 'saga', graph.name)
   }
   return {
     ...job,
     create: (ctx, settings) => ({ ...job.create(ctx, settings), start: () => start(ctx) }),
   }
+}
+
+/** From the first step that cannot be undone, a saga keeps retrying without a policy too. */
+function failsByDefault({ states }: Flow, defaults: StepDefaults): boolean {
+  for (const state of states) {
+    if ('flows' in state && state.flows.some((flow) => failsByDefault(flow, defaults))) return true
+    if (state.type !== 'task') continue
+    if (state.kind === 'pivot' || state.kind === 'retriable') return false
+    if (state.usesDefaultPolicy?.(defaults)) return true
+  }
+  return false
 }
 
 /**

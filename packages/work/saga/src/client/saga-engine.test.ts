@@ -276,7 +276,7 @@ async function callsAfter(
 }
 
 it('the error of a step decides whether it is retried and compensated', async () => {
-  const own = sagaError('SETTEE_SAGA_BAD_OPTION', 'own', { cause: declined })
+  const own = sagaError('SETTEE_SAGA_CONFLICT', 'own', { cause: declined })
   const refusesOn = ['DECLINED', '23514']
   const exhausted = 'charge charge charge refund release'
   for (const [errors, options, expected] of [

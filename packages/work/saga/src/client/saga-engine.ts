@@ -155,7 +155,7 @@ class SagaEngine implements Engine {
   async decide(): Promise<NextAction> {
     const { store } = this
     const { graph, isDraining, release } = this.#options
-    const [input, code] = [this.#input, release?.code]
+    const [input, code, startedAt] = [this.#input, release?.code, this.#release?.startedAt]
     const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
     if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
     const { entryTime: now, confirmedAt } = this.#channel
@@ -166,7 +166,7 @@ class SagaEngine implements Engine {
           problem: undefined,
           isFinished: false,
         }
-      : decide({ graph, input, sagaLog, signals, running, now, confirmedAt, code })
+      : decide({ graph, input, sagaLog, signals, running, now, confirmedAt, code, startedAt })
     if (running.size === 0 && isFinished) return this.#finish(problem)
     if (running.size === 0)
       return store.buildCheckpoint(Math.min(Math.ceil(wakeAt), never), problem)
@@ -270,7 +270,8 @@ class SagaEngine implements Engine {
     const { key, action, variables } = call
     try {
       const { earlier } = this.#sagaLog.slots.get(key)!
-      const ending: Ending = step.amend(action.judge(outcome, variables, earlier))
+      const context = { now: this.#channel.entryTime, stepDefaults: this.#options.stepDefaults }
+      const ending: Ending = step.amend(action.judge(outcome, variables, earlier, context))
       const error = ending.error && describeError(ending.error, maxErrorLength)
       const text = writeValue(error === undefined ? ending : { ...ending, error })!
       if (isTooLarge(text + key + ' '.repeat(100)))

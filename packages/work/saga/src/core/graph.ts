@@ -2,6 +2,7 @@
  * The graph that the engine runs, built by `defineSaga` or from Seata's state language. Its JSON
  * form, without the functions, is the {@link Outline} that the checker and the console use.
  */
+import type { StepDefaults } from '@settee/durable/internal'
 import type { CallResult, StepEnding } from '@settee/durable/internal/core'
 
 export type Variables = Record<string, unknown>
@@ -77,13 +78,27 @@ export interface Action {
    * Classifies the outcome of an attempt.
    * @param earlier the outcomes of the previous attempts.
    */
-  readonly judge: (outcome: CallResult, variables: Variables, earlier: readonly Ending[]) => Ending
+  readonly judge: (
+    outcome: CallResult,
+    variables: Variables,
+    earlier: readonly Ending[],
+    context?: JudgeContext,
+  ) => Ending
+}
+
+export interface JudgeContext {
+  /** By the clock of the control plane. */
+  readonly now: number
+  /** Those of the application. */
+  readonly stepDefaults: StepDefaults | undefined
 }
 
 export interface Task extends Named, Action {
   readonly type: 'task'
   readonly kind: StepKind
   readonly money?: 'debit' | 'credit'
+  /** Takes the application's defaults. As a function, it is not part of the outline. */
+  readonly usesDefaultPolicy?: (stepDefaults: StepDefaults) => boolean
   readonly undo?: Action
   /** The states at which the flow may continue after a failure. */
   readonly catches?: readonly string[]

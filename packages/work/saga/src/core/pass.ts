@@ -26,6 +26,8 @@ export interface EngineInput {
    * compensation; see `decideUnrecorded`.
    */
   readonly code?: number | undefined
+  /** When this process started. It retries the steps that met a mistake before that. */
+  readonly startedAt?: number | undefined
 }
 
 /** A call to make after the saga log is durable. */
@@ -125,18 +127,44 @@ export class Pass {
   /** Whether a failed step that must succeed should be retried now. */
   shouldRetry(key: string, action: Signal['order'], isHopeless = false): boolean {
     const { entered, ending, ...slot } = this.engineInput.sagaLog.slots.get(key)!
+    if (ending!.incident !== undefined) return this.#shouldResume(key, action)
     const attempts = entered?.branches?.length ?? slot.attempts
     const { minMs, maxMs, attemptsBeforeIncident, maxAttempts } = retryPolicy
     const retriesAutomatically =
       !isHopeless && ending!.isHopeless !== true && attempts < maxAttempts
-    if (!retriesAutomatically || attempts >= attemptsBeforeIncident) {
-      const values = { key, attempts, error: ending!.error ?? ending!.status }
-      const code = retriesAutomatically ? 'saga.stepRetrying' : 'saga.stepNotRetried'
-      this.problem ??= { key, sentence: messageCatalog.format(code, values) }
-    }
+    if (!retriesAutomatically || attempts >= attemptsBeforeIncident)
+      this.#report(key, attempts, retriesAutomatically)
     if (this.consumeAction(action, key)) return true
     return (
       retriesAutomatically && this.isDue(ending!.at + Math.min(minMs * 2 ** (attempts - 1), maxMs))
     )
+  }
+
+  /** Like `shouldRetry`, for a step whose outcome is an incident. */
+  #shouldResume(key: string, action: Signal['order']): boolean {
+    const { sagaLog, startedAt = -Infinity } = this.engineInput
+    const { attempts, ending } = sagaLog.slots.get(key)!
+    const { incident, at, retryMs } = ending!
+    this.#report(key, attempts, retryMs !== undefined)
+    if (this.consumeAction(action, key) || (incident === 'mistake' && startedAt > at)) return true
+    return retryMs !== undefined && this.isDue(at + retryMs)
+  }
+
+  /** A saga has one problem. A mistake has precedence, because a deployment must wake the saga. */
+  #report(key: string, attempts: number, isRetried: boolean): void {
+    const { ending, earlier } = this.engineInput.sagaLog.slots.get(key)!
+    const { status, error = status, incident, cause } = ending!
+    const isMistake = incident === 'mistake'
+    if (this.problem !== undefined && (!isMistake || this.problem.awaitsNewCode)) return
+    const stack = [...earlier, ending!].findLast((one) => one.cause === cause && one.stack)?.stack
+    const code = isRetried ? 'saga.stepRetrying' : 'saga.stepNotRetried'
+    const values = { key, attempts, error }
+    this.problem = {
+      key,
+      sentence: messageCatalog.format(isMistake ? 'saga.stepMistake' : code, values),
+      ...(cause !== undefined && { cause }),
+      ...(stack !== undefined && { stack }),
+      ...(isMistake && { awaitsNewCode: true }),
+    }
   }
 }

@@ -166,19 +166,24 @@ export class Walk implements Branch {
     if (running.has(key)) return 'waiting'
     const slot = sagaLog.slots.get(key)
     const ending = slot?.ending
-    if (ending === undefined || ending.retryMs !== undefined) {
+    if (ending?.incident !== undefined && !pass.isCompensating) return this.#insist(state, key)
+    if (ending === undefined || ending.retryMs !== undefined || ending.incident !== undefined) {
       if (!pass.isCompensating) return this.#startAttempt(this.#buildCall(state, key), 'forward')
       if (slot !== undefined)
         this.visitedSteps.push({ key, state, status: 'unknown', branches: [] })
       return 'halted'
     }
-    if (this.#mustSucceed(key, ending)) {
-      if (!pass.applySkip(key) && pass.shouldRetry(key, 'forward', ending.status === 'failed'))
-        pass.begin(this.#buildCall(state, key))
-      return 'waiting'
-    }
+    if (this.#mustSucceed(key, ending)) return this.#insist(state, key, ending.status === 'failed')
     this.visitedSteps.push({ key, state, status: ending.status, branches: [] })
     return ending
+  }
+
+  /** Stays at a failed step until it is retried or skipped. */
+  #insist(state: Task, key: string, isHopeless = false): Stop {
+    const pass = this.#pass
+    if (!pass.applySkip(key) && pass.shouldRetry(key, 'forward', isHopeless))
+      pass.begin(this.#buildCall(state, key))
+    return 'waiting'
   }
 
   /** Starts the first attempt, the attempt after a crash, or a retry whose pause is over. */

@@ -1,6 +1,6 @@
 /** `defineWorkflow` and `workflowEvent`. */
 import { isFromContext } from '@settee/boot/internal'
-import { findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
+import { checkStepDefaults, findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
 import { checkOptionNames } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import type { Flow } from './flow-types.ts'
@@ -17,7 +17,7 @@ import type { InternalWorkflow, Workflow, WorkflowOptions } from './workflow-typ
  *     await flow.sleepUntil(month.start)
  *     await flow.step('charge', (step) => bank.charge(month, step.idempotencyKey))
  *   }
- * })
+ * }, { stepDefaults: { retryForMs: Infinity } })
  * ```
  *
  * @param name 1 to 100 letters, digits or `_ . -`, unique among all applications.
@@ -28,9 +28,10 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
   run: (flow: Flow<Uses>, input: Input) => Promise<Result>,
   options: WorkflowOptions<Input, Uses> = {},
 ): Workflow<Input, Result> {
-  const optionNames = { version: true, using: true, schema: true }
+  const optionNames = { version: true, using: true, schema: true, stepDefaults: true }
   checkOptionNames('defineWorkflow()', options, optionNames, badOption)
-  const { using: factory, schema } = options
+  const { using: factory, schema, stepDefaults } = options
+  checkStepDefaults(stepDefaults, badOption)
   const version = String(options.version ?? 1)
   const problem = findDefinitionProblem('a workflow', name, version)
   if (problem !== undefined) throw badOption(problem)
@@ -45,6 +46,7 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
     version,
     run,
     schema,
+    stepDefaults,
     usesOf: (ctx) => factory?.create(ctx),
     toModule: (moduleOptions) => orchestrateWorkflow(workflow, moduleOptions),
   }

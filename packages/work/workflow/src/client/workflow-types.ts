@@ -1,6 +1,6 @@
 /** The public types of a workflow's definition. */
 import type { AppContext, FromContext, Module } from '@settee/boot/internal'
-import type { OrchestrateOptions } from '@settee/durable/internal'
+import type { OrchestrateOptions, StepDefaults } from '@settee/durable/internal'
 import type { StandardSchema } from '@settee/kit/internal'
 import type { JobOptions } from '@settee/scheduler/internal'
 
@@ -20,6 +20,7 @@ export interface InternalWorkflow<Input = never, Result = unknown> extends Workf
   readonly run: (flow: never, input: Input) => Promise<Result>
   readonly usesOf: (ctx: AppContext) => unknown
   readonly schema: StandardSchema<unknown> | undefined
+  readonly stepDefaults?: StepDefaults | undefined
   /** Of an external workflow: the name under which the application has registered it. */
   readonly externalName?: string
 }
@@ -38,6 +39,8 @@ export interface WorkflowOptions<Input = unknown, Uses = undefined> {
   readonly using?: FromContext<Uses>
   /** Validates the input at the start, also if an operator starts the workflow. */
   readonly schema?: StandardSchema<Input>
+  /** The retry policy of all steps, such as `{ retryForMs: Infinity }`. It needs no new version. */
+  readonly stepDefaults?: StepDefaults
 }
 
 /** Options of `orchestrate` for a workflow. */

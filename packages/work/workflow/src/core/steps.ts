@@ -52,7 +52,8 @@ export class Steps {
     this.#unqueue(operation)
     if (host.running.has(key)) return
     const outcome = this.#lastOutcome(key, operation.attempts)
-    if (outcome?.undecided !== undefined) return this.#report(key, outcome, false)
+    if (outcome?.undecided !== undefined && outcome.incident === undefined)
+      return this.#report(key, outcome, false)
     problems.delete(key)
     if (operation.undoAttempts.length > 0) {
       if (this.compensate(operation)) this.#end(operation, 'failed')

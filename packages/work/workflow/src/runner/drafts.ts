@@ -1,5 +1,5 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
-import { readStepOptions, type SagaEvent } from '@settee/durable/internal'
+import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
 import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
@@ -8,10 +8,7 @@ import { jobNameOf } from '../job.ts'
 import { encodeEvent, encodeStart } from '../values.ts'
 import type { Draft, StepCode, WaitCode } from './request.ts'
 
-// prettier-ignore
-const stepOptionNames = {
-  compensate: 1, kind: 1, maxAttempts: 1, refusesOn: 1, backoff: 1, timeoutMs: 1, ifUnrecorded: 1,
-}
+const stepOptionNames = { compensate: 1, kind: 1, ...attemptOptionNames }
 const namePattern = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u
 const isoTimePattern = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/
 /** A hundred years. */
@@ -49,10 +46,18 @@ export function draftStep(
 }
 
 export function draftSleep(durationMs: number): Draft {
-  // The difference of two times may be negative or a fraction.
-  const ms = typeof durationMs === 'number' ? Math.max(Math.ceil(durationMs), 0) : NaN
-  const delayMs = numberOption('the length of a sleep', ms, 0, delayRange, badOption)
+  const delayMs = readDelay('the length of flow.sleep()', durationMs)
   return { label: 'sleep()', begin: { kind: 'sleep' }, delayMs }
+}
+
+function readDelay(subject: string, ms: unknown): number {
+  // The difference of two times may be negative or a fraction.
+  if (typeof ms === 'number')
+    return numberOption(subject, Math.max(Math.ceil(ms), 0), 0, delayRange, badOption)
+  const given = typeof ms === 'string' ? `the text ${JSON.stringify(ms)}` : `of type ${typeof ms}`
+  const advice =
+    ms instanceof Date ? 'for a Date, use flow.sleepUntil()' : 'three days are 3 * 86_400_000'
+  throw badOption(`${subject} must be a number of milliseconds, not ${given}; ${advice}`)
 }
 
 export function draftSleepUntil(time: Date | number | string): Draft {
@@ -78,7 +83,8 @@ export function draftWait(wait: WaitCode, options: { readonly timeoutMs?: number
   return {
     label: `waitFor(${joined.length > 100 ? `${joined.slice(0, 99)}…` : joined})`,
     begin: { kind: 'wait', events: names, ...(mayBeUnused.length > 0 && { mayBeUnused }) },
-    delayMs: options.timeoutMs === undefined ? undefined : draftSleep(options.timeoutMs).delayMs,
+    delayMs:
+      options.timeoutMs === undefined ? undefined : readDelay('timeoutMs', options.timeoutMs),
     wait,
   }
 }

@@ -1,5 +1,10 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
-import { classifyFailure, decideUnrecorded } from '@settee/durable/internal/core'
+import {
+  classifyFailure,
+  decideUnrecorded,
+  holdStep,
+  withOrigin,
+} from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
 import { RunningSteps } from '@settee/durable/internal/runner'
 import type {
@@ -10,7 +15,8 @@ import type {
   StepNotes,
 } from '@settee/durable/internal/runner'
 import { undoSuffix } from '@settee/durable/internal/text'
-import { isSetteeError, Queue } from '@settee/kit/internal'
+import { Queue } from '@settee/kit/internal'
+import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { EntryData } from '../core/entries.ts'
 import { hasSucceeded } from '../core/operation.ts'
 import { workflowError } from '../errors.ts'
@@ -27,6 +33,8 @@ export interface Arrival {
   readonly onSaved?: () => void
 }
 
+type Environment = StepEnvironment & { readonly workflow: InternalWorkflow }
+
 const maxNoteBytes = 4 * 2 ** 20
 
 const errors: StepErrors = {
@@ -41,13 +49,15 @@ const errors: StepErrors = {
 export class StepCalls {
   readonly arrivals = new Queue<Arrival>()
   readonly running: RunningSteps
+  readonly #environment: Environment
   readonly #channel: AttemptChannel
   readonly #release: Release
   /** The running steps, without the compensations. */
   readonly #cancellable = new Map<RunningStep, Call>()
 
-  constructor(environment: StepEnvironment, channel: AttemptChannel, release: Release) {
+  constructor(environment: Environment, channel: AttemptChannel, release: Release) {
     this.running = new RunningSteps(environment, channel.attempt, errors)
+    this.#environment = environment
     this.#channel = channel
     this.#release = release
   }
@@ -104,7 +114,7 @@ export class StepCalls {
   #end(step: RunningStep, call: Call, outcome: CallResult): void {
     this.#cancellable.delete(step)
     const onRefused = (error: unknown): EntryData =>
-      this.#describeFailure(step, call, error, { status: 'unknown', isHopeless: true })
+      this.#describeFailure(step, call, error, holdStep('mistake', describeThrown(error)))
     let entry: EntryData
     try {
       entry = this.#describe(step, call, outcome)
@@ -127,20 +137,16 @@ export class StepCalls {
     }
     const { error } = outcome
     if (isUndo) return this.#describeFailure(step, call, error, { status: 'unknown' })
-    const isNested = isSetteeError(error) && error.details['isNested'] === true
-    const ending: StepEnding = isNested
-      ? { status: 'unknown', isHopeless: true }
-      : classifyFailure(error, earlierOutcomesOf(call), code.policy)
+    const { workflow, stepDefaults } = this.#environment
+    const policy = code.policyWith(workflow.stepDefaults, stepDefaults)
+    const ending = classifyFailure(error, earlierOutcomesOf(call), policy, this.#channel.entryTime)
     return this.#describeFailure(step, call, error, ending)
   }
 
-  #describeFailure(
-    step: RunningStep,
-    { key }: Call,
-    error: unknown,
-    ending: StepEnding,
-  ): EntryData {
-    const amended = step.amend({ error: describeThrown(error), ...ending })
+  #describeFailure(step: RunningStep, call: Call, error: unknown, ending: StepEnding): EntryData {
+    const { key } = call
+    const failure = step.amend({ error: describeThrown(error), ...ending })
+    const amended = withOrigin(failure, error, earlierOutcomesOf(call))
     step.logFailure(amended, error)
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
