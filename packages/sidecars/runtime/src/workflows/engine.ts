@@ -50,7 +50,7 @@ export async function runAttempt(options: RunOptions, attempt: Attempt): Promise
     instance = new Instance({ appId: options.appId, id: attempt.start.key }, attempt.start.payload)
     instance.load(entries, signals)
   } catch (error) {
-    return suspendUnreadable(channel, error, stallPauseMs)
+    return suspendUnreadable(channel, error)
   }
   const engine = new DaprEngine(options, channel, instance)
   const checkpoint = await runEngine(engine, channel)

@@ -74,6 +74,11 @@ export class AttemptChannel {
     return this.#lastEntryTime
   }
 
+  /** All attempts of one worker share it. */
+  get link(): ChannelSources['link'] {
+    return this.#sources.link
+  }
+
   /** Whether the attempt runs ahead of its enqueue, so that it must {@link propose} before it saves. */
   get isAhead(): boolean {
     return this.attempt.eager?.isAssigned === false

@@ -2,6 +2,7 @@
 import { encodeJobTrace, type Attempt, type StoredSignal } from '@settee/scheduler/internal/durable'
 import type { LongCheckpoint, LongHistoryApi } from '@settee/scheduler/internal/long-history'
 import { AttemptChannel, type ChannelSources } from './attempt-channel.ts'
+import { wasStuckAt } from './back-off.ts'
 
 export interface ChannelOptions extends ChannelSources {
   readonly link: Pick<LongHistoryApi, 'append' | 'read' | 'listen'>
@@ -22,6 +23,10 @@ export class HistoryChannel extends AttemptChannel {
 
   get trace(): string {
     return encodeJobTrace(this.attempt.context)
+  }
+
+  wasStuckAt(entryCount: number): boolean {
+    return wasStuckAt(this, entryCount)
   }
 
   /** For the start of the attempt, whose message may have brought the whole history. */

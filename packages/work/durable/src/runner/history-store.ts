@@ -1,9 +1,10 @@
 /** Saves the entries of a long history in batches, and builds its checkpoints. */
 import { isSetteeError, sleep } from '@settee/kit/internal'
-import type { StoredSignal } from '@settee/scheduler/internal/durable'
+import { never, type StoredSignal } from '@settee/scheduler/internal/durable'
 import type { LongCheckpoint } from '@settee/scheduler/internal/long-history'
 import { problemWithFormat } from '../core/problem.ts'
 import { encodeProblem, type Problem } from '../core/problem.ts'
+import { awaitNewCode } from './back-off.ts'
 import type { HistoryChannel } from './history-channel.ts'
 import type { Calls, Store } from './run-loop.ts'
 import { emptyBatch, type Batch, type Unsaved } from './unsaved.ts'
@@ -110,21 +111,9 @@ export class HistoryStore implements Store {
   }
 }
 
-/**
- * Returns the checkpoint for a history that a newer release has written. After the pause, a process
- * of that release may get it. Rethrows any other error.
- */
-export function suspendUnreadable(
-  channel: HistoryChannel,
-  error: unknown,
-  pauseMs: number,
-): LongCheckpoint {
-  const { entryCount, signalCount } = channel.attempt.start.history!
-  return {
-    from: entryCount,
-    entries: [],
-    seen: signalCount,
-    wakeAt: channel.now + pauseMs,
-    trouble: encodeProblem(problemWithFormat(error)),
-  }
+/** Returns the checkpoint for a history that a newer release has written. Rethrows any other error. */
+export function suspendUnreadable(channel: HistoryChannel, error: unknown): LongCheckpoint {
+  const { entryCount: from, signalCount: seen } = channel.attempt.start.history!
+  const checkpoint = { from, entries: [], seen, wakeAt: never, trouble: '' }
+  return awaitNewCode(channel, checkpoint, problemWithFormat(error))
 }

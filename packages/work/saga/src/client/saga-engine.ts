@@ -1,13 +1,13 @@
 /** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
 import { readValue, writeValue } from '@settee/bolt/internal'
-import {
-  decideUnrecorded,
-  encodeProblem,
-  maxErrorLength,
-  problemWithFormat,
-} from '@settee/durable/internal/core'
+import { decideUnrecorded, maxErrorLength, problemWithFormat } from '@settee/durable/internal/core'
 import type { CallResult, Problem, Release } from '@settee/durable/internal/core'
-import { AttemptChannel, runEngine, RunningSteps } from '@settee/durable/internal/runner'
+import {
+  AttemptChannel,
+  awaitNewCode,
+  runEngine,
+  RunningSteps,
+} from '@settee/durable/internal/runner'
 import type {
   ChannelSources,
   Engine,
@@ -51,12 +51,6 @@ export interface RunnerOptions extends ChannelSources, StepEnvironment {
   readonly release?: ProcessRelease
 }
 
-/**
- * How long a saga is suspended when its log does not match this process's definition. It is then
- * tried again, because during a rollout the next process may have the matching definition.
- */
-const mismatchPauseMs = 10_000
-
 const errors: StepErrors = {
   timeout: ({ timeoutMs }) =>
     sagaError('SETTEE_SAGA_TIMEOUT', messageCatalog.format('saga.timedOut', { ms: timeoutMs })),
@@ -75,13 +69,11 @@ export async function runSaga(
   attempt.checkpoint =
     loaded instanceof SagaLog
       ? await runEngine(new SagaEngine(options, channel, loaded, input), channel)
-      : {
-          from: entries.length,
-          entries: [],
-          seen: signals.length,
-          wakeAt: channel.now + mismatchPauseMs,
-          trouble: encodeProblem(loaded),
-        }
+      : awaitNewCode(
+          channel,
+          { from: entries.length, entries: [], seen: signals.length, wakeAt: never, trouble: '' },
+          loaded,
+        )
 }
 
 /** Returns a problem if the log is of other steps, or if a newer release has written it. */
@@ -168,8 +160,7 @@ class SagaEngine implements Engine {
         }
       : decide({ graph, input, sagaLog, signals, running, now, confirmedAt, code, startedAt })
     if (running.size === 0 && isFinished) return this.#finish(problem)
-    if (running.size === 0)
-      return store.buildCheckpoint(Math.min(Math.ceil(wakeAt), never), problem)
+    if (running.size === 0) return this.#suspend(wakeAt, problem)
     // Keep the problem while its step is being retried, because starting a new attempt does not
     // resolve the problem.
     if (problem !== undefined || !running.has(store.problem?.key ?? '')) store.problem = problem
@@ -181,6 +172,11 @@ class SagaEngine implements Engine {
 
   startCalls(): void {
     for (const call of this.#starting) this.#startStep(call)
+  }
+
+  #suspend(wakeAt: number, problem: Problem | undefined): Checkpoint {
+    const checkpoint = this.store.buildCheckpoint(Math.min(Math.ceil(wakeAt), never), problem)
+    return problem?.awaitsNewCode ? awaitNewCode(this.#channel, checkpoint, problem) : checkpoint
   }
 
   /**

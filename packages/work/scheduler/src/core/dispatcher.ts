@@ -21,6 +21,7 @@ import { isUnstarted, pastShardCount } from './past-shards.ts'
 import type { Ports } from './planner.ts'
 import type { Member } from './roster.ts'
 import type { Job, ShardRun } from './state.ts'
+import { StuckFirings } from './stuck-firings.ts'
 import { isolationOfRun, Suspects } from './suspects.ts'
 
 /** The reason why a ready run cannot start. */
@@ -39,6 +40,7 @@ const maxLanesToOvertake = 16
 const repollMs = 10
 
 export class Dispatcher {
+  readonly stuckFirings: StuckFirings
   readonly #ports: Ports
   readonly #tickets = new Map<ShardRun, Ticket>()
   /** The tickets of runs that the state does not have yet, by token. */
@@ -60,6 +62,7 @@ export class Dispatcher {
 
   constructor(ports: Ports) {
     const { state, roster } = (this.#ports = ports)
+    this.stuckFirings = new StuckFirings(ports)
     this.#lastToken = state.leases.lastToken
     this.#suspects.nowMs = state.steadyMs
     for (const run of state.leases.leased) {
@@ -182,6 +185,7 @@ export class Dispatcher {
     if (ticket !== undefined) this.#free(ticket)
     this.#tickets.delete(run)
     this.#unloaded.delete(run)
+    this.stuckFirings.noteEnd(run)
   }
 
   /** Call this when the history of the run's firing has been loaded. */
@@ -338,7 +342,7 @@ export class Dispatcher {
   }
 
   #laneOf({ run, policy, isolation }: Ticket): Lane {
-    const { home } = run
+    const home = run.home || this.stuckFirings.findWorker(run.firing)
     const priority = priorityOf(run)
     const isUnsplit = run.shardCount === 0
     const job = this.#ports.roster.isRestricted(run.firing.job) ? run.firing.job : undefined

@@ -108,6 +108,11 @@ export function marksEnd({ trouble }: Pick<Checkpoint, 'trouble'>): boolean {
   return trouble.startsWith('{"hasEnded":true')
 }
 
+/** Whether another process may solve the problem. Within a JSON string, the quotes would be escaped. */
+export function awaitsNewCode({ trouble }: Pick<Checkpoint, 'trouble'>): boolean {
+  return trouble.includes('"awaitsNewCode":true')
+}
+
 export function endedProblem(problem: object): string {
   return JSON.stringify({ hasEnded: true, ...problem })
 }

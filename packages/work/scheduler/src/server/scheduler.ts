@@ -435,6 +435,7 @@ export class Scheduler {
     if (writer.refusal !== undefined) writer.flush()
     this.#workers.sweep(sweepIntervalMs)
     this.#planner.sweep()
+    if (!this.isWarming) this.dispatcher.stuckFirings.sweep()
     this.durables.sweep(this.steadyMs)
     this.longHistories.sweep(this.steadyMs)
     this.eviction.sweep()

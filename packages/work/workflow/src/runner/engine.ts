@@ -1,6 +1,6 @@
 /** The decisions of a workflow, for the run loop: it records what has arrived, and lets the function run. */
 import { encodeProblem, type Problem } from '@settee/durable/internal/core'
-import { HistoryStore, largeLength } from '@settee/durable/internal/runner'
+import { awaitNewCode, HistoryStore, largeLength } from '@settee/durable/internal/runner'
 import type {
   Calls,
   CheckpointSource,
@@ -24,9 +24,6 @@ export interface EngineOptions {
   readonly isDraining: () => boolean
 }
 
-/** After this pause, another process may have code that fits. A long history is tried less often. */
-export const faultPauseMs = 5000
-const entriesPerFaultPause = 5000
 /** A value of this length is stored even in a full history, so that the workflow can clean up. */
 const smallLength = 256
 
@@ -151,7 +148,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     const checkpoint = this.store.buildCheckpoint(unsaved.nextBatch())
     if (continues) return this.#continue(checkpoint)
     if (history.finish !== undefined) return this.#finish(checkpoint)
-    return { ...checkpoint, wakeAt: this.#findWakeAt(), trouble: encodeProblem(instance.problem) }
+    return this.#wait(checkpoint)
   }
 
   #continue(checkpoint: LongCheckpoint): LongCheckpoint {
@@ -160,12 +157,14 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     return { ...checkpoint, effects: [...checkpoint.effects!, { kind: 'continue', ...next }] }
   }
 
-  #findWakeAt(): number {
-    const { wakeAt, hasWork, fault, savedCount } = this.#instance
-    if (hasWork) return this.#channel.confirmedAt
-    const pauseMs = faultPauseMs * Math.ceil((savedCount + 1) / entriesPerFaultPause)
-    const retryAt = fault === undefined ? never : this.#channel.now + pauseMs
-    return Math.max(Math.min(Math.ceil(wakeAt), retryAt), 1)
+  #wait(checkpoint: LongCheckpoint): LongCheckpoint {
+    const { wakeAt: dueAt, hasWork, fault, problem } = this.#instance
+    const wakeAt = hasWork
+      ? this.#channel.confirmedAt
+      : Math.max(Math.min(Math.ceil(dueAt), never), 1)
+    const waiting = { ...checkpoint, wakeAt, trouble: encodeProblem(problem) }
+    const needsCode = fault !== undefined || problem?.awaitsNewCode === true
+    return needsCode ? awaitNewCode(this.#channel, waiting, problem!) : waiting
   }
 
   /** A workflow with unused events remains as an incident until an operator dismisses them. */

@@ -6,7 +6,7 @@ import { hash53, systemRandom } from '@settee/kit/internal'
 import type { Attempt, StoredSignal } from '@settee/scheduler/internal/durable'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { defaultLimits, type Limits } from '../core/limits.ts'
-import { faultPauseMs, WorkflowEngine } from './engine.ts'
+import { WorkflowEngine } from './engine.ts'
 import { InstanceCache } from './instance-cache.ts'
 import { Instance, type InstanceOptions } from './instance.ts'
 import { StepCalls } from './step-calls.ts'
@@ -46,7 +46,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
       const resumed = cache.has(firingId) ? await cache.resume(channel) : undefined
       instance = resumed ?? (await loadInstance(options, channel))
     } catch (error) {
-      attempt.checkpoint = suspendUnreadable(channel, error, faultPauseMs)
+      attempt.checkpoint = suspendUnreadable(channel, error)
       return
     }
     const steps = new StepCalls(options, channel, datedRelease)

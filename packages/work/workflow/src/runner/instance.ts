@@ -39,6 +39,7 @@ export interface InstanceOptions {
 
 /** The attempt that is advancing an instance. */
 export interface Driver {
+  wasStuckAt?(entryCount: number): boolean
   readonly entryTime: number
   readonly confirmedAt: number
   readonly trace: string
@@ -222,6 +223,12 @@ export class Instance implements Host {
     return finish === undefined && (close === undefined || operations.size + discarded.size > 0)
   }
 
+  get #isBugLogged(): boolean {
+    return (
+      this.#obstacle !== undefined || this.driver.wasStuckAt?.(this.history.entryCount) === true
+    )
+  }
+
   #apply(entry: Entry): void {
     this.history.add(entry)
     this.#keys.onEntry(entry)
@@ -287,7 +294,7 @@ export class Instance implements Host {
     const verdict = isForced
       ? ({ is: 'close', how: 'cancelled' } as const)
       : ending && judgeEnding(ending, history)
-    if (ending?.how === 'bug' && this.#obstacle === undefined) this.driver.log('warn', ending.error)
+    if (ending?.how === 'bug' && !this.#isBugLogged) this.driver.log('warn', ending.error)
     if (verdict !== undefined && 'sentence' in verdict) {
       this.#obstacle = verdict
       return
