@@ -171,11 +171,12 @@ function createReads({ directory, catalog, pushes }: HttpNaming) {
       const query = readQuery(fields)
       const port = readNumber(fields, 'udpPort', 0)
       // A datagram would disclose what the client's TLS connection hides.
-      if (Number.isInteger(port) && port >= minUdpPort && port <= 65_535 && !isSecure) {
-        const hasList = directory.read(query.service) !== undefined
-        pushes.subscribe({ ip, port, application: applicationOf(fields['app']), query, hasList })
-      }
-      return withGroupedName(query, catalog.describe(query, await catalog.read(query.service)))
+      const getsPushes = Number.isInteger(port) && port >= minUdpPort && port <= 65_535 && !isSecure
+      const read = () => catalog.read(query.service)
+      const hasList = getsPushes && directory.read(query.service) !== undefined
+      const subscriber = { ip, port, application: applicationOf(fields['app']), query, hasList }
+      const list = await (getsPushes ? pushes.subscribe(subscriber, read) : read())
+      return withGroupedName(query, catalog.describe(query, list))
     },
     detail: async (fields: Fields): Promise<Fields> => {
       const [{ service, groupName }, wanted] = [readQuery(fields), readInstance(fields)]

@@ -217,6 +217,7 @@ test('a UDP push goes to the address of the request until it is acknowledged', a
   const metadata = `a=${'x'.repeat(2000)}`
   await http('POST v1/ns/instance', at(1, { metadata }))
   await http('GET v1/ns/instance/list', { udpPort: socket.address().port, clientIP: '127.0.0.2' })
+  advance(1)
   await http('POST v1/ns/instance', at(2))
   assert.deepEqual((await receive()).ports, [1, 2])
   advance(1)

@@ -10,6 +10,7 @@ import type { NacosServiceInfo } from '@settee/nacos/internal'
 import { formatAddress } from '@settee/wire/internal'
 import type { Directory, DirectorySession, ServiceList } from '../server/directory.ts'
 import { keyOf, type Query } from './catalog.ts'
+import { ListOrder } from './list-order.ts'
 
 /** A subscription ends this long after the last request. Java clients pause for up to 60 s. */
 const subscriptionTtlMs = 70_000
@@ -35,6 +36,7 @@ export interface UdpSubscriber {
 interface Subscription {
   readonly ip: string
   readonly session: DirectorySession
+  readonly order: ListOrder
   timer?: Timer
 }
 
@@ -60,13 +62,14 @@ export class UdpPushes {
     this.#clock = clock
   }
 
-  /** Begins or prolongs a subscription. */
-  subscribe(subscriber: UdpSubscriber): void {
+  /** Begins or prolongs a subscription, and returns the list for the response to the request. */
+  subscribe(subscriber: UdpSubscriber, read: () => Promise<ServiceList>): Promise<ServiceList> {
     const key = `${subscriber.ip} ${subscriber.port} ${keyOf(subscriber.query)}`
     const subscription = this.#subscriptions.get(key) ?? this.#begin(key, subscriber)
-    if (subscription === undefined) return
+    if (subscription === undefined) return read()
     subscription.timer?.cancel()
     subscription.timer = this.#clock.after(subscriptionTtlMs, () => this.#end(key))
+    return subscription.order.respond(read)
   }
 
   stop(): void {
@@ -86,11 +89,14 @@ export class UdpPushes {
     const subscription = {
       ip,
       session: this.#directory.connect({ address, protocol: 'Nacos HTTP' }),
+      order: new ListOrder(this.#clock),
     }
     let [failureCount, hasList] = [0, subscriber.hasList]
     const deliver = async (list: ServiceList): Promise<void> => {
+      // While the push waits, a response may bring the client a newer list than this one.
+      const send = () => this.#push(subscriber, this.#directory.read(query.service) ?? list)
       if (hasList) hasList = false
-      else if (await this.#push(subscriber, list)) failureCount = 0
+      else if (await subscription.order.push(send)) failureCount = 0
       else if (++failureCount < maxAttempts) throw new Error('the push was not acknowledged')
       else if (this.#subscriptions.get(key) === subscription) this.#end(key)
     }
