@@ -1,8 +1,10 @@
 /** Support for Nest's testing module: an in-memory control plane on free ports. */
+import { setImmediate } from 'node:timers/promises'
 import type { DynamicModule } from '@nestjs/common'
 import { createApp, type App, type RunningApp, type StartOptions } from '@settee/boot/internal'
 import {
   checkOptionNames,
+  isSetteeError,
   type Contract,
   type Methods,
   type OptionNames,
@@ -20,11 +22,22 @@ export interface SetteeTestingOptions {
   readonly argv?: readonly string[]
   /** Whether Settee's time moves only with `advance` and `jump` of the tester. Default false. */
   readonly manualClock?: boolean
+  /**
+   * What happens if a workflow uses the clock, random numbers or a timer outside a step. `warn`, the
+   * default, emits a process warning. With `fail`, closing the application also raises an uncaught
+   * exception, which fails the test.
+   */
+  readonly nondeterminism?: 'warn' | 'fail' | 'ignore'
   /** The tester of another Nest application, whose control plane and clock this one shares. */
   readonly join?: SetteeTester
 }
 
-const optionNames: OptionNames<SetteeTestingOptions> = { argv: true, manualClock: true, join: true }
+const optionNames: OptionNames<SetteeTestingOptions> = {
+  argv: true,
+  manualClock: true,
+  nondeterminism: true,
+  join: true,
+}
 
 /** What the applications of one test share. */
 interface Shared {
@@ -87,10 +100,10 @@ class TestLauncher extends Launcher {
   }
 
   override async start(app: App, options: StartOptions): Promise<RunningApp> {
-    const { argv = [], manualClock = false, join } = this.#options
+    const { argv = [], manualClock = false, nondeterminism = 'warn', join } = this.#options
     const joined = join && sharedByTester.get(join)!
     const time = joined ? joined.time : manualClock ? createManualTime() : undefined
-    const environment = joined?.environment ?? (await startTestEnvironment(time))
+    const environment = joined?.environment ?? (await startTestEnvironment(time, nondeterminism))
     try {
       const caller = joined?.caller ?? (await environment.start(createApp({ name: 'test' })))
       sharedByTester.set(this.tester, { environment, time, caller })
@@ -109,12 +122,23 @@ class TestLauncher extends Launcher {
 
   override stop(running: RunningApp): Promise<void> {
     if (this.#options.join !== undefined) return this.#waitFor(running.stop())
-    return this.#waitFor(running.stop()).finally(sharedByTester.get(this.tester)!.environment.stop)
+    return this.#waitFor(running.stop())
+      .finally(sharedByTester.get(this.tester)!.environment.stop)
+      .catch(failTest)
   }
 
   #waitFor(work: Promise<void>): Promise<void> {
     return sharedByTester.get(this.tester)!.time?.advanceDuring(work) ?? work
   }
+}
+
+/** Nest 12 only logs the error of a shutdown hook, so a rejection would not fail the test. */
+async function failTest(error: unknown): Promise<void> {
+  if (!isSetteeError(error, 'SETTEE_WORKFLOW_NONDETERMINISTIC')) throw error
+  process.nextTick(() => {
+    throw error
+  })
+  await setImmediate()
 }
 
 /**
@@ -132,6 +156,10 @@ export class SetteeTestingModule {
     checkOptionNames('SetteeTestingModule.forRoot()', options, optionNames, badOption)
     if (options.join !== undefined && !sharedByTester.has(options.join))
       throw badOption('join must be moduleRef.get(SetteeTester) of another testing module')
+    if (options.join !== undefined && options.nondeterminism !== undefined)
+      throw badOption(
+        'set nondeterminism in the testing module that this one joins; it covers both',
+      )
     return {
       module: SetteeTestingModule,
       global: true,

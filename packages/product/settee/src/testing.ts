@@ -2,10 +2,22 @@
 import '@settee/kit/internal/node-version'
 import { bootError, createApp, type App, type RunningApp } from '@settee/boot'
 import type { Contract, ManualClock, Methods } from '@settee/kit'
+import { checkOptionNames } from '@settee/kit/internal'
 import { client, type ClientOf } from '@settee/rpc'
 import { createManualTime, startTestEnvironment } from '@settee/server/internal/testing'
 
 export { startPostgres, type TemporaryPostgres } from './start-postgres.ts'
+
+/** The options of {@link testApp}. */
+export interface TestAppOptions {
+  /** Settings of the application, such as `--rpc.port=0`. */
+  readonly argv?: readonly string[]
+  /**
+   * What happens if a workflow uses the clock, random numbers or a timer outside a step. `warn`, the
+   * default, emits a process warning. With `fail`, {@link TestedApp.stop} also rejects.
+   */
+  readonly nondeterminism?: 'warn' | 'fail' | 'ignore'
+}
 
 /** An application under test. */
 export interface TestedApp extends AsyncDisposable {
@@ -37,7 +49,11 @@ export interface TestedApp extends AsyncDisposable {
   urlOf(moduleName?: string, app?: RunningApp): string
   /** Starts another application, such as a service that the tested application calls. */
   add(app: App, argv?: readonly string[]): Promise<RunningApp>
-  /** Stops everything. */
+  /**
+   * Stops everything.
+   *
+   * @throws SETTEE_WORKFLOW_NONDETERMINISTIC afterwards; see {@link TestAppOptions.nondeterminism}.
+   */
   stop(): Promise<void>
 }
 
@@ -50,11 +66,19 @@ export interface TestedApp extends AsyncDisposable {
  * assert.deepEqual(await account.debit({ user: 'ada', amount: 5 }), { balance: 95 })
  * ```
  *
- * @param argv settings of the application, such as `--rpc.port 0`.
+ * @param options a list is short for `{ argv }`.
  */
-export async function testApp(app: App, argv: readonly string[] = []): Promise<TestedApp> {
+export async function testApp(
+  app: App,
+  options: TestAppOptions | readonly string[] = {},
+): Promise<TestedApp> {
+  const named = (Array.isArray(options) ? { argv: options } : options) as TestAppOptions
+  checkOptionNames('testApp()', named, { argv: true, nondeterminism: true }, (message) =>
+    bootError('SETTEE_BOOT_BAD_OPTION', message),
+  )
+  const { argv = [], nondeterminism = 'warn' } = named
   const time = createManualTime()
-  const { controlPlane, start, stop } = await startTestEnvironment(time)
+  const { controlPlane, start, stop } = await startTestEnvironment(time, nondeterminism)
   try {
     const runningApp = await start(app, { argv })
     const caller = await start(createApp({ name: 'test' }))

@@ -31,6 +31,10 @@ export const workflowErrors = {
     retryable: false,
     summary: "The request is not possible in the workflow's current state. Nothing was changed.",
   },
+  SETTEE_WORKFLOW_NONDETERMINISTIC: {
+    retryable: false,
+    summary: 'In a test, a workflow used the clock, random numbers or a timer outside a step.',
+  },
   SETTEE_WORKFLOW_UNSUPPORTED: {
     retryable: false,
     summary: 'The control plane is too old for workflows.',

@@ -1,5 +1,6 @@
 /** An in-memory control plane on free ports, and the applications that a test starts with it. */
 import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
+import { NondeterminismCheck, type NondeterminismMode } from '@settee/workflow/internal/testing'
 import { createControlPlane } from '../index.ts'
 import { trackExternalResponses } from './external-responses.ts'
 import type { ManualTime } from './manual-time.ts'
@@ -35,7 +36,11 @@ const controlPlaneFlags = [
 ]
 
 /** @param time the manual clock of all applications. Default: the system's clock. */
-export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvironment> {
+export async function startTestEnvironment(
+  time?: ManualTime,
+  nondeterminism: NondeterminismMode = 'ignore',
+): Promise<TestEnvironment> {
+  const check = new NondeterminismCheck(nondeterminism)
   const stopTracking = time && trackExternalResponses()
   const runningApps: RunningApp[] = []
   const stopController = new AbortController()
@@ -59,6 +64,7 @@ export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvir
     })
     starts.push(started.catch(() => {}))
     const runningApp = await started
+    check.watch(runningApp.context)
     runningApps.unshift(runningApp)
     return runningApp
   }
@@ -68,7 +74,9 @@ export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvir
     for (const runningApp of runningApps.splice(0)) await runningApp.stop()
   }
   const stop = (): Promise<void> =>
-    time ? time.advanceDuring(stopApps()).finally(stopTracking) : stopApps()
+    (time ? time.advanceDuring(stopApps()).finally(stopTracking) : stopApps()).finally(() =>
+      check.end(),
+    )
   try {
     // A test that waits for the deletion of an undo log need not advance its clock.
     const argv = [...controlPlaneFlags, '--tx.clean-up-period=0']

@@ -7,6 +7,7 @@ import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { jobNameOf } from '../job.ts'
 import { createRunner } from '../runner/index.ts'
+import { testHook } from './test-hook.ts'
 import type { InternalWorkflow } from './workflow-types.ts'
 
 export function createHandler(
@@ -22,7 +23,7 @@ export function createHandler(
   if (usesDefaultPolicy([workflow.stepDefaults, stepDefaults]))
     warnAboutDefaultPolicy(ctx, 'workflow', workflow.name)
   const runAttempt = createRunner({
-    workflow,
+    workflow: testHook.wrap?.(ctx, workflow) ?? workflow,
     uses,
     stepDefaults,
     link,

@@ -11,14 +11,13 @@ import { buildServer } from './server.ts'
 
 const postgres = await startPostgres()
 process.env['DATABASE_URL'] = postgres.url
-const tested = await testApp(app)
+const tested = await testApp(app, { nondeterminism: 'fail' })
 const server = await buildServer({ context: tested.app.context })
 const db = resourceOf(tested.app.context, database)
 
 after(async () => {
   await server.close()
-  await tested.stop()
-  await postgres.stop()
+  await tested.stop().finally(() => postgres.stop())
 })
 
 function placeOrder(body: object) {

@@ -4,7 +4,7 @@ import { after, test } from 'node:test'
 import { testApp } from 'settee/testing'
 import { app } from './app.ts'
 
-const tested = await testApp(app)
+const tested = await testApp(app, { nondeterminism: 'fail' })
 after(() => tested.stop())
 
 test('greets a user', async () => {

@@ -21,7 +21,7 @@ before(async () => {
   postgres = await startPostgres()
   process.env.DATABASE_URL = postgres.url
   await migrate()
-  const imports = [AppModule, SetteeTestingModule.forRoot()]
+  const imports = [AppModule, SetteeTestingModule.forRoot({ nondeterminism: 'fail' })]
   app = (await Test.createTestingModule({ imports }).compile()).createNestApplication()
   await app.listen(0, '127.0.0.1')
   source = app.get(DataSource)

@@ -12,7 +12,7 @@ const { orders } = await import('./orders.ts')
 const { inventory } = await import('./inventory.ts')
 
 test('an order that cannot be filled is rolled back', async () => {
-  await using tested = await testApp(orders)
+  await using tested = await testApp(orders, { nondeterminism: 'fail' })
   await tested.add(inventory)
   const shop = tested.client(ordersContract)
   const lines = [{ sku: 'tea', quantity: 2 }]
