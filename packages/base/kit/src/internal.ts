@@ -2,6 +2,7 @@
 export * from './index.ts'
 export { addMembers } from './deprecation.ts'
 export { advise, Field, type FieldOrigin } from './files/field.ts'
+export { findJsonMistake } from './files/json.ts'
 export { readBytesFile } from './files/text.ts'
 export { durationMsOf, durationUnits, formatScaled, isDuration } from './settings/units.ts'
 export { readVariable, type Variables } from './settings/variables.ts'

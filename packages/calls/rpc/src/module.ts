@@ -1,10 +1,11 @@
 /** `serve` and `client`: the RPC functions for an application made with `createApp`. */
 import {
   applicationContext,
+  checkContext,
   defineModule,
   isFromContext,
-  type FromContext,
   type AppContext,
+  type FromContext,
   type Module,
   type Shared,
 } from '@settee/boot/internal'
@@ -87,6 +88,7 @@ export function client<ContractMethods extends Methods>(
   contract: Contract<ContractMethods>,
   options?: ClientOptions<NoInfer<ContractMethods>>,
 ): ClientOf<ContractMethods> {
+  checkContext('client()', ctx)
   return ctx.share(clientKey, () => createSharedClient(ctx)).client(contract, options)
 }
 

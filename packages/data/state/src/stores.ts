@@ -1,5 +1,5 @@
 /** Chooses the backend for a URL, and shares it among the users of one application. */
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import {
   checkOptionNames,
   numberOption,
@@ -56,6 +56,7 @@ const storesKey = Symbol('state')
 
 /** @param functionName such as `locks()`, for messages. */
 export function storeOf(ctx: AppContext, functionName: string, options: StoreOptions): Store {
+  checkContext(functionName, ctx)
   checkOptionNames(functionName, options, optionNames, badOption)
   const { url, keyPrefix = ctx.identity.name } = options
   const timeoutMs = numberOption('timeoutMs', options.timeoutMs, 10_000, timeoutRange, badOption)

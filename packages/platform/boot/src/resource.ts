@@ -1,5 +1,6 @@
 /** Resources that the handlers of an application share, such as a database pool. */
 import { checkOptionNames, describeError, type OptionNames } from '@settee/kit/internal'
+import { checkContext } from './check-context.ts'
 import { badOption, bootError } from './errors.ts'
 import {
   applicationContext,
@@ -91,6 +92,7 @@ export function defineResource<Value>(definition: ResourceDefinition<Value>): Re
  *   SETTEE_BOOT_DEPENDENCY_CYCLE.
  */
 export function resourceOf<Value>(ctx: AppContext, resource: Resource<Value>): Value {
+  checkContext('resourceOf()', ctx)
   if (typeof resource?.[shareBrand] !== 'function')
     throw badOption('resourceOf() needs the result of defineResource() as its second argument')
   return resource[shareBrand](ctx)

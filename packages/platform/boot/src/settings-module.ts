@@ -1,5 +1,6 @@
 /** A module that has only the settings of an application. */
 import type { ConfigSchema } from '@settee/kit/internal'
+import { checkContext } from './check-context.ts'
 import { defineModule, type AppContext, type Module } from './module.ts'
 import type { Settings } from './settings.ts'
 
@@ -19,6 +20,7 @@ export function settingsOf<Schema extends ConfigSchema>(
   ctx: AppContext,
   module: SettingsModule<Schema>,
 ): Settings<Schema> {
+  checkContext('settingsOf()', ctx)
   return ctx.settings.of(module) as Settings<Schema>
 }
 

@@ -31,3 +31,5 @@ export const cursorField = v.optional(
     v.regex(/^((stuck|open)(\.\d+)+|ended\.\d+\.-?\d+)$/, 'must be the "next" value of a page'),
   ),
 )
+
+export const defaultListLimit = 50

@@ -6,6 +6,7 @@ export const stepMessages = defineMessageCatalog({
     text: 'an operator dismissed the event',
     former: ['an operator has dismissed it'],
   },
+  'saga.eventKept': { text: 'the event is kept in the history, but will not be used: {error}' },
   'saga.invalidEvent': { text: 'the data of event "{event}" is invalid: {problem}' },
   'saga.undecided': {
     text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it did not commit, retry this step, otherwise do the rest of the step manually and skip it',

@@ -5,6 +5,7 @@ import { stepMessages } from '../src/message-catalog.ts'
 
 export const stepMessagesInChinese = {
   'saga.eventDismissed': '运维人员已忽略该事件',
+  'saga.eventKept': '该事件保留在历史中，但不会被使用：{error}',
   'saga.invalidEvent': '事件“{event}”的数据无效：{problem}',
   'saga.undecided':
     '全局事务“{name}”（{xid}）的结果未知；若未提交，请重试该步骤，否则请手动完成该步骤的其余工作并跳过它',

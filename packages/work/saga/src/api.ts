@@ -1,7 +1,12 @@
 /** The admin API of sagas, used by the console and the command line. */
 import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
-import { cursorField, versionFields, waitFields } from '@settee/durable/internal/api'
+import {
+  cursorField,
+  defaultListLimit,
+  versionFields,
+  waitFields,
+} from '@settee/durable/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -174,7 +179,7 @@ export const sagaApi = defineContract('settee.Saga', {
       id: v.optional(text('List only the sagas with this id.')),
       text: v.optional(text('Part of an id.')),
       ...timeRangeFields,
-      limit: countUpTo(500, 50),
+      limit: countUpTo(500, defaultListLimit),
       before: cursorField,
     }),
     response: v.object({

@@ -17,7 +17,7 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
   methods: {
     list: {
       completeRequests: (requests) => requests.map(readTimeRange),
-      render: (page, { before }) => renderPage('saga', renderSagas(page.items), page, before),
+      render: (page, request) => renderPage('saga', renderSagas(page.items), page, request),
     },
     definitions: { render: (rows) => renderDefinitions('saga', rows) },
     definition: { render: renderDefinition },

@@ -1,7 +1,12 @@
 /** The admin API of workflows, used by the console and the command line. */
 import { countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
-import { cursorField, versionFields, waitFields } from '@settee/durable/internal/api'
+import {
+  cursorField,
+  defaultListLimit,
+  versionFields,
+  waitFields,
+} from '@settee/durable/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 
@@ -223,7 +228,7 @@ export const workflowApi = defineContract('settee.Workflow', {
       workflow: v.optional(workflow, ''),
       id: v.optional(text('Only the workflows with this id, with all their generations.')),
       ...filterFields,
-      limit: countUpTo(500, 50),
+      limit: countUpTo(500, defaultListLimit),
     }),
     response: v.object({
       /** The matches that are not archived, plus the archived ones of this page. A lower bound. */

@@ -18,8 +18,7 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
   methods: {
     list: {
       completeRequests: (requests) => requests.map(readTimeRange),
-      render: (page, { before }) =>
-        renderPage('workflow', renderWorkflows(page.items), page, before),
+      render: (page, request) => renderPage('workflow', renderWorkflows(page.items), page, request),
     },
     definitions: { render: (rows) => renderDefinitions('workflow', rows) },
     show: { render: renderWorkflow },

@@ -7,6 +7,7 @@ import { defineErrors, type ErrorFactory, type SetteeError } from '../errors.ts'
 import { durationRange, numberOption, sizeRange } from '../settings/number-option.ts'
 import { checkOptionNames, type OptionNames } from '../settings/option-names.ts'
 import { pathText } from '../text/path-text.ts'
+import { describeExpectation } from './expectation.ts'
 
 /** The error codes of contracts, each with its meaning and whether it is retryable. */
 export const contractErrors = {
@@ -315,8 +316,8 @@ export async function checkValue<Value>(
 }
 
 /**
- * Like {@link checkValue}, but the problem names only fields and quotes no value. For logs and
- * alerts.
+ * Like {@link checkValue}, but the problem has only fields and what the schema expects, and quotes
+ * no value. For logs and alerts.
  */
 export async function checkQuietly<Value>(
   schema: StandardSchema<Value>,
@@ -327,10 +328,15 @@ export async function checkQuietly<Value>(
   // Any message of a library or of the user may quote the value, so all messages are replaced.
   const issues =
     result.issues &&
-    Array.from(result.issues, ({ path }) => ({
-      path,
-      message: isMissing(value, path) ? 'is missing' : 'does not match its schema',
-    }))
+    Array.from(result.issues, (issue) => {
+      const { path } = issue
+      if (isMissing(value, path)) return { path, message: 'is missing' }
+      const expected = describeExpectation(schema['~standard'].vendor, issue)
+      return {
+        path,
+        message: `does not match its schema${expected ? `, which expects ${expected}` : ''}`,
+      }
+    })
   return readVerdict(issues === undefined ? result : { issues }, name)
 }
 

@@ -64,6 +64,23 @@ export function parseJsonSource(source: Source, start: number = 0, end?: number)
   return root[0]
 }
 
+/** Says where and why a text is not strict JSON, without quoting it. */
+export function findJsonMistake(text: string): string | undefined {
+  const { visit, printParseErrorCode } = loadParser('jsonc-parser') as typeof Jsonc
+  let mistake: string | undefined
+  const onError: Jsonc.JSONVisitor['onError'] = (code, _offset, _length, line, column) => {
+    const problem = messageByErrorCode[printParseErrorCode(code)] ?? 'comments are not allowed'
+    mistake = `line ${line + 1}, column ${column + 1}: ${problem}`
+    throw new SyntaxError(mistake)
+  }
+  try {
+    visit(text, { onError }, { disallowComments: true })
+  } catch {
+    // The first mistake ends the search, and so does a nesting that overflows the stack.
+  }
+  return mistake
+}
+
 /** Names the mistakes that the parser reports only as an unexpected token. */
 function explainTypicalMistake(text: string, offset: number): string | undefined {
   const rest = text.slice(offset, offset + 9)

@@ -1,5 +1,5 @@
 /** The transaction client that all modules of an application share. */
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import { isServiceToken, onNewToken } from '@settee/kit/internal'
 import { proofAudience } from '../protocol/proof.ts'
 import { createTx, type OwnAccess, type Tx, type TxOptions } from './tx.ts'
@@ -27,6 +27,7 @@ export function transactions(
     'applicationId' | 'address' | 'clock' | 'random' | 'tracer' | 'meter' | 'log'
   > = {},
 ): Tx {
+  checkContext('transactions()', ctx)
   return ctx.share(sharedKey, () => {
     const { identity, clock, random, tracer, meter, log, controlPlane } = ctx
     const access: OwnAccess = {

@@ -154,7 +154,9 @@ async function countUnended(
 /** Returns the first matches after the cursor, and the cursor after the last examined firing. */
 async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, cursor: string) {
   const { clock } = monitor.scheduler
-  const untilMs = clock.monotonic() + (query.maxScanMs ?? defaultScanMs)
+  const untilMs = isSearch(query)
+    ? clock.monotonic() + (query.maxScanMs ?? defaultScanMs)
+    : Infinity
   const items: Row[] = []
   let position = cursor
   for await (const row of listUnended(monitor, query, from, cursor)) {
@@ -167,6 +169,11 @@ async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, 
     position = `${from.stuckIds.has(row.id) ? 'stuck' : 'open'}.${row.id}`
   }
   return { items, position, hasMore: false }
+}
+
+/** Whether a scan can pass any number of firings without a match. Otherwise `limit` ends it. */
+function isSearch({ only, text, accepts, startedAt, until = Infinity }: ListQuery): boolean {
+  return only === 'waiting' || until < Infinity || Boolean(text || accepts || startedAt)
 }
 
 async function* listUnended(

@@ -20,3 +20,12 @@ it('no number is rounded', () => {
   for (const text of ['0.12345678901234567890', '1e999'])
     assert.throws(() => parse(text), /more digits/)
 })
+
+it('a mistake is named with its position, and without the text', () => {
+  for (const [text, mistake] of [
+    ["{by: 'ada'}", 'line 1, column 2: keys and strings need double quotes'],
+    ['{\n"by": "ada",}', 'line 2, column 13: a key in double quotes is expected'],
+    ['~[1 2]', 'line 1, column 5: a comma is expected'],
+  ] as const)
+    assert.throws(() => parse(text), { message: `the input is not valid JSON at ${mistake}` })
+})

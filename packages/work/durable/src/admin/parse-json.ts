@@ -1,6 +1,6 @@
 /** Parses the JSON that an operator gives to a saga or workflow, without rounding any number. */
 import { maxValueDepth, readValue } from '@settee/bolt/internal'
-import { isSetteeError, Literal, parseWithLongNumbers } from '@settee/kit/internal'
+import { findJsonMistake, isSetteeError, Literal, parseWithLongNumbers } from '@settee/kit/internal'
 import type { Kind } from '../server/kind.ts'
 
 /**
@@ -25,8 +25,10 @@ export function parseJsonOption(kind: Kind, name: string, text = ''): unknown {
     if (!isDeeperThan(value, maxValueDepth)) return value
   } catch (error) {
     if (isSetteeError(error)) throw error
-    if (!(error instanceof RangeError))
-      throw kind.badOption(`the ${name} is not valid JSON; put a string in double quotes`)
+    if (!(error instanceof RangeError)) {
+      const mistake = findJsonMistake(text.replace(/^~/, ' '))
+      throw kind.badOption(`the ${name} is not valid JSON${mistake ? ` at ${mistake}` : ''}`)
+    }
   }
   throw kind.badOption(`the ${name} is nested more than ${maxValueDepth} levels deep; flatten it`)
 }

@@ -4,7 +4,7 @@ import { describeOmitted, formatArchiveStatus, formatInstant } from '@settee/boo
 import { formatLabel, formatPairs, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, quoteName, renderTable } from '@settee/boot/internal/cli'
 import { oneLine } from '@settee/kit/internal'
-import type { VersionView, WaitView } from '../api.ts'
+import { defaultListLimit, type VersionView, type WaitView } from '../api.ts'
 import { stepKeyOf } from '../core/step-key.ts'
 import { undoSuffix } from '../core/step-key.ts'
 import { entryLabels } from '../labels.ts'
@@ -36,12 +36,24 @@ export function renderDefinitions<Name extends Noun>(
 }
 
 /** Adds to the table of a list what it omits. */
-export function renderPage(noun: Noun, table: string, page: Page, before?: string): string {
+export function renderPage(
+  noun: Noun,
+  table: string,
+  page: Page,
+  {
+    before,
+    limit = defaultListLimit,
+  }: { readonly before?: string | undefined; readonly limit?: number },
+): string {
   const { count, items, next, archive } = page
   const hasNext = typeof next === 'string'
+  const isCutShort = hasNext && items.length < limit
   return paragraphs(
     items.length === 0 && hasNext ? 'The search has found nothing so far.' : table,
-    before === undefined && describeOmitted(count - items.length, `--${noun} or --only`),
+    isCutShort && 'The search has stopped at its time limit, and there may be more matches.',
+    !isCutShort &&
+      before === undefined &&
+      describeOmitted(count - items.length, `--${noun} or --only`),
     hasNext && `For the next page, add --before ${next}`,
     formatArchiveStatus(archive).join('\n'),
   )

@@ -9,7 +9,7 @@
  * message to the embedded queue itself (server/carried-messages.ts).
  */
 import { randomBytes } from 'node:crypto'
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import {
   checkOptionNames,
   currentBusinessKey,
@@ -137,6 +137,7 @@ const producerKey = Symbol('producer')
  * ```
  */
 export function producer(ctx: AppContext): Producer {
+  checkContext('producer()', ctx)
   // Read here, because a shared value is created outside of the request's context.
   const { xid, span } = currentContext()
   return ctx.share(producerKey, () => {

@@ -19,7 +19,7 @@ import {
 import { badOption } from '@settee/durable/internal/core'
 import { hasUnhandledEvents, sanitize, splitName } from '@settee/durable/internal/server'
 import type { Instances, Monitor, Service } from '@settee/durable/internal/server'
-import { undoSuffix } from '@settee/durable/internal/text'
+import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { hash53, sleep } from '@settee/kit/internal'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import { isOver, type Firing } from '@settee/scheduler/internal/module'
@@ -207,7 +207,7 @@ async function sendEvent(
   // An early event gets no log entry when a worker has read and accepted it.
   const isRead = (): boolean => firing.memory!.seen > index
   const isConsumed = mayBeRefused
-    ? (await waitForActionOutcome(monitor, firing, index, 0, isRead)) === 'followed'
+    ? (await waitForActionOutcome(monitor, firing, index, 0, { isRead })) === 'followed'
     : undefined
   describe({
     message: isNew
@@ -286,23 +286,24 @@ function resultToWrites({ job }: Firing, key: string, result: unknown): unknown 
 
 /**
  * Waits until a worker logs that it has processed signal `index`. Only entries after `from` count.
- * @param isRead ends the wait for a signal that needs no log entry.
+ * @param event is given for an event. `isRead` ends the wait for one that needs no log entry.
  */
 async function waitForActionOutcome(
   monitor: Monitor,
   firing: Firing,
   index: number,
   from: number,
-  isRead = (): boolean => false,
+  event?: { readonly isRead: () => boolean },
 ): Promise<ActionResult['outcome']> {
   const { clock, durables } = monitor.scheduler
   for (const untilMs = clock.monotonic() + actionTimeoutMs; ;) {
     for (const entry of firing.memory!.entries.slice(from).map(readEntry)) {
       if (entry?.is !== 'heard' || entry.index !== index) continue
-      if (entry.refusal !== undefined) throw refusalError(sanitize(entry.refusal))
-      return 'followed'
+      if (entry.refusal === undefined) return 'followed'
+      const error = sanitize(entry.refusal)
+      throw refusalError(event ? stepMessages.format('saga.eventKept', { error }) : error)
     }
-    if (isRead()) return 'waiting'
+    if (event?.isRead()) return 'waiting'
     if (hasEnded(firing)) throw refusalError(messageCatalog.format('saga.ended'))
     if (!monitor.hasActiveWorker(firing.job) || clock.monotonic() >= untilMs) return 'waiting'
     await Promise.race([

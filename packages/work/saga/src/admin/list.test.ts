@@ -52,6 +52,12 @@ test('a page has the oldest open sagas of all versions, and examines no others',
   assert.deepEqual(await fixture.listPages({ limit: 5, id: '11', maxScanMs: 0 }), ['11'])
 })
 
+test('a list without a filter fills its pages, however long that takes', async () => {
+  await using fixture = await open()
+  const pages = await fixture.listPages({ limit: 5, maxScanMs: 0 })
+  assert.deepEqual(pages, ['0,1,2,3,4', '5,6,7,8,9', '10,11'])
+})
+
 test('a search that runs out of time returns a cursor, and its pages miss no match', async () => {
   await using fixture = await open()
   const pages = await fixture.listPages({ limit: 5, text: '1', maxScanMs: 0 })

@@ -1,5 +1,5 @@
 /** The saga client of any application. Only `start` is here; the rest is loaded with the client. */
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import type { Delivery } from '@settee/durable/internal/client'
 import { currentContext, remember, trackWork } from '@settee/kit/internal'
 import { findNewIdProblem, jobClientOf } from '@settee/scheduler/internal/durable'
@@ -22,6 +22,7 @@ const maxTrackedStarts = 10_000
  * ```
  */
 export function sagas(ctx: AppContext): Sagas {
+  checkContext('sagas()', ctx)
   return ctx.share(sagasKey, () => {
     const { jobs, signals } = jobClientOf(ctx)
     const starts = new Map<string, true>()

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { accessDeniedCode, createPrecheck } from '@settee/bolt/internal'
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import {
   checkOptionNames,
   currentContext,
@@ -20,7 +20,7 @@ import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
 import type { SignalCall } from '../protocol/durable.ts'
-import { parseJobName } from '../protocol/job-name.ts'
+import { managerOf, parseJobName } from '../protocol/job-name.ts'
 import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
 import { encodeJobTrace } from './job-trace.ts'
@@ -103,6 +103,7 @@ const maxTrackedIds = 10_000
  * ```
  */
 export function jobs(ctx: AppContext): Jobs {
+  checkContext('jobs()', ctx)
   return jobClientOf(ctx).jobs
 }
 
@@ -160,7 +161,8 @@ function createJobClient(ctx: AppContext): JobClient {
     context: RequestContext,
   ) {
     const job = jobOf(jobOrName)
-    checkOptionNames('enqueue()', options, optionNames, badOption)
+    const kind = managerOf(job.name)
+    checkOptionNames(kind ? 'start()' : 'enqueue()', options, optionNames, badOption)
     const { id = schedulerClient.caller.partitions?.pickId(job.name, generateId) ?? generateId() } =
       options
     const span = tracer.open('producer', `enqueue ${job.name}`, context.span)
@@ -190,7 +192,7 @@ function createJobClient(ctx: AppContext): JobClient {
       if (!isSetteeError(cause, 'SETTEE_JOB_UNCONFIRMED')) throw cause
       throw jobError(
         'SETTEE_JOB_UNCONFIRMED',
-        `${cause.message}; the job may still fire, so enqueue it again with the id "${id}"`,
+        `${cause.message}; ${kind ? `the ${kind} may still run, so start` : 'the job may still fire, so enqueue'} it again with the id "${id}"`,
         { details: { id } },
       )
     }
@@ -299,6 +301,12 @@ function toEnqueueResult({ log }: AppContext, call: Call, verdict: EnqueueVerdic
 }
 
 function describeDrop({ job, id }: Call, verdict: 'different' | 'cancelled'): string {
+  const { kind, name } = parseJobName(job)
+  if (kind !== 'job') {
+    const conflict =
+      verdict === 'cancelled' ? 'was ended by an operator' : 'has another input or time'
+    return `${kind} "${name}" was not started with id "${id}": an earlier ${kind} with that id ${conflict}; start it with a new id`
+  }
   const cause =
     verdict === 'cancelled'
       ? 'the firing with that id was cancelled'

@@ -5,6 +5,7 @@
 import { numberOption } from '@settee/kit/internal'
 import { checkName, priorityRange, spanRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
+import { parseJobName } from './job-name.ts'
 import { maxPayloadBytes, maxTraceLength, type Call } from './worker-api.ts'
 
 const atRange = { min: 0, max: Date.UTC(10_000), unit: 'ms' }
@@ -12,7 +13,7 @@ const atRange = { min: 0, max: Date.UTC(10_000), unit: 'ms' }
 /** Throws SETTEE_JOB_BAD_OPTION or _TOO_LARGE. */
 export function checkCall({ job, id, payload, trace, at, delayMs, priority }: Call): void {
   checkName('the name of a job', job)
-  checkId(id)
+  checkId(id, job)
   checkPayload(job, payload)
   if (trace.length > maxTraceLength)
     throw jobError('SETTEE_JOB_TOO_LARGE', `the baggage exceeds ${maxTraceLength} characters`)
@@ -21,10 +22,15 @@ export function checkCall({ job, id, payload, trace, at, delayMs, priority }: Ca
   if (priority !== 0) numberOption('priority', priority, 0, priorityRange, badOption)
 }
 
-export function checkId(id: string): void {
-  if (typeof id !== 'string' || id === '' || id.length > 200 || !id.isWellFormed()) {
-    throw badOption('id must be a string of 1 to 200 characters')
-  }
+/** @param job lets the error name the saga or workflow, whose id usually comes from a request. */
+export function checkId(id: string, job = ''): void {
+  if (typeof id === 'string' && id !== '' && id.length <= 200 && id.isWellFormed()) return
+  const { kind, name } = parseJobName(job)
+  const rule = 'id must be a string of 1 to 200 characters'
+  if (kind === 'job') throw badOption(rule)
+  throw jobError('SETTEE_JOB_BAD_OPTION', `${kind} "${name}" was not started: its ${rule}`, {
+    status: 400,
+  })
 }
 
 /** Returns why no new saga or workflow may have this id; undefined if one may. */
@@ -35,8 +41,9 @@ export function findNewIdProblem(id: unknown): string | undefined {
 
 export function checkPayload(job: string, payload: string): void {
   if (3 * payload.length <= maxPayloadBytes || Buffer.byteLength(payload) <= maxPayloadBytes) return
+  const { kind, name } = parseJobName(job)
   throw jobError(
     'SETTEE_JOB_TOO_LARGE',
-    `a payload of job "${job}" exceeds ${maxPayloadBytes} bytes; store the content in a database, and pass its key`,
+    `${kind === 'job' ? 'a payload' : 'an input or event'} of ${kind} "${name}" exceeds ${maxPayloadBytes} bytes; store the content in a database, and pass its key`,
   )
 }

@@ -6,7 +6,7 @@ import { cancel, hasEnded, isOpen, requireLive } from '@settee/durable/internal/
 import { buildCancellation } from '@settee/durable/internal/core'
 import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
-import { undoSuffix } from '@settee/durable/internal/text'
+import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
 import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
@@ -200,7 +200,7 @@ async function send(action: Action, firing: Firing, signal: Request): Promise<Ac
   const [text, from] = [encodeSignal(action, signal), firing.memory!.entries.length]
   const call = { job: firing.job.name, id, signalId, text }
   await monitor.scheduler.durables.signal(call, signal.order !== undefined).catch(throwAsRefusal)
-  return awaitProcessing(action, firing, text, from)
+  return awaitProcessing(action, firing, text, from, signal.event !== undefined)
 }
 
 /** @param from the number of entries before the signal was stored. */
@@ -209,14 +209,16 @@ async function awaitProcessing(
   firing: Firing,
   text: string,
   from: number,
+  isEvent = false,
 ): Promise<ActionOutcome> {
   const processing = await poll(action, firing, (current) => {
     const index = current.memory!.signals.findLastIndex((one) => one.text === text)
     const start = current.id === firing.id ? from : 0
     return index < 0 ? undefined : findProcessing(current, index, start)
   })
-  if (processing?.refusal !== undefined) throw refusalError(sanitize(processing.refusal))
-  return processing === undefined ? 'waiting' : 'followed'
+  if (processing?.refusal === undefined) return processing === undefined ? 'waiting' : 'followed'
+  const error = sanitize(processing.refusal)
+  throw refusalError(isEvent ? stepMessages.format('saga.eventKept', { error }) : error)
 }
 
 /** Returns undefined if `find` has found nothing by the time limit, or if no worker can run. */

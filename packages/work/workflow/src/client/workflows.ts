@@ -1,5 +1,5 @@
 /** The workflow client of any application. Its code is loaded when the application starts. */
-import type { AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext } from '@settee/boot/internal'
 import { trackWork } from '@settee/kit/internal'
 import { jobClientOf } from '@settee/scheduler/internal/durable'
 import type { Workflows } from './client-types.ts'
@@ -18,6 +18,7 @@ const workflowsKey = Symbol('workflows')
  * ```
  */
 export function workflows(ctx: AppContext): Workflows {
+  checkContext('workflows()', ctx)
   return ctx.share(workflowsKey, () => {
     const { signals } = jobClientOf(ctx)
     let client: WorkflowClient | undefined
