@@ -117,7 +117,7 @@ it('an ended workflow runs again from a step that is safe, and a filter does not
   ])
   broken.clear()
   did.length = 0
-  await assert.rejects(workflow('retry pay a'), /choose the step/)
+  assert.deepEqual((await test.show('pay a')).retry, { from: 'hold#1', hasRefused: true })
   await assert.rejects(
     workflow('retry pay a --step check'),
     /"hold#1" began earlier and has been undone/,

@@ -24,6 +24,15 @@ export type WaitView = ShownBy<v.ObjectSchema<typeof waitFields, undefined>> & {
   readonly kind: 'call' | 'retry' | 'sleep' | 'event' | 'person' | 'child'
 }
 
+/** What helps to find the cause of a failure. The responses of earlier releases lack it. */
+export const diagnosisFields = {
+  /** `errors` has the error and then its causes. Each field is empty if it is not known. */
+  failure: v.optional(v.object({ step: string, errors: v.array(string), stack: string })),
+  /** The newest 100 lines that the control plane still has in memory. */
+  log: v.optional(v.array(v.object({ at: number, text: string }))),
+}
+export type Diagnosis = ShownBy<v.ObjectSchema<typeof diagnosisFields, undefined>>
+
 /** The field `before` of a list of sagas or workflows. */
 export const cursorField = v.optional(
   v.pipe(

@@ -5,6 +5,8 @@ import type { ReactNode } from 'react'
 export function JsonField(props: {
   readonly label: string
   readonly hint: string
+  /** The fields that a schema expects. */
+  readonly type?: string | undefined
   readonly value: string
   readonly onChange: (value: string) => void
 }): ReactNode {
@@ -19,6 +21,7 @@ export function JsonField(props: {
           onChange={({ target }) => props.onChange(target.value)}
         />
       </label>
+      {props.type && <pre className="durable-lines">{props.type}</pre>}
       <p className="quiet">{props.hint}</p>
     </div>
   )

@@ -4,6 +4,7 @@ import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/inte
 import {
   cursorField,
   defaultListLimit,
+  diagnosisFields,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -127,7 +128,13 @@ const Offer = v.object({
 export type Offer = ShownBy<typeof Offer>
 
 /** A wait at which the saga would consume an event now. */
-const AwaitedEvent = v.object({ step: string, event: string, hasSchema: boolean })
+const AwaitedEvent = v.object({
+  step: string,
+  event: string,
+  hasSchema: boolean,
+  /** The data, as far as the schema describes it. */
+  type: v.optional(string),
+})
 export type AwaitedEvent = ShownBy<typeof AwaitedEvent>
 
 export const SagaDetail = v.object({
@@ -147,6 +154,7 @@ export const SagaDetail = v.object({
   /** Events and actions that the saga has not processed yet. Their kind starts with `pending.`. */
   pending: v.array(EntryView),
   entries: v.array(EntryView),
+  ...diagnosisFields,
   /** Present only for an archived saga, whose version may have been removed. */
   drawing: v.optional(Drawing),
 })

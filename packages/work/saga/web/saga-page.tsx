@@ -16,7 +16,14 @@ import {
   useMessages,
   type PageProps,
 } from '@settee/console/internal/web'
-import { StatusLabel, stepLabel, toneOf, Waits } from '@settee/durable/internal/web'
+import {
+  FailurePanel,
+  LogPanel,
+  StatusLabel,
+  stepLabel,
+  toneOf,
+  Waits,
+} from '@settee/durable/internal/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { Drawing, EntryView, SagaDetail } from '../src/api.ts'
@@ -51,11 +58,13 @@ export function SagaPage({ fields }: PageProps): ReactNode {
         {(detail) => (
           <>
             <Head detail={detail} />
+            <FailurePanel failure={detail.failure} />
             {detail.drawing ? (
               <History {...detail} drawing={detail.drawing} />
             ) : (
               <LiveHistory {...detail} />
             )}
+            <LogPanel log={detail.log} />
           </>
         )}
       </Found>

@@ -13,7 +13,7 @@ export function SendEvent(props: {
 }): ReactNode {
   const { t } = useMessages(pageMessages)
   const { saga, id } = props.detail
-  const { step, event, hasSchema } = props.awaited
+  const { step, event, hasSchema, type } = props.awaited
   // The id changes only with the data, so a request that is sent twice stores one event.
   const [{ value, signalId }, setDraft] = useState(() => draftOf(''))
   return (
@@ -30,6 +30,7 @@ export function SendEvent(props: {
       <JsonField
         label={t('signal.value')}
         hint={t('signal.unrecorded')}
+        type={type}
         value={value}
         onChange={(next) => setDraft(draftOf(next))}
       />

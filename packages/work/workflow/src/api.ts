@@ -4,6 +4,7 @@ import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/inte
 import {
   cursorField,
   defaultListLimit,
+  diagnosisFields,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -147,6 +148,14 @@ const WorkflowDetail = v.object({
   /** A pivot step that may have taken effect; empty if there is none. */
   pivot: string,
   offers: v.array(Offer),
+  /**
+   * Present if a retry without a step continues the workflow at the operation `from`. If that is
+   * empty, the retry runs the deployed code against the history now.
+   */
+  retry: v.optional(v.object({ from: string, hasRefused: boolean })),
+  ...diagnosisFields,
+  /** The data of the awaited events, as far as their schemas describe it. */
+  eventTypes: v.optional(v.array(v.object({ event: string, type: string }))),
   /** The newest 50. */
   signals: v.array(SignalView),
   operationCount: number,
@@ -181,12 +190,15 @@ const ActionResult = v.object({
 })
 export type ActionResult = ShownBy<typeof ActionResult>
 
+/** A bulk retry without a step omits earlier runs, and by default ended children and refusals. */
+export const omissions = ['omitted.superseded', 'omitted.child', 'omitted.refusal'] as const
+
 const BulkResult = v.object({
   items: v.array(
     v.object({
       ...Relative.entries,
       /** A dry run reports `selected`. */
-      outcome: v.picklist(['selected', 'followed', 'waiting', 'refused']),
+      outcome: v.picklist(['selected', 'followed', 'waiting', 'refused', ...omissions]),
       why: string,
     }),
   ),
@@ -248,7 +260,8 @@ export const workflowApi = defineContract('settee.Workflow', {
   show: method({
     http: 'GET /workflows/:workflow/:id',
     role: 'operator',
-    summary: "Show a workflow's steps, what it waits for, and the available actions.",
+    summary:
+      "Show a workflow's steps, error and log, what it waits for, and the available actions.",
     request: v.object({
       ...ofRun,
       from: v.optional(whole('Number of the first step to show. Default: the last page.')),
@@ -329,7 +342,7 @@ export const workflowApi = defineContract('settee.Workflow', {
   }),
   retry: method({
     http: 'POST /workflows/:workflow/:id/retry',
-    summary: 'Run a workflow again from a step, or without --step retry what it is stuck at.',
+    summary: 'Continue a failed or stuck workflow, or with --step run it again from that step.',
     request: v.strictObject({ ...ofWorkflow, step: v.optional(step), signalId }),
     response: ActionResult,
   }),
@@ -371,6 +384,10 @@ export const workflowApi = defineContract('settee.Workflow', {
         maxBulkCount,
       ),
       step: v.optional(text('For retry: the step from which each workflow runs again.', 2000)),
+      includeChildren: flag(
+        'For retry: also continue ended workflows that another one has started.',
+      ),
+      includeRefused: flag('For retry: also continue the workflows that have ended by a refusal.'),
       event: v.optional(text('For signal: the name of the event.')),
       value: json('For signal: the data of the event, as JSON.'),
       withoutCleanUp: flag('For terminate: confirm that no clean-up and no compensation runs.'),

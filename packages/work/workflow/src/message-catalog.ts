@@ -51,7 +51,10 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.lostRow': {
     text: 'the row of firing {firing} in the table of waiting work is missing or damaged; see the incidents',
   },
-  'workflow.needsStep': { text: 'it is not stuck at a step; choose the step to retry from' },
+  'workflow.needsStep': {
+    text: 'no step has stopped it; choose the step to retry from',
+    former: ['it is not stuck at a step; choose the step to retry from'],
+  },
   'workflow.needsJudgement': {
     text: 'find out first whether the step has taken effect; then skip "{key}", or retry it by its name (--step)',
   },

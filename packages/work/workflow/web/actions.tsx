@@ -19,11 +19,13 @@ interface ActionProps {
 
 export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
   const [detail, onOpen] = useFrozenInDialog(props.detail)
+  const offers = detail.offers.filter(({ action }) => action !== 'retry' || !detail.retry)
   const takesEvents = detail.offers.some(({ action }) => action === 'terminate')
   return (
     <div className="head-row head-row-end durable-actions">
+      {detail.retry ? <RetryButton detail={detail} onOpen={onOpen} /> : null}
       {takesEvents ? <SendEvent detail={detail} onOpen={onOpen} /> : null}
-      {detail.offers.map((offer) => (
+      {offers.map((offer) => (
         <OfferButton key={offer.action + offer.step} {...{ detail, offer, onOpen }} />
       ))}
       {detail.endedAt !== null && (detail.isLatest || detail.isErased) ? (
@@ -38,6 +40,36 @@ export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
   )
 }
 
+function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
+  const { t } = useMessages(workflowMessages)
+  const { workflow, id } = detail
+  const { from, hasRefused } = detail.retry!
+  const [signalId, setSignalId] = useState('')
+  return (
+    <ReasonDialog
+      api={workflows}
+      method="retry"
+      request={{ workflow, id, signalId }}
+      action={t('bulk.retry')}
+      subject={`${workflow} ${id}`}
+      isPrimary
+      onOpen={() => {
+        onOpen()
+        setSignalId(createSignalId())
+      }}
+      onDone={() => follow(linkToWorkflow(detail))}
+    >
+      <p>{from === '' ? t('retry.wake') : t('retry.continue', { step: from })}</p>
+      {hasRefused ? (
+        <p className="toned-notice" data-tone="waiting">
+          {t('retry.refused')}
+        </p>
+      ) : null}
+      {detail.parent && detail.endedAt !== null ? <p>{t('rewind.parent')}</p> : null}
+    </ReasonDialog>
+  )
+}
+
 function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
   const { t } = useMessages(workflowMessages)
   const { workflow, id, awaitedEvents } = detail
@@ -49,7 +81,7 @@ function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
       request={{ workflow, id, ...draft, value: draft.value.trim() }}
       action={t('send')}
       subject={`${workflow} ${id}`}
-      isPrimary={awaitedEvents.length > 0}
+      isPrimary={awaitedEvents.length > 0 && !detail.retry}
       isReady={draft.event !== ''}
       onOpen={() => {
         onOpen()
@@ -59,6 +91,7 @@ function SendEvent({ detail, onOpen }: ActionProps): ReactNode {
       <EventFields
         draft={draft}
         awaitedEvents={awaitedEvents}
+        eventTypes={detail.eventTypes}
         onChange={(next) => setDraft({ ...next, signalId: createSignalId() })}
       />
     </ReasonDialog>

@@ -1,8 +1,9 @@
 /** The actions on the selected workflows of a list, or on all that match its filter. */
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { createSignalId, type ListFilter } from '@settee/durable/internal/web'
-import { useState, type ReactNode } from 'react'
+import { useRef, useState, type ReactNode } from 'react'
 import type { BulkResult, WorkflowView } from '../src/api.ts'
+import { countOutcomes } from '../src/bulk-outcomes.ts'
 import { linkToWorkflow, workflows } from './api.ts'
 import { EventFields, TextField } from './fields.tsx'
 import { workflowMessages } from './messages.ts'
@@ -14,7 +15,12 @@ interface BulkProps {
   readonly onSelect: (paths: Set<string>) => void
 }
 
-const actions = ['signal', 'cancel', 'retry', 'dismiss', 'terminate'] as const
+type Items = BulkResult['items']
+
+/** Keeps each request short, also if its workflows are read from the archive. */
+const workflowsPerRequest = 100
+const actions = ['retry', 'signal', 'cancel', 'dismiss', 'terminate'] as const
+const inclusions = ['includeRefused', 'includeChildren'] as const
 const maxShownRefusals = 10
 
 /** Returns the entry of `ids` for a row. For an ended run, the server checks that it is the latest. */
@@ -25,12 +31,13 @@ export function pathOf({ workflow, id, run, endedAt }: WorkflowView): string {
 export function BulkActions({ rows, filter, paths, onSelect }: BulkProps): ReactNode {
   const { t } = useMessages(workflowMessages)
   const [isAll, setAll] = useState(false)
-  const [result, setResult] = useState<BulkResult>()
+  const [result, setResult] = useState<Items>()
   const isPageSelected = rows.length > 0 && rows.every((one) => paths.has(pathOf(one)))
-  const selection = isAll ? filter : { workflow: '', ids: [...paths] }
+  const selection = isAll
+    ? { ...filter, limit: workflowsPerRequest }
+    : { workflow: '', ids: [...paths] }
   const title = isAll ? t('bulk.matching') : t('bulk.selected', { count: paths.size })
-  function onDone(response: unknown): void {
-    setResult(response as BulkResult)
+  function onDone(): void {
     setAll(false)
     onSelect(new Set())
   }
@@ -56,10 +63,14 @@ export function BulkActions({ rows, filter, paths, onSelect }: BulkProps): React
         ) : null}
         {(isAll || paths.size > 0) &&
           actions.map((action) => (
-            <BulkDialog key={action} {...{ action, title, selection, rows, onDone }} />
+            <BulkDialog
+              key={action}
+              {...{ action, title, selection, rows, onDone }}
+              onProgress={setResult}
+            />
           ))}
       </div>
-      {result && <Report {...result} />}
+      {result && <Report items={result} />}
     </>
   )
 }
@@ -69,14 +80,23 @@ function BulkDialog(props: {
   readonly title: string
   readonly selection: object
   readonly rows: readonly WorkflowView[]
-  readonly onDone: (response: unknown) => void
+  readonly onProgress: (items: Items) => void
+  readonly onDone: () => void
 }): ReactNode {
   const { t } = useMessages(workflowMessages)
   const { action } = props
   const [draft, setDraft] = useState({ event: '', value: '' })
   const [step, setStep] = useState('')
   const [signalId, setSignalId] = useState('')
-  const fields = { event: draft.event, value: draft.value.trim(), step: step.trim(), signalId }
+  const [included, setIncluded] = useState<Readonly<Record<string, boolean>>>({})
+  const handled = useRef<Items>([])
+  const fields = {
+    ...included,
+    event: draft.event,
+    value: draft.value.trim(),
+    step: step.trim(),
+    signalId,
+  }
   const awaitedEvents = [...new Set(props.rows.flatMap((one) => one.awaitedEvents))]
   return (
     <ReasonDialog
@@ -85,6 +105,13 @@ function BulkDialog(props: {
       request={{ action, ...props.selection, ...fields, withoutCleanUp: action === 'terminate' }}
       action={t(action === 'dismiss' ? action : `bulk.${action}`)}
       title={props.title}
+      isPrimary={action === 'retry'}
+      nextRequest={(response, request) => {
+        const { items, next } = response as BulkResult
+        handled.current = 'before' in request ? [...handled.current, ...items] : items
+        props.onProgress(handled.current)
+        return next === null ? undefined : { ...request, before: next }
+      }}
       isReady={action !== 'signal' || draft.event !== ''}
       onOpen={() => setSignalId(createSignalId())}
       onDone={props.onDone}
@@ -95,6 +122,17 @@ function BulkDialog(props: {
         <>
           <TextField label={t('bulk.step')} value={step} onChange={setStep} />
           <p>{fields.step ? t('rewind.hint', { step: fields.step }) : t('bulk.retry.hint')}</p>
+          {fields.step === '' &&
+            inclusions.map((name) => (
+              <label key={name} className="workflow-choice">
+                <input
+                  type="checkbox"
+                  checked={included[name] === true}
+                  onChange={() => setIncluded({ ...included, [name]: !included[name] })}
+                />
+                {t(`bulk.${name}`)}
+              </label>
+            ))}
         </>
       ) : (
         <p>{t(`${action}.hint`)}</p>
@@ -103,20 +141,20 @@ function BulkDialog(props: {
   )
 }
 
-function Report({ items, next }: BulkResult): ReactNode {
+function Report({ items }: { readonly items: Items }): ReactNode {
   const { t } = useMessages(workflowMessages)
   const refusals = items.filter(({ outcome }) => outcome === 'refused')
-  const isWhole = refusals.length === 0 && next === null
+  const { done, refused, omitted } = countOutcomes(items)
   return (
     <div
       role="status"
       className="toned-notice durable-text"
-      data-tone={isWhole ? 'good' : 'waiting'}
+      data-tone={refused === 0 ? 'good' : 'waiting'}
     >
-      <p>
-        {t('bulk.done', { done: items.length - refusals.length, refused: refusals.length })}{' '}
-        {next === null ? null : t('bulk.more')}
-      </p>
+      <p>{t('bulk.done', { done, refused })}</p>
+      {omitted.map(({ outcome, count }) => (
+        <p key={outcome}>{t(`bulk.${outcome}`, { count })}</p>
+      ))}
       {refusals.slice(0, maxShownRefusals).map((one, index) => (
         <p key={index}>
           <a href={linkToWorkflow(one)}>{one.id}</a> · {t.text(one.why)}

@@ -3,6 +3,7 @@ import { useMessages } from '@settee/console/internal/web'
 import { JsonField } from '@settee/durable/internal/web'
 import { Input } from 'antd'
 import { useId, type ReactNode } from 'react'
+import type { WorkflowDetail } from '../src/api.ts'
 import { workflowMessages } from './messages.ts'
 
 export interface EventDraft {
@@ -38,6 +39,7 @@ export function TextField(props: {
 export function EventFields(props: {
   readonly draft: EventDraft
   readonly awaitedEvents: readonly string[]
+  readonly eventTypes?: WorkflowDetail['eventTypes']
   readonly onChange: (draft: EventDraft) => void
 }): ReactNode {
   const { t } = useMessages(workflowMessages)
@@ -54,6 +56,7 @@ export function EventFields(props: {
       <JsonField
         label={t('signal.value')}
         hint={t('signal.unrecorded')}
+        type={props.eventTypes?.find(({ event }) => event === draft.event)?.type}
         value={draft.value}
         onChange={(value) => onChange({ ...draft, value })}
       />

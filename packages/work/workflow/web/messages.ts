@@ -104,6 +104,12 @@ const texts = extendMessages(
       'This runs {step} again now, with the same idempotency key. If the message on the page asks you to check something, do that first.',
     'revive.hint':
       'The workers continue the workflow from the end of its history. Fix the cause first.',
+    'retry.continue':
+      'The workflow continues at {step}. Steps that have failed or were compensated run again, and so do those that began after the failure. The others keep their results. Fix the cause first.',
+    'retry.wake':
+      'A worker runs the workflow with the deployed code now. No finished step runs again.',
+    'retry.refused':
+      'This workflow ended by a refusal, such as a declined payment. Retry it only if it should still take effect.',
     rewind: 'Retry from this step',
     'rewind.hint':
       '{step} and everything after it run again, also steps that have succeeded. A step keeps its idempotency key unless it was compensated, so a step that ignores its key takes effect twice.',
@@ -115,15 +121,21 @@ const texts = extendMessages(
     'bulk.page': 'Select this page',
     'bulk.filter': 'All that match the filter',
     'bulk.selected': '{count} selected workflow | {count} selected workflows',
-    'bulk.matching': 'All workflows that match the filter, up to 500',
+    'bulk.matching': 'All workflows that match the filter',
     'bulk.signal': 'Send an event',
     'bulk.cancel': 'Cancel workflows',
     'bulk.terminate': 'Terminate',
     'bulk.retry': 'Retry',
-    'bulk.retry.hint': 'Without a step, each workflow retries what it is stuck at.',
-    'bulk.step': 'Step to run again from',
+    'bulk.retry.hint':
+      'Without a step, each workflow continues where it has failed or is stuck, or at its first compensated step. Keep this page open until the dialog closes.',
+    'bulk.includeChildren': 'Include children, whose parents must then not be retried',
+    'bulk.includeRefused': 'Include the workflows that ended by a refusal',
+    'bulk.step': 'Step to run again from (optional)',
     'bulk.done': 'Requested for {done}, refused for {refused}.',
-    'bulk.more': 'More workflows match. To reach all of them, run settee workflow bulk.',
+    'bulk.omitted.superseded': 'Omitted {count} whose id has a later run.',
+    'bulk.omitted.child':
+      'Omitted {count} with a parent. A child runs again when you retry its parent.',
+    'bulk.omitted.refusal': 'Omitted {count} that ended by a refusal.',
   },
   {
     ...serverMessagesInChinese,
@@ -194,6 +206,10 @@ const texts = extendMessages(
     retry: '重试 {step}',
     'retry.hint': '立即用相同的幂等键再次执行 {step}。如果页面上的消息要求核实，请先核实。',
     'revive.hint': '执行器将从历史的末尾继续。请先排除原因。',
+    'retry.continue':
+      '工作流将从 {step} 继续。失败的、已补偿的以及失败之后才开始的步骤会重新执行，其他步骤保留其结果。请先排除原因。',
+    'retry.wake': '执行器将立即用已部署的代码运行该工作流。已完成的步骤不会重新执行。',
+    'retry.refused': '该工作流因拒绝而结束，例如付款被拒。请仅在它仍应生效时重试。',
     rewind: '从此步骤重试',
     'rewind.hint':
       '{step} 及其后的所有操作都会重新执行，包括已成功的步骤。未被补偿的步骤沿用原幂等键，因此不使用幂等键的步骤会生效两次。',
@@ -205,15 +221,20 @@ const texts = extendMessages(
     'bulk.page': '选择本页',
     'bulk.filter': '所有符合筛选条件的',
     'bulk.selected': '已选的 {count} 个工作流',
-    'bulk.matching': '所有符合筛选条件的工作流，最多 500 个',
+    'bulk.matching': '所有符合筛选条件的工作流',
     'bulk.signal': '发送事件',
     'bulk.cancel': '取消工作流',
     'bulk.terminate': '终止',
     'bulk.retry': '重试',
-    'bulk.retry.hint': '不填写步骤时，每个工作流重试其受阻之处。',
-    'bulk.step': '从哪个步骤重新执行',
+    'bulk.retry.hint':
+      '不填写步骤时，每个工作流从其失败或受阻之处继续，或从第一个已补偿的步骤继续。对话框关闭前请勿关闭本页。',
+    'bulk.includeChildren': '包括子工作流（此后不应再重试其父工作流）',
+    'bulk.includeRefused': '包括因拒绝而结束的工作流',
+    'bulk.step': '从哪个步骤重新执行（可选）',
     'bulk.done': '已对 {done} 个发出请求，{refused} 个被拒绝。',
-    'bulk.more': '还有更多符合条件的工作流。如需全部处理，请运行 settee workflow bulk。',
+    'bulk.omitted.superseded': '已略过 {count} 个，其 ID 已有更晚的运行。',
+    'bulk.omitted.child': '已略过 {count} 个子工作流。重试父工作流时，它们会重新运行。',
+    'bulk.omitted.refusal': '已略过 {count} 个因拒绝而结束的工作流。',
   },
 )
 
@@ -244,7 +265,7 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.externalNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
   'workflow.externalRetry': '在 Dapr 工作流中，只能重试已运行一小时仍无结果的活动',
   'workflow.incomplete': '它的历史已不再完整保存',
-  'workflow.needsStep': '它没有在某个步骤受阻；请选择要从哪个步骤重试',
+  'workflow.needsStep': '它不是因某个步骤而停止的；请选择要从哪个步骤重试',
   'workflow.unrecorded':
     '该步骤可能已生效，但屏障中没有记录；若已生效，请对步骤“{key}”运行 settee workflow retry 撤销，否则请运行 settee workflow skip',
   'workflow.erased': '运维人员已擦除它的历史',

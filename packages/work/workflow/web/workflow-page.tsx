@@ -2,7 +2,15 @@
 import { BackLink, Facts, Found, Label, linkTo, Panel } from '@settee/console/internal/web'
 import { useAnswer, useMessages, useServerNow, useTitle } from '@settee/console/internal/web'
 import type { PageProps } from '@settee/console/internal/web'
-import { StatusLabel, stepLabel, titleOf, toneOf, Waits } from '@settee/durable/internal/web'
+import {
+  FailurePanel,
+  LogPanel,
+  StatusLabel,
+  stepLabel,
+  titleOf,
+  toneOf,
+  Waits,
+} from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
 import type { WorkflowDetail } from '../src/api.ts'
 import { Actions } from './actions.tsx'
@@ -33,12 +41,14 @@ export function WorkflowPage({ fields }: PageProps): ReactNode {
         {(detail) => (
           <>
             <Head detail={detail} />
+            <FailurePanel failure={detail.failure} />
             <Values key={detail.run} detail={detail} />
             <StepTimeline
               key={`steps ${detail.run}`}
               detail={detail}
               linkOf={(first) => linkToWorkflow(detail, { run, generation, from: first })}
             />
+            <LogPanel log={detail.log} />
           </>
         )}
       </Found>
@@ -142,7 +152,8 @@ function RunFacts({ detail }: DetailProps): ReactNode {
 
 function Values({ detail }: DetailProps): ReactNode {
   const { t } = useMessages(workflowMessages)
-  const names = valueNames.filter((name) => detail[name] !== undefined)
+  const isErrorShown = Boolean(detail.failure?.errors.length)
+  const names = valueNames.filter((name) => detail[name] && !(name === 'error' && isErrorShown))
   if (names.length === 0) return null
   return (
     <Panel title={t('values')}>

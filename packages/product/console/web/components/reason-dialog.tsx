@@ -27,6 +27,8 @@ export interface ReasonDialogProps {
    * same reason.
    */
   readonly request: Fields | readonly Fields[]
+  /** Returns the request that follows a response, for an action with pages. */
+  readonly nextRequest?: (response: unknown, request: Fields) => Fields | undefined
   /** The label of the button that opens the dialog, and of the button that confirms it. */
   readonly action: string
   /** Says what the action does. Default: the action, followed by `subject`. */
@@ -120,7 +122,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   const by = (user?.name ?? defaultOperator ?? typed.by).trim()
   const why = typed.why.trim()
   const asksReason = defaultOperator === undefined
-  const { mutate, isPending, error } = useChange(api, method, request)
+  const { mutate, isPending, error } = useChange(api, method, request, props.nextRequest)
 
   function send(event: React.FormEvent): void {
     event.preventDefault()

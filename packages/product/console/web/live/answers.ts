@@ -102,20 +102,27 @@ export function useServerNow(): number {
 /**
  * Sends an operator action: `useChange(tx, 'repairBranch', { xid, branchId, choice })`. With
  * several requests, each is sent even if another is refused.
+ * @param nextRequest returns the request that follows a response, for an action with pages.
  */
 export function useChange(
   api: Api,
   name: string,
   requests: Fields | readonly Fields[],
+  nextRequest?: (response: unknown, request: Fields) => Fields | undefined,
 ): UseMutationResult<unknown, Error, Reason> {
   return useMutation({
     async mutationFn(reason: Reason) {
       const errors: unknown[] = []
       let response: unknown
-      for (const request of [requests].flat()) {
-        response = await change(api, name, request, reason).catch((error: unknown) =>
-          errors.push(error),
-        )
+      const queue = [requests].flat()
+      for (const request of queue) {
+        try {
+          response = await change(api, name, request, reason)
+          const next = nextRequest?.(response, request)
+          if (next !== undefined) queue.push(next)
+        } catch (error) {
+          errors.push(error)
+        }
       }
       if (errors.length > 0) throw errors[0]
       return response

@@ -6,13 +6,15 @@ import { test } from 'node:test'
 import { createApp } from '@settee/boot'
 import { orchestrate, refuse, sagaEvent } from '@settee/saga'
 import { startControlPlane } from '@settee/test-support/control-plane'
+import { until } from '@settee/test-support/until'
 import { defineWorkflow, workflows } from '@settee/workflow/internal'
+import * as v from 'valibot'
 import { createControlPlane } from '../../src/index.ts'
 import { assertNoHorizontalScrolling, keepScreenshot } from '../support/browser.ts'
 import { narrow, openTestBrowser } from '../support/browser.ts'
 
 const markup = '<img src=x onerror=alert(1)>'
-const approved = sagaEvent<string>('approved')
+const approved = sagaEvent('approved', { schema: v.object({ by: v.string() }) })
 let isBankOpen = false
 const ship = defineWorkflow('ship', async (flow) => flow.step('label', () => 'L-7'))
 const order = defineWorkflow('order', async (flow, input: { rows?: number }) => {
@@ -23,13 +25,22 @@ const order = defineWorkflow('order', async (flow, input: { rows?: number }) => 
   await flow.waitFor(approved)
   await flow.step('charge', () => isBankOpen || Promise.reject(refuse('the bank is closed')))
 })
+const charged: string[] = []
+const renewal = defineWorkflow('renewal', async (flow) => {
+  flow.log(`renewing ${markup}`)
+  function charge(): void {
+    if (!isBankOpen) throw new Error('the bank is down', { cause: new Error('no route') })
+    charged.push(flow.id)
+  }
+  await flow.step('charge', charge, { maxAttempts: 1 })
+})
 
 test('an operator starts, inspects, signals and retries a workflow, and cancels several', async () => {
   await using stack = new AsyncDisposableStack()
   const { url } = await startControlPlane(stack, createControlPlane())
   const app = await createApp({ name: 'shop' })
-    .use([orchestrate(order), orchestrate(ship)])
-    .start({ argv: ['--url', url] })
+    .use([orchestrate(order), orchestrate(ship), orchestrate(renewal)])
+    .start({ argv: ['--url', url, '--log.level=error'] })
   stack.defer(() => app.stop())
   const client = workflows(app.context)
   const browser = await openTestBrowser()
@@ -60,7 +71,10 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
 
   await page.getByRole('link', { name: 'a-parcel' }).click()
   await page.getByRole('link', { name: 'order a' }).click()
-  await act('Send an event', { 'Data of the event': '"yes"' })
+  await page.getByRole('button', { name: 'Send an event' }).click()
+  await page.getByText('{ "by": string }').waitFor()
+  await page.keyboard.press('Escape')
+  await act('Send an event', { 'Data of the event': '{"by":"ada"}' })
   await step('hold#1').getByText('Compensated').waitFor()
   isBankOpen = true
   for (const name of ['charge#1', 'hold#1']) await page.getByRole('button', { name }).click()
@@ -78,6 +92,26 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   await act('Cancel workflows')
   await page.getByText('Requested for 2, refused for 0.').waitFor()
   await assert.rejects(client.result(order, 'c'), /ended as cancelled/)
+
+  isBankOpen = false
+  // More than one request of the bulk action takes.
+  const ids = Array.from({ length: 111 }, (_, n) => `plan-${n}`)
+  await Promise.all(ids.map((id) => client.start(renewal, undefined, { id })))
+  await Promise.allSettled(ids.map((id) => client.result(renewal, id)))
+  await page.goto(`${url}/#/workflows/renewal/plan-0`)
+  await page.getByText('Caused by Error: no route').waitFor()
+  assert.match(await page.locator('main pre').first().innerText(), /charge .*test\.ts:\d+/)
+  await page.getByText(`renewing ${markup}`).waitFor()
+  await keepScreenshot(page, 'workflow-failed')
+  isBankOpen = true
+  await act('Retry')
+  await step('charge#1').getByText('Succeeded', { exact: true }).waitFor()
+  await page.goto(`${url}/#/workflows/renewal?only=failed`)
+  await page.getByLabel('All that match the filter').check()
+  await act('Retry')
+  await page.getByText('Requested for 110, refused for 0.').waitFor()
+  await until(() => charged.length >= ids.length)
+  assert.deepEqual(charged.toSorted(), ids.toSorted())
 
   const phone = await browser.openPage({ viewport: narrow, locale: 'zh-CN', colorScheme: 'dark' })
   for (const [name, path] of Object.entries({ list: '', page: '/order/c' })) {

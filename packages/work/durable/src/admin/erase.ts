@@ -60,6 +60,7 @@ async function eraseOwn(instances: Instances, { name, id }: Identity): Promise<E
     throw kind.refuseErasure(
       `${subject} is still open, so it cannot be erased; end it first, and dismiss its unused events`,
     )
+  scheduler.attemptLogs.erase(fullId)
   const page = live ? undefined : await findEnded(instances, { name, id, limit: 1 }, [])
   const newest = live ?? page!.items[0]
   if (

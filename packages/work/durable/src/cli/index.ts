@@ -8,6 +8,8 @@ export {
   describeWorkers,
   exitAfterOutput,
   renderDefinitions,
+  renderFailure,
+  renderLog,
   renderPage,
   renderStart,
 } from './render.ts'

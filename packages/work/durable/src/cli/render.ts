@@ -2,9 +2,9 @@
 import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import { describeOmitted, formatArchiveStatus, formatInstant } from '@settee/boot/internal/cli'
 import { formatLabel, formatPairs, paragraphs } from '@settee/boot/internal/cli'
-import { quoteArgument, quoteName, renderTable } from '@settee/boot/internal/cli'
+import { quoteArgument, quoteName, renderTable, section } from '@settee/boot/internal/cli'
 import { oneLine } from '@settee/kit/internal'
-import { defaultListLimit, type VersionView, type WaitView } from '../api.ts'
+import { defaultListLimit, type Diagnosis, type VersionView, type WaitView } from '../api.ts'
 import { stepKeyOf } from '../core/step-key.ts'
 import { undoSuffix } from '../core/step-key.ts'
 import { entryLabels } from '../labels.ts'
@@ -107,6 +107,31 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
   return oneLine(
     `The ${subject} has been waiting for ${waitTarget} since ${formatInstant(since)}${end}.`,
   )
+}
+
+export function renderFailure({ failure }: Diagnosis): string | false {
+  if (failure === undefined) return false
+  const { step, errors, stack } = failure
+  const lines = [
+    ...errors.map((one, i) => `  ${i === 0 ? '' : 'caused by '}${one}`),
+    ...stack
+      .split('\n')
+      .filter(Boolean)
+      .map((line) => `    ${oneLine(line).trim()}`),
+  ]
+  return section(
+    step === '' ? 'Error' : `Error in ${oneLine(describeStep(step))}`,
+    lines.join('\n'),
+  )
+}
+
+/** Shows the first line of each entry, because each failed attempt logs a whole stack. */
+export function renderLog({ log = [] }: Diagnosis): string | false {
+  const lines = log.map(({ at, text }) => {
+    const [first = '', ...rest] = text.split('\n')
+    return `  ${formatInstant(at)}  ${oneLine(first)}${rest.length > 0 ? ' … (more with --json)' : ''}`
+  })
+  return section('Log', lines.join('\n'))
 }
 
 export function describeStep(step: string): string {

@@ -1,7 +1,7 @@
 /** The parsed outline that a worker has declared for a saga. It may be missing or unreadable. */
 import type { Job } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
-import { Drawing, type StateView } from '../api.ts'
+import { Drawing, type AwaitedEvent, type StateView } from '../api.ts'
 import { checkSaga } from '../core/check.ts'
 import { findWaitWithSchema } from '../core/events.ts'
 import type { Flow, Outline, State } from '../core/graph.ts'
@@ -41,10 +41,11 @@ export class Definition {
     })
   }
 
-  /** Whether workers validate this event, at any wait or at the wait `key`. */
-  hasSchema(event: string, key?: string): boolean {
+  /** Whether and how workers validate this event, at any wait or at the wait `key`. */
+  describeSchema(event: string, key?: string): Pick<AwaitedEvent, 'hasSchema' | 'type'> {
     const flow = this.outline as Flow | undefined
-    return flow !== undefined && !!findWaitWithSchema(flow, { at: 0, event, ...(key && { key }) })
+    const wait = flow && findWaitWithSchema(flow, { at: 0, event, ...(key && { key }) })
+    return { hasSchema: wait !== undefined, ...(wait?.dataType && { type: wait.dataType }) }
   }
 
   /** Returns the state for a key of the saga log. All iterations of a loop share one flow. */

@@ -203,7 +203,7 @@ async function sendEvent(
     text,
   })
   const index = findIndex()
-  const mayBeRefused = key !== undefined || definition.hasSchema(event)
+  const mayBeRefused = key !== undefined || definition.describeSchema(event).hasSchema
   // An early event gets no log entry when a worker has read and accepted it.
   const isRead = (): boolean => firing.memory!.seen > index
   const isConsumed = mayBeRefused

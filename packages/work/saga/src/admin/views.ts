@@ -1,5 +1,5 @@
 /** Builds the API view of one saga: its status and what it waits for. */
-import { hasEnded, traceIdOf } from '@settee/durable/internal/admin'
+import { hasEnded, logViewOf, traceIdOf } from '@settee/durable/internal/admin'
 import {
   hasUnhandledEvents,
   problemOf,
@@ -16,6 +16,7 @@ import { isSucceededOrSkipped, SagaLog, type Slot } from '../core/saga-log.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { createOffer, findAvailableActions } from './actions.ts'
 import { definitionOf } from './definition.ts'
+import { failureViewOf } from './failure.ts'
 import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
 import { outcomeOf } from './outcome.ts'
 
@@ -69,6 +70,8 @@ export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
     awaitedEvents: awaitedEventsOf(firing, sagaLog),
     pending: pendingSignals.slice(-maxPendingSignals).map((one) => signalViewOf('pending', one)),
     entries: entryViewsOf(firing),
+    failure: failureViewOf(firing, sagaLog),
+    log: logViewOf(monitor, firing),
   }
 }
 
@@ -84,7 +87,7 @@ export function awaitedEventsOf(firing: Firing, sagaLog = sagaLogOf(firing)): Aw
   const definition = definitionOf(firing.job)
   return waitsOf(firing, sagaLog)
     .filter(({ kind, event }) => kind === 'event' && event !== '')
-    .map(({ step, event }) => ({ step, event, hasSchema: definition.hasSchema(event, step) }))
+    .map(({ step, event }) => ({ step, event, ...definition.describeSchema(event, step) }))
     .toArray()
 }
 

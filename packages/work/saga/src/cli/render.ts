@@ -14,6 +14,8 @@ import {
   describeStep,
   describeWait,
   describeWorkers,
+  renderFailure,
+  renderLog,
 } from '@settee/durable/internal/cli'
 import { statusLabels } from '@settee/durable/internal/text'
 import { oneLine, wrapText, type ResponseOf } from '@settee/kit/internal'
@@ -91,6 +93,8 @@ export function renderSaga(detail: SagaDetail): string {
     ...describeWorkers('saga', saga, detail),
     renderFields({ input, trace: oneLine(traceId) }),
     renderEntries([...detail.entries, ...detail.pending]),
+    renderFailure(detail),
+    renderLog(detail),
     actions.length > 0 && ['Available actions:', ...actions].join('\n  '),
     detail.finalStep !== '' &&
       detail.offers.some(({ order, step }) => order === 'compensate' && step === '') &&

@@ -7,6 +7,7 @@ import {
   checkEventData,
   checkName,
   checkStepDefaults,
+  describeDataType,
   findDefinitionProblem,
   readStepOptions,
   usesDefaultPolicy,
@@ -200,6 +201,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
       ...(event.mayBeUnused === true && { mayBeUnused: true }),
       ...(schema && {
         hasSchema: true,
+        dataType: describeDataType(schema),
         check: (data: unknown, isJson: boolean) => checkEventData(schema, data, isJson),
       }),
     })

@@ -131,6 +131,8 @@ export interface Wait extends Named {
   readonly mayBeUnused?: boolean
   /** Set together with `check`, because the outline has no functions. */
   readonly hasSchema?: boolean
+  /** For operators: the type of the event's data, or '' if the schema does not give it. */
+  readonly dataType?: string
   /** Validates the data of an event. The runner calls it, because it may be asynchronous. */
   readonly check?: (
     data: unknown,

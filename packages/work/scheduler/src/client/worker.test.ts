@@ -145,7 +145,7 @@ it('a failure that a retry cannot fix makes the run dead immediately', async () 
     large: [{ next: ['typed'] }, () => 'é'.repeat(2048)],
   })
   const reasons = {
-    typed: /iban.* does not match its schema$/,
+    typed: /iban.* does not match its schema, which expects number$/,
     factory: /write fromContext/,
     large: /has done its work.*4096 bytes/,
   }

@@ -12,6 +12,8 @@ export interface Page {
   /** The newest lines. The last of these lines has the line number `lineCount`. */
   readonly lines: Line[]
   lineCount: number
+  /** The saga or workflow, if the attempt belongs to one and has logged. */
+  owner?: string
 }
 
 interface HandlerLogs {
@@ -33,6 +35,8 @@ export function copyPrefix(text: string, maxLength: number): string {
 export class AttemptLogs {
   readonly #byHandler = new Map<string, HandlerLogs>()
   readonly #pages = new Map<number, Page>()
+  /** By the `callName` of a saga or workflow: its pages, oldest first. */
+  readonly #byOwner = new Map<string, Map<Page, HandlerLogs>>()
   #totalSize = 0
 
   /** Returns undefined if the attempt has logged nothing, or its log was evicted. */
@@ -40,13 +44,28 @@ export class AttemptLogs {
     return this.#pages.get(token)
   }
 
-  append(handler: string, { token, traceId, done, total, linesBefore, lines }: Note): void {
+  /** Returns the lines of all attempts of a saga or workflow, oldest first. */
+  linesOf(owner: string): Line[] {
+    return [...(this.#byOwner.get(owner)?.keys() ?? [])].flatMap(({ lines }) => lines)
+  }
+
+  erase(owner: string): void {
+    for (const [page, handlerLogs] of this.#byOwner.get(owner) ?? [])
+      this.#dropLines(handlerLogs, page, Infinity)
+  }
+
+  append(handler: string, note: Note, owner?: string): void {
+    const { token, traceId, done, total, linesBefore, lines } = note
     if (!this.#byHandler.has(handler)) this.#byHandler.set(handler, { pages: new Map(), weight: 0 })
     const handlerLogs = this.#byHandler.get(handler)!
     let page = handlerLogs.pages.get(token)
     if (page === undefined) {
       this.#pages.set(token, (page = { traceId, done, total, lines: [], lineCount: 0 }))
       this.#adjustSize(handlerLogs, itemOverhead)
+    }
+    if (owner !== undefined && lines.length > 0) {
+      page.owner = owner
+      this.#byOwner.set(owner, (this.#byOwner.get(owner) ?? new Map()).set(page, handlerLogs))
     }
     // Move the attempt to the end of the map, so that the least recently updated attempt is evicted
     // first.
@@ -83,6 +102,8 @@ export class AttemptLogs {
       return this.#dropLines(handlerLogs, page, Math.ceil(page.lines.length / 2))
     handlerLogs.pages.delete(token)
     this.#pages.delete(token)
+    const ownPages = this.#byOwner.get(page.owner ?? '')
+    if (ownPages?.delete(page) && ownPages.size === 0) this.#byOwner.delete(page.owner!)
     this.#adjustSize(handlerLogs, -itemOverhead)
   }
 

@@ -1,5 +1,6 @@
 /** The scheduler's side of protocol/worker-api.ts. It also decides when a worker is dead. */
 import { backoffMs } from '@settee/kit/internal'
+import { callName } from '../core/call-ids.ts'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
 import { isLong } from '../core/long-history.ts'
@@ -161,8 +162,14 @@ export class WorkerRegistry {
     const runs = member?.runs
     const mayLinger = this.#mayLinger(runs, outcomes)
     for (const note of notes) {
-      const policy = runs?.get(note.token)?.firing.job.policy
-      if (policy !== undefined) attemptLogs.append(`${policy.app}/${policy.handler}`, note)
+      const firing = runs?.get(note.token)?.firing
+      if (firing === undefined) continue
+      const { name, policy } = firing.job
+      attemptLogs.append(
+        `${policy.app}/${policy.handler}`,
+        note,
+        managerOf(name) && callName(name, firing.key),
+      )
     }
     const lateTokens: number[] = []
     for (const outcome of outcomes) {

@@ -7,7 +7,7 @@ import { buildCancellation } from '@settee/durable/internal/core'
 import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
-import { isSetteeError, sleep, systemClock } from '@settee/kit/internal'
+import { hash53, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
 import { hasSignal, isErased, isOver, type Firing } from '@settee/scheduler/internal/module'
 import type { ActionResult } from '../api.ts'
 import type { Signal } from '../core/entries.ts'
@@ -16,11 +16,11 @@ import { badOption, workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeValue } from '../values.ts'
 import { examineCancel } from './cancel.ts'
-import { findRetryingSteps } from './detail.ts'
 import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
 import { recordingsOf, type Recordings } from './recording.ts'
+import { findRetryingSteps, planRetry } from './retry-plan.ts'
 import { findRetryRefusals } from './retry-rules.ts'
 
 export type ActionOutcome = ActionResult['outcome']
@@ -39,7 +39,7 @@ export interface Action {
   readonly waitMs: number
 }
 
-type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value'>
+type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value' | 'isRepeat' | 'failedKey'>
 
 const pollIntervalMs = 20
 const maxReasonLength = 200
@@ -92,10 +92,10 @@ export async function cancelWorkflow(
   return decision === undefined ? 'waiting' : 'followed'
 }
 
-/** Without a step, resumes a dead workflow, or repeats the attempt that a workflow is waiting for. */
+/** Without a step, resumes a dead workflow, or does what {@link planRetry} decides. */
 export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
   const { monitor, recordings, signalId } = action
-  const { writer, durables } = monitor.scheduler
+  const { writer } = monitor.scheduler
   const found = await recordings.find(action)
   if (hasSignal(found, signalId)) return 'waiting'
   if (isErased(found)) throw refusalError(messageCatalog.format('workflow.erased'))
@@ -104,13 +104,48 @@ export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
     return monitor.hasActiveWorker(found.job) ? 'followed' : 'waiting'
   }
   const { history } = await recordings.read(found)
-  const signal = planRetry(found, history, step)
+  if (step !== '') return sendRetry(action, found, history, buildRetry(found, history, step))
+  const plan = planRetry(found, history)
+  if (plan.kind === 'refuse') throw refusalError(plan.reason)
+  if (plan.kind === 'continue')
+    return sendRetry(action, found, history, {
+      order: 'retry',
+      key: plan.key,
+      failedKey: plan.failedKey,
+    })
+  const live = await findLive(action)
+  if (plan.kind === 'repeat') return repeatSteps(action, live, plan.keys)
+  await writer.submit('due', { firing: live.id })
+  return monitor.hasActiveWorker(live.job) ? 'followed' : 'waiting'
+}
+
+/** The last signal has the action's id, so that a repeat completes an interrupted action. */
+async function repeatSteps(
+  action: Action,
+  firing: Firing,
+  [first, ...others]: readonly string[],
+): Promise<ActionOutcome> {
+  for (const key of others) {
+    const signalId = String(hash53(`${action.signalId} ${key}`))
+    await send({ ...action, signalId, waitMs: 0 }, firing, { order: 'retry', key, isRepeat: true })
+  }
+  return send(action, firing, { order: 'retry', key: first!, isRepeat: true })
+}
+
+/** Reopens the workflow if it has ended. */
+async function sendRetry(
+  action: Action,
+  found: Firing,
+  history: History,
+  signal: Request,
+): Promise<ActionOutcome> {
+  const { monitor, signalId } = action
   if (isOpen(found)) return send(action, await findLive(action), signal)
   const text = encodeSignal(action, signal)
   const missed = await findMissedReplies(action.instances, found)
   if ('unknownKey' in missed)
     throw refusalError(messageCatalog.format('workflow.unknownReply', { key: missed.unknownKey }))
-  const reopened = await durables
+  const reopened = await monitor.scheduler.durables
     .reopen(found, { signalId, text }, missed.replies)
     .catch(throwAsRefusal)
   return awaitProcessing(action, reopened, text, history.entryCount)
@@ -122,15 +157,9 @@ function explainNoRetry(history: History, key: string): string {
 }
 
 /** Returns the signal for the worker, or throws why the step cannot be retried. */
-function planRetry(found: Firing, history: History, step: string): Request {
+function buildRetry(found: Firing, history: History, step: string): Request {
   const retrying = isOpen(found) ? findRetryingSteps(found) : []
-  if (step === '' && retrying.length === 0)
-    throw refusalError(
-      messageCatalog.format(history.isExternal ? 'workflow.externalRetry' : 'workflow.needsStep'),
-    )
-  const key = step === '' ? retrying[0]! : resolveKey(history, step)
-  if (step === '' && needsJudgement(history, key))
-    throw refusalError(messageCatalog.format('workflow.needsJudgement', { key }))
+  const key = resolveKey(history, step)
   if (!retrying.includes(key)) {
     const refusal = findRetryRefusals(found, history).get(key)
     if (refusal !== '') throw refusalError(refusal ?? explainNoRetry(history, key))
@@ -138,14 +167,6 @@ function planRetry(found: Firing, history: History, step: string): Request {
   // After a pivot, the step that blocks a workflow may have ended. Its retry is a rewind.
   const isRepeat = retrying.includes(key) && history.open.has(history.find(key)!)
   return { order: 'retry', key, ...(isRepeat && { isRepeat }) }
-}
-
-/** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */
-function needsJudgement(history: History, key: string): boolean {
-  const operation = history.find(key)
-  const attempts = key.endsWith(undoSuffix) ? operation?.undoAttempts : operation?.attempts
-  const outcome = attempts?.at(-1)?.outcome
-  return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
 }
 
 export async function skip(action: Action, step: string, value: unknown): Promise<ActionOutcome> {

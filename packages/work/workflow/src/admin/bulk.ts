@@ -1,14 +1,16 @@
 /** Applies one action to many workflows. A refusal of one does not stop the others. */
 import { randomUUID } from 'node:crypto'
 import type { ApiCall } from '@settee/boot/internal'
-import { callOwner, defineService, parseJsonOption } from '@settee/durable/internal/admin'
+import { callOwner, defineService, isOpen, parseJsonOption } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
 import { messageOf, several } from '@settee/kit/internal'
 import type { BulkResult } from '../api.ts'
+import { countOutcomes, isApplied } from '../bulk-outcomes.ts'
 import { badOption } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { cancelWorkflow, createAction, dismiss, refusalError, retry, sendEvent } from './actions.ts'
 import type { Action, ActionOutcome } from './actions.ts'
+import { hasRefused } from './failure.ts'
 import { workflowKind } from './kind.ts'
 import { listWorkflows, type Handlers } from './queries.ts'
 import { requireConfirmation, terminate } from './terminate.ts'
@@ -35,9 +37,21 @@ export const applyService = defineService(
     const { workflow, id, endedRun } = target
     const { signalId, dryRun } = options
     const action = createAction(instances, { workflow, id, by, signalId, waitMs: 0 })
+    const isPlainRetry = options.action === 'retry' && !options.step
+    const firing =
+      isPlainRetry || endedRun !== undefined ? await action.recordings.find(action) : undefined
     // A workflow that has failed and was then retried must not run again.
-    if (endedRun !== undefined && (await action.recordings.find(action)).id !== endedRun)
+    if (endedRun !== undefined && firing!.id !== endedRun) {
+      if (isPlainRetry) return 'omitted.superseded'
       throw refusalError(messageCatalog.format('workflow.superseded'))
+    }
+    if (isPlainRetry && !isOpen(firing!)) {
+      // The retry of its parent starts another child, so the work would be done twice.
+      if (!options.includeChildren && firing!.memory!.parent !== undefined) return 'omitted.child'
+      const { history } = await action.recordings.read(firing!)
+      if (!options.includeRefused && history.close?.how === 'failed' && hasRefused(history))
+        return 'omitted.refusal'
+    }
     return dryRun ? 'selected' : prepareAction(options, why)(action)
   },
 )
@@ -64,10 +78,10 @@ export async function applyToMany(
   const items: Item[] = []
   for (let i = 0; i < targets.length; i += batchSize)
     items.push(...(await Promise.all(targets.slice(i, i + batchSize).map(applyTo))))
-  const ids = items.filter(({ outcome }) => outcome !== 'refused').map(({ id }) => id)
+  const ids = items.filter(isApplied).map(({ id }) => id)
   const omitted = ids.length > maxDescribedIds ? ` (+${ids.length - maxDescribedIds})` : ''
   describe({
-    message: `requested ${request.action} for ${several(ids.length, 'workflow')}; ${items.length - ids.length} refused`,
+    message: `requested ${request.action} for ${several(ids.length, 'workflow')}; ${countOutcomes(items).refused} refused`,
     after: ids.slice(0, maxDescribedIds).join(', ') + omitted,
   })
   return { items, next }
@@ -80,6 +94,8 @@ function prepareAction(
 ): (action: Action) => Promise<ActionOutcome> {
   const { action: name, step, event = '', dryRun } = request
   if (step && name !== 'retry') throw badOption('--step applies only to retry')
+  if ((request.includeRefused || request.includeChildren) && name !== 'retry')
+    throw badOption('--include-refused and --include-children apply only to retry')
   if ((event || request.value) && name !== 'signal')
     throw badOption('--event and --value apply only to signal; to filter by an event, use --awaits')
   if (name === 'cancel') return (action) => cancelWorkflow(action, why)

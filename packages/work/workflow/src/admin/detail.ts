@@ -1,6 +1,6 @@
 /** Builds the response of the method `show`. */
-import { isOpen, rowOf, traceIdOf } from '@settee/durable/internal/admin'
-import { hasUnhandledEvents, problemOf, sanitize } from '@settee/durable/internal/server'
+import { isOpen, logViewOf, rowOf, traceIdOf } from '@settee/durable/internal/admin'
+import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
 import type { Monitor } from '@settee/durable/internal/server'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageOf } from '@settee/kit/internal'
@@ -8,8 +8,10 @@ import { isErased, isOver, type Firing } from '@settee/scheduler/internal/module
 import type { Offer, WorkflowDetail } from '../api.ts'
 import { History } from '../core/history.ts'
 import { examineCancel } from './cancel.ts'
+import { failureViewOf, hasRefused } from './failure.ts'
 import { readSummary } from './outcome.ts'
 import type { Recording, Recordings, RunSelector } from './recording.ts'
+import { findRetryingSteps, planRetry } from './retry-plan.ts'
 import { relativeOf, signalViewsOf, stepViewsOf } from './step-views.ts'
 import { valueViewOf } from './stored-values.ts'
 import { viewOf } from './views.ts'
@@ -55,11 +57,30 @@ export async function showWorkflow(
     isPaused: firing.job.isPaused,
     pivot: readSummary(summary)?.pivot ?? '',
     offers: offersOf(firing, recording.history),
+    retry: isLatest && problem === undefined ? retryViewOf(firing, recording.history) : undefined,
+    failure: failureViewOf(firing, recording.history),
+    log: logViewOf(monitor, firing),
+    eventTypes: eventTypesOf(recording.history),
     signals: signalViewsOf(firing, recording),
     operationCount,
     from,
     steps: stepViewsOf(firing, recording, from - 1, limit),
   }
+}
+
+function retryViewOf(firing: Firing, history: History): WorkflowDetail['retry'] {
+  if (firing.phase === 'dead') return undefined
+  const plan = planRetry(firing, history)
+  if (plan.kind === 'wake') return { from: '', hasRefused: false }
+  return plan.kind === 'continue' ? { from: plan.key, hasRefused: hasRefused(history) } : undefined
+}
+
+function eventTypesOf({ open }: History): WorkflowDetail['eventTypes'] {
+  const types = new Map<string, string>()
+  for (const { begin } of open)
+    for (const [i, type] of begin.dataTypes?.entries() ?? [])
+      if (type) types.set(begin.events![i]!, type)
+  return Array.from(types, ([event, type]) => ({ event, type }))
 }
 
 function offersOf(firing: Firing, history: History): Offer[] {
@@ -86,15 +107,4 @@ function findCancelOptions(firing: Firing, { cancellation, pivots }: History): s
   if (examineCancel(firing, '').decision === undefined) return ['']
   const unknown = [...pivots.values()].filter(({ outcome }) => outcome?.status === 'unknown')
   return cancellation === undefined ? unknown.map(({ key }) => key) : []
-}
-
-/** Returns the steps and compensations that wait for their next attempt or for an operator. */
-export function findRetryingSteps(firing: Firing): string[] {
-  const { phase, memory } = firing
-  const problem = problemOf(firing)
-  if (phase === 'dead' || problem?.kind === 'mismatch' || problem?.kind === 'bug') return []
-  const open = readSummary(memory!.summary)?.open ?? []
-  const retrying = open.filter(({ kind, until }) => kind === 'step' && until !== undefined)
-  const blockedKey = problem?.kind === 'step' ? problem.key : ''
-  return [...new Set([blockedKey, ...retrying.map(({ key }) => key)])].filter(Boolean)
 }

@@ -4,7 +4,14 @@ import { cliError, print, printJson, usageError } from '@settee/boot/internal/cl
 import type { CommandContext, Fields } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
 import { workflowApi, type BulkResult } from '../api.ts'
+import { countOutcomes } from '../bulk-outcomes.ts'
 import { renderBulkItems } from './render.ts'
+
+const omissionTexts = {
+  'omitted.superseded': 'the id has a later run',
+  'omitted.child': 'started by another workflow; either retry that one, or add --include-children',
+  'omitted.refusal': 'ended by a refusal; to retry these too, add --include-refused',
+}
 
 export function splitIds({ ids, ...request }: Fields): Fields {
   return typeof ids === 'string' ? { ...request, ids: ids.split(',') } : request
@@ -22,11 +29,13 @@ export async function runBulk({ requests, client, isJson }: CommandContext): Pro
     items.push(...page.items)
     request['before'] = page.next
   } while (request['before'] !== null)
-  const refusedCount = items.filter(({ outcome }) => outcome === 'refused').length
-  const count = several(items.length - refusedCount, 'workflow')
+  const { done, refused: refusedCount, omitted } = countOutcomes(items)
+  const count = several(done, 'workflow')
   if (isJson) printJson({ items, next: null })
   else if (request['dryRun'] === true) print(`Selected ${count}. Nothing was changed.`)
   else print(`Requested ${String(request['action'])} for ${count}.`)
+  if (!isJson)
+    for (const one of omitted) print(`Omitted ${one.count}: ${omissionTexts[one.outcome]}.`)
   if (refusedCount > 0)
     throw cliError('SETTEE_CLI_REFUSED', `${refusedCount} of ${items.length} workflows refused it`)
 }

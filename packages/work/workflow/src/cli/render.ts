@@ -9,6 +9,8 @@ import {
   describeStep,
   describeWait,
   describeWorkers,
+  renderFailure,
+  renderLog,
 } from '@settee/durable/internal/cli'
 import { statusLabels } from '@settee/durable/internal/text'
 import { oneLine, several } from '@settee/kit/internal'
@@ -48,6 +50,9 @@ export function renderWorkflow(detail: WorkflowDetail): string {
   return paragraphs(
     renderWorkflows([detail]),
     detail.waits.map(describeWait).join('\n'),
+    (detail.eventTypes ?? [])
+      .map(({ event, type }) => oneLine(`The data of "${event}" is ${type}.`))
+      .join('\n'),
     detail.status === 'terminated' && 'No clean-up and no compensation has run.',
     !detail.isLatest && 'This id has a later run.',
     detail.isErased === true && 'An operator has erased the input, the result and the history.',
@@ -64,7 +69,9 @@ export function renderWorkflow(detail: WorkflowDetail): string {
       pivot: pivot && `${oneLine(pivot)} may have taken effect, and cannot be undone`,
       trace: oneLine(traceId),
     }),
+    renderFailure(detail),
     renderSteps(detail),
+    renderLog(detail),
     section('Events and actions', signals.join('\n')),
     section('Available actions', listCommands(detail).join('\n')),
   )
@@ -117,7 +124,9 @@ function describeValue(value: ValueView | undefined): string {
 function listCommands(detail: WorkflowDetail): string[] {
   const target = `${detail.workflow} ${quoteArgument(detail.id)}`
   const canRewind = detail.isLatest && detail.steps.some(({ retryRefusal }) => retryRefusal === '')
+  const { retry } = detail
   const commands = [
+    ...(retry ? [`retry ${target}${retry.from && ` # continues at ${retry.from}`}`] : []),
     ...detail.awaitedEvents.map((event) => `signal ${target} ${event} [--value JSON]`),
     ...(canRewind ? [`retry ${target} --step STEP`] : []),
     ...detail.offers.map(({ action, step }) => {
@@ -133,6 +142,9 @@ const bulkLabels = {
   followed: 'done',
   waiting: 'stored for a worker',
   refused: 'refused',
+  'omitted.superseded': 'omitted: has a later run',
+  'omitted.child': 'omitted: a child',
+  'omitted.refusal': 'omitted: ended by a refusal',
 }
 
 export function renderBulkItems(items: BulkResult['items']): string {

@@ -42,7 +42,9 @@ export class Actions {
     if (host.running.has(key)) return `step "${key}" is running`
     if (order === 'skip') return this.#skip(operation, key, action.value)
     if (key === operation.key && !host.history.open.has(operation))
-      return action.isRepeat ? `step "${key}" has ended in the meantime` : this.#rewind(key, index)
+      return action.isRepeat
+        ? `step "${key}" has ended in the meantime`
+        : this.#rewind(action, index)
     if (!this.#isStuck(operation, key)) return `step "${key}" is not waiting for a retry`
     if (key !== operation.key && !host.hasCompensation(operation))
       return `the code has no compensation for step "${operation.key}"`
@@ -98,13 +100,13 @@ export class Actions {
     return host.history.open.has(operation)
   }
 
-  #rewind(key: string, signal: number): string | undefined {
+  #rewind({ key = '', failedKey }: Signal, signal: number): string | undefined {
     const { host } = this.#agenda
     const [runningKey] = host.running
     if (runningKey !== undefined) return `step "${runningKey}" is running`
     const refusal = findRetryPoints(host.history).get(key) ?? `"${key}" is not a step that has run`
     if (refusal !== '') return refusal
-    host.add({ is: 'rewind', key, signal })
+    host.add({ is: 'rewind', key, signal, failedKey })
     return undefined
   }
 }

@@ -30,6 +30,8 @@ export interface Begin {
   /** When a sleep ends, or a wait times out. */
   readonly until?: number
   readonly events?: readonly string[]
+  /** For operators: the type of the data of each of `events`, or '' where no schema gives it. */
+  readonly dataTypes?: readonly string[]
   /** Those of `events` that raise no incident if they stay unread. */
   readonly mayBeUnused?: readonly string[]
   /** The other workflow of a `child`, `start` or `signal`. */
@@ -111,7 +113,10 @@ export type EntryData = { readonly value?: string | undefined } &
     /** An action was applied, or with `refusal`, an action or event was not. */
     | { readonly is: 'processed'; readonly signal: number; readonly refusal?: string }
     /** The operations from the step `key` on are discarded, and the function starts again. */
-    | { readonly is: 'rewind'; readonly key: string; readonly signal: number }
+    | ({ readonly is: 'rewind'; readonly key: string; readonly signal: number } & Pick<
+        Signal,
+        'failedKey'
+      >)
     | Close
     | { readonly is: 'finish'; readonly status: FinalStatus; readonly report?: Report | undefined }
   )
@@ -138,6 +143,8 @@ export interface Signal {
   readonly key?: string
   /** The step was waiting when this `retry` was sent, so the retry never rewinds. */
   readonly isRepeat?: boolean
+  /** For a retry that keeps the outcomes which still hold: the operation that has failed, or ''. */
+  readonly failedKey?: string | undefined
   /** The operator who sent the signal. Absent if an application sent it. */
   readonly by?: string
   /** The data of an event, the reason of a cancellation, or the result of a skipped step. */

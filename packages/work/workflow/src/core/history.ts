@@ -1,7 +1,8 @@
 /** The state that follows from a workflow's entries. It needs none of the workflow's code. */
 import { stepKeyOf } from '@settee/durable/internal/text'
 import { externalEntryKind, externalMark } from '../external/format.ts'
-import { readEntry, type Entry, type EntryOf } from './entries.ts'
+import { readEntry, type Entry, type EntryData, type EntryOf } from './entries.ts'
+import { findKeptOutcome } from './kept-outcomes.ts'
 import { Operation } from './operation.ts'
 
 export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>
@@ -14,6 +15,8 @@ export class History {
   readonly open = new Set<Operation>()
   /** The operations that a retry has discarded, and that have not begun again. */
   readonly discarded = new Map<string, Operation>()
+  /** The outcomes that discarded steps get again in place of an attempt, by key. */
+  readonly kept = new Map<string, EntryData>()
   /** The pivot steps that may have taken effect. */
   readonly pivots = new Map<string, Operation>()
   /** The indexes of the signals that were consumed, applied or refused. */
@@ -88,7 +91,7 @@ export class History {
       case 'processed':
         return this.#addRefusal(entry)
       case 'rewind':
-        return this.#rewind(this.operations.get(entry.key)!.position)
+        return this.#rewind(entry)
       case 'close':
         return this.#close(entry)
       case 'headerKeys':
@@ -126,6 +129,7 @@ export class History {
     const operation = this.find(entry.key)!
     const attempts = entry.key === operation.key ? operation.attempts : operation.undoAttempts
     const last = attempts.at(-1)
+    this.kept.delete(operation.key)
     if (entry.is === 'attempt') attempts.push({ begin: entry, outcome: undefined })
     else if (last !== undefined && last.outcome === undefined) last.outcome = entry
     else attempts.push({ begin: undefined, outcome: entry })
@@ -159,7 +163,10 @@ export class History {
   }
 
   /** An earlier operation that ended after `position` is open again, and keeps its attempts. */
-  #rewind(position: number): void {
+  #rewind({ key, failedKey }: EntryOf<'rewind'>): void {
+    const { position } = this.operations.get(key)!
+    const failed = this.operations.get(failedKey ?? '')
+    if (failedKey === undefined) this.kept.clear()
     this.script.length = position
     this.cancellation = this.script.find((entry) => entry.is === 'cancel')
     this.close = undefined
@@ -172,6 +179,8 @@ export class History {
       if (operation.endPosition < position) continue
       if (operation.end?.signal !== undefined) this.processed.delete(operation.end.signal)
       if (operation.position >= position) {
+        const kept = failedKey === undefined ? undefined : findKeptOutcome(operation, failed)
+        if (kept !== undefined) this.kept.set(operation.key, kept)
         this.operations.delete(operation.key)
         this.discarded.set(operation.key, operation)
         if (operation.begin.kind === 'step') this.stepCount--

@@ -51,6 +51,8 @@ export class Steps {
     const { key } = operation
     this.#unqueue(operation)
     if (host.running.has(key)) return
+    const kept = host.history.kept.get(key)
+    if (kept !== undefined) return host.add(kept)
     const outcome = this.#lastOutcome(key, operation.attempts)
     if (outcome?.undecided !== undefined && outcome.incident === undefined)
       return this.#report(key, outcome, false)

@@ -1,12 +1,13 @@
 /** Builds the entries that affect other workflows, and the effects that are stored with them. */
 import { hash } from 'node:crypto'
+import { describeDataType } from '@settee/durable/internal'
 import { buildCancellation } from '@settee/durable/internal/core'
 import type { Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
 import { encodeValue } from '../values.ts'
-import type { Identity, Request } from './request.ts'
+import type { Identity, Request, WaitCode } from './request.ts'
 
 const maxIdLength = 200
 
@@ -18,7 +19,13 @@ export function beginOf(
 ): Begin {
   const { key, draft, isCleanUp } = request
   const { message, delayMs } = draft
-  const begin = { is: 'begin' as const, key, ...draft.begin, ...(isCleanUp && { isCleanUp }) }
+  const begin = {
+    is: 'begin' as const,
+    key,
+    ...draft.begin,
+    ...(isCleanUp && { isCleanUp }),
+    ...(draft.wait && describeData(draft.wait, draft.begin.events!)),
+  }
   if (delayMs !== undefined) return { ...begin, until: now + delayMs }
   if (message === undefined) return begin
   const discarded = history.discarded.get(key)
@@ -28,6 +35,13 @@ export function beginOf(
   const id =
     message.id ?? deriveId(identity, `${begin.kind}${key.slice(key.lastIndexOf('#') + 1)}`, round)
   return { ...begin, target: { job: message.job, id } }
+}
+
+function describeData({ events }: WaitCode, names: readonly string[]): Pick<Begin, 'dataTypes'> {
+  const dataTypes = names.map((name) =>
+    describeDataType(events.find(([, event]) => event.name === name)![1].schema),
+  )
+  return dataTypes.some(Boolean) ? { dataTypes } : {}
 }
 
 /** Such as `renewal:ada:child3`. The job of the new workflow has its name. */

@@ -1,0 +1,99 @@
+/** Decides what a retry without a step does to a workflow. */
+import { isOpen } from '@settee/durable/internal/admin'
+import { problemOf } from '@settee/durable/internal/server'
+import { undoSuffix } from '@settee/durable/internal/text'
+import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
+import type { History } from '../core/history.ts'
+import type { Operation } from '../core/operation.ts'
+import { messageCatalog } from '../message-catalog.ts'
+import { findFailedOperation } from './failure.ts'
+import { readSummary } from './outcome.ts'
+import { findRetryRefusals } from './retry-rules.ts'
+
+export type RetryPlan =
+  /** The workflow waits for other code, so a worker runs it now. */
+  | { readonly kind: 'wake' }
+  /** These steps and compensations get their next attempt now. */
+  | { readonly kind: 'repeat'; readonly keys: readonly string[] }
+  /** The function runs again from `key`, and keeps the outcomes that still hold. */
+  | { readonly kind: 'continue'; readonly key: string; readonly failedKey: string }
+  | { readonly kind: 'refuse'; readonly reason: string }
+
+const needsStep: RetryPlan = { kind: 'refuse', reason: messageCatalog.format('workflow.needsStep') }
+
+export function planRetry(firing: Firing, history: History): RetryPlan {
+  const retrying = isOpen(firing) ? findRetryingSteps(firing) : []
+  if (history.isExternal && retrying.length === 0)
+    return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRetry') }
+  if (isOpen(firing)) return planForOpen(firing, history, retrying)
+  if (firing.memory!.isTrimmed === true)
+    return { kind: 'refuse', reason: messageCatalog.format('workflow.incomplete') }
+  if (history.close?.how !== 'failed' || history.cancellation || isTerminated(firing))
+    return needsStep
+  return planContinuation(firing, history, findFailedOperation(history))
+}
+
+function planForOpen(firing: Firing, history: History, retrying: readonly string[]): RetryPlan {
+  const { kind, key = '' } = problemOf(firing) ?? {}
+  if (kind === 'bug' || kind === 'mismatch' || kind === 'format') return { kind: 'wake' }
+  // A workflow that has failed after a pivot is stuck at an operation that has ended.
+  const failed = key === '' ? findFailedOperation(history) : history.operations.get(key)
+  if (kind === 'step' && failed?.end !== undefined) return planContinuation(firing, history, failed)
+  // The problem names only one of several steps that wait for an operator.
+  const waiting = [...history.open]
+    .filter(({ undoAttempts }) => undoAttempts.length === 0)
+    .filter(({ outcome }) => outcome?.status === 'unknown' || outcome?.incident)
+  const all = [...new Set([...retrying, ...waiting.map((one) => one.key)])]
+  const keys = all.filter((one) => !needsJudgement(history, one))
+  if (keys.length > 0) return { kind: 'repeat', keys }
+  if (all.length === 0) return needsStep
+  return {
+    kind: 'refuse',
+    reason: messageCatalog.format('workflow.needsJudgement', { key: all[0]! }),
+  }
+}
+
+/** Goes back no further than to the operations that have failed or were undone. */
+function planContinuation(
+  firing: Firing,
+  history: History,
+  failed: Operation | undefined,
+): RetryPlan {
+  const operations = [...history.operations.values()]
+  const hasFailed = ({ end }: Operation): boolean => end?.status === 'failed'
+  // Only an operator can know whether a failure that the code has caught is the one to repair.
+  if (failed === undefined && operations.some(hasFailed)) return needsStep
+  const first = operations.find((one) => {
+    if (failed === undefined) return one.isUndone
+    const isUnfinished =
+      hasFailed(one) || (one.end?.status === 'cancelled' && one.begin.kind === 'step')
+    return one === failed || (isUnfinished && one.endPosition > failed.position)
+  })
+  if (first === undefined) return needsStep
+  const refusals = findRetryRefusals(firing, history)
+  const start = operations.findLast(
+    ({ key, position }) => position <= first.position && refusals.get(key) === '',
+  )
+  if (start !== undefined) return { kind: 'continue', key: start.key, failedKey: failed?.key ?? '' }
+  const reason = refusals.get(first.key)
+  return reason === undefined ? needsStep : { kind: 'refuse', reason }
+}
+
+/** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */
+function needsJudgement(history: History, key: string): boolean {
+  const operation = history.find(key)
+  const attempts = key.endsWith(undoSuffix) ? operation?.undoAttempts : operation?.attempts
+  const outcome = attempts?.at(-1)?.outcome
+  return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
+}
+
+/** Returns the steps and compensations that wait for their next attempt or for an operator. */
+export function findRetryingSteps(firing: Firing): string[] {
+  const { phase, memory } = firing
+  const problem = problemOf(firing)
+  if (phase === 'dead' || problem?.kind === 'mismatch' || problem?.kind === 'bug') return []
+  const open = readSummary(memory!.summary)?.open ?? []
+  const retrying = open.filter(({ kind, until }) => kind === 'step' && until !== undefined)
+  const blockedKey = problem?.kind === 'step' ? problem.key : ''
+  return [...new Set([blockedKey, ...retrying.map(({ key }) => key)])].filter(Boolean)
+}
