@@ -42,3 +42,38 @@ export const cursorField = v.optional(
 )
 
 export const defaultListLimit = 50
+
+/** The reports about ended runs that have one cause, and so are one incident. */
+export const ReportView = v.object({
+  /** Of the saga or workflow. */
+  name: string,
+  group: string,
+  /** `failed`, `cleanUp`, `unreadError`, `leftEffect`, `missedTime` or `other`. */
+  kind: string,
+  count: number,
+  since: number,
+  why: string,
+  /** The oldest ones. */
+  ids: v.array(string),
+})
+export type ReportView = ShownBy<typeof ReportView>
+
+export const reportListFields = {
+  limit: v.optional(
+    v.pipe(requestFields.whole('Number of ids for each cause.'), v.maxValue(100_000)),
+    10,
+  ),
+}
+
+// A value that a script has left empty must not select all reports.
+export const reportSelectionFields = {
+  id: v.optional(
+    v.pipe(text('Only the reports with this id.', 400), v.nonEmpty('must not be empty')),
+  ),
+  group: v.optional(
+    v.pipe(
+      text('Only the reports of this group, which have one cause.'),
+      v.nonEmpty('must not be empty'),
+    ),
+  ),
+}

@@ -5,6 +5,9 @@ import {
   cursorField,
   defaultListLimit,
   diagnosisFields,
+  reportListFields,
+  reportSelectionFields,
+  ReportView,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -142,6 +145,8 @@ export const SagaDetail = v.object({
   input: string,
   /** Present if an operator has erased the input, the results and the messages. */
   isErased: v.optional(boolean),
+  /** Present while the id has a report, which `dismiss` ends. */
+  isReported: v.optional(boolean),
   traceId: string,
   workerCount: number,
   isPaused: boolean,
@@ -278,7 +283,7 @@ export const sagaApi = defineContract('settee.Saga', {
   }),
   dismiss: method({
     http: 'POST /sagas/:saga/:id/dismiss',
-    summary: 'Mark the unused events of a saga as handled.',
+    summary: 'Mark the unused events of a saga, or else its report, as handled.',
     request: v.strictObject(ofSaga),
     response: ActionResult,
   }),
@@ -286,6 +291,18 @@ export const sagaApi = defineContract('settee.Saga', {
     http: 'POST /definitions/:saga/dismiss',
     summary: 'Dismiss the unused events of all ended sagas with this name.',
     request: v.strictObject({ saga }),
+    response: v.object({ count: number }),
+  }),
+  reports: method({
+    http: 'GET /reports',
+    summary: 'List the failures of sagas that no operator has handled yet, by cause.',
+    request: v.strictObject(reportListFields),
+    response: v.array(ReportView),
+  }),
+  dismissReports: method({
+    http: 'POST /reports/:saga/dismiss',
+    summary: 'Mark the reported failures of all sagas with this name as handled.',
+    request: v.strictObject({ saga: text('Name of the saga.'), ...reportSelectionFields }),
     response: v.object({ count: number }),
   }),
   erase: method({

@@ -5,7 +5,12 @@ import {
   readTimeRange,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
-import { renderDefinitions, renderPage, renderStart } from '@settee/durable/internal/cli'
+import {
+  renderDefinitions,
+  renderPage,
+  renderStart,
+  reportCommands,
+} from '@settee/durable/internal/cli'
 import { several } from '@settee/kit/internal'
 import type { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
@@ -29,6 +34,7 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
     skip: { render: renderActionResult },
     dismiss: { render: renderActionResult },
     dismissEnded: { render: ({ count }) => `Dismissed the events of ${several(count, 'saga')}.` },
+    ...reportCommands,
     erase: {
       render: ({ isFound }, { saga, id }) =>
         formatErasure(`the input and results of ${saga} ${quoteArgument(id)}`, isFound),

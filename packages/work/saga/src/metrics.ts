@@ -25,6 +25,10 @@ export const metrics = defineMetrics({
     type: 'gauge',
     summary: 'Number of sagas that workers have failed to run too often.',
   },
+  settee_saga_reported: {
+    type: 'gauge',
+    summary: 'Number of reported failures of sagas that no operator has handled yet.',
+  },
   settee_saga_blocked: {
     type: 'gauge',
     summary: 'Number of sagas that need an operator because of a failing step or an unused event.',
@@ -33,11 +37,12 @@ export const metrics = defineMetrics({
 })
 
 export const sagaMetrics: KindMetrics = {
-  measure: (meter, { open, dead, blocked }) =>
+  measure: (meter, { open, dead, blocked, reported }) =>
     metrics.register(meter, {
       settee_saga_open: open,
       settee_saga_dead: dead,
       settee_saga_blocked: blocked,
+      settee_saga_reported: reported,
       settee_saga_troubled: blocked,
     }),
   bindStarted: (meter, saga) => metrics.bind(meter, 'settee_saga_started_total', { saga }),

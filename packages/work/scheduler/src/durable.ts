@@ -17,7 +17,7 @@ export { checkConfirmed, jobClientOf } from './client/jobs.ts'
 export type { EnqueueTransport, SignalBranches } from './client/jobs.ts'
 export { encodeJobTrace } from './client/job-trace.ts'
 export { configOf, linkOf } from './client/link.ts'
-export { HandledRun, type Attempt } from './client/run.ts'
+export { HandledRun, NotAttemptedError, type Attempt } from './client/run.ts'
 export { checkId, checkPayload, findNewIdProblem } from './protocol/call.ts'
 export { fitsHeader, toHeaderKey } from './protocol/header-keys.ts'
 export {
@@ -32,6 +32,12 @@ export {
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
 export { parseJobName } from './protocol/job-name.ts'
 export { isRefusal } from './protocol/refusals.ts'
+export {
+  attachReport,
+  scheduledIdOf,
+  scheduledIdPrefix,
+  scheduleJobPrefix,
+} from './protocol/reports.ts'
 export { workerOf } from './shared-worker.ts'
 export { workerHolderOf } from './worker-holder.ts'
 

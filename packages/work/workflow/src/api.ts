@@ -5,6 +5,9 @@ import {
   cursorField,
   defaultListLimit,
   diagnosisFields,
+  reportListFields,
+  reportSelectionFields,
+  ReportView,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -137,6 +140,8 @@ const WorkflowDetail = v.object({
   isComplete: boolean,
   /** Present if an operator has erased the input, the result and the history. */
   isErased: v.optional(boolean),
+  /** Present while the id has a report, which `dismiss` ends. */
+  isReported: v.optional(boolean),
   parent: v.optional(Relative),
   input: v.optional(ValueView),
   result: v.optional(ValueView),
@@ -333,6 +338,18 @@ export const workflowApi = defineContract('settee.Workflow', {
     request: v.strictObject({ ...ofWorkflow, withoutCleanUp }),
     response: v.object({ ...ActionResult.entries, childCount: number }),
   }),
+  reports: method({
+    http: 'GET /reports',
+    summary: 'List the failures of workflows that no operator has handled yet, by cause.',
+    request: v.strictObject(reportListFields),
+    response: v.array(ReportView),
+  }),
+  dismissReports: method({
+    http: 'POST /reports/:workflow/dismiss',
+    summary: 'Mark the reported failures of all workflows with this name as handled.',
+    request: v.strictObject({ workflow: text('Name of the workflow.'), ...reportSelectionFields }),
+    response: v.object({ count: number }),
+  }),
   erase: method({
     http: 'POST /workflows/:workflow/:id/erase',
     summary:
@@ -355,7 +372,8 @@ export const workflowApi = defineContract('settee.Workflow', {
   }),
   dismiss: method({
     http: 'POST /workflows/:workflow/:id/dismiss',
-    summary: 'Mark the unused or invalid events of a workflow as handled.',
+    summary:
+      'Mark the unused events or ignored errors of a workflow, or else its reports, as handled.',
     request: v.strictObject(ofWorkflow),
     response: ActionResult,
   }),

@@ -6,7 +6,12 @@ import {
   readTimeRange,
   type ModuleCli,
 } from '@settee/boot/internal/cli'
-import { renderDefinitions, renderPage, renderStart } from '@settee/durable/internal/cli'
+import {
+  renderDefinitions,
+  renderPage,
+  renderStart,
+  reportCommands,
+} from '@settee/durable/internal/cli'
 import { printable, several } from '@settee/kit/internal'
 import type { workflowApi } from './api.ts'
 import { runBulk, splitIds } from './cli/bulk.ts'
@@ -43,6 +48,7 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
           renderWorkflows([workflow]),
         ),
     },
+    ...reportCommands,
     erase: {
       render: ({ isFound }, { workflow, id }) =>
         formatErasure(`the input and results of ${workflow} ${quoteName(id)}`, isFound),

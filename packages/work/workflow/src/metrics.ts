@@ -26,6 +26,10 @@ export const metrics = defineMetrics({
     type: 'gauge',
     summary: 'Number of workflows that workers have failed to run too often.',
   },
+  settee_workflow_reported: {
+    type: 'gauge',
+    summary: 'Number of reported failures of workflows that no operator has handled yet.',
+  },
   settee_workflow_blocked: {
     type: 'gauge',
     summary:
@@ -34,11 +38,12 @@ export const metrics = defineMetrics({
 })
 
 export const workflowMetrics: KindMetrics = {
-  measure: (meter, { open, dead, blocked }) =>
+  measure: (meter, { open, dead, blocked, reported }) =>
     metrics.register(meter, {
       settee_workflow_open: open,
       settee_workflow_dead: dead,
       settee_workflow_blocked: blocked,
+      settee_workflow_reported: reported,
     }),
   bindStarted: (meter, workflow) =>
     metrics.bind(meter, 'settee_workflow_started_total', { workflow }),

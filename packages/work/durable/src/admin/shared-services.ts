@@ -4,6 +4,7 @@ import { keepService } from './client-queries.ts'
 import { eraseService } from './erase.ts'
 import { findEndedService } from './find-instance.ts'
 import { explainAbsenceService } from './queries.ts'
+import { reportServices } from './reports.ts'
 import { findVersionService, listVersionsService } from './versions.ts'
 
 export const sharedServices: readonly Service[] = [
@@ -13,4 +14,5 @@ export const sharedServices: readonly Service[] = [
   findVersionService,
   keepService,
   listVersionsService,
+  ...reportServices,
 ]

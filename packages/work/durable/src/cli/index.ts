@@ -13,3 +13,4 @@ export {
   renderPage,
   renderStart,
 } from './render.ts'
+export { reportCommands } from './reports.ts'

@@ -1,11 +1,14 @@
 /** Words the incidents about a whole version, of which each partition may report a part. */
 import type { Incident } from '@settee/boot/internal'
+import { oneLine } from '@settee/kit/internal'
+import type { ReportView } from '../api.ts'
 import type { Kind } from './kind.ts'
+import { reportPhrases } from './reports.ts'
 
 export type ModuleIncident = Omit<Incident, 'module'>
 export type Finding = Omit<ModuleIncident, 'since'>
 
-/** The stuck firings of one version that have the same kind of incident. */
+/** The stuck firings of one version that have the same kind of incident and the same cause. */
 interface StuckGroup {
   readonly kind: string
   readonly count: number
@@ -36,6 +39,24 @@ export function describeStuck(kind: Kind, name: string, group: StuckGroup): Find
   return { ...finding, page: count > 1 ? `${finding.page}?only=stuck` : group.page }
 }
 
+export function describeReports({ name: noun }: Kind, reports: ReportView): ModuleIncident {
+  const { name, group, kind, count, since, why: reason } = reports
+  const [id = ''] = reports.ids
+  const [shownId, others] = [oneLine(id) || '…', describeOthers(count)]
+  const command = `settee ${noun} dismiss-reports ${name} --group ${group}`
+  const retry = noun === 'workflow' && kind === 'failed' ? 'retry it, or ' : ''
+  const page = `/${noun}s/${encodeURIComponent(name)}`
+  const hasPage = count === 1 && id !== '' && kind !== 'missedTime'
+  return {
+    id: `${noun}:${kind}:${name}:${group}`,
+    kind,
+    values: { [noun]: name, ids: shownId + others, group, reason, count, command },
+    message: `${noun} "${name}" with id "${shownId}"${others} ${reportPhrases[kind]}: ${reason}; ${retry}handle it manually and run "${command}"`,
+    since,
+    page: hasPage ? `${page}/${encodeURIComponent(id)}` : page,
+  }
+}
+
 export function describeUnserved(kind: Kind, name: string, count: number): Finding {
   const message = `no application orchestrates ${kind.name} "${name}" (${count} open); run that version until all its ${kind.name}s have ended`
   return describeVersion(kind, name, { kind: 'unserved', values: { count }, message })
@@ -58,9 +79,15 @@ export function createCombiners(
     if (oldest.kind === 'unserved') return { ...describeUnserved(kind, name, count), since }
     const id = ids.slice(0, ids.length - describeOthers(countOf(oldest)).length)
     const reason = String(values['reason'])
-    return { ...describeStuck(kind, name, { ...oldest, count, id, reason }), since }
+    if (Object.hasOwn(reportPhrases, oldest.kind)) {
+      const reports = { name, group: String(values['group']), count, why: reason, ids: [id] }
+      return group.length === 1 ? oldest : describeReports(kind, { ...oldest, ...reports })
+    }
+    return { ...describeStuck(kind, name, { ...oldest, count, id, reason }), id: oldest.id, since }
   }
-  const counted = [...kind.incidentKinds, 'unserved'].map((one) => [one, combine] as const)
+  const counted = [...kind.incidentKinds, ...Object.keys(reportPhrases), 'unserved'].map(
+    (one) => [one, combine] as const,
+  )
   // All partitions use the same tables.
   const alike = ['full', 'archiveTableUnwritable', 'archiveViewsMissing'].map(
     (one) => [one, (group: readonly ModuleIncident[]) => group[0]!] as const,

@@ -13,9 +13,11 @@ export { pageOf, splitName, type Kind, type KindMetrics } from './kind.ts'
 export { Monitor } from './monitor.ts'
 export {
   hasUnhandledEvents,
+  isDismissible,
   problemOf,
   reportedProblemOf,
   sanitize,
   unreadable,
 } from './problem.ts'
+export { isReported } from './reports.ts'
 export { keepUndelivered } from './undelivered.ts'

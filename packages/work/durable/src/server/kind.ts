@@ -36,7 +36,10 @@ export interface Kind {
 
 export interface KindMetrics {
   /** Registers the gauges. */
-  measure(meter: Meter, counts: Readonly<Record<'open' | 'dead' | 'blocked', () => number>>): void
+  measure(
+    meter: Meter,
+    counts: Readonly<Record<'open' | 'dead' | 'blocked' | 'reported', () => number>>,
+  ): void
   bindStarted(meter: Meter, name: string): Counter
   bindEnded(meter: Meter, name: string, outcome: string): Counter
   bindDuration(meter: Meter, name: string): Histogram

@@ -2,7 +2,7 @@
  * Reports the sagas or workflows that need an operator as incidents. The monitor checks only
  * definitions and stuck firings, so its cost does not grow with the number of waiting ones.
  */
-import { oneLine, type Meter, type Timer } from '@settee/kit/internal'
+import { hash53, oneLine, type Meter, type Timer } from '@settee/kit/internal'
 import {
   parseJobName,
   isOver,
@@ -11,15 +11,18 @@ import {
 } from '@settee/scheduler/internal/module'
 import type { Firing, Job, Scheduler } from '@settee/scheduler/internal/module'
 import { matchesName } from '../protocol/full-name.ts'
-import { describeStuck, describeUnserved, describeVersion } from './incidents.ts'
+import { describeReports, describeStuck, describeUnserved, describeVersion } from './incidents.ts'
 import type { Finding, ModuleIncident } from './incidents.ts'
 import { fullNameOf, isOfKind, pageOf, type Kind } from './kind.ts'
-import { problemOf } from './problem.ts'
+import { problemOf, reportedProblemOf } from './problem.ts'
+import { listOwnReports } from './reports.ts'
 import { findUndeliveredIncidents } from './undelivered.ts'
 
 const checkIntervalMs = 10_000
 /** The maximum number of incidents. Further incidents are reported when these are resolved. */
 const maxIncidents = 100
+/** For each version. Its stuck firings with further causes have one incident for each kind. */
+const maxCauses = 10
 
 export class Monitor {
   readonly kind: Kind
@@ -38,6 +41,7 @@ export class Monitor {
       open: () => sum((job) => scheduler.openWork.count(job)),
       dead: () => sum((job) => job.backlog?.deadCount),
       blocked: () => this.#ownFirings(scheduler.state.blocked.values()).length,
+      reported: () => listOwnReports(this, 0).reduce((total, { count }) => total + count, 0),
     })
   }
 
@@ -95,6 +99,7 @@ export class Monitor {
     this.#firstSeen = new Map(
       incidents.map(({ id }) => [id, this.#firstSeen.get(id) ?? { now, steadyMs }]),
     )
+    const reports = listOwnReports(this, 1).slice(0, maxIncidents)
     return incidents
       .filter(
         ({ id, kind }) =>
@@ -102,6 +107,33 @@ export class Monitor {
       )
       .slice(0, maxIncidents)
       .map((incident) => ({ ...incident, since: this.#firstSeen.get(incident.id)!.now }))
+      .concat(reports.map((group) => describeReports(this.kind, group)))
+  }
+
+  /** A firing moves within `stuck` whenever it runs, so the oldest firings choose the causes. */
+  *#stuckIncidentsOf(name: string, stuck: readonly Firing[]): Generator<Finding> {
+    const causes = new Set<string>()
+    const suffixOf = (firing: Firing): string => {
+      const cause = firing.phase === 'dead' ? undefined : reportedProblemOf(firing)?.cause
+      if (typeof cause !== 'string') return ''
+      if (causes.size < maxCauses) causes.add(cause)
+      return causes.has(cause) ? `:${hash53(cause).toString(36)}` : ''
+    }
+    const groups = Map.groupBy(
+      stuck.toSorted((one, other) => one.id - other.id),
+      (one) => this.kind.incidentKindOf(one) + suffixOf(one),
+    )
+    for (const firings of groups.values()) {
+      const oldest = firings[0]!
+      const finding = describeStuck(this.kind, name, {
+        kind: this.kind.incidentKindOf(oldest),
+        count: firings.length,
+        id: oneLine(oldest.key),
+        reason: problemOf(oldest)!.sentence,
+        page: pageOf(this.kind, oldest),
+      })
+      yield { ...finding, id: finding.id + suffixOf(oldest) }
+    }
   }
 
   #ownFirings(firings: IteratorObject<Firing>): Firing[] {
@@ -113,16 +145,7 @@ export class Monitor {
     const openCount = openWork.count(job)
     if (openCount === 0) return
     const name = fullNameOf(job)
-    for (const [kind, firings] of Map.groupBy(stuck, (one) => this.kind.incidentKindOf(one))) {
-      const oldest = firings.reduce((one, other) => (other.id < one.id ? other : one))
-      yield describeStuck(this.kind, name, {
-        kind,
-        count: firings.length,
-        id: oneLine(oldest.key),
-        reason: problemOf(oldest)!.sentence,
-        page: pageOf(this.kind, oldest),
-      })
-    }
+    yield* this.#stuckIncidentsOf(name, stuck)
     const count = openCount - stuck.filter(isOver).length
     if (count > 0 && this.workerCountOf(job) === 0) yield describeUnserved(this.kind, name, count)
     const limit = shortageOf(state, limits, job)

@@ -11,6 +11,12 @@ export function hasUnhandledEvents(firing: Firing): boolean {
   return Array.isArray(reportedProblemOf(firing)?.events)
 }
 
+/** Whether an operator can end the firing's problem by dismissing it. */
+export function isDismissible(firing: Firing): boolean {
+  const { kind, events } = reportedProblemOf(firing) ?? {}
+  return Array.isArray(events) || kind === 'unreadError' || kind === 'leftEffect'
+}
+
 /** Returns why the firing is stuck, ready for display, or undefined if it is not. */
 export function problemOf(firing: Firing): Problem | undefined {
   const { phase, runs } = firing
@@ -20,8 +26,9 @@ export function problemOf(firing: Firing): Problem | undefined {
 }
 
 /** Returns the problem of the last checkpoint. Its message may contain secrets. */
-export function reportedProblemOf({ memory }: Firing): Problem | undefined {
-  if (memory!.trouble === '') return undefined
+export function reportedProblemOf({ memory, phase }: Firing): Problem | undefined {
+  // The last checkpoint of a firing that has ended may carry a report, which blocks nothing.
+  if (memory!.trouble === '' || phase === 'succeeded') return undefined
   try {
     const problem = JSON.parse(memory!.trouble) as Problem
     return {

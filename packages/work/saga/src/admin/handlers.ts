@@ -9,15 +9,24 @@ import {
   callAll,
   callOwner,
   defineService,
+  dismissOwnReports,
+  dismissReports,
   eraseInstance,
+  findInstance,
   findVersion,
   hasEnded,
+  listReports,
   parseJsonOption,
   requireLive,
   routeById,
 } from '@settee/durable/internal/admin'
 import { badOption } from '@settee/durable/internal/core'
-import { hasUnhandledEvents, sanitize, splitName } from '@settee/durable/internal/server'
+import {
+  hasUnhandledEvents,
+  isReported,
+  sanitize,
+  splitName,
+} from '@settee/durable/internal/server'
 import type { Instances, Monitor, Service } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { hash53, sleep } from '@settee/kit/internal'
@@ -94,6 +103,9 @@ export function createHandlers(instances: Instances): Handlers {
       })
       return { isNew, version: splitName(job).version, workerCount }
     },
+    reports: ({ limit }) => listReports(instances, limit),
+    dismissReports: ({ saga: name, ...selection }, call) =>
+      dismissReports(instances, { name, ...selection }, call),
     async erase({ saga, id }, { describe }) {
       const isFound = await eraseInstance(instances, saga, id)
       describe({ message: `erased the data of saga "${saga}" with id "${id}"` })
@@ -120,7 +132,7 @@ function createHandlersById(
     forward: (request, call) => requestAction(monitor, 'forward', request, call),
     compensate: (request, call) => requestAction(monitor, 'compensate', request, call),
     skip: (request, call) => requestAction(monitor, 'skip', request, call),
-    dismiss: (request, call) => dismiss(monitor, request, call),
+    dismiss: (request, call) => dismiss(instances, request, call),
     async abandon({ saga, id, withoutCompensation }, { describe }) {
       const firing = await requireLive(monitor, saga, id)
       if (!withoutCompensation) {
@@ -148,13 +160,19 @@ function closeFiring({ scheduler }: Monitor, { job, id }: Firing): Promise<numbe
 
 /** For an ended saga this needs no worker, because its version may no longer be deployed. */
 async function dismiss(
-  monitor: Monitor,
+  instances: Instances,
   { saga, id }: ActionRequest,
   call: ApiCall,
 ): Promise<ActionResult> {
-  const firing = await requireLive(monitor, saga, id)
-  if (hasEnded(firing) || !hasUnhandledEvents(firing))
-    throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
+  const { monitor } = instances
+  const firing = await findInstance(instances, saga, id)
+  if (hasEnded(firing) || !hasUnhandledEvents(firing)) {
+    if (!isReported(monitor, firing))
+      throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
+    await dismissOwnReports(monitor, { name: saga, id })
+    call.describe({ message: `dismissed the report of saga "${saga}" with id "${id}"` })
+    return { outcome: 'followed', saga: viewOf(firing) }
+  }
   if (!isOver(firing)) return requestAction(monitor, 'skip', { saga, id, step: eventsKey }, call)
   const before = viewOf(firing).why
   await closeFiring(monitor, firing)

@@ -2,6 +2,7 @@
 import { hasEnded, logViewOf, traceIdOf } from '@settee/durable/internal/admin'
 import {
   hasUnhandledEvents,
+  isReported,
   problemOf,
   sanitize,
   splitName,
@@ -66,6 +67,7 @@ export function detailOf(monitor: Monitor, firing: Firing): SagaDetail {
     workerCount: monitor.workerCountOf(firing.job),
     isPaused: firing.job.isPaused,
     finalStep: sagaLog?.finalKey(true) ?? '',
+    ...(isReported(monitor, firing) && { isReported: true }),
     offers: availableActionsOf(firing, sagaLog),
     awaitedEvents: awaitedEventsOf(firing, sagaLog),
     pending: pendingSignals.slice(-maxPendingSignals).map((one) => signalViewOf('pending', one)),

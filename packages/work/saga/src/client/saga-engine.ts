@@ -20,6 +20,7 @@ import type {
 import { stepKeyOf, undoSuffix } from '@settee/durable/internal/text'
 import { describeError } from '@settee/kit/internal'
 import {
+  attachReport,
   endedProblem,
   fitsHeader,
   maxEntriesLength,
@@ -37,6 +38,7 @@ import { decide, shapeOf } from '../core/engine.ts'
 import { findWaitWithSchema } from '../core/events.ts'
 import type { Ending, Flow, Graph, Variables, Wait } from '../core/graph.ts'
 import type { Call } from '../core/pass.ts'
+import { findReport } from '../core/report.ts'
 import { SagaLog, type Signal } from '../core/saga-log.ts'
 import { readUndoneStep } from '../core/undone-step.ts'
 import { sagaError } from '../errors.ts'
@@ -159,7 +161,8 @@ class SagaEngine implements Engine {
           isFinished: false,
         }
       : decide({ graph, input, sagaLog, signals, running, now, confirmedAt, code, startedAt })
-    if (running.size === 0 && isFinished) return this.#finish(problem)
+    if (running.size === 0 && isFinished)
+      return attachReport(this.#finish(problem), findReport(sagaLog))
     if (running.size === 0) return this.#suspend(wakeAt, problem)
     // Keep the problem while its step is being retried, because starting a new attempt does not
     // resolve the problem.

@@ -33,6 +33,7 @@ import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
+import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
 import { stage, unstage } from './staging.ts'
 import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
 
@@ -63,6 +64,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   },
 
   erase,
+  dismiss: (state, content) => state.reports.dismiss(content),
 
   remove(state, { job: name }) {
     const job = state.jobs.get(name)
@@ -96,11 +98,13 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     return 1
   },
 
-  fire(state, { job: name, version, times, mustQueue, missedCount, missedFrom, missedTo }) {
+  fire(state, content) {
+    const { job: name, version, times, mustQueue, missedCount, missedFrom, missedTo } = content
     const job = state.jobs.get(name)
     if (job?.version !== version) return 0
     if (missedTo > job.cursor) {
       job.cursor = job.firedAt = missedTo
+      reportMissedTimes(state, job, content)
       recordUnfiredTime(state, job, missedFrom, {
         phase: 'missed',
         count: missedCount,
@@ -222,6 +226,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     const { from, entries, seen, wakeAt, trouble } = content.checkpoint
     const firing = findLeasedRun(state, content)?.firing
     const memory = firing?.memory
+    if (firing !== undefined && memory === undefined)
+      reportScheduledStart(state, firing, content.checkpoint)
     if (memory === undefined || isLong(firing) || from > memory.entries.length) return 0
     const newEntries = entries.slice(memory.entries.length - from)
     const entriesLength = memory.entriesLength + lengthOfEntries(newEntries)

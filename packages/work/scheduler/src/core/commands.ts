@@ -21,6 +21,7 @@ import { eraseFields } from './erase.ts'
 import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { partitionCommandFields } from './partitions/commands.ts'
+import { dismissFields } from './reports.ts'
 import { causes, endings } from './state.ts'
 
 /**
@@ -110,6 +111,7 @@ const fields = {
   ...partitionCommandFields,
   /** Like `call`, but the other jobs of the family may use the id too; see call-ids.ts. */
   callSibling: call,
+  dismiss: dismissFields,
 }
 
 export type Kind = keyof typeof fields

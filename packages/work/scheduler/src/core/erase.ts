@@ -2,6 +2,7 @@
 import { list, struct, text, uint, type ValueOf } from '@settee/kit/internal/fields'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { longSignals, longText } from '../protocol/long-fields.ts'
+import { splitCallName } from './call-ids.ts'
 import { replaceInEnded } from './ended-lists.ts'
 import { isLong, longStateOf } from './long-history.ts'
 import { isOver } from './history.ts'
@@ -35,6 +36,8 @@ export function erase(state: State, content: ValueOf<typeof eraseFields>): numbe
   if ((firing?.id ?? 0) !== content.firing || state.firings.has(content.firing)) return 0
   if (state.stubs.find(name) !== undefined) return 0
   if (firing !== undefined) replaceInEnded(state, firing, copyErased(firing, content.remains))
+  const { job: family, key } = splitCallName(name)
+  state.reports.erase(family, key)
   const at = Math.max(state.at, content.endedAt)
   const { erasures } = longStateOf(state)
   erasures.delete(name)

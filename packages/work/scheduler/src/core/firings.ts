@@ -5,7 +5,8 @@ import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToEnded } from './ended-lists.ts'
 import { retireLong } from './long-ended.ts'
 import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-history.ts'
-import { indexDurable, lengthOf, createHistory } from './history.ts'
+import { indexDurable, isOver, lengthOf, createHistory } from './history.ts'
+import { reportEnd } from './report-sources.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, ShardRun, State } from './state.ts'
 
@@ -172,6 +173,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
   firing.endedAt = state.at
   if (isDone && !willResume) {
     for (const name of job.policy.next) fireFollowUp(state, firing, state.jobOf(name))
+    reportEnd(state, firing)
     closeFiring(state, firing, 'succeeded')
   } else if (stop === '') setPhase(firing, 'dead')
   else closeFiring(state, firing, stop as FiringPhase)
@@ -183,6 +185,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
 }
 
 function suspend(state: State, firing: Firing): void {
+  if (isOver(firing)) reportEnd(state, firing)
   firing.runs = emptyList
   setPhase(firing, 'deferred')
   if (hasUnseenSignal(firing.memory!)) fire(state, firing)

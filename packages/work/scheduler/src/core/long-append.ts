@@ -14,6 +14,7 @@ import { extend, isOver } from './history.ts'
 import type { Message } from './partitions/commands.ts'
 import { send } from './partitions/outbox.ts'
 import { mustSend } from './partitions/ownership.ts'
+import { reportEnd } from './report-sources.ts'
 import { takeStaged } from './staging.ts'
 import type { ShardRun, State } from './state.ts'
 
@@ -131,6 +132,7 @@ function continueAsNew(
     // The list moves to the new generation, and is rarely copied.
     signalIds: signalIds.length > 2 * keptSignalIds ? signalIds.slice(-keptSignalIds) : signalIds,
   }
+  reportEnd(state, firing)
   // prettier-ignore
   updateHistory(state, firing, {
     isContinued: true, replyTag: '', signalIds: [], seen: signalCountOf(memory), wakeAt: 0, trouble: '',

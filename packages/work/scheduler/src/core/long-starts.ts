@@ -1,6 +1,7 @@
 /** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
 import { hash53 } from '@settee/kit/internal'
 import { lengthOfEntries } from '../protocol/durable.ts'
+import { familyOf } from '../protocol/job-name.ts'
 import { type Effect } from '../protocol/long-history.ts'
 import { parseMark, reusingPrefix } from '../protocol/marked-text.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
@@ -149,6 +150,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   }
   const ended = state.durables.get(callName(job, key))
   if (ended !== undefined) dropFromEnded(state, ended)
+  state.reports.withdraw({ family: familyOf(job), key, firing: previousId })
   const payload = items[0]!.text
   const origin = { job, cause: 'person', key, payload, trace: '', at: 0, priority: 0 } as const
   const firing = openLong(state, origin, {

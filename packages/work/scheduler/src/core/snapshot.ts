@@ -2,6 +2,7 @@
  * The whole state as bytes: format, counters, calendars, jobs, open and ended firings, recent calls.
  * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
  * firings, and is written only while the state refers to rows. Version 4 adds partitions.
+ * Reports come last in any version, where earlier releases ignore them.
  */
 import { taskPhases } from '@settee/kit/internal'
 import {
@@ -93,6 +94,7 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
   if (hasLong) writeLongState(writer, state)
   if (hasRows) writeStubs(writer, state)
   if (state.partition) writePartition(writer, state.partition)
+  if (state.reports.families.size > 0) state.reports.write(writer)
 }
 
 /** Reads a snapshot into an empty state. */
@@ -114,6 +116,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   if (hasLong) readLongState(reader, state)
   if (hasRows) readStubs(reader, state)
   if (version >= 4) readPartition(reader, state)
+  if (reader.remaining > 0) state.reports.read(reader)
 }
 
 /** Jobs are added to the state as they are read, because firings refer to them. */

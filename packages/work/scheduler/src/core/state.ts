@@ -15,6 +15,7 @@ import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { PartitionState } from './partitions/state.ts'
+import { Reports } from './reports.ts'
 import type { Timing } from './timing.ts'
 
 // prettier-ignore
@@ -258,6 +259,7 @@ export class State {
   readonly durables = new Map<string, Firing>()
   /** The open durable firings whose last checkpoint reported a problem. */
   readonly blocked = new Set<Firing>()
+  readonly reports = new Reports()
   /** Undefined until the first long history is used. */
   long?: LongState
   /** Undefined unless the scheduler has partitions. */

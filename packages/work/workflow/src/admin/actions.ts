@@ -2,9 +2,16 @@
  * The actions of an operator on one workflow, except `terminate`. Most are stored as a signal, which
  * a worker then applies or refuses.
  */
-import { cancel, hasEnded, isOpen, requireLive } from '@settee/durable/internal/admin'
+import {
+  cancel,
+  dismissOwnReports,
+  findInstance,
+  hasEnded,
+  isOpen,
+  requireLive,
+} from '@settee/durable/internal/admin'
 import { buildCancellation } from '@settee/durable/internal/core'
-import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
+import { isDismissible, isReported, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { hash53, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
@@ -181,12 +188,17 @@ export async function skip(action: Action, step: string, value: unknown): Promis
 
 /** For an ended workflow this needs no worker, because its version may no longer be deployed. */
 export async function dismiss(action: Action): Promise<ActionOutcome> {
-  const firing = await findLive(action)
-  if (hasEnded(firing) || !hasUnhandledEvents(firing))
-    throw refusalError(messageCatalog.format('workflow.noUnusedEvents'))
+  const { instances, monitor, workflow: name, id } = action
+  const firing = await findInstance(instances, name, id)
+  if (hasEnded(firing) || !isDismissible(firing)) {
+    if (!isReported(monitor, firing))
+      throw refusalError(messageCatalog.format('workflow.noUnusedEvents'))
+    await dismissOwnReports(monitor, { name, id })
+    return 'followed'
+  }
   if (!isOver(firing)) return send(action, firing, { order: 'dismiss' })
   const content = { job: firing.job.name, firing: firing.id, isDeadOnly: false }
-  await action.monitor.scheduler.writer.submit('cancel', content)
+  await monitor.scheduler.writer.submit('cancel', content)
   return 'followed'
 }
 

@@ -1,6 +1,6 @@
 /** Builds the response of the method `show`. */
 import { isOpen, logViewOf, rowOf, traceIdOf } from '@settee/durable/internal/admin'
-import { hasUnhandledEvents, sanitize } from '@settee/durable/internal/server'
+import { isDismissible, isReported, sanitize } from '@settee/durable/internal/server'
 import type { Monitor } from '@settee/durable/internal/server'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageOf } from '@settee/kit/internal'
@@ -47,6 +47,7 @@ export async function showWorkflow(
     isLatest,
     isComplete: isTrimmed !== true && problem === undefined,
     ...(isErased(firing) && { isErased: true }),
+    ...(isReported(monitor, firing) && { isReported: true }),
     parent: parent && relativeOf(parent),
     input: valueOf('input'),
     result: valueOf('result'),
@@ -87,7 +88,7 @@ function offersOf(firing: Firing, history: History): Offer[] {
   if (firing.stop !== '' || !(isOpen(firing) || isOver(firing))) return []
   const offers: Offer[] = []
   const add = (action: Offer['action'], step = '') => offers.push({ action, step })
-  if (firing.phase !== 'cancelled' && hasUnhandledEvents(firing)) add('dismiss')
+  if (firing.phase !== 'cancelled' && isDismissible(firing)) add('dismiss')
   if (!isOpen(firing)) return offers
   if (firing.phase === 'dead') add('retry')
   for (const step of findRetryingSteps(firing)) {

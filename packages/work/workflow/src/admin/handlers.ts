@@ -4,9 +4,11 @@ import type { ApiCall } from '@settee/boot/internal'
 import {
   callOwner,
   defineService,
+  dismissReports,
   eraseInstance,
   findInstance,
   findVersion,
+  listReports,
   parseJsonOption,
   routeById,
   rowOf,
@@ -48,6 +50,9 @@ export function createHandlers(instances: Instances): Handlers {
     ...queryHandlers(instances),
     ...handlersById.route(instances),
     start: (fields, call) => start(instances, fields, call),
+    reports: ({ limit }) => listReports(instances, limit),
+    dismissReports: ({ workflow: name, ...selection }, call) =>
+      dismissReports(instances, { name, ...selection }, call),
     async erase({ workflow, id }, { describe }) {
       const isFound = await eraseInstance(instances, workflow, id)
       describe({ message: `erased the data of workflow "${workflow}" with id "${id}"` })
@@ -120,7 +125,8 @@ function createHandlersById(
       const value = parseJsonOption(workflowKind, 'result', result)
       return request(`skipped "${step}" of`, fields, call, (action) => skip(action, step, value))
     },
-    dismiss: (fields, call) => request('dismissed the unused events of', fields, call, dismiss),
+    dismiss: (fields, call) =>
+      request('dismissed the unused events or reports of', fields, call, dismiss),
   }
 }
 

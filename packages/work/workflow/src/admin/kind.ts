@@ -20,12 +20,13 @@ export const workflowKind: Kind = {
   // The status is part of the result. A terminated workflow has none, but its firing is cancelled.
   archiveHintOf: (status) => (status === 'terminated' ? 'cancelled' : `"status":"${status}"`),
   // prettier-ignore
-  incidentKinds: ['dead', 'unhandledEvent', 'mismatch', 'bug', 'compensation', 'troubled', 'afterPivot'],
+  incidentKinds: ['dead', 'unhandledEvent', 'mismatch', 'bug', 'compensation', 'troubled', 'afterPivot', 'unnoticed'],
   incidentKindOf(firing) {
     if (firing.phase === 'dead') return 'dead'
     const { key, kind, events } = reportedProblemOf(firing) ?? {}
     if (events !== undefined) return 'unhandledEvent'
     if (kind === 'mismatch' || kind === 'bug') return kind
+    if (kind === 'unreadError' || kind === 'leftEffect') return 'unnoticed'
     if (key?.endsWith(undoSuffix)) return 'compensation'
     return readSummary(firing.memory!.summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
   },
@@ -33,6 +34,7 @@ export const workflowKind: Kind = {
     if (kind === 'dead')
       return `cannot be run by its workers (${reason}); fix the cause, then run "settee workflow retry"`
     if (kind === 'unhandledEvent') return `has an unused event: ${reason}`
+    if (kind === 'unnoticed') return `is still running, but needs a check: ${reason}`
     return `is stuck${kind === 'afterPivot' ? ' at or after its pivot' : ''}: ${reason}`
   },
   badOption,

@@ -2,11 +2,12 @@
 import { sanitize, unreadable } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings, type WorkflowView } from '../api.ts'
-import { decodeResult, decodeSummary, type Summary } from '../core/summary.ts'
+import { decodeResult, decodeSummary, describeReport, type Summary } from '../core/summary.ts'
 
 type WorkflowOutcome = Pick<WorkflowView, 'status' | 'why'>
 
 const outcomeCache = new WeakMap<Firing, WorkflowOutcome>()
+const problemCache = new WeakMap<Firing, string>()
 
 /** Returns the status and reason of a workflow that has ended. */
 export function outcomeOf(firing: Firing): WorkflowOutcome {
@@ -19,12 +20,22 @@ function readOutcome(firing: Firing): WorkflowOutcome {
   if (isContinued === true) return { status: 'continued', why: '' }
   if (isTerminated(firing)) return { status: 'terminated', why: '' }
   try {
-    const { status, reason = '' } = decodeResult(result)
+    const decoded = decodeResult(result)
+    const { status, reason = '' } = decoded
+    const problem = describeReport(decoded)
+    if (problem !== undefined) problemCache.set(firing, sanitize(problem))
     if (endings.includes(status)) return { status, why: sanitize(reason) }
   } catch {
     // Reported below.
   }
   return { status: 'unreadable', why: unreadable }
+}
+
+/** Like {@link outcomeOf}, with the report, for operators. */
+export function explainOutcome(firing: Firing): WorkflowOutcome {
+  const { status, why } = outcomeOf(firing)
+  const problem = problemCache.get(firing)
+  return { status, why: [why, problem].filter(Boolean).join('; ') }
 }
 
 /** Returns undefined if the text is unreadable. */

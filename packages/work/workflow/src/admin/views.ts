@@ -5,7 +5,7 @@ import { isOver } from '@settee/scheduler/internal/module'
 import type { WorkflowView } from '../api.ts'
 import type { OpenOperation, Summary } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
-import { outcomeOf, readSummary } from './outcome.ts'
+import { explainOutcome, outcomeOf, readSummary } from './outcome.ts'
 
 type Wait = WorkflowView['waits'][number]
 
@@ -25,7 +25,8 @@ export function viewOf(row: Row): WorkflowView {
     waits: [],
     awaitedEvents: [],
   }
-  if (firing && hasEnded(firing)) return { ...view, ...outcomeOf(firing), endedAt: firing.endedAt }
+  if (firing && hasEnded(firing))
+    return { ...view, ...explainOutcome(firing), endedAt: firing.endedAt }
   if (firing && firing.stop !== '') return { ...view, status: 'terminated', why: '' }
   const problem = firing && problemOf(firing)
   if (firing && isOver(firing)) {

@@ -97,14 +97,16 @@ export interface WorkflowProgress extends SagaProgress {
 
 /**
  * `failed` means that nothing had to be compensated. A `cancelled` workflow has been compensated. A
- * `terminated` one was ended by an operator, and has run no further code.
+ * `terminated` one was ended by an operator, and has run no further code. An ended workflow has a
+ * `problem` if it has ignored an error, left an effect behind, or failed to clean up.
  */
 export type WorkflowStatus<Result> =
   | ({ readonly status: 'running' } & WorkflowProgress)
-  | { readonly status: 'succeeded'; readonly result: Result }
+  | { readonly status: 'succeeded'; readonly result: Result; readonly problem?: string }
   | {
       readonly status: 'compensated' | 'failed' | 'cancelled' | 'terminated'
       readonly reason: string
+      readonly problem?: string
     }
 
 /** Options of {@link Workflows.list}. */

@@ -3,9 +3,9 @@ import { fromContext, type AppContext, type Module } from '@settee/boot/internal
 import { jobLimits, orchestrateOptionNames } from '@settee/durable/internal'
 import { checkOptionNames } from '@settee/kit/internal'
 import { schedule, type Handler, type Run } from '@settee/scheduler/internal'
-import { configOf } from '@settee/scheduler/internal/durable'
+import { configOf, scheduleJobPrefix } from '@settee/scheduler/internal/durable'
 import { badOption } from '../errors.ts'
-import { jobNameOf, scheduleJobPrefix } from '../job.ts'
+import { jobNameOf } from '../job.ts'
 import type {
   InternalWorkflow,
   Workflow,
@@ -47,15 +47,14 @@ export function orchestrateWorkflow<Input>(
 }
 
 function scheduleStarts<Input>(workflow: Workflow<Input>, timing: WorkflowSchedule<Input>): Module {
-  const { input, overlap = 'skip', ...times } = timing
+  const { input: _input, overlap = 'skip', ...times } = timing
   if (overlap !== 'skip' && overlap !== 'beside')
     throw badOption('overlap must be "skip" or "beside"')
   if ((times.cron ?? times.fixedRateMs ?? times.at) === undefined)
     throw badOption('a schedule needs cron, fixedRateMs or at')
   const create = (ctx: AppContext) => {
-    const client = workflows(ctx)
-    return async (run: Run) =>
-      (await import('./scheduled-start.ts')).startOnTime(client, workflow, { input, overlap }, run)
+    const starter = { ctx, client: workflows(ctx), workflow, timing }
+    return async (run: Run) => (await import('./scheduled-start.ts')).startOnTime(starter, run)
   }
   const name = scheduleJobPrefix + workflow.name
   return schedule(name, { ...times, overlap: 'queue', maxAttempts: 20 }, fromContext(create))

@@ -21,7 +21,7 @@ import {
   type FiringOutcome,
   type LongHistoryApi,
 } from '@settee/scheduler/internal/long-history'
-import { decodeResult } from '../core/summary.ts'
+import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
@@ -255,6 +255,9 @@ function decodeProgress<Progress extends object>(
 function readEnd(outcome: FiringOutcome): Exclude<WorkflowStatus<unknown>, { status: 'running' }> {
   if (outcome.isTerminated)
     return { status: 'terminated', reason: 'an operator terminated the workflow' }
-  const { status, value, reason = '' } = decodeResult(outcome.result)
-  return status === 'succeeded' ? { status, result: decodeValue(value) } : { status, reason }
+  const decoded = decodeResult(outcome.result)
+  const { status, value, reason = '' } = decoded
+  const end = status === 'succeeded' ? { status, result: decodeValue(value) } : { status, reason }
+  const problem = describeReport(decoded)
+  return problem === undefined ? end : { ...end, problem }
 }

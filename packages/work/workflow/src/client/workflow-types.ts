@@ -61,7 +61,8 @@ export interface WorkflowSchedule<Input = void> extends Pick<
   readonly input?: ((scheduledAt: Date) => Input) | undefined
   /**
    * What a time does while the workflow of an earlier time is running. `skip`, the default, starts
-   * nothing, and `beside` starts another workflow.
+   * nothing, and `beside` starts another workflow. A skipped time raises an incident, unless
+   * `catchUp` is `none`. With `catchUp: 'all'`, a late time waits instead of being skipped.
    */
   readonly overlap?: 'skip' | 'beside'
 }

@@ -47,6 +47,11 @@ export interface WorkflowResult {
   readonly report?: Report | undefined
 }
 
+/** Returns what the report adds to the status and the reason. */
+export function describeReport({ report }: WorkflowResult): string | undefined {
+  return report?.kind === 'failed' ? undefined : report?.sentence
+}
+
 /** Leaves out open operations, and then events, until the text has at most `maxLength` characters. */
 export function encodeSummary(summary: Summary, maxLength: number): string {
   const text = JSON.stringify(summary)

@@ -8,7 +8,7 @@ import type {
   HistoryChannel,
   NextAction,
 } from '@settee/durable/internal/runner'
-import { endedProblem, never } from '@settee/scheduler/internal/durable'
+import { attachReport, endedProblem, never } from '@settee/scheduler/internal/durable'
 import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
 import { writeRecord, type Entry } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
@@ -146,9 +146,9 @@ export class WorkflowEngine implements Engine, CheckpointSource {
       await this.store.saveBatch()
     if (signals.length > seen && !continues) return 'save'
     const checkpoint = this.store.buildCheckpoint(unsaved.nextBatch())
-    if (continues) return this.#continue(checkpoint)
-    if (history.finish !== undefined) return this.#finish(checkpoint)
-    return this.#wait(checkpoint)
+    if (history.finish === undefined) return this.#wait(checkpoint)
+    const last = continues ? this.#continue(checkpoint) : this.#finish(checkpoint)
+    return attachReport(last, history.finish.report)
   }
 
   #continue(checkpoint: LongCheckpoint): LongCheckpoint {

@@ -1,0 +1,68 @@
+/** Lists and dismisses the reports about ended sagas or workflows, in all partitions. */
+import type { ApiCall } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
+import { formatJobName } from '@settee/scheduler/internal/module'
+import type { ReportView } from '../api.ts'
+import { parseFullName } from '../protocol/full-name.ts'
+import type { Instances, Service } from '../server/attach-kind.ts'
+import type { Monitor } from '../server/monitor.ts'
+import { listOwnReports } from '../server/reports.ts'
+import { callAll, defineService } from './services.ts'
+
+interface Selection {
+  readonly name: string
+  readonly id?: string | undefined
+  readonly group?: string | undefined
+}
+
+const listService = defineService('listReports', ({ monitor }, limit: number) =>
+  listOwnReports(monitor, limit),
+)
+const dismissService = defineService('dismissReports', ({ monitor }, selection: Selection) =>
+  dismissOwnReports(monitor, selection),
+)
+
+export const reportServices: readonly Service[] = [listService, dismissService]
+
+export async function listReports(instances: Instances, limit: number): Promise<ReportView[]> {
+  const all = (await callAll(instances, listService, limit)).flat()
+  all.sort((one, other) => one.since - other.since)
+  return Array.from(
+    Map.groupBy(all, ({ name, group }) => `${group} ${name}`).values(),
+    (parts) => ({
+      ...parts[0]!,
+      count: parts.reduce((sum, { count }) => sum + count, 0),
+      ids: parts.flatMap(({ ids }) => ids).slice(0, limit),
+    }),
+  )
+}
+
+export async function dismissReports(
+  instances: Instances,
+  selection: Selection,
+  { describe }: ApiCall,
+): Promise<{ count: number }> {
+  const { kind } = instances.monitor
+  const { name } = parseFullName(selection.name)
+  if (name === '' || name !== selection.name)
+    throw kind.badOption(
+      `give the name of the ${kind.name} without a version; all versions share their reports`,
+    )
+  const counts = await callAll(instances, dismissService, selection)
+  const count = counts.reduce((sum, one) => sum + one, 0)
+  describe({ message: `dismissed ${several(count, 'report')} of ${kind.name} "${name}"` })
+  return { count }
+}
+
+/** Returns the number of reports. It needs neither a worker nor the runs. */
+export async function dismissOwnReports(
+  { kind, scheduler }: Monitor,
+  { name, id: key = '', group = '' }: Selection,
+): Promise<number> {
+  const family = formatJobName(kind.name, parseFullName(name).name)
+  if (!scheduler.state.reports.families.has(family)) return 0
+  const earlierNode = scheduler.findEarlierNode(4)
+  if (earlierNode !== undefined)
+    throw kind.badOption(`reports cannot be dismissed yet: ${earlierNode}`)
+  return scheduler.writer.submit('dismiss', { family, key, group })
+}

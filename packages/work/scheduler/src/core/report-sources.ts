@@ -1,0 +1,49 @@
+/** Adds reports to the state, in the command that causes them, so that no crash can lose one. */
+import type { Checkpoint } from '../protocol/durable.ts'
+import { familyOf, formatJobName } from '../protocol/job-name.ts'
+import { readReport, scheduledIdOf, scheduleJobPrefix } from '../protocol/reports.ts'
+import type { Content } from './commands.ts'
+import type { Firing, Job, State } from './state.ts'
+
+/** Call this when the work of a firing has ended. */
+export function reportEnd({ reports, at }: State, { id, job, key, memory }: Firing): void {
+  const report = memory && readReport(memory)
+  if (report !== undefined) reports.add({ family: familyOf(job.name), key, firing: id, at }, report)
+}
+
+/** A run of a schedule's job reports on the workflow of its time. Without a report, it has started it. */
+export function reportScheduledStart(
+  { reports, at }: State,
+  { id, job, scheduledAt }: Firing,
+  checkpoint: Checkpoint,
+): void {
+  const family = findScheduledFamily(job)
+  if (family === undefined) return
+  const subject = { family, key: scheduledIdOf(scheduledAt), firing: id, at }
+  const report = readReport(checkpoint)
+  if (report === undefined) reports.withdraw(subject)
+  else reports.add(subject, report)
+}
+
+/** `catchUp` says which late times are owed: all, the last one, or none. */
+export function reportMissedTimes(
+  { reports, at }: State,
+  job: Job,
+  { times, missedCount, missedFrom, missedTo }: Content<'fire'>,
+): void {
+  const family = findScheduledFamily(job)
+  const { catchUp, catchUpWindowMs } = job.policy
+  if (family === undefined || missedCount === 0 || catchUpWindowMs === 0) return
+  if (catchUp === 'none' || (catchUp === 'last' && times.length > 0)) return
+  const [from, count] = catchUp === 'all' ? [missedFrom, missedCount] : [missedTo, 1]
+  const message = `the times up to ${new Date(missedTo).toISOString()} were older than catchUpWindowMs`
+  reports.add(
+    { family, key: scheduledIdOf(from), firing: 0, at, count },
+    { kind: 'missedTime', cause: 'catchUpWindowMs', sentence: message },
+  )
+}
+
+function findScheduledFamily({ name }: Job): string | undefined {
+  if (!name.startsWith(scheduleJobPrefix)) return undefined
+  return formatJobName('workflow', name.slice(scheduleJobPrefix.length))
+}
