@@ -29,10 +29,31 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.failedAfterPivot': {
     text: 'the workflow has failed, but step "{key}" may have taken effect and cannot be undone; retry from a step, or deploy code that handles the error: {error}',
   },
+  'workflow.childPivot': {
+    text: 'nothing was compensated, because "{key}" has passed a pivot; retry the workflow to go forward, or cancel it with --pivot and that key to compensate anyway',
+  },
+  'workflow.childPivotReached': {
+    text: 'in its descendant "{name}" with id "{id}", the pivot "{key}" has taken effect or is running, and cannot be undone',
+  },
+  'workflow.cleanUp': { text: 'its clean-up has failed: {error}' },
+  'workflow.unreadError': { text: 'the function has not awaited a failure: {error}' },
+  'workflow.leftEffect': {
+    text: '"{key}" has taken effect, although the function has stopped waiting for it',
+  },
+  'workflow.leftInDoubt': {
+    text: '"{key}" was left with an unknown outcome, and has not been compensated',
+  },
+  'workflow.leftEvent': {
+    text: '"{key}" has consumed an event, although the function has stopped waiting for it',
+  },
+  'workflow.alsoCheck': { text: '{error}; check these operations too: {names}' },
   'workflow.mismatch': {
     text: 'the code does not fit: {error}; deploy the earlier code again, and use flow.patched() or a new version for the change',
   },
   'workflow.stepRetrying': { text: 'step "{key}" has failed and is still being retried: {error}' },
+  'workflow.stepMistake': {
+    text: 'step "{key}" waits for a fix of the code or the deployment: {error}',
+  },
   'workflow.stepNotRetried': {
     text: 'step "{key}" has failed and will not be retried automatically: {error}',
   },

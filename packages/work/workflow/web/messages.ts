@@ -251,6 +251,17 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.bug': '{error}；请部署修复以恢复工作流，或将其取消',
   'workflow.failedAfterPivot':
     '工作流已失败，但步骤“{key}”可能已生效且无法撤销；请从某个步骤重试，或部署能处理该错误的代码：{error}',
+  'workflow.childPivot':
+    '“{key}”已越过关键步骤，因此未执行任何补偿；请重试工作流以继续，或用 --pivot 和该键取消以强制补偿',
+  'workflow.childPivotReached':
+    '在其后代“{name}”（ID“{id}”）中，关键步骤“{key}”已生效或正在运行，无法撤销',
+  'workflow.cleanUp': '清理失败：{error}',
+  'workflow.unreadError': '函数未等待一个已失败的操作：{error}',
+  'workflow.leftEffect': '函数已不再等待“{key}”，但它已生效',
+  'workflow.leftInDoubt': '“{key}”的结果未知，且未被补偿',
+  'workflow.leftEvent': '函数已不再等待“{key}”，但它已消费了一个事件',
+  'workflow.alsoCheck': '{error}；请同时检查这些操作：{names}',
+  'workflow.stepMistake': '步骤“{key}”正在等待代码或部署的修复：{error}',
   'workflow.mismatch': '{error}；请重新部署之前的代码，并用 flow.patched() 或新版本进行修改',
   'workflow.stepRetrying': '步骤“{key}”已失败，仍在重试：{error}',
   'workflow.stepNotRetried': '步骤“{key}”已失败，不再自动重试：{error}',

@@ -34,7 +34,7 @@ export interface ClientAnswers {
    * Returns `decision` if the result of a cancellation is already determined, and otherwise whether
    * a cancellation is waiting for a worker.
    */
-  readonly examineCancel: (firing: Firing, signalId: string) => CancelState
+  readonly examineCancel: (firing: Firing, signalId: string) => CancelState | Promise<CancelState>
 }
 
 export interface CancelState {
@@ -119,13 +119,13 @@ export function isOpen(firing: Firing): boolean {
   return !hasEnded(firing) && !isOver(firing)
 }
 
-function check(
+async function check(
   answers: ClientAnswers,
   firing: Firing,
   request: Requests['check'],
-): Responses['check'] {
+): Promise<Responses['check']> {
   if (request.isCancel) {
-    const { decision } = answers.examineCancel(firing, request.signalId)
+    const { decision } = await answers.examineCancel(firing, request.signalId)
     if (decision === undefined) return {}
     return 'refusal' in decision ? decision : { isDuplicate: true }
   }
@@ -148,7 +148,7 @@ export async function cancel(
 ): Promise<CancelDecision> {
   const { durables, writer } = monitor.scheduler
   const job = firing.job.name
-  const { decision: earlierDecision, isPending } = examineCancel(firing, request.signalId)
+  const { decision: earlierDecision, isPending } = await examineCancel(firing, request.signalId)
   if (earlierDecision !== undefined) return earlierDecision
   try {
     if (!isPending) await durables.signal({ ...request, job }, true)
@@ -161,7 +161,7 @@ export async function cancel(
   if (current.phase === 'deferred' && current.memory!.wakeAt === 0)
     await writer.submit('due', { firing: current.id })
   const hasWorker = isRunning(current) || monitor.hasActiveWorker(current.job)
-  const { decision, mayBeRefused } = examineCancel(current, request.signalId)
+  const { decision, mayBeRefused } = await examineCancel(current, request.signalId)
   return decision ?? { outcome: hasWorker || mayBeRefused ? 'pending' : 'queued' }
 }
 

@@ -184,8 +184,13 @@ export class TestCluster {
 
   /** Compares all workflows with the model. Call it when they have ended. */
   async check(): Promise<void> {
-    const { instances } = this.recorder
-    const ports = { instances, replay: this.#replay, slackMs: this.machine.jumpedMs + roundingMs }
+    const { instances, storedResults } = this.recorder
+    const ports = {
+      instances,
+      storedResults,
+      replay: this.#replay,
+      slackMs: this.machine.jumpedMs + roundingMs,
+    }
     for (const instance of instances.values()) {
       const check = (holds: boolean, invariant: string, detail = ''): void => {
         if (!holds) this.#world.trace.add(instance.label, `${invariant}: ${detail}`)

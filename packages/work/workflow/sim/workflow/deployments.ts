@@ -11,12 +11,13 @@ export async function deploy(world: World, cluster: TestCluster): Promise<void> 
   for (; !world.isCalm; await world.pause(2000)) {
     if (!world.strikes('deploys', 0.3)) continue
     // prettier-ignore
-    const change = chance.pick(['nothing', 'a patch', 'a patch', 'a version', 'a misfit', 'a misfit', 'a bug'] as const)
+    const change = chance.pick(['nothing', 'a patch', 'a patch', 'a version', 'a misfit', 'a misfit', 'a bug', 'a bad result', 'a bad result'] as const)
     if (change === 'a patch') good = { ...good, hasPatch: true }
     if (change === 'a version') good = { ...good, version: 2 }
     const breakages: Release['breakages'] =
       change === 'a misfit' ? drawBreakages(world, cluster) : new Map()
-    cluster.release = { ...good, breakages, hasBug: change === 'a bug' }
+    const badResultOf = change === 'a bad result' ? 'charge' : undefined
+    cluster.release = { ...good, breakages, badResultOf, hasBug: change === 'a bug' }
     cluster.hasDeployed = true
     world.count(`releases with ${change}`)
     world.trace.add('', `a release with ${change} is deployed`)

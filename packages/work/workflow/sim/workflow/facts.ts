@@ -1,5 +1,6 @@
 /** What the simulation observes about each workflow. The checkers see nothing else. */
 import type { Step } from '@settee/durable/internal'
+import type { Report } from '@settee/durable/internal/core'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
 import type { World } from '../../../scheduler/test/support/simulation.ts'
 import type { Operation, StepStatement } from './program.ts'
@@ -27,6 +28,8 @@ export interface Execution {
   readonly lines: Line[]
   /** Its release does not fit the history. */
   readonly isMisfit: boolean
+  /** The steps that have lost their race so far. */
+  readonly lostPaths: ReadonlySet<string>
 }
 
 /** One attempt of a step or compensation. */
@@ -41,6 +44,7 @@ export interface Call {
   readonly epoch: number
   /** The result of the step, as its compensation received it. */
   readonly given: unknown
+  readonly hasBadResult: boolean
   /** The virtual time, and the time of the control plane. */
   readonly startMs: number
   readonly at: number
@@ -86,6 +90,7 @@ export class Run {
   consumedCount = 0
   status: Status = 'running'
   result: unknown
+  report: Report | undefined
   /** The values of the events that its incident reported as unread. */
   reported: readonly string[] = []
   /** When it ended, and when it accepted a cancellation, in virtual time. */

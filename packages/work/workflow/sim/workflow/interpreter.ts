@@ -22,12 +22,14 @@ export interface Release {
   readonly version: number
   /** The function throws a TypeError where it should return. */
   readonly hasBug: boolean
+  /** The steps of this name do their work, and return a value that cannot be stored. */
+  readonly badResultOf?: string | undefined
   readonly breakages: ReadonlyMap<Run, Breakage>
 }
 
 export type CallSite = Pick<
   Call,
-  'execution' | 'position' | 'path' | 'statement' | 'step' | 'given'
+  'execution' | 'position' | 'path' | 'statement' | 'step' | 'given' | 'hasBadResult'
 >
 
 export interface Environment {
@@ -38,6 +40,7 @@ export interface Environment {
 }
 
 export const rootName = 'order'
+const raceMs = 200
 const backoff = { minMs: 50, maxMs: 1000 }
 
 export function rootIdOf(index: number): string {
@@ -48,6 +51,7 @@ export class Interpreter implements Execution {
   readonly run: Run
   readonly lines: Line[] = []
   readonly isMisfit: boolean
+  readonly lostPaths = new Set<string>()
   readonly #flow: Flow
   readonly #environment: Environment
   #hash = 0
@@ -131,7 +135,14 @@ export class Interpreter implements Execution {
     if (!reachedAt.has(path)) reachedAt.set(path, this.#environment.serverClock.now())
     this.#add(path, 'begin', '', operation)
     try {
-      this.#add(path, 'value', textOf(await this.#begin(operation, path)), operation)
+      const usage = operation.kind === 'step' ? operation.usage : 'awaited'
+      const promise = this.#begin(operation, path)
+      if (usage === 'forgotten') return
+      const value = await (usage === 'raced'
+        ? Promise.race([promise, this.#flow.sleep(raceMs)])
+        : promise)
+      if (usage === 'raced' && value === undefined) this.lostPaths.add(path)
+      else this.#add(path, 'value', textOf(value), operation)
     } catch (error) {
       this.#add(path, 'error', describe(error), operation)
       throw error
@@ -151,8 +162,11 @@ export class Interpreter implements Execution {
         return flow.sleepUntil(flow.now().getTime() + operation.durationMs)
       case 'wait':
         return this.#beginWait(operation.events, operation.timeoutMs)
-      case 'racedWait':
-        return Promise.race([this.#beginWait(operation.events, 0), flow.sleep(operation.timeoutMs)])
+      case 'racedWait': {
+        const wait = this.#beginWait(operation.events, 0)
+        const member = operation.isNested ? Promise.any([wait, wait.finally(() => {})]) : wait
+        return Promise.race([member, flow.sleep(operation.timeoutMs)])
+      }
       case 'signal':
         return flow.signal(
           workflowOf(rootName),
@@ -186,8 +200,12 @@ export class Interpreter implements Execution {
     const { release, call } = this.#environment
     const { name, role, maxAttempts, timeoutMs } = statement
     const site = { execution: this, position: this.lines.length, path, statement }
-    const run = (step: Step, given?: unknown) => call({ ...site, step, given })
-    const options: FlowStepOptions<string> = {
+    const run = async (step: Step, given?: unknown): Promise<unknown> => {
+      const hasBadResult = release.badResultOf === name && step.undoes === undefined
+      const result = await call({ ...site, step, given, hasBadResult })
+      return hasBadResult ? Symbol('a result') : result
+    }
+    const options: FlowStepOptions = {
       maxAttempts,
       timeoutMs,
       backoff,

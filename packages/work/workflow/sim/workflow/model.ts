@@ -3,6 +3,7 @@
  * history gives the lines that its function saw. The function is deterministic, so it is enough that
  * each line is true, and that each call was made on the way through exactly these lines.
  */
+import { checkEffects, type EffectPorts } from './effect-checker.ts'
 import {
   labelOf,
   type AcceptedEvent,
@@ -14,13 +15,11 @@ import {
 import { rootIdOf, rootName } from './interpreter.ts'
 import { StepChecker, type Check } from './step-checker.ts'
 
-export interface ModelPorts {
-  readonly instances: ReadonlyMap<string, Instance>
+export interface ModelPorts extends EffectPorts {
   /** Returns the lines of a replay of the first `entryCount` entries. */
   readonly replay: (run: Run, entryCount: number) => Promise<readonly Line[]>
   /** By how much times may be wrong, because the clock has jumped. */
   readonly slackMs: number
-  readonly check: Check
 }
 
 /** An incident lists this many events. */
@@ -50,10 +49,9 @@ export class Model {
       new StepChecker(run, lines, calls, this.#check).check()
       for (const index of lines.keys()) this.#checkLine(run, lines, index, calls)
       this.#checkEnd(run, lines)
+      checkEffects(run, lines, calls, this.#ports)
       if (run.rewinds.length === 0) this.#checkEffects(run, lines)
-      hasPivot ||= lines.some(
-        ({ operation }) => operation?.kind === 'step' && operation.role === 'pivot',
-      )
+      hasPivot ||= this.#hasPivot(run, lines)
       owesCancellation ||= this.#hasOutlivedCancellation(lines, calls)
     }
     if (last.status === 'terminated') return
@@ -199,6 +197,18 @@ export class Model {
     )
     if (status === 'succeeded')
       this.#check(result === end?.text, 'the result is what the function returned')
+  }
+
+  #hasPivot(run: Run, lines: readonly Line[]): boolean {
+    const isPivot = (one: Line['operation']): boolean =>
+      one?.kind === 'step' && one.role === 'pivot'
+    const hasPivotBelow = (parent: Run): boolean =>
+      this.#ports.instances
+        .values()
+        .filter(({ origin }) => origin.startsWith(parent.originOf('.')))
+        .flatMap(({ runs }) => runs)
+        .some((one) => one.calls.some(({ statement }) => isPivot(statement)) || hasPivotBelow(one))
+    return lines.some(({ operation }) => isPivot(operation)) || hasPivotBelow(run)
   }
 
   /** Whether the function has awaited a step that a worker started with the request in its hands. */

@@ -7,6 +7,8 @@ export interface StepStatement {
   readonly kind: 'step'
   readonly name: string
   readonly role: 'plain' | 'compensable' | 'pivot'
+  /** `raced`: against a short sleep. `forgotten`: without an `await`. */
+  readonly usage: 'awaited' | 'raced' | 'forgotten'
   readonly maxAttempts: number
   readonly timeoutMs: number
 }
@@ -17,7 +19,12 @@ export type Operation =
   /** `timeoutMs` is 0 for a wait without a limit. */
   | { readonly kind: 'wait'; readonly events: readonly string[]; readonly timeoutMs: number }
   /** A native race of a wait and a sleep. */
-  | { readonly kind: 'racedWait'; readonly events: readonly [string]; readonly timeoutMs: number }
+  | {
+      readonly kind: 'racedWait'
+      readonly events: readonly [string]
+      readonly timeoutMs: number
+      readonly isNested: boolean
+    }
   | { readonly kind: 'child' | 'start'; readonly target: string; readonly hasOwnId: boolean }
   /** `target` is the index of a workflow that the application starts. */
   | { readonly kind: 'signal'; readonly target: number; readonly event: string }
@@ -106,7 +113,8 @@ class Generator {
     if (depth > 0 && chance.happens(0.08)) return { kind: 'refuse' }
     const kind = chance.pick(['sleep', 'wait', 'wait', 'racedWait', 'signal'] as const)
     if (kind === 'sleep') return { kind: chance.happens(0.7) ? kind : 'sleepUntil', durationMs }
-    if (kind === 'racedWait') return { kind, events: [event], timeoutMs: durationMs }
+    if (kind === 'racedWait')
+      return { kind, events: [event], timeoutMs: durationMs, isNested: chance.happens(0.5) }
     if (kind === 'signal') return { kind, target: chance.integer(0, rootCount - 1), event }
     const events = chance.happens(0.3) ? eventNames : [event]
     return { kind, events, timeoutMs: chance.pick([0, durationMs]) }
@@ -119,6 +127,7 @@ class Generator {
       kind: 'step',
       name: chance.pick(stepNames),
       role: isPivot ? 'pivot' : chance.pick(['plain', 'compensable', 'compensable'] as const),
+      usage: chance.happens(0.85) ? 'awaited' : chance.pick(['raced', 'forgotten'] as const),
       maxAttempts: chance.pick([1, 2, 4]),
       timeoutMs: chance.pick([1000, 3000]),
     }

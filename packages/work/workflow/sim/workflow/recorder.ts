@@ -108,6 +108,10 @@ export class Recorder {
     for (const [result] of text.matchAll(/result-\d+/g))
       if (!this.storedResults.has(result)) this.storedResults.set(result, token)
     if (entry.is === 'end' && entry.signal !== undefined) run.consumedCount++
+    if (entry.is === 'finish') run.report = entry.report
+    if (entry.is === 'finish' && entry.report)
+      this.#world.count(`reports of the kind ${entry.report.kind}`)
+    if (entry.is === 'end' && entry.hasPivot) this.#world.count('children with a pivot')
     if (entry.is === 'cancel') run.cancelMs = this.#atMs
     if (entry.is !== 'rewind') return
     run.rewinds.push({ key: entry.key, index, token })

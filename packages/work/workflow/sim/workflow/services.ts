@@ -78,6 +78,7 @@ export class Services {
       this.#world.check(holds, invariant, run.instance.label)
     check(!execution.isMisfit, 'code that does not fit the history runs nothing')
     check(step.idempotencyKey !== step.undoes, 'an idempotency key means one effect')
+    check(!isLeftBehind(call), 'what the function has left behind begins no attempt')
     for (const other of earlier) this.#compare(call, other, check)
     if (isUndo(call) && call.given !== undefined)
       check(!this.#isBusy(run, call), 'compensation waits for the running steps')
@@ -107,6 +108,13 @@ export class Services {
         step.fencingToken === fencingToken && endMs === Infinity && !step.signal.aborted,
     )
   }
+}
+
+function isLeftBehind(call: Call): boolean {
+  const { execution, statement, path, step } = call
+  if (isUndo(call) || statement.role === 'pivot' || execution.run.isRetried) return false
+  const hasReturned = execution.lines.some(({ is }) => is === 'return' || is === 'continue')
+  return execution.lostPaths.has(path) || (hasReturned && step.attempt > 1)
 }
 
 function isSameRun(one: Run, other: Run): boolean {

@@ -74,6 +74,7 @@ export class StepChecker {
     const { text } = this.#lines[step.end]!
     if (text.startsWith('SETTEE_WORKFLOW_CANCELLED')) return
     const last = lastAttemptOf(step.calls)
+    this.#check(!text.includes('UNENCODABLE'), 'a mistake fails no step', path)
     const thrower = step.calls.find((call) => text.endsWith(`: ${call.text}`))
     this.#check((thrower ?? last) === last, 'the code gets the error of the last attempt', path)
     if (thrower?.ending === 'temporary') {

@@ -22,7 +22,7 @@ import type { History } from '../core/history.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeValue } from '../values.ts'
-import { examineCancel } from './cancel.ts'
+import { examineCancel, examineFamily } from './cancel.ts'
 import { findMissedReplies } from './missed-replies.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
@@ -90,7 +90,8 @@ export async function cancelWorkflow(
     return send(action, firing, { order: 'cancel', key, value })
   }
   const text = encodeValue(buildCancellation(value, by), 'the reason')!
-  const first = await cancel(monitor, examineCancel, firing, { id, signalId, text })
+  const examine = (one: Firing) => examineFamily(action.instances, one, signalId)
+  const first = await cancel(monitor, examine, firing, { id, signalId, text })
   const isDecided = 'refusal' in first || first.outcome === 'accepted'
   const decision = isDecided
     ? first

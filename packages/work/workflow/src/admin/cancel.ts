@@ -2,16 +2,34 @@
 import { isOpen, isRunning } from '@settee/durable/internal/admin'
 import type { CancelDecision, CancelState } from '@settee/durable/internal/admin'
 import { isCancellation } from '@settee/durable/internal/core'
-import { sanitize, unreadable } from '@settee/durable/internal/server'
+import { sanitize, unreadable, type Instances } from '@settee/durable/internal/server'
 import { hasSignal, type Firing } from '@settee/scheduler/internal/module'
 import type { Summary } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { findFamilyPivot } from './family-pivot.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { findProcessing } from './processing.ts'
 
 type Cause = Extract<CancelDecision, { refusal: unknown }>['refusal']['cause']
 
 const accepted: CancelState = { decision: { outcome: 'accepted' }, isPending: false }
+
+/** Like {@link examineCancel}, but a new cancellation is also refused for a descendant's pivot. */
+export async function examineFamily(
+  instances: Instances,
+  firing: Firing,
+  signalId: string,
+): Promise<CancelState> {
+  const state = examineCancel(firing, signalId)
+  if (state.decision !== undefined || state.isPending) return state
+  const pivot = await findFamilyPivot(instances, firing)
+  if (pivot === undefined) return examineCancel(firing, signalId)
+  const { name, id, key } = pivot
+  return refuse(
+    'pivot',
+    sanitize(messageCatalog.format('workflow.childPivotReached', { name, id, key })),
+  )
+}
 
 export function examineCancel(firing: Firing, signalId: string): CancelState {
   if (!isOpen(firing)) {

@@ -12,7 +12,7 @@ import { isSetteeError } from '@settee/kit/internal'
 import { maxHistoryLength } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
-import { examineCancel } from './cancel.ts'
+import { examineFamily } from './cancel.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 import { awaitsEvent } from './views.ts'
 
@@ -24,7 +24,7 @@ function createAnswers(instances: Instances): ClientAnswers {
   return {
     groupsByStatus,
     maxSignalsLength: maxHistoryLength,
-    examineCancel,
+    examineCancel: (firing, signalId) => examineFamily(instances, firing, signalId),
     awaitsEvent,
     statusOf: ({ firing }) => (firing && !isOpen(firing) ? outcomeOf(firing).status : 'running'),
     async status(name, id) {

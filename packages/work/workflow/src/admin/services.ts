@@ -3,6 +3,7 @@ import { sharedServices } from '@settee/durable/internal/admin'
 import type { Service } from '@settee/durable/internal/server'
 import { applyService } from './bulk.ts'
 import { workflowQueries } from './client-answers.ts'
+import { inspectChildService } from './family-pivot.ts'
 import { handlerServices } from './handlers.ts'
 import { historiesService } from './history-pages.ts'
 import { findReplyService } from './missed-replies.ts'
@@ -16,6 +17,7 @@ export const services: readonly Service[] = [
   applyService,
   findReplyService,
   historiesService,
+  inspectChildService,
   terminateChildService,
   workflowQueries.service,
 ]

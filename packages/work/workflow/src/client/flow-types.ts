@@ -104,11 +104,13 @@ export interface Flow<Uses = undefined> {
   /**
    * Starts the function again with an empty history and the same id. Unread events and a pending
    * cancellation carry over. The steps so far are never compensated. `version` moves the workflow
-   * to another version. Write `return flow.continueAsNew(input)`.
+   * to another version. `isParsed` says whether `input` is an output of the schema, so that the
+   * schema must not convert it again; Settee asks for it if it cannot tell.
+   * Write `return flow.continueAsNew(input)`.
    */
   readonly continueAsNew: (
     input?: unknown,
-    options?: { readonly version?: number | string },
+    options?: { readonly version?: number | string; readonly isParsed?: boolean },
   ) => Promise<never>
   /**
    * Returns false in a workflow that passed this point before the patch was deployed, and true in

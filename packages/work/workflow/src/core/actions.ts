@@ -34,7 +34,7 @@ export class Actions {
   #applyOrRefuse(action: Signal, index: number): string | undefined {
     const { order, key = '' } = action
     if (order === 'cancel') return this.#cancel(action, index)
-    if (order === 'dismiss') return this.#dismiss()
+    if (order === 'dismiss') return this.#dismiss(index)
     if (order !== 'retry' && order !== 'skip') return `the action "${order}" is unknown`
     const { host } = this.#agenda
     const operation = host.history.find(key)
@@ -54,23 +54,42 @@ export class Actions {
 
   #cancel({ key, by, value }: Signal, signal: number): string | undefined {
     const { host } = this.#agenda
-    const { cancellation, close, finish, pivots } = host.history
+    const { cancellation, pivots } = host.history
+    const named = by === undefined ? undefined : pivots.get(key ?? '')
+    const releasesChildren = named?.begin.kind === 'child'
+    const refusal = cancellation === undefined ? this.#findCancelRefusal(named) : undefined
+    if (refusal !== undefined) return refusal
+    if (releasesChildren) host.add({ is: 'processed', signal, releasesChildren })
     if (cancellation !== undefined) return undefined
-    if (finish !== undefined || close?.how === 'returned') return 'the workflow has ended'
-    for (const pivot of pivots.values()) {
-      const isDenied = by !== undefined && key === pivot.key && pivot.outcome?.status === 'unknown'
-      if (!isDenied) return messageCatalog.format('workflow.pivotMayHaveEffect', { key: pivot.key })
-    }
     const reason = (typeof value === 'string' ? value : '').slice(0, maxReasonLength)
     host.add({ is: 'cancel', signal, reason, ...(host.isBlocked && { isForced: true }) })
     return undefined
   }
 
-  #dismiss(): string | undefined {
+  /** @param named the pivot that an operator has set aside. One child stands for all children. */
+  #findCancelRefusal(named: Operation | undefined): string | undefined {
+    const { close, finish, pivots } = this.#agenda.host.history
+    if (finish !== undefined || close?.how === 'returned') return 'the workflow has ended'
+    for (const pivot of pivots.values()) {
+      const isDenied =
+        pivot.begin.kind === 'child'
+          ? named?.begin.kind === 'child'
+          : pivot === named && pivot.outcome?.status === 'unknown'
+      if (!isDenied) return messageCatalog.format('workflow.pivotMayHaveEffect', { key: pivot.key })
+    }
+    return undefined
+  }
+
+  #dismiss(index: number): string | undefined {
+    const { host } = this.#agenda
     const { invalid } = this.#mailbox
-    if (invalid.size === 0) return 'the workflow has no invalid events'
+    if (invalid.size === 0) {
+      const dismissed = host.listUnread().map(({ key }) => key)
+      if (dismissed.length === 0) return 'the workflow has no invalid events'
+      host.add({ is: 'processed', signal: index, dismissed })
+    }
     const refusal = stepMessages.format('saga.eventDismissed')
-    for (const signal of invalid.keys()) this.#agenda.host.add({ is: 'processed', signal, refusal })
+    for (const signal of invalid.keys()) host.add({ is: 'processed', signal, refusal })
     invalid.clear()
     return undefined
   }

@@ -1,5 +1,5 @@
 /** The working state that the parts of the decider share. All of it follows from the history. */
-import type { Problem, retryPolicy } from '@settee/durable/internal/core'
+import type { Problem, Release, Report, retryPolicy } from '@settee/durable/internal/core'
 import { MinHeap, Queue } from '@settee/kit/internal'
 import type { EntryData, Signal } from './entries.ts'
 import type { History } from './history.ts'
@@ -19,15 +19,22 @@ export interface Host {
   readonly isBlocked: boolean
   /** For a step or compensation that must succeed. */
   readonly retryPolicy: typeof retryPolicy
+  readonly release: Release | undefined
   /** Appends an entry to the history. */
   add(entry: EntryData): void
   /** Appends an `attempt` entry, and calls the step or compensation when that is durable. */
   call(operation: Operation, key: string): void
   /** Whether only races that have ended were waiting for the operation. */
   isDormant(operation: Operation): boolean
+  /** The outcomes that the running function has not read. */
+  listUnread(): readonly Report[]
+  /** What an operator must learn when the workflow finishes. */
+  buildReport(): Report | undefined
   hasCompensation(operation: Operation): boolean
   encode(value: unknown): string | undefined
 }
+
+const maxInspectedProblems = 100
 
 export class Agenda {
   readonly host: Host
@@ -49,6 +56,18 @@ export class Agenda {
     if (at <= this.firedUntil) return true
     this.timers.push(at, operation)
     return false
+  }
+
+  /** A mistake has precedence, because a deployment must wake the workflow. */
+  get firstProblem(): Problem | undefined {
+    const { problems } = this
+    if (problems.size === 0) return undefined
+    return (
+      problems
+        .values()
+        .take(maxInspectedProblems)
+        .find((one) => one.awaitsNewCode) ?? problems.values().next().value
+    )
   }
 
   get mayEnd(): boolean {

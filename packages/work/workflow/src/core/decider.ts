@@ -7,6 +7,7 @@
  * Closing lets the running steps end, and cancels and awaits the children.
  */
 import type { Problem } from '@settee/durable/internal/core'
+import { messageCatalog } from '../message-catalog.ts'
 import { Actions } from './actions.ts'
 import { Agenda, type Host } from './agenda.ts'
 import type { Entry, FinalStatus } from './entries.ts'
@@ -42,7 +43,11 @@ export class Decider {
   }
 
   get problem(): Problem | undefined {
-    return this.#agenda.problems.values().next().value
+    const { blockingChild, close, open } = this.#host.history
+    if (blockingChild === undefined || open.size > 0) return this.#agenda.firstProblem
+    const { key } = blockingChild
+    const sentence = messageCatalog.format('workflow.childPivot', { key })
+    return { key: close!.key ?? key, kind: 'step', sentence }
   }
 
   /** When to decide again, unless a step ends or a signal arrives earlier. */
@@ -67,6 +72,12 @@ export class Decider {
     const hasLostPivots = this.#pivotCount > 0 && history.pivots.size === 0
     this.#pivotCount = history.pivots.size
     if (entry.is === 'cancel' || entry.is === 'close' || hasLostPivots) this.#agenda.inspectOpen()
+  }
+
+  /** For a dormant operation that the code awaits again. */
+  resume(operation: Operation): void {
+    if (operation.begin.kind === 'wait') this.mailbox.addWait(operation)
+    else this.#agenda.changed.push(operation)
   }
 
   onSaved(): void {
@@ -145,12 +156,7 @@ export class Decider {
     const signal = this.#replies.get(effectKey)
     if (signal !== undefined) {
       this.#replies.delete(effectKey)
-      const { kind, result } = host.signals[signal]!.reply!
-      const isDone =
-        kind === 'ended' ? decodeResult(result).status === 'succeeded' : kind === 'done'
-      const end = { is: 'end', key, status: isDone ? 'succeeded' : 'failed', signal } as const
-      if (!isCancelled) return host.add(end)
-      return host.add({ ...end, status: 'cancelled', ...(isDone && { hasEffect: true }) })
+      return this.#endWithReply(operation, signal)
     }
     if (operation.begin.kind !== 'child' || operation.isChildCancelled) return
     if (!isCancelled && host.history.close === undefined) return
@@ -161,11 +167,26 @@ export class Decider {
     else this.#unconfirmed.push(operation)
   }
 
+  #endWithReply({ key, isCancelled }: Operation, signal: number): void {
+    const host = this.#host
+    const { kind, result } = host.signals[signal]!.reply!
+    const { status, pivot } = kind === 'ended' ? decodeResult(result) : {}
+    const isDone = status === 'succeeded' || kind === 'done'
+    // A child that is part of the clean-up cannot prevent the cancellation.
+    const hasPivot = pivot !== undefined && (isCancelled || host.history.cancellation === undefined)
+    const end = { is: 'end', key, signal, ...(hasPivot && { hasPivot }) } as const
+    if (!isCancelled) return host.add({ ...end, status: isDone ? 'succeeded' : 'failed' })
+    // Code that got the cancellation would believe that the child has been undone.
+    if (hasPivot && host.history.close === undefined) host.add({ is: 'close', how: 'cancelled' })
+    host.add({ ...end, status: 'cancelled', ...(isDone && { hasEffect: true }) })
+  }
+
   /** It precedes the signals, because an operator's action may refer to a compensation. */
   #beginCompensation(): boolean {
     const { close, open, finish, isCompensating } = this.#host.history
     const isDue = close !== undefined && open.size === 0 && finish === undefined
     if (!isDue || this.#compensations !== undefined) return false
+    if (this.#host.history.blockingChild !== undefined) return false
     this.#compensations = isCompensating ? this.#listCompensations() : []
     this.#compensateNext()
     return true
@@ -173,7 +194,7 @@ export class Decider {
 
   #finish(): boolean {
     if (this.#compensations?.length !== 0 || this.#host.history.finish !== undefined) return false
-    this.#host.add({ is: 'finish', status: this.#finalStatus() })
+    this.#host.add({ is: 'finish', status: this.#finalStatus(), report: this.#host.buildReport() })
     return true
   }
 

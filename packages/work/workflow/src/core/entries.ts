@@ -55,6 +55,8 @@ export interface End {
   readonly signal?: number
   /** The code gets a cancellation, although the child, start or signal has succeeded. */
   readonly hasEffect?: true
+  /** The child has passed a pivot, which binds this workflow too. */
+  readonly hasPivot?: true
 }
 
 /** A cancellation was accepted. */
@@ -91,6 +93,8 @@ export type EntryData = { readonly value?: string | undefined } &
         readonly seed: string
         /** Set if the history may get the entry `headerKeys`. Release 0.3.0 does not set it. */
         readonly keyForm?: 2
+        /** The pivot of an earlier generation. */
+        readonly pivot?: string | undefined
         readonly [externalMark]?: true
       }
     /**
@@ -111,7 +115,15 @@ export type EntryData = { readonly value?: string | undefined } &
     /** The child `key` was asked to cancel. */
     | { readonly is: 'cancelChild'; readonly key: string }
     /** An action was applied, or with `refusal`, an action or event was not. */
-    | { readonly is: 'processed'; readonly signal: number; readonly refusal?: string }
+    | {
+        readonly is: 'processed'
+        readonly signal: number
+        readonly refusal?: string
+        /** The keys of the unread outcomes that an operator has dismissed. */
+        readonly dismissed?: readonly string[]
+        /** An operator allows the compensation in spite of the pivots of children. */
+        readonly releasesChildren?: true
+      }
     /** The operations from the step `key` on are discarded, and the function starts again. */
     | ({ readonly is: 'rewind'; readonly key: string; readonly signal: number } & Pick<
         Signal,

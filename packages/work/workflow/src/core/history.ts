@@ -17,13 +17,15 @@ export class History {
   readonly discarded = new Map<string, Operation>()
   /** The outcomes that discarded steps get again in place of an attempt, by key. */
   readonly kept = new Map<string, EntryData>()
-  /** The pivot steps that may have taken effect. */
+  /** The pivot steps that may have taken effect, and the children that have ended after one. */
   readonly pivots = new Map<string, Operation>()
   /** The indexes of the signals that were consumed, applied or refused. */
   readonly processed = new Set<number>()
   /** Why a signal was refused, by its index. */
   readonly refusals = new Map<number, string>()
   readonly mayBeUnused = new Set<string>()
+  /** The keys of the unread outcomes that an operator has dismissed. */
+  readonly dismissed = new Set<string>()
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
   finish: EntryOf<'finish'> | undefined
@@ -52,10 +54,25 @@ export class History {
     return this.close?.how === 'failed' || this.close?.how === 'cancelled'
   }
 
+  get start(): EntryOf<'start'> | undefined {
+    const [first] = this.script
+    return first?.is === 'start' ? first : undefined
+  }
+
+  /** The pivot that binds the parent. A workflow compensates only if an operator has denied its own. */
+  get bindingPivot(): string | undefined {
+    return this.start?.pivot ?? (this.isCompensating ? undefined : this.pivots.keys().next().value)
+  }
+
+  /** The child whose pivot became known only when this workflow had failed or was cancelled. */
+  get blockingChild(): Operation | undefined {
+    if (!this.isCompensating || this.finish !== undefined) return undefined
+    return this.pivots.values().find(({ begin }) => begin.kind === 'child')
+  }
+
   /** Whether an external engine runs the workflow's code. */
   get isExternal(): boolean {
-    const [start] = this.script
-    return start?.is === 'start' && start[externalMark] === true
+    return this.start?.[externalMark] === true
   }
 
   /** Accepts the key of a compensation too. */
@@ -89,7 +106,7 @@ export class History {
       case 'cancelChild':
         return (this.find(entry.key)!.isChildCancelled = true)
       case 'processed':
-        return this.#addRefusal(entry)
+        return this.#process(entry)
       case 'rewind':
         return this.#rewind(entry)
       case 'close':
@@ -102,7 +119,10 @@ export class History {
     }
   }
 
-  #addRefusal({ signal, refusal }: EntryOf<'processed'>): void {
+  #process({ signal, refusal, dismissed = [], releasesChildren }: EntryOf<'processed'>): void {
+    for (const key of dismissed) this.dismissed.add(key)
+    for (const [key, { begin }] of releasesChildren ? this.pivots : [])
+      if (begin.kind === 'child') this.pivots.delete(key)
     if (refusal === undefined) return
     this.refusals.set(signal, refusal)
     this.newestRefusal = { signal, message: refusal.slice(0, 300) }
@@ -118,6 +138,7 @@ export class History {
     const place = { position: this.script.length, entryIndex: this.entryCount, turn: this.#turn }
     const operation = new Operation(entry, place, this.discarded.get(entry.key))
     this.discarded.delete(entry.key)
+    this.dismissed.delete(entry.key)
     this.operations.set(entry.key, operation)
     this.open.add(operation)
     this.#addToScript(entry)
@@ -141,6 +162,7 @@ export class History {
   #end(entry: EntryOf<'end'>): void {
     const operation = this.operations.get(entry.key)!
     operation.end = entry
+    if (entry.hasPivot === true) this.pivots.set(entry.key, operation)
     operation.endPosition = this.script.length
     this.open.delete(operation)
     this.#addToScript(entry)

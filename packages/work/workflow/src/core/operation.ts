@@ -62,6 +62,11 @@ export class Operation {
   }
 }
 
+/** Returns the key without its counter. */
+export function labelOf(key: string): string {
+  return key.replace(/#\d+(?=(?:!undo)?$)/, '')
+}
+
 export function hasSucceeded(outcome: EntryOf<'outcome'> | undefined): boolean {
   return outcome?.status === 'succeeded' || outcome?.status === 'skipped'
 }
@@ -70,7 +75,8 @@ export function hasSucceeded(outcome: EntryOf<'outcome'> | undefined): boolean {
 export function roundAfter(discarded: Operation | undefined): number {
   if (discarded === undefined) return 0
   const { begin, end, round } = discarded
-  const hasFailed = end !== undefined && end.status !== 'succeeded' && end.hasEffect !== true
+  const hasFailed =
+    end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
   return (begin.kind === 'step' ? discarded.isUndone : hasFailed) ? round + 1 : round
 }
 

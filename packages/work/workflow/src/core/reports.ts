@@ -57,10 +57,15 @@ function describe(operation: Operation, isCompensating: boolean): OpenOperation 
 }
 
 /** The history must have finished. */
-export function resultOf({ finish, close, cancellation }: History): WorkflowResult {
+export function resultOf({
+  finish,
+  close,
+  cancellation,
+  bindingPivot: pivot,
+}: History): WorkflowResult {
   const { status, report } = finish!
-  if (cancellation !== undefined) return { status, reason: cancellation.reason, report }
-  return { status, reason: close!.reason, report, value: close!.value }
+  if (cancellation !== undefined) return { status, reason: cancellation.reason, pivot, report }
+  return { status, reason: close!.reason, pivot, report, value: close!.value }
 }
 
 /** The indexes of the events and cancellations that no entry has consumed. */

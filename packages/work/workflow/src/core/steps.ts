@@ -5,12 +5,15 @@
  *        ▲   ├─► refused ───────────────────────────────────► the code gets the error
  *        └───┴─► unknown ─ last attempt ─► compensation ────► the code gets the error
  *                            └─ at or after a pivot ─► incident, and further attempts
+ *
+ * After a mistake or during an outage, a step can wait with an incident instead. One that has lost a
+ * race is paused, and one that outlives the function is compensated.
  */
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
 import type { EntryOf } from './entries.ts'
-import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
+import { hasSucceeded, labelOf, type Operation, type RecordedAttempt } from './operation.ts'
 
 const lostAttemptMessage = 'the process ended while the step was running'
 
@@ -18,6 +21,8 @@ export class Steps {
   readonly #agenda: Agenda
   /** The steps and compensations that wait for their turn to run, by key. */
   readonly #ready = new Map<string, Operation>()
+  /** After the clock was set back, this process would look new after each of its own attempts. */
+  readonly #repeated = new Set<string>()
 
   constructor(agenda: Agenda) {
     this.#agenda = agenda
@@ -31,12 +36,14 @@ export class Steps {
     const { host } = this.#agenda
     for (const [key, operation] of this.#ready) {
       if (host.running.size >= maxRunning) return
-      this.start(operation, key)
+      if (key === operation.key && this.#isPaused(operation)) this.#ready.delete(key)
+      else this.start(operation, key)
     }
   }
 
   start(operation: Operation, key: string): void {
     this.#unqueue(operation)
+    if (operation.attempts.length > 0) this.#repeated.add(key)
     this.#agenda.host.call(operation, key)
   }
 
@@ -55,15 +62,15 @@ export class Steps {
     if (kept !== undefined) return host.add(kept)
     const outcome = this.#lastOutcome(key, operation.attempts)
     if (outcome?.undecided !== undefined && outcome.incident === undefined)
-      return this.#report(key, outcome, false)
+      return this.#report(operation, outcome, false)
     problems.delete(key)
     if (operation.undoAttempts.length > 0) {
       if (this.compensate(operation)) this.#end(operation, 'failed')
     } else if (hasSucceeded(outcome)) this.#end(operation, 'succeeded')
     else if (this.isStopped(operation)) this.#end(operation, 'cancelled')
+    else if (this.#isAbandoned(operation)) this.#abandon(operation)
     else if (outcome === undefined) this.#ready.set(key, operation)
-    else if (outcome.retryMs !== undefined) this.#retry(operation, outcome, outcome.retryMs)
-    else this.#afterLastAttempt(operation, outcome)
+    else this.#afterFailure(operation, outcome)
   }
 
   /** Takes the compensation one transition further. Returns true when it is done. */
@@ -82,6 +89,7 @@ export class Steps {
       })
       problems.set(key, { key, sentence: message, kind: 'step' })
     } else if (outcome === undefined) this.#ready.set(key, operation)
+    else if (outcome.incident !== undefined) this.#awaitRepair(operation, outcome)
     else this.#insist(operation, outcome, operation.undoAttempts.length)
     return false
   }
@@ -97,10 +105,44 @@ export class Steps {
     this.#ready.delete(key + undoSuffix)
   }
 
-  #afterLastAttempt(operation: Operation, outcome: EntryOf<'outcome'>): void {
+  /** Whether the step has lost a race. It continues if the code awaits it again. */
+  #isPaused(operation: Operation): boolean {
+    const { host } = this.#agenda
+    return !host.history.pivots.has(operation.key) && host.isDormant(operation)
+  }
+
+  /** Like a call of an async function, a step that nothing awaits still makes its first attempt. */
+  #isAbandoned(operation: Operation): boolean {
+    const { host } = this.#agenda
+    if (host.history.close === undefined || host.history.pivots.has(operation.key)) return false
+    return operation.attempts.length > 0 || host.isDormant(operation)
+  }
+
+  #abandon(operation: Operation): void {
+    const { outcome } = operation
+    if (outcome?.incident !== 'mistake' && this.needsCompensation(operation))
+      this.compensate(operation)
+    else this.#end(operation, outcome === undefined ? 'cancelled' : 'failed')
+  }
+
+  #awaitRepair(operation: Operation, outcome: EntryOf<'outcome'>): void {
+    const { key, retryMs } = outcome
+    const isNewProcess = (this.#agenda.host.release?.startedAt ?? -Infinity) > outcome.at
+    if (outcome.incident === 'mistake' && isNewProcess && !this.#repeated.has(key))
+      return void this.#ready.set(key, operation)
+    this.#report(operation, outcome, retryMs !== undefined)
+    if (retryMs !== undefined) this.#retry(operation, outcome, retryMs)
+  }
+
+  #afterFailure(operation: Operation, outcome: EntryOf<'outcome'>): void {
     const { history } = this.#agenda.host
-    if (operation.mayHaveEffect && history.pivots.size > 0 && history.cancellation === undefined)
-      this.#insist(operation, outcome, operation.attempts.length)
+    const isBound =
+      operation.mayHaveEffect && history.pivots.size > 0 && history.cancellation === undefined
+    const continues = isBound || (outcome.incident ?? outcome.retryMs) !== undefined
+    if (continues && this.#isPaused(operation)) return
+    if (outcome.incident !== undefined) this.#awaitRepair(operation, outcome)
+    else if (outcome.retryMs !== undefined) this.#retry(operation, outcome, outcome.retryMs)
+    else if (isBound) this.#insist(operation, outcome, operation.attempts.length)
     else if (!this.needsCompensation(operation)) this.#end(operation, 'failed')
     else if (this.#agenda.mayEnd) this.compensate(operation)
   }
@@ -111,7 +153,7 @@ export class Steps {
     const isUndo = outcome.key !== operation.key
     const isRetried = outcome.isHopeless !== true && (isUndo || attemptCount < maxAttempts)
     if (!isRetried || attemptCount >= attemptsBeforeIncident)
-      this.#report(outcome.key, outcome, isRetried)
+      this.#report(operation, outcome, isRetried)
     const pauseMs = outcome.retryMs ?? Math.min(minMs * 2 ** (attemptCount - 1), maxMs)
     if (isRetried) this.#retry(operation, outcome, pauseMs)
   }
@@ -121,10 +163,20 @@ export class Steps {
       this.#ready.set(key, operation)
   }
 
-  #report(key: string, { error }: EntryOf<'outcome'>, isRetried: boolean): void {
+  #report(operation: Operation, outcome: EntryOf<'outcome'>, isRetried: boolean): void {
+    const { key, error = '', cause, incident } = outcome
+    const isMistake = incident === 'mistake'
     const code = isRetried ? 'workflow.stepRetrying' : 'workflow.stepNotRetried'
-    const message = messageCatalog.format(code, { key, error: error ?? '' })
-    this.#agenda.problems.set(key, { key, sentence: message, kind: 'step' })
+    const attempts = key === operation.key ? operation.attempts : operation.undoAttempts
+    const origin = attempts.findLast((one) => one.outcome?.cause === cause && one.outcome?.stack)
+    this.#agenda.problems.set(key, {
+      key,
+      sentence: messageCatalog.format(isMistake ? 'workflow.stepMistake' : code, { key, error }),
+      kind: 'step',
+      cause: cause && `${labelOf(key)} ${cause}`,
+      stack: origin?.outcome!.stack,
+      ...(isMistake && { awaitsNewCode: true }),
+    })
   }
 
   /** Records the outcome of an attempt whose process has died. */

@@ -44,6 +44,8 @@ export interface WorkflowResult {
   /** The result, for `decodeValue`. Without success: the error, if any, for `decodeError`. */
   readonly value?: string | undefined
   readonly reason?: string | undefined
+  /** The key of the pivot that binds the parent. */
+  readonly pivot?: string | undefined
   readonly report?: Report | undefined
 }
 

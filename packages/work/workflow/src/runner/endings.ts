@@ -1,6 +1,5 @@
 /** Decides what the end of the workflow's function means: a `close` entry, or an incident. */
-import type { Problem } from '@settee/durable/internal/core'
-import { isSetteeError } from '@settee/kit/internal'
+import { causeOf, stackOf, type Problem } from '@settee/durable/internal/core'
 import type { EntryData } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -16,19 +15,34 @@ export function judgeEnding(ending: FunctionEnding, history: History): EntryData
       return { is: 'close', how: 'continued', job: ending.job, value: ending.payload }
     case 'failed':
       return history.pivots.size === 0
-        ? closeWithError(ending.error)
-        : pastPivot(ending.error, history)
+        ? closeWithError(ending.error, ending.key)
+        : pastPivot(ending.error, ending.key, history)
     case 'bug': {
       const message = messageCatalog.format('workflow.bug', {
         error: describeThrown(ending.error),
       })
-      return { key: '', kind: 'bug', sentence: message }
+      return {
+        key: '',
+        kind: 'bug',
+        sentence: message,
+        cause: causeOf(ending.error),
+        stack: stackOf(ending.error),
+      }
     }
   }
 }
 
-export function closeWithError(error: unknown): EntryData {
-  return { is: 'close', how: 'failed', reason: describeThrown(error), value: encodeError(error) }
+export function closeWithError(error: unknown, key?: string): EntryData {
+  // The error of an operation is a copy. The step's outcome has the stack of the original.
+  const stack = key === undefined ? stackOf(error) : undefined
+  return {
+    is: 'close',
+    how: 'failed',
+    reason: describeThrown(error),
+    key,
+    stack,
+    value: encodeError(error),
+  }
 }
 
 function judgeResult(result: unknown, history: History): EntryData | Problem {
@@ -39,12 +53,15 @@ function judgeResult(result: unknown, history: History): EntryData | Problem {
       value: encodeValue(result, 'the result of the workflow'),
     }
   } catch (error) {
-    const how = isSetteeError(error, 'SETTEE_WORKFLOW_TOO_LARGE') ? 'failed' : 'bug'
-    return judgeEnding({ how, error }, history)
+    return judgeEnding({ how: 'bug', error }, history)
   }
 }
 
-function pastPivot(error: unknown, { pivots, script, operations }: History): Problem {
+function pastPivot(
+  error: unknown,
+  key: string | undefined,
+  { pivots, script, operations }: History,
+): Problem {
   const [pivot] = pivots.keys()
   const last = script.findLast((entry) => entry.is === 'end')
   const isStep = last?.status === 'failed' && operations.get(last.key)!.begin.kind === 'step'
@@ -52,5 +69,5 @@ function pastPivot(error: unknown, { pivots, script, operations }: History): Pro
     key: pivot!,
     error: describeThrown(error),
   })
-  return { key: isStep ? last.key : '', kind: 'step', sentence: message }
+  return { key: key ?? (isStep ? last.key : ''), kind: 'step', sentence: message }
 }

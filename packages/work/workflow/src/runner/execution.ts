@@ -15,17 +15,23 @@ import {
 import type { EntryOf } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { badOption, workflowError } from '../errors.ts'
-import { FlowPromise } from './flow-promise.ts'
+import { FlowPromise, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
 import { scopeKey } from './scope.ts'
 import { cancelledError } from './settlement.ts'
+import { UnreadOutcomes } from './unread-outcomes.ts'
 
 export type FunctionEnding =
   | { readonly how: 'returned'; readonly value: unknown }
-  /** A step has failed, or the application has thrown one of its declared errors. */
-  | { readonly how: 'failed'; readonly error: unknown }
-  | { readonly how: 'continued'; readonly job: string; readonly payload: string }
+  /** The operation `key` has failed, or the application has thrown one of its declared errors. */
+  | { readonly how: 'failed'; readonly error: unknown; readonly key?: string | undefined }
+  | {
+      readonly how: 'continued'
+      readonly job: string
+      readonly payload: string
+      readonly isParsed: boolean | undefined
+    }
   | { readonly how: 'bug'; readonly error: unknown }
 
 type ScopedContext = RequestContext & {
@@ -49,6 +55,7 @@ export class Execution {
   /** The steps that have a compensation, by key. */
   readonly compensable = new Map<string, StepCode>()
   readonly patches = new Map<string, boolean>()
+  readonly unread = new UnreadOutcomes()
   /** What the code has done in this turn. */
   requests: Request[] = []
   newPatches: string[] = []
@@ -66,7 +73,8 @@ export class Execution {
   onAwait: (key: string) => void = () => {}
   readonly #limits: Limits
   readonly #counts = new Map<string, number>()
-  readonly #issuedErrors = new WeakSet<object>()
+  /** With the key of the operation, which is empty if it was refused before it began. */
+  readonly #issuedErrors = new WeakMap<object, string>()
   readonly #rejections: RejectionTracker
   #operationCount = 0
   #isInTurn = false
@@ -82,7 +90,7 @@ export class Execution {
     this.#rejections = new RejectionTracker(() => {
       if (this.#isInTurn) return
       const isFailure = (error: unknown) => this.#isFailure(error)
-      for (const error of this.#rejections.takeUnawaited(isFailure))
+      for (const { error } of this.#rejections.takeUnawaited(isFailure))
         if (!isFailure(error)) onLateError(error)
     })
   }
@@ -124,7 +132,7 @@ export class Execution {
       try {
         this.end({ how: 'returned', value: await run() })
       } catch (error) {
-        this.end({ how: this.#isFailure(error) ? 'failed' : 'bug', error })
+        this.end(this.#judgeError(error))
       }
     })
   }
@@ -157,7 +165,7 @@ export class Execution {
     if (refusal !== undefined) return this.refuse(refusal)
     const count = (this.#counts.get(draft.label) ?? 0) + 1
     const key = `${draft.label}#${count}`
-    const promise = new FlowPromise(() => this.#onSubscribe(key), this.#rejections.noteRejection)
+    const promise = new FlowPromise(this.#rejections.noteRejection, () => this.#onSubscribe(key))
     const request = { key, draft, isCleanUp, promise }
     this.#counts.set(draft.label, count)
     this.#operationCount++
@@ -169,20 +177,29 @@ export class Execution {
 
   /** Rejects without an entry. The reason must be the same in every replay. */
   refuse(error: Error): Promise<never> {
-    const promise = new FlowPromise<never>(() => {}, this.#rejections.noteRejection)
+    const promise = new FlowPromise<never>(this.#rejections.noteRejection)
     if (!this.#isRefusing) {
       this.#isRefusing = true
       this.#refusalRounds++
       queueMicrotask(() => (this.#isRefusing = false))
     }
     if (this.#refusalRounds <= maxRefusalRounds && this.#refusingTurns < maxRefusingTurns)
-      this.reject(promise, error)
-    else this.ending ??= { how: 'failed', error }
+      this.reject({ key: '', promise }, error)
+    else this.ending ??= { how: isTooLarge(error) ? 'bug' : 'failed', error }
     return promise
   }
 
-  reject(promise: Pick<FlowPromise, 'fail'>, error: Error): void {
-    this.#issuedErrors.add(error)
+  fulfil({ key, promise }: Request, value: unknown): void {
+    this.unread.add(key, promise.node)
+    promise.fulfil(value)
+  }
+
+  reject(
+    { key, promise }: { key: string; promise: Pick<FlowPromise, 'fail' | 'node'> },
+    error: Error,
+  ): void {
+    this.#issuedErrors.set(error, key)
+    this.unread.add(key, promise.node, error)
     promise.fail(error)
   }
 
@@ -196,35 +213,51 @@ export class Execution {
   /** Iterates over the keys of the operations that the code is waiting for. */
   *awaitedKeys(): Generator<string> {
     for (const key of this.awaited) {
-      if (this.open.get(key)!.promise.isAwaited) yield key
+      if (this.open.get(key)!.promise.node.findAttention() !== 'lost') yield key
       else this.awaited.delete(key)
     }
   }
 
   /**
-   * A branch that nothing awaits may fail with the error of an operation. An error that the code has
-   * declared must be awaited before the function succeeds. Any other is a bug at once.
+   * If a branch that nothing awaits fails with the error of an operation, that is reported. An error
+   * that the code has declared must be awaited before the function succeeds. Any other is a bug at once.
    */
   #judgeRejections(): void {
-    const errors = this.#rejections.takeUnawaited((error) => !this.#isIssued(error))
-    const { how } = this.ending ?? {}
-    if (how === 'failed' || how === 'bug') return
-    for (const cause of errors) {
-      if (how === undefined ? this.#isFailure(cause) : this.#isIssued(cause)) continue
+    const rejections = this.#rejections.takeUnawaited((error) => !this.#findIssued(error))
+    for (const { promise, error: cause } of rejections) {
+      const [issued, node] = [this.#findIssued(cause), nodeOf(promise)]
+      if (issued && node) this.unread.add(this.#issuedErrors.get(issued)!, node, cause)
+      const { how } = this.ending ?? {}
+      if (issued || how === 'failed' || how === 'bug') continue
+      if (how === undefined && this.#isFailure(cause)) continue
       const message = 'a promise that the function does not await was rejected'
       this.ending = { how: 'bug', error: new Error(message, { cause }) }
-      return
     }
   }
 
-  #isIssued(thrown: unknown): boolean {
+  /** Code that exceeds a limit has a mistake, which must undo nothing. */
+  #judgeError(error: unknown): FunctionEnding {
+    const issued = this.#findIssued(error)
+    const key = issued && this.#issuedErrors.get(issued)
+    if (!this.#isFailure(error) || (key === '' && isTooLarge(issued))) return { how: 'bug', error }
+    return { how: 'failed', error, key: key || undefined }
+  }
+
+  #findIssued(thrown: unknown): object | undefined {
     return errorsWithin(thrown)
       .keys()
-      .some((error) => this.#issuedErrors.has(error as object))
+      .find((error): error is object => this.#issuedErrors.has(error as object))
   }
 
   #isWaiting(): boolean {
-    return this.awaitedKeys().next().done !== true
+    if (this.awaitedKeys().next().done !== true) return true
+    // The function may await a promise of its own, which the callback of a race's loser resolves.
+    for (const { promise } of this.open.values()) {
+      if (!promise.node.feedsCode) continue
+      promise.node.readCount++
+      promise.node.subscribe()
+    }
+    return this.awaited.size > 0
   }
 
   #onSubscribe(key: string): void {
@@ -267,6 +300,10 @@ export class Execution {
   #endAsBug(message: string): void {
     this.ending ??= { how: 'bug', error: badOption(message) }
   }
+}
+
+function isTooLarge(error: unknown): boolean {
+  return isSetteeError(error, 'SETTEE_WORKFLOW_TOO_LARGE')
 }
 
 export function describeThrown(error: unknown): string {

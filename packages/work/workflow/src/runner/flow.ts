@@ -63,8 +63,13 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
     start: (workflow, input, child = {}) =>
       request('start', () => drafts.draftStart('start', workflow, input, child)) as never,
     signal: (...all) => request('signal', () => drafts.draftSignal(...all)) as never,
-    continueAsNew: (input, { version = options.workflow.version } = {}) =>
-      continueAsNew(execution, { name: options.workflow.name, version: String(version) }, input),
+    continueAsNew: (input, { version = options.workflow.version, isParsed } = {}) =>
+      continueAsNew(
+        execution,
+        { name: options.workflow.name, version: String(version) },
+        input,
+        isParsed,
+      ),
     patched: (name) => isPatched(execution, name),
     cleanUp: (run) => (execution.admit('cleanUp') ? execution.cleanUp(run) : never()),
     setStatus: (value) => setStatus(execution, value),
@@ -108,13 +113,14 @@ function continueAsNew(
   execution: Execution,
   next: Pick<InternalWorkflow, 'name' | 'version'>,
   input: unknown,
+  isParsed: boolean | undefined,
 ): Promise<never> {
   return attempt(execution, 'continueAsNew', () => {
     if (!/^[\w.-]{1,32}$/.test(next.version))
       throw badOption(`version must be 1 to 32 letters, digits or _ . -, not "${next.version}"`)
     if (execution.cancellation !== undefined)
       return execution.refuse(cancelledError(execution.cancellation))
-    execution.end({ how: 'continued', job: jobNameOf(next), payload: encodeInput(input) })
+    execution.end({ how: 'continued', job: jobNameOf(next), payload: encodeInput(input), isParsed })
     return never()
   })
 }

@@ -49,6 +49,7 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
       attempt.checkpoint = suspendUnreadable(channel, error)
       return
     }
+    instance.release = datedRelease
     const steps = new StepCalls(options, channel, datedRelease)
     attempt.checkpoint = await runEngine(
       new WorkflowEngine(options, channel, instance, steps),

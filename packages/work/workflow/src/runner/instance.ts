@@ -3,7 +3,7 @@
  * does no I/O, and can outlive the attempt that has loaded it.
  */
 import { stepMessages } from '@settee/durable/internal/text'
-import { retryPolicy, type Problem } from '@settee/durable/internal/core'
+import { retryPolicy, type Problem, type Release, type Report } from '@settee/durable/internal/core'
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { LogFields, Random } from '@settee/kit/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
@@ -21,8 +21,10 @@ import { findInvalidEvents, summarize } from '../core/reports.ts'
 import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
+import { completeContinuation } from './continuation.ts'
 import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
+import { combineFindings, Findings, type Finding } from './findings.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
 import { StepKeys } from './step-keys.ts'
@@ -57,6 +59,10 @@ export interface Call {
 
 /** Beyond this length of the script, `replaysEveryStep` replays only when the length has doubled. */
 const maxAlwaysReplayed = 200
+/** The code may still await an outcome, so a workflow that is running reports it only after this. */
+const unreadDelayMs = 3_600_000
+/** A workflow with more operations to inspect at each wake reports only at its end. */
+const maxInspectedOutcomes = 1000
 
 export class Instance implements Host {
   readonly identity: Identity
@@ -67,18 +73,21 @@ export class Instance implements Host {
   readonly unsaved = new Unsaved()
   readonly retryPolicy = retryPolicy
   driver!: Driver
+  release: Release | undefined
   calls: Call[] = []
   signalsLength = 0
   readonly #options: InstanceOptions
   readonly #payload: string
   readonly #keys: StepKeys
-  /** The waits that the mailbox has dropped. */
+  /** The waits that the mailbox has dropped, and the steps that are paused. */
   readonly #dormant = new Set<Operation>()
   #replay!: Replay
   #decider!: Decider
   /** Why the function's end does not close the workflow. */
   #obstacle: Problem | undefined
   #checkedLength = 0
+  /** What the code had not read when it last had to wait, oldest first. */
+  #unread: readonly Finding[] = []
 
   constructor(options: InstanceOptions, identity: Identity, payload: string) {
     this.#options = options
@@ -107,11 +116,17 @@ export class Instance implements Host {
   }
 
   get problem(): Problem | undefined {
-    return this.fault ?? this.#decider.problem ?? findInvalidEvents(this.#decider)
+    const problem = this.fault ?? this.#decider.problem ?? findInvalidEvents(this.#decider)
+    return (
+      problem ??
+      (this.#reportAt <= this.driver.confirmedAt ? combineFindings(this.#unread) : undefined)
+    )
   }
 
   get wakeAt(): number {
-    return this.#replay.mismatch === undefined ? this.#decider.wakeAt : Infinity
+    if (this.#replay.mismatch !== undefined) return Infinity
+    const reportAt = this.#reportAt > this.driver.confirmedAt ? this.#reportAt : Infinity
+    return Math.min(this.#decider.wakeAt, reportAt)
   }
 
   /** Whether there is more to do at once, after a save or in another process. */
@@ -178,6 +193,7 @@ export class Instance implements Host {
       else if (!decision && (!this.#isReplayDue() || (await this.#replaysEqually()))) break
     }
     if (mayCall) this.#decider.steps.startReady(this.#options.limits.maxRunningSteps)
+    if (this.running.size === 0 || this.#unread.length > 0) this.#unread = this.listUnread()
   }
 
   add(data: EntryData): void {
@@ -203,10 +219,23 @@ export class Instance implements Host {
     this.calls.push({ key, operation, code: code!, stepKey: this.#keys.keyOf(operation) })
   }
 
-  isDormant(wait: Operation): boolean {
-    if (this.#replay.execution.open.get(wait.key)?.promise.isDormant !== true) return false
-    this.#dormant.add(wait)
+  isDormant(operation: Operation): boolean {
+    const node = this.#replay.execution.open.get(operation.key)?.promise.node
+    if (node?.findAttention(this.history.close !== undefined) !== 'lost') return false
+    this.#dormant.add(operation)
     return true
+  }
+
+  listUnread(): Finding[] {
+    const { execution } = this.#replay
+    const count = execution.unread.candidateCount + execution.open.size
+    if (this.history.close !== undefined || count > maxInspectedOutcomes) return []
+    const findings = new Findings(this.history, this.signals, execution).listUnread()
+    return findings.toSorted((one, other) => one.since - other.since)
+  }
+
+  buildReport(): Report | undefined {
+    return new Findings(this.history, this.signals, this.#replay.execution).buildReport()
   }
 
   hasCompensation({ key }: Operation): boolean {
@@ -215,6 +244,10 @@ export class Instance implements Host {
 
   encode(value: unknown): string | undefined {
     return encodeValue(value, 'the result of a step')
+  }
+
+  get #reportAt(): number {
+    return (this.#unread[0]?.since ?? Infinity) + unreadDelayMs
   }
 
   /** A workflow that has finished, or whose input was invalid, does not run its function. */
@@ -257,8 +290,8 @@ export class Instance implements Host {
   // A function that is assigned to a property is allocated in V8's old generation, and would keep
   // the instance alive until a full garbage collection.
   readonly #onAwait = (key: string): void => {
-    const wait = this.history.operations.get(key)
-    if (wait !== undefined && this.#dormant.delete(wait)) this.#decider.mailbox.addWait(wait)
+    const operation = this.history.operations.get(key)
+    if (operation !== undefined && this.#dormant.delete(operation)) this.#decider.resume(operation)
   }
 
   #createReplay(): Replay {
@@ -272,17 +305,26 @@ export class Instance implements Host {
 
   async #start(): Promise<void> {
     const { workflow, random } = this.#options
-    const { value, problem } = await validateInput(workflow, this.#payload)
+    const { value, problem, pivot } = await validateInput(
+      workflow,
+      this.#payload,
+      this.identity.generation,
+    )
     const seed = random.u32().toString(36) + random.u32().toString(36)
-    this.add({ is: 'start', format: historyFormat, seed, keyForm: 2, value })
+    this.add({ is: 'start', format: historyFormat, seed, keyForm: 2, pivot, value })
     if (problem !== undefined)
       this.add(closeWithError(badOption(`the input is invalid: ${problem}`)))
   }
 
   async #runCode(isSilent: boolean): Promise<void> {
     const requests = await this.#replay.catchUp(isSilent)
-    if (this.#replay.mismatch === undefined && this.history.close === undefined)
-      this.#record(requests)
+    const { execution, mismatch } = this.#replay
+    if (mismatch !== undefined || this.history.close !== undefined) return
+    const { ending } = execution
+    const { workflow } = this.#options
+    if (ending?.how === 'continued')
+      execution.ending = await completeContinuation(ending, workflow, this.history, this.#payload)
+    this.#record(requests)
   }
 
   /** Records what the function has done in its last turn, unless that turn ends in an incident. */

@@ -4,9 +4,14 @@
  * workflows, and again in each replay.
  */
 import { promiseHooks } from 'node:v8'
-import { FlowPromise } from './flow-promise.ts'
+import { FlowPromise, follow, nodeOf, noteMicrotask, notePromise } from './flow-promise.ts'
 
 type AnyPromise = Promise<unknown>
+
+interface Rejection {
+  readonly promise: AnyPromise
+  readonly error: unknown
+}
 
 /** Returns the tracker of the function that is running. */
 type FindTracker = () => RejectionTracker | undefined
@@ -20,13 +25,16 @@ let isAttaching = false
  * of the process, so it exists only while some function is in a turn.
  */
 export function beginTracking(findTracker: FindTracker): void {
+  noteMicrotask()
   if (turnCount++ > 0) return
-  stopHook = promiseHooks.onInit((promise, parent: AnyPromise | undefined) => {
+  const init = (promise: AnyPromise, parent: AnyPromise | undefined): void => {
     if (!isAttaching) findTracker()?.add(promise, parent)
-  }) as () => void
+  }
+  stopHook = promiseHooks.createHook({ init, before: noteMicrotask }) as () => void
 }
 
 export function endTracking(): void {
+  noteMicrotask()
   if (--turnCount === 0) stopHook!()
 }
 
@@ -43,6 +51,7 @@ export class RejectionTracker {
 
   /** A promise is not complete while it is being created, so it gets its handlers in a microtask. */
   add(promise: AnyPromise, parent: AnyPromise | undefined): void {
+    notePromise(promise, parent)
     if (parent !== undefined) this.#countFollower(parent, 1)
     if (this.#created.push([promise, parent]) === 1) queueMicrotask(this.#attach)
   }
@@ -52,18 +61,18 @@ export class RejectionTracker {
     this.#onRejected()
   }
 
-  /** Returns the errors that nothing awaits, and forgets those for which `keeps` is false. */
-  takeUnawaited(keeps: (error: unknown) => boolean): unknown[] {
-    const errors: unknown[] = []
+  /** Returns the rejections that nothing awaits, and forgets those for which `keeps` is false. */
+  takeUnawaited(keeps: (error: unknown) => boolean): Rejection[] {
+    const rejections: Rejection[] = []
     for (const [promise, error] of this.#rejected) {
       const isAwaited =
         promise instanceof FlowPromise
-          ? promise.hasSubscribers
+          ? promise.node.hasSubscribers
           : (this.#followerCounts.get(promise) ?? 0) > 0
-      if (!isAwaited) errors.push(error)
+      if (!isAwaited) rejections.push({ promise, error })
       if (isAwaited || !keeps(error)) this.#rejected.delete(promise)
     }
-    return errors
+    return rejections
   }
 
   readonly #attach = (): void => {
@@ -75,9 +84,11 @@ export class RejectionTracker {
       // V8 wraps an awaited value in a promise whose parent is that of the async function. Unlike a
       // follower, it settles before its parent.
       const onSettled = (): void => {
+        const node = nodeOf(promise)
+        if (node !== undefined) node.isResolved = true
         if (parent !== undefined && !this.#rejected.has(parent)) this.#countFollower(parent, -1)
       }
-      void Promise.prototype.then.call(promise, onSettled, (error: unknown) => {
+      void follow(promise, onSettled, (error: unknown) => {
         onSettled()
         this.noteRejection(promise, error)
       })

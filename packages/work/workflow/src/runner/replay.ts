@@ -107,8 +107,8 @@ export class Replay {
     const signal = input.signal === undefined ? undefined : signals[input.signal]
     execution.receivedLength += signal?.length ?? operation.outcome?.value?.length ?? 0
     if (input.status === 'succeeded' || input.status === 'timedOut')
-      request.promise.fulfil(valueOf(request, operation, signal))
-    else execution.reject(request.promise, errorOf(history, operation, signal))
+      execution.fulfil(request, valueOf(request, operation, signal))
+    else execution.reject(request, errorOf(history, operation, signal))
   }
 
   /** The order within a turn does not matter. */

@@ -27,7 +27,7 @@ export function errorOf(history: History, operation: Operation, signal?: Signal)
   const { begin, end, outcome } = operation
   if (end!.status === 'cancelled') return cancelledError(history.cancellation!)
   if (begin.kind !== 'step') return replyError(begin, signal!.reply!)
-  return outcome!.value === undefined ? new Error(outcome!.error) : decodeError(outcome!.value)
+  return outcome?.value === undefined ? new Error(outcome?.error) : decodeError(outcome.value)
 }
 
 export function cancelledError({ reason }: EntryOf<'cancel'>): SetteeError {

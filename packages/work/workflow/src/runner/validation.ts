@@ -10,6 +10,14 @@ export interface Validated {
   readonly problem?: string | undefined
 }
 
+/** What follows the input in the payload of a later generation. Release 0.3.0 ignores it. @format */
+export interface Handover {
+  /** The input is an output of the schema. */
+  readonly isParsed: boolean
+  /** The pivot of an earlier generation, which binds the parent. */
+  readonly pivot?: string
+}
+
 /** @param isJson whether an operator may have typed the data. */
 export async function validate(
   schema: StandardSchema<unknown>,
@@ -28,9 +36,13 @@ export async function validate(
 export async function validateInput(
   { schema }: InternalWorkflow,
   payload: string,
-): Promise<Validated> {
+  generation: number,
+): Promise<Validated & { readonly pivot?: string | undefined }> {
   if (!/^(?:~?\[|z)/.test(payload)) return { problem: 'a workflow cannot be started as a job' }
-  if (schema === undefined) return {}
-  const validated = await validate(schema, (decodeValue(payload) as unknown[])[0], true)
-  return validated.value === payload ? {} : validated
+  if (schema === undefined && generation === 0) return {}
+  const [input, handover] = decodeValue(payload) as [unknown, Handover?]
+  const { isParsed, pivot } = (generation > 0 && handover) || {}
+  if (schema === undefined || isParsed === true) return { pivot }
+  const validated = await validate(schema, input, true)
+  return validated.value === payload ? {} : { ...validated, pivot }
 }
