@@ -40,7 +40,7 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   const { url } = await startControlPlane(stack, createControlPlane())
   const app = await createApp({ name: 'shop' })
     .use([orchestrate(order), orchestrate(ship), orchestrate(renewal)])
-    .start({ argv: ['--url', url, '--log.level=error'] })
+    .start({ argv: ['--url', url] })
   stack.defer(() => app.stop())
   const client = workflows(app.context)
   const browser = await openTestBrowser()
