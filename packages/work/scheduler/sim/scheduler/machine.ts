@@ -249,7 +249,13 @@ export class Machine {
     else if (kind === 'end' && places.onEnd(content)) attempts.orphans.add(content.token)
     else if (kind === 'due' && state.firings.has(content.firing)) {
       const firing = state.firings.get(content.firing)!
-      this.#world.check(dueAtOf(firing) <= now, 'nothing fires before its time', firing.job.name)
+      // A run that awaits new code is due when a worker starts.
+      const awaitsCode = firing.memory?.trouble.includes('"awaitsNewCode":true') === true
+      this.#world.check(
+        dueAtOf(firing) <= now || awaitsCode,
+        'nothing fires before its time',
+        firing.job.name,
+      )
     }
   }
 
