@@ -59,7 +59,7 @@ test('each place gets one warning with the call, its line and the replacement', 
     first!()
     await flow.step('hold', () => {}).then(second)
     await flow.cleanUp(async () => third!())
-    await Promise.all([flow.step('capture', () => {})])
+    await Promise.all(['capture', 'mail'].map((name) => flow.step(name, () => {})))
     for (const call of others) call()
   })
   await tested.run()
