@@ -25,10 +25,10 @@ export const arrived = sagaEvent<{ name: string }>('arrived', { mayBeUnused: tru
 
 /** How long the saga waits for a courier. A real shop would wait for days. */
 export const courierWaitMs = 3000
-/** Enough retries to survive a database restart. */
-const retries = { maxAttempts: 60, backoff: { minMs: 200, maxMs: 2000 } }
+/** An outage of a service or a database only delays a step. */
+const stepDefaults = { retryForMs: Infinity, backoff: { minMs: 200, maxMs: 2000 } }
 
-export const delivery = defineSaga('deliver')
+export const delivery = defineSaga('deliver', { stepDefaults })
   .using(
     fromContext((ctx) => {
       const once = barrier(openDatabase(ctx))
@@ -42,18 +42,15 @@ export const delivery = defineSaga('deliver')
     }),
   )
   .step('pack', {
-    ...retries,
     run: (_, step) => step.uses.scan(step, 'packed'),
     compensate: (_, step) => step.uses.scan(step, 'unpacked'),
   })
   .step('book', {
-    ...retries,
     run: (_, { id }) => callExternal('COURIERS_URL', 'book', { id }),
     compensate: (_, { id }) => callExternal('COURIERS_URL', 'cancel', { id }),
   })
   .waitFor('courier', arrived, { timeoutMs: courierWaitMs })
   .step('handOver', {
-    ...retries,
     kind: 'pivot',
     run: ({ courier }, step) => step.uses.scan(step, 'sent', courier.name),
   })

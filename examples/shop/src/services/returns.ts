@@ -42,8 +42,8 @@ export const parcelReceived = workflowEvent<{ damaged: readonly number[] }>('par
 
 /** How long a return waits for its parcel. A real shop would wait for weeks. */
 export const parcelWaitMs = 3000
-/** Enough retries to survive the restart of a service or a database. */
-const retries = { maxAttempts: 60, backoff: { minMs: 200, maxMs: 2000 } }
+/** An outage of a service or a database only delays a step. */
+const stepDefaults = { retryForMs: Infinity, backoff: { minMs: 200, maxMs: 2000 } }
 
 /** A global transaction in a step commits at most once, even if the step is repeated. */
 const bookings = fromContext((ctx) => {
@@ -68,18 +68,16 @@ export const itemReturn = defineWorkflow(
   'return-item',
   async (flow, item: Item & { readonly isDamaged: boolean }) => {
     await flow.step('restock', ({ uses }) => uses.restock(item, 1), {
-      ...retries,
       compensate: (step) => hasBooked(step) && step.uses.restock(item, -1),
     })
     await flow.step('refund', ({ uses }) => uses.refund(item, item.price), {
-      ...retries,
       compensate: (step) => hasBooked(step) && step.uses.refund(item, -item.price),
     })
     await flow.step('inspect', () => {
       if (item.isDamaged) throw refuse('the item is damaged')
     })
   },
-  { using: bookings },
+  { stepDefaults, using: bookings },
 )
 
 export const orderReturn = defineWorkflow(
@@ -98,15 +96,12 @@ export const orderReturn = defineWorkflow(
       }
     }
     const row = [flow.id, counts.accepted, counts.rejected]
-    await flow.step(
-      'close',
-      (step) =>
-        step.uses.once(step, async (local) => {
-          await local.query('INSERT INTO closed_returns VALUES ($1, $2, $3)', row)
-        }),
-      retries,
+    await flow.step('close', (step) =>
+      step.uses.once(step, async (local) => {
+        await local.query('INSERT INTO closed_returns VALUES ($1, $2, $3)', row)
+      }),
     )
     return counts
   },
-  { using: fromContext((ctx) => ({ once: barrier(openDatabase(ctx)) })) },
+  { stepDefaults, using: fromContext((ctx) => ({ once: barrier(openDatabase(ctx)) })) },
 )

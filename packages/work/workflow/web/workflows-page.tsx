@@ -13,9 +13,9 @@ import './section.css'
 const snippet = `const renewal = defineWorkflow('renewal', async (flow, plan: Plan) => {
   for (const month of plan.months) {
     await flow.sleepUntil(month.start)
-    await flow.step('charge', () => charge(month), { compensate: refund })
+    await flow.step('charge', (step) => charge(month, step.idempotencyKey))
   }
-})
+}, { stepDefaults: { retryForMs: Infinity } })
 app.use(orchestrate(renewal))`
 
 export const kind: KindView = {

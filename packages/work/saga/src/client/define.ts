@@ -83,7 +83,7 @@ const longDurationRange = { min: 1, max: 3653 * 86_400_000, unit: 'ms' }
  * if processes crash. `orchestrate` runs it in an application, and `sagas(ctx).start` starts one.
  *
  * ```ts
- * export const deliver = defineSaga<Order>('deliver')
+ * export const deliver = defineSaga<Order>('deliver', { stepDefaults: { retryForMs: Infinity } })
  *   .step('parcel', { run: ({ input }) => pack(input), compensate: ({ input }) => unpack(input) })
  *   .waitFor('courier', pickedUp, { timeoutMs: 3 * dayMs })
  *   .step('mail', { kind: 'retriable', run: ({ parcel, courier }) => notify(parcel, courier) })
