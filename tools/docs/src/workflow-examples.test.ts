@@ -4,9 +4,11 @@ import { findCodeBlocks, readPages } from './pages.ts'
 
 const templates = 'packages/product/settee/templates/**/*.ts'
 const definition = /\bdefine(?:Workflow|Saga)(?:<.*>)?\(\s*'/g
+const resource = /^kind: Saga$/m
 const lastingPolicy = /stepDefaults(?::| =) \{[^}]*(?:retryForMs|whenExhausted: 'wait')/
 
 function outlastsOutages(code: string): boolean {
+  if (resource.test(code)) return /maxAttempts: 100|retryFor/.test(code)
   if (!lastingPolicy.test(code)) return false
   if (/createApp\(\{[^)]*stepDefaults/.test(code)) return true
   const [, ...definitions] = code.split(definition)
@@ -21,7 +23,9 @@ test('every example of a workflow or saga sets a retry policy that outlasts an o
     .flatMap(findCodeBlocks)
     .map(({ page, line, code }) => ({ path: `${page}:${line}`, text: code }))
   const files = readPages([templates, 'examples/*/src/**/*.ts', 'packages/work/*/web/*.tsx'])
-  const examples = [...blocks, ...files].filter(({ text }) => text.match(definition))
+  const examples = [...blocks, ...files].filter(
+    ({ text }) => text.match(definition) || resource.test(text),
+  )
   assert.ok(examples.length > 20)
   assert.deepEqual(
     examples.filter(({ text }) => !outlastsOutages(text)).map(({ path }) => path),
