@@ -177,8 +177,11 @@ for (const [kind, definition] of Object.entries(definitions))
       shown,
       /Error in charge.*at .*charge .*test\.ts:\d+.*\nLog.*holding.*cannot reach/s,
     )
-    if (kind === 'workflow') assert.match(shown, /caused by RangeError: no route.*retry pay a #/s)
+    if (kind === 'workflow')
+      assert.match(shown, /caused by RangeError: no route.*continues at charge#1.*retry pay a\n/s)
     assert.doesNotMatch(shown, /hunter2/)
+    await test.ask(/settee (.* dismiss-reports .*)/.exec(shown)![1]!)
+    assert.doesNotMatch(await show(), /dismiss-reports/)
     await test.ask(`${kind} erase pay a`)
     assert.doesNotMatch(await show(), /holding|cannot reach/)
     const { attemptLogs } = schedulerOf(test.controlPlane.context)

@@ -42,6 +42,9 @@ export const durablePageMessages = extendMessages(
     since: 'since {time} ({duration})',
     until: 'until {time}',
     'mark.pivot': '◆ pivot',
+    dismissReport: 'Dismiss the report',
+    'dismissReport.hint':
+      'This takes the id out of its incident, and neither repeats nor undoes a step. Check first what has taken effect, and correct it manually.',
     dismiss: 'Dismiss unused events',
     'dismiss.hint':
       'No step will handle these events. Handle them manually first, for example by refunding a late payment.',
@@ -94,6 +97,9 @@ export const durablePageMessages = extendMessages(
     'signal.unrecorded': '事件没有数据时请留空。变更记录不会保存这些数据。',
     revive: '恢复',
     skip: '跳过 {step}',
+    dismissReport: '忽略该报告',
+    'dismissReport.hint':
+      '此操作将该 ID 移出待处理事件，不会重新执行或撤销任何步骤。请先核实哪些已生效，并手动更正。',
     dismiss: '忽略未使用的事件',
     'dismiss.hint': '没有步骤会处理这些事件。请先手动处理，例如退还迟到的付款。',
     skipUndo: '跳过 {step}',

@@ -3,7 +3,7 @@
  */
 import { EraseButton, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { undoSuffix } from '@settee/durable/internal/text'
-import { stepLabel, useFrozenInDialog } from '@settee/durable/internal/web'
+import { DismissReportButton, stepLabel, useFrozenInDialog } from '@settee/durable/internal/web'
 import { Input } from 'antd'
 import { useState, type ReactNode } from 'react'
 import type { Offer, SagaDetail } from '../src/api.ts'
@@ -33,6 +33,9 @@ export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode 
           onOpen={freeze}
         />
       ))}
+      {detail.isReported ? (
+        <DismissReportButton api={sagas} request={{ saga: detail.saga, id: detail.id }} />
+      ) : null}
       {detail.endedAt === null ? null : (
         <EraseButton
           api={sagas}

@@ -2,6 +2,7 @@
 import { EraseButton, follow, ReasonDialog, useMessages } from '@settee/console/internal/web'
 import {
   createSignalId,
+  DismissReportButton,
   JsonField,
   stepLabel,
   useFrozenInDialog,
@@ -28,6 +29,12 @@ export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
       {offers.map((offer) => (
         <OfferButton key={offer.action + offer.step} {...{ detail, offer, onOpen }} />
       ))}
+      {detail.isReported ? (
+        <DismissReportButton
+          api={workflows}
+          request={{ workflow: detail.workflow, id: detail.id }}
+        />
+      ) : null}
       {detail.endedAt !== null && (detail.isLatest || detail.isErased) ? (
         <EraseButton
           api={workflows}

@@ -76,7 +76,10 @@ const texts = extendMessages(
     'action.terminate': 'terminate',
     'action.retry': 'retry',
     'action.skip': 'skip',
-    'action.dismiss': 'dismiss unused events',
+    'action.dismiss': 'dismiss',
+    dismiss: 'Dismiss',
+    'dismiss.hint':
+      'This marks unused events, ignored errors and reports as handled, and runs no step. Handle them manually first, for example by refunding a late payment.',
     'action.suspend': 'suspend',
     'action.resume': 'resume',
     start: 'Start a workflow',
@@ -183,7 +186,10 @@ const texts = extendMessages(
     'action.terminate': '终止',
     'action.retry': '重试',
     'action.skip': '跳过',
-    'action.dismiss': '忽略未使用的事件',
+    'action.dismiss': '忽略',
+    dismiss: '忽略',
+    'dismiss.hint':
+      '此操作将未使用的事件、被忽略的错误和报告标记为已处理，不会执行任何步骤。请先手动处理，例如退还迟到的付款。',
     'action.suspend': '暂停',
     'action.resume': '恢复',
     start: '启动工作流',

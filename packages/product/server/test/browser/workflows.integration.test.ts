@@ -103,6 +103,8 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   assert.match(await page.locator('main pre').first().innerText(), /charge .*test\.ts:\d+/)
   await page.getByText(`renewing ${markup}`).waitFor()
   await keepScreenshot(page, 'workflow-failed')
+  await act('Dismiss the report')
+  await page.getByRole('button', { name: 'Dismiss the report' }).waitFor({ state: 'detached' })
   isBankOpen = true
   await act('Retry')
   await step('charge#1').getByText('Succeeded', { exact: true }).waitFor()

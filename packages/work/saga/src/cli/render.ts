@@ -81,6 +81,8 @@ export function renderSaga(detail: SagaDetail): string {
       `settee saga ${action} ${saga} ${quoteArgument(id)} ${step && `--step ${quoteArgument(step)}`} ${writes.length > 0 ? '[--result JSON]' : ''}`,
     ),
   )
+  if (detail.isReported)
+    actions.push(oneLine(`settee saga dismiss-reports ${saga} --id ${quoteArgument(id)}`))
   for (const { step, event } of detail.awaitedEvents ?? [])
     actions.push(
       oneLine(

@@ -73,6 +73,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
     renderSteps(detail),
     renderLog(detail),
     section('Events and actions', signals.join('\n')),
+    detail.retry?.from && oneLine(`A retry continues at ${detail.retry.from}.`),
     section('Available actions', listCommands(detail).join('\n')),
   )
 }
@@ -126,9 +127,12 @@ function listCommands(detail: WorkflowDetail): string[] {
   const canRewind = detail.isLatest && detail.steps.some(({ retryRefusal }) => retryRefusal === '')
   const { retry } = detail
   const commands = [
-    ...(retry ? [`retry ${target}${retry.from && ` # continues at ${retry.from}`}`] : []),
+    ...(retry ? [`retry ${target}`] : []),
     ...detail.awaitedEvents.map((event) => `signal ${target} ${event} [--value JSON]`),
     ...(canRewind ? [`retry ${target} --step STEP`] : []),
+    ...(detail.isReported
+      ? [`dismiss-reports ${detail.workflow} --id ${quoteArgument(detail.id)}`]
+      : []),
     ...detail.offers.map(({ action, step }) => {
       const flag = action === 'terminate' ? ' --without-clean-up' : ''
       return `${action} ${target}${step && ` --step ${quoteArgument(step)}`}${flag}`
