@@ -66,6 +66,14 @@ const scenarios: Record<string, [(step: RunStep) => Promise<unknown>, string[]]>
     (step) => step('bank').finally(() => step('store-status')),
     ['bank', 'store-status'],
   ],
+  'does not start a step that has lost a race': [
+    async (step) => {
+      await step('wire', { kind: 'pivot' })
+      await Promise.race([step('bank-card'), step('other-card')])
+      await step('bank')
+    },
+    ['bank'],
+  ],
   'reaches every step that is stuck after a pivot': [
     async (step) => {
       await step('wire', { kind: 'pivot' })

@@ -43,7 +43,11 @@ function planForOpen(firing: Firing, history: History, retrying: readonly string
   const waiting = [...history.open]
     .filter(({ undoAttempts }) => undoAttempts.length === 0)
     .filter(({ outcome }) => outcome?.status === 'unknown' || outcome?.incident)
-  const all = [...new Set([...retrying, ...waiting.map((one) => one.key)])]
+    .map((one) => one.key)
+  // The summary has the first awaited steps. Among the others, the worker refuses the losers of races.
+  const listed = new Set(readSummary(firing.memory!.summary)?.open.map((one) => one.key))
+  const awaited = [...retrying, ...waiting.filter((one) => listed.has(one))]
+  const all = awaited.length === 0 ? [] : [...new Set([...awaited, ...waiting])]
   const keys = all.filter((one) => !needsJudgement(history, one))
   if (keys.length > 0) return { kind: 'repeat', keys }
   if (all.length === 0) return needsStep
@@ -67,7 +71,8 @@ function planContinuation(
     if (failed === undefined) return one.isUndone
     const isUnfinished =
       hasFailed(one) || (one.end?.status === 'cancelled' && one.begin.kind === 'step')
-    return one === failed || (isUnfinished && one.endPosition > failed.position)
+    // One that began in an earlier turn may have lost a race, which must not be run again.
+    return one === failed || (isUnfinished && one.turn === failed.turn)
   })
   if (first === undefined) return needsStep
   const refusals = findRetryRefusals(firing, history)

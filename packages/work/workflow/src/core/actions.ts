@@ -48,6 +48,10 @@ export class Actions {
     if (!this.#isStuck(operation, key)) return `step "${key}" is not waiting for a retry`
     if (key !== operation.key && !host.hasCompensation(operation))
       return `the code has no compensation for step "${operation.key}"`
+    const isLoser =
+      key === operation.key && !host.history.pivots.has(key) && host.isDormant(operation)
+    if (action.isRepeat && isLoser && !this.#agenda.problems.has(key))
+      return `the workflow no longer waits for step "${key}"`
     this.#steps.start(operation, key)
     return undefined
   }
