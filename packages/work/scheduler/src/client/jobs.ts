@@ -192,7 +192,7 @@ function createJobClient(ctx: AppContext): JobClient {
       if (!isSetteeError(cause, 'SETTEE_JOB_UNCONFIRMED')) throw cause
       throw jobError(
         'SETTEE_JOB_UNCONFIRMED',
-        `${cause.message}; ${kind ? `the ${kind} may still run, so start` : 'the job may still fire, so enqueue'} it again with the id "${id}"`,
+        `${cause.message}; ${adviseRepeat(kind)} with the id "${id}"`,
         { details: { id } },
       )
     }
@@ -298,6 +298,12 @@ function toEnqueueResult({ log }: AppContext, call: Call, verdict: EnqueueVerdic
   if (verdict === 'cancelled') throw jobError('SETTEE_JOB_REFUSED', message, { details: { id } })
   log.component('job').warn(message)
   return { id, isDuplicate: true, isDifferent: true }
+}
+
+function adviseRepeat(kind: string | undefined): string {
+  return kind
+    ? `the ${kind} may still run, so start it again`
+    : 'the job may still fire, so enqueue it again'
 }
 
 function describeDrop({ job, id }: Call, verdict: 'different' | 'cancelled'): string {
