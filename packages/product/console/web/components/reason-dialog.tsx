@@ -122,7 +122,12 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   const by = (user?.name ?? defaultOperator ?? typed.by).trim()
   const why = typed.why.trim()
   const asksReason = defaultOperator === undefined
-  const { mutate, isPending, error } = useChange(api, method, request, props.nextRequest)
+  const form = useRef<HTMLFormElement>(null)
+  const { mutate, isPending, error } = useChange(api, method, request, (response, sent) => {
+    const next = props.nextRequest?.(response, sent)
+    // Closing the dialog stops the action after the current page.
+    return form.current === null ? undefined : next
+  })
 
   function send(event: React.FormEvent): void {
     event.preventDefault()
@@ -135,7 +140,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   }
 
   return (
-    <form onSubmit={send}>
+    <form ref={form} onSubmit={send}>
       {asksReason && <ReasonFields reason={typed} onChange={setTyped} />}
       {error === null ? null : (
         <p className="error-text" role="alert">
