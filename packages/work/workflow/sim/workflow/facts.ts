@@ -91,6 +91,8 @@ export class Run {
   status: Status = 'running'
   result: unknown
   report: Report | undefined
+  /** The keys of the operations whose incident an operator has dismissed. */
+  readonly dismissed: string[] = []
   /** The values of the events that its incident reported as unread. */
   reported: readonly string[] = []
   /** When it ended, and when it accepted a cancellation, in virtual time. */

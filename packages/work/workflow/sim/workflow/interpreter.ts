@@ -164,7 +164,9 @@ export class Interpreter implements Execution {
         return this.#beginWait(operation.events, operation.timeoutMs)
       case 'racedWait': {
         const wait = this.#beginWait(operation.events, 0)
-        const member = operation.isNested ? Promise.any([wait, wait.finally(() => {})]) : wait
+        const member = operation.isNested
+          ? Promise.all([wait, wait.finally(() => {})]).then(([value]) => value)
+          : wait
         return Promise.race([member, flow.sleep(operation.timeoutMs)])
       }
       case 'signal':
@@ -203,7 +205,7 @@ export class Interpreter implements Execution {
     const run = async (step: Step, given?: unknown): Promise<unknown> => {
       const hasBadResult = release.badResultOf === name && step.undoes === undefined
       const result = await call({ ...site, step, given, hasBadResult })
-      return hasBadResult ? Symbol('a result') : result
+      return hasBadResult ? new WeakMap() : result
     }
     const options: FlowStepOptions = {
       maxAttempts,

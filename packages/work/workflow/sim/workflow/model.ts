@@ -13,6 +13,7 @@ import {
   type Run,
 } from './facts.ts'
 import { rootIdOf, rootName } from './interpreter.ts'
+import type { Operation } from './program.ts'
 import { StepChecker, type Check } from './step-checker.ts'
 
 export interface ModelPorts extends EffectPorts {
@@ -222,13 +223,17 @@ export class Model {
   }
 }
 
-/** Returns how many lines there were when the step with a key such as `charge#3` began. */
+/** Returns how many lines there were when the operation with a key such as `charge#3` began. */
 function positionOf(lines: readonly Line[], key: string): number {
   const [name, count] = key.split('#')
-  const begins = lines.filter(
-    ({ is, operation }) => is === 'begin' && operation!.kind === 'step' && operation!.name === name,
-  )
+  const begins = lines.filter(({ is, operation }) => is === 'begin' && nameOf(operation!) === name)
   return lines.indexOf(begins[Number(count) - 1]!) + 1
+}
+
+function nameOf(operation: Operation): string {
+  if (operation.kind === 'step') return operation.name
+  const isStart = operation.kind === 'child' || operation.kind === 'start'
+  return `${operation.kind}(${isStart ? operation.target : rootName})`
 }
 
 function startsWith(lines: readonly Line[], prefix: readonly Line[], length: number): boolean {

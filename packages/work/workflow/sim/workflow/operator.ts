@@ -112,7 +112,10 @@ export class Operator {
     if (!state.blocked.has(firing)) return
     if (isOver(firing)) return this.#command('cancel', firing)
     const { key, kind, sentence } = JSON.parse(firing.memory!.trouble) as Problem
+    world.trace.add(instance.label, `it has an incident of the kind ${kind}: ${sentence}`)
     world.count(`incidents of the kind ${kind}`)
+    if (kind === 'unreadError' || kind === 'leftEffect')
+      return this.#send(instance, { order: 'dismiss', by: 'operator' })
     if (kind !== 'step') {
       const isJustified =
         kind === 'mismatch' || (kind === 'bug' && sentence.includes('total is not'))

@@ -108,15 +108,20 @@ export class Recorder {
     for (const [result] of text.matchAll(/result-\d+/g))
       if (!this.storedResults.has(result)) this.storedResults.set(result, token)
     if (entry.is === 'end' && entry.signal !== undefined) run.consumedCount++
-    if (entry.is === 'finish') run.report = entry.report
-    if (entry.is === 'finish' && entry.report)
-      this.#world.count(`reports of the kind ${entry.report.kind}`)
-    if (entry.is === 'end' && entry.hasPivot) this.#world.count('children with a pivot')
+    this.#noteFindings(run, entry)
     if (entry.is === 'cancel') run.cancelMs = this.#atMs
     if (entry.is !== 'rewind') return
     run.rewinds.push({ key: entry.key, index, token })
     run.cancelMs = Infinity
     this.#world.count('retries from a step')
+  }
+
+  #noteFindings(run: Run, entry: Entry): void {
+    if (entry.is === 'processed') run.dismissed.push(...(entry.dismissed ?? []))
+    if (entry.is === 'end' && entry.hasPivot) this.#world.count('children with a pivot')
+    if (entry.is !== 'finish') return
+    run.report = entry.report
+    if (entry.report) this.#world.count(`reports of the kind ${entry.report.kind}`)
   }
 
   #addSignal(run: Run, stored: Run['signals'][number]): void {
