@@ -1,7 +1,7 @@
 /** The faults of the scheduler simulation, its network, and the night in which a seed runs. */
 import { processLogger, type Logger } from '@settee/kit'
 import { Network } from '@settee/sim/network'
-import { SeededWorld } from '@settee/sim/seeded-world'
+import { SeededWorld, type SeedResult } from '@settee/sim/seeded-world'
 import { nights } from './naive-times.ts'
 
 // prettier-ignore
@@ -22,5 +22,12 @@ export class World extends SeededWorld<(typeof faults)[number]> {
 
   constructor(seed: number, stormMs = 20_000) {
     super(seed, 'scheduler', faults, stormMs)
+  }
+
+  /** Histories store stacks. Their paths would make the course of a seed depend on the folder. */
+  override async run(goalOf: () => string): Promise<SeedResult> {
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 0
+    return super.run(goalOf).finally(() => (Error.stackTraceLimit = stackTraceLimit))
   }
 }

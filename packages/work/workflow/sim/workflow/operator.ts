@@ -111,6 +111,8 @@ export class Operator {
     if (firing.phase === 'dead') return this.#command('retry', firing)
     if (!state.blocked.has(firing)) return
     if (isOver(firing)) return this.#command('cancel', firing)
+    // The last checkpoint, with its report, is one command ahead of the end of the firing.
+    if (decodeSummary(instance.last.summary).status !== 'running') return
     const { key, kind, sentence } = JSON.parse(firing.memory!.trouble) as Problem
     world.trace.add(instance.label, `it has an incident of the kind ${kind}: ${sentence}`)
     world.count(`incidents of the kind ${kind}`)

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { id, WorkflowFixture } from '../test/support/workflow-fixture.ts'
+import { defineWorkflow, workflowEvent } from './index.ts'
+
+const fixture = WorkflowFixture.share()
+
+it('a cancellation is refused while a grandchild waits after its pivot', async (t) => {
+  const done: string[] = []
+  const receipt = workflowEvent('receipt')
+  const wire = defineWorkflow('wire', async (flow) => {
+    await flow.step('wire', () => done.push('wired'), { kind: 'pivot' })
+    await flow.waitFor(receipt)
+  })
+  const payment = defineWorkflow('payment', (flow) => flow.child(wire, undefined, { id }))
+  const order = defineWorkflow('order', async (flow) => {
+    await flow.step('hold', () => done.push('held'), { compensate: () => done.push('released') })
+    await flow.child(payment, undefined)
+  })
+  await fixture.start(t, order, { others: [payment, wire] })
+  await fixture.advanceUntil(() => done.includes('wired'))
+  await assert.rejects(fixture.client.cancel(order, id), {
+    code: 'SETTEE_WORKFLOW_CONFLICT',
+    message: /descendant "wire" with id "w", the pivot "wire#1"/,
+  })
+  await fixture.client.signal(wire, id, receipt, undefined)
+  assert.deepEqual([await fixture.ending(order), done], ['succeeded', ['held', 'wired']])
+})
