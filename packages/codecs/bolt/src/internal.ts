@@ -49,5 +49,5 @@ export {
   type ResponseTemplateOptions,
 } from './template.ts'
 export { internedText } from './text.ts'
-export { readValue, writeJson, writeValue } from './value-text.ts'
+export { readValue, writeConverted, writeJson, writeValue } from './value-text.ts'
 export { maxDepth as maxValueDepth } from './value-writer.ts'

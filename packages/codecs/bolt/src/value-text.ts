@@ -7,12 +7,20 @@
  *                                    ~{"prices":{"$map":[["EUR",{"$bigint":"ff"}]]}}
  *     a function, a cycle …          SETTEE_BOLT_UNENCODABLE_VALUE, see `ValueWriter`
  */
-import { isJsonSafe, maxDepth, ValueWriter } from './value-writer.ts'
+import { isJsonSafe, maxDepth, ValueWriter, type ConvertObject } from './value-writer.ts'
 
 /** Serializes `value`; returns undefined for undefined. Throws SETTEE_BOLT_UNENCODABLE_VALUE. */
 export function writeValue(value: unknown): string | undefined {
+  return writeConverted(value, undefined)
+}
+
+/** Like {@link writeValue}, but asks `convert` before it refuses an object. */
+export function writeConverted(
+  value: unknown,
+  convert: ConvertObject | undefined,
+): string | undefined {
   if (value === undefined || isJsonSafe(value)) return JSON.stringify(value)
-  const writer = new ValueWriter({ canTag: true })
+  const writer = new ValueWriter({ canTag: true, convert })
   const text = JSON.stringify(writer.write(value))
   return writer.hasTags ? `~${text}` : text
 }

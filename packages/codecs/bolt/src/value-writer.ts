@@ -7,7 +7,7 @@
  * undefined. Symbol keys are omitted, because they have meaning only in their own process.
  */
 import { types } from 'node:util'
-import { pathText } from '@settee/kit/internal'
+import { describeError, pathText } from '@settee/kit/internal'
 import { boltError } from './errors.ts'
 
 /** Deepest nesting of arrays and objects. */
@@ -63,10 +63,14 @@ function isPlainNumber(value: number): boolean {
   return value - value === 0 && (value !== 0 || 1 / value > 0)
 }
 
+/** Returns the data of an object that would be refused, or else the object itself. */
+export type ConvertObject = (value: object) => unknown
+
 export class ValueWriter {
   /** Whether a tag was written, so that the text must be parsed with tag support. */
   hasTags = false
   readonly #canTag: boolean
+  readonly #convert: ConvertObject | undefined
   /** The path to the current value, and the objects on that path, outermost first. */
   readonly #path: (string | number)[] = []
   readonly #ancestors: object[] = []
@@ -75,7 +79,14 @@ export class ValueWriter {
    * @param options.canTag whether the reader understands tags. If not, a Date becomes its ISO text,
    *   as in any JSON, and values that JSON cannot express are refused.
    */
-  constructor({ canTag }: { readonly canTag: boolean }) {
+  constructor({
+    canTag,
+    convert,
+  }: {
+    readonly canTag: boolean
+    readonly convert?: ConvertObject | undefined
+  }) {
+    this.#convert = convert
     this.#canTag = canTag
   }
 
@@ -125,8 +136,10 @@ export class ValueWriter {
   }
 
   #writeNonArray(value: object): unknown {
-    if (hasOnlyOwnProperties(value))
-      return this.#writeProperties(value as Readonly<Record<string, unknown>>)
+    const fields = value as Readonly<Record<string, unknown>>
+    const isPlain = hasOnlyOwnProperties(value)
+    if (isPlain && (this.#convert === undefined || !hasFunction(fields)))
+      return this.#writeProperties(fields)
     const name = classNameOf(value)
     // Check both name and type, because sending only the entries of a subclass of Map would lose data.
     if (name === 'Date' && types.isDate(value)) return this.#writeDate(value)
@@ -136,7 +149,18 @@ export class ValueWriter {
       const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64')
       return this.#tag(name === 'Buffer' ? '$buffer' : '$bytes', text, `a ${name}`)
     }
+    const data = this.#dataOf(value, name)
+    if (data !== value) return this.write(data)
+    if (isPlain) return this.#writeProperties(fields)
     throw this.#createError(describeUnsupported(value, name))
+  }
+
+  #dataOf(value: object, name: string): unknown {
+    try {
+      return this.#convert === undefined ? value : this.#convert(value)
+    } catch (error) {
+      throw this.#createError(`of class ${name} cannot be read: ${describeError(error, 200)}`)
+    }
   }
 
   #writeDate(value: Date): unknown {
@@ -179,7 +203,7 @@ export class ValueWriter {
     const ancestors = this.#ancestors
     const cycleIndex = ancestors.findIndex((ancestor, i) => ancestors.indexOf(ancestor) < i)
     if (cycleIndex === -1) return this.#createError(`is nested more than ${maxDepth} levels deep`)
-    this.#path.length = cycleIndex
+    this.#path.splice(cycleIndex)
     return this.#createError('contains itself; send data without circular references')
   }
 
@@ -205,6 +229,11 @@ function hasOnlyOwnProperties(value: object): boolean {
     prototype = Object.getPrototypeOf(prototype)
   }
   return true
+}
+
+function hasFunction(fields: Readonly<Record<string, unknown>>): boolean {
+  for (const key in fields) if (typeof fields[key] === 'function') return true
+  return false
 }
 
 function classNameOf({ constructor }: object): string {

@@ -75,6 +75,7 @@ export {
   type Step,
   type StepDefaults,
   type Steps,
+  type Stored,
 } from '@settee/saga'
 export {
   job,

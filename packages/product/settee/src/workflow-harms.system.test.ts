@@ -254,16 +254,13 @@ describe('harms of events', () => {
 })
 
 describe('harms of size', () => {
-  it('harm 8: a limit fails the step, warns early, and leaves room for clean-up', async (t) => {
+  it('harm 8: a limit stops the step, warns early, and leaves room for clean-up', async (t) => {
     const did: unknown[] = []
-    const codeOf = (error: unknown) => (error as { code: string }).code
     const workflow = defineWorkflow('limited', async (flow) => {
       const compensate = (_: Step, result: unknown) => did.push(['undo', result])
-      const huge = await flow
-        .step('huge', () => 'x'.repeat(5 * 2 ** 20), { compensate })
-        .catch(codeOf)
+      const huge = await flow.step('huge', () => 'x'.repeat(5 * 2 ** 20), { compensate })
       await flow.step('hold', () => 'held', { compensate })
-      const full = await flow.step('big', () => 'x'.repeat(60_000)).catch(codeOf)
+      const full = await flow.step('big', () => 'x'.repeat(60_000))
       let warnedAt = 0
       try {
         for (let count = 3; ; count++) {
@@ -277,12 +274,16 @@ describe('harms of size', () => {
     const limits = { maxOperations: 20, reservedOperations: 1, maxLength: 50_000 }
     await fixture.deploy(t, [orchestrateWith(workflow, () => ({ limits }))])
     await fixture.client.start(workflow, undefined, { id })
+    for (const key of ['huge#1', 'big#1']) {
+      await until(async () => (await fixture.problemOf(workflow)).key === key)
+      assert.deepEqual(did, [])
+      await fixture.act(workflow, { order: 'skip', key, value: key })
+    }
     assert.match(await fixture.ending(workflow), /^compensated: .*limit of 20 operations/)
-    const tooLarge = 'SETTEE_WORKFLOW_TOO_LARGE'
     assert.deepEqual(did, [
-      ['undo', undefined],
-      [tooLarge, tooLarge, 10],
+      ['huge#1', 'big#1', 10],
       ['undo', 'held'],
+      ['undo', 'huge#1'],
     ])
   })
 
@@ -356,23 +357,23 @@ describe('harms of endings', () => {
     assert.deepEqual(did, ['child tidies', 'the workflow was cancelled: withdrawn', 'release'])
   })
 
-  it('harm 13: a nested step is refused, a rejection may be awaited late, and the end waits for running steps', async (t) => {
+  it('harm 13: a nested step is an incident, a rejection may be awaited late, and the end waits for running steps', async (t) => {
     const onUnhandled = t.mock.fn()
     process.on('unhandledRejection', onUnhandled)
     t.after(() => process.off('unhandledRejection', onUnhandled))
     const [slow, forgotten] = [createLatch(), createLatch()]
     const workflow = defineWorkflow('promises', async (flow) => {
       const messageOf = (error: Error) => error.message
-      const nested = await flow
-        .step('outer', () => flow.step('inner', fail('ran')))
-        .catch(messageOf)
+      await flow.step('outer', () => flow.step('inner', fail('ran')))
       const branch = (async () => await flow.step('early', fail(refuse('no'))))()
       void flow.step('ignored', fail(refuse('never awaited')))
       await flow.step('slow', slow.run)
       void flow.step('forgotten', forgotten.run)
-      return [nested, await branch.catch(messageOf)]
+      return branch.catch(messageOf)
     })
     await fixture.start(t, workflow)
+    const nested = (await fixture.problemOf(workflow)).sentence
+    await fixture.act(workflow, { order: 'skip', key: 'outer#1' })
     const hasEntry = async (is: string, key?: string) =>
       (await fixture.entriesOf(workflow)).some((one) => one.is === is && one.key === key)
     await until(() => hasEntry('end', 'ignored#1'))
@@ -380,8 +381,8 @@ describe('harms of endings', () => {
     await forgotten.entered
     assert.deepEqual([await hasEntry('close'), await hasEntry('finish')], [true, false])
     forgotten.release()
-    const [nested, late] = await fixture.result(workflow)
-    assert.match(String(nested), /flow\.step\(\) was called inside a step/)
+    const late = await fixture.result(workflow)
+    assert.match(nested, /flow\.step\(\) was called inside a step/)
     assert.deepEqual([late, onUnhandled.mock.callCount()], ['no', 0])
   })
 

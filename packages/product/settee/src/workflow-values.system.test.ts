@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
+import { until } from '@settee/test-support/until'
 import { id, passEverywhere, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { createApp, defineWorkflow, orchestrate, workflows } from './index.ts'
 
@@ -25,11 +26,11 @@ describe('a value of 4 MiB', () => {
       return tooLarge
     })
     await fixture.start(t, workflow)
-    assert.match(await fixture.ending(workflow), /^compensated: the result .* limit of 4 MiB/)
+    assert.match((await fixture.problemOf(workflow)).sentence, /the result .* limit of 4 MiB/)
   })
 })
 
-it('fails a step for whose result the control plane has no room, and still compensates', async (t) => {
+it('stops at a step for whose result the control plane has no room, and can still compensate', async (t) => {
   let undoneCount = 0
   const workflow = defineWorkflow('filling', async (flow) => {
     for (;;) await flow.step('fill', () => 'x'.repeat(300_000), { compensate: () => undoneCount++ })
@@ -39,8 +40,15 @@ it('fails a step for whose result the control plane has no room, and still compe
   const app = createApp({ name: 'worker' }).use(orchestrate(workflow))
   const running = await app.start({ argv: ['--url', url, '--log.level=error'] })
   t.after(() => running.stop())
-  const { start, result } = workflows(running.context)
+  const { start, status, cancel, result } = workflows(running.context)
   await start(workflow, undefined, { id })
-  await assert.rejects(result(workflow, id), /compensated: .*--job\.max-history-size/)
+  const problem = await until(async () => {
+    const current = await status(workflow, id)
+    return 'problem' in current ? current.problem : undefined
+  })
+  assert.match(problem, /--job\.max-history-size/)
+  assert.equal(undoneCount, 0)
+  await cancel(workflow, id)
+  await assert.rejects(result(workflow, id), { code: 'SETTEE_WORKFLOW_FAILED' })
   assert.equal(undoneCount, 4)
 })

@@ -14,6 +14,15 @@ export const stepMessages = defineMessageCatalog({
   'saga.undecidedBeforeUndo': {
     text: 'the outcome of the global transaction "{name}" ({xid}) is unknown; if it committed, retry this compensation, otherwise skip it',
   },
+  'saga.loopWithoutKey': {
+    text: 'this repeated step runs several transactions "{name}" without a key, so it is unknown which items have committed; pass key to tx.run, or isOrderFixed: true if every attempt has the same items in the same order, or finish the step manually and skip it',
+  },
+  'saga.keysAdded': {
+    text: 'an earlier attempt has committed transactions "{name}" without a key; if the step leaves out finished items by itself, retry it, otherwise finish it manually and skip it',
+  },
+  'saga.resultConverted': {
+    text: 'the repeated step got the result of transaction "{name}" as plain data without methods, and failed: {error}',
+  },
   'saga.transactionsUnrecorded': {
     text: 'an earlier attempt ran more global transactions than could be recorded; if they may run again, retry this step, otherwise finish it manually and skip it',
   },

@@ -11,6 +11,12 @@ export const stepMessagesInChinese = {
     '全局事务“{name}”（{xid}）的结果未知；若未提交，请重试该步骤，否则请手动完成该步骤的其余工作并跳过它',
   'saga.undecidedBeforeUndo':
     '全局事务“{name}”（{xid}）的结果未知；若已提交，请重试该补偿，否则请跳过它',
+  'saga.loopWithoutKey':
+    '该步骤重复执行时运行了多个没有 key 的事务“{name}”，无法得知哪些条目已提交；请向 tx.run 传入 key，若每次尝试的条目及顺序都相同可传入 isOrderFixed: true，或手动完成并跳过该步骤',
+  'saga.keysAdded':
+    '先前的尝试提交过没有 key 的事务“{name}”；若该步骤会自行略过已完成的条目，请重试，否则请手动完成并跳过它',
+  'saga.resultConverted':
+    '重复执行的步骤得到的事务“{name}”的结果是不带方法的普通数据，随后失败：{error}',
   'saga.transactionsUnrecorded':
     '先前的尝试运行的全局事务过多，无法全部记录；若它们可以再次运行，请重试该步骤，否则请手动完成并跳过它',
 }

@@ -1,6 +1,7 @@
 export { defineSaga } from './client/define.ts'
 export { refuse, sagaEvent } from '@settee/durable/internal'
 export type { OrchestrateOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
+export type { Stored } from '@settee/kit/internal'
 export type { Saga, SagaOptions, StepOptions, Steps } from './client/define.ts'
 export { orchestrate } from './client/orchestrate.ts'
 export { sagas } from './client/sagas.ts'

@@ -21,8 +21,12 @@ const maxDetailsLength = 8000
  * @param subject names the value in the error.
  * @throws SETTEE_WORKFLOW_TOO_LARGE, SETTEE_BOLT_UNENCODABLE_VALUE.
  */
-export function encodeValue(value: unknown, subject: string): string | undefined {
-  const text = writeValue(value)
+export function encodeValue(
+  value: unknown,
+  subject: string,
+  write: typeof writeValue = writeValue,
+): string | undefined {
+  const text = write(value)
   if (text === undefined || 3 * text.length <= maxValueBytes) return text
   const textBytes = Buffer.byteLength(text)
   if (textBytes <= maxValueBytes) return text

@@ -8,6 +8,8 @@
  *     poll    also bypasses them, may be held by the server, and is sent only once
  */
 import {
+  causesOf,
+  isSetteeError,
   onNewToken,
   type Clock,
   type Logger,
@@ -106,6 +108,8 @@ export class Caller {
   #connection: Connection | undefined
   #sweepTimer: Timer | undefined
   #failureReason = 'it is not connected yet'
+  /** Set if Settee itself, and not the network, has prevented the connection. */
+  #refusal: SetteeError | undefined
   #sentBytes = 0
   #isUnreachable = false
   #isChangingToken = false
@@ -313,6 +317,8 @@ export class Caller {
       : this.#protocol.error(
           'UNREACHABLE',
           `${server} has not accepted the request: ${this.#failureReason}`,
+          {},
+          this.#refusal,
         )
   }
 
@@ -336,6 +342,7 @@ export class Caller {
       if (this.#isUnreachable)
         log.info(`${this.#protocol.server} at ${this.#dialer.address} is back`)
       this.#isUnreachable = false
+      this.#refusal = undefined
       this.#failureReason = 'requests are sent faster than it accepts them'
       this.#peer = peer
       this.#sweep()
@@ -348,7 +355,10 @@ export class Caller {
     return peer
   }
 
-  #onUnreachable({ message }: Error): void {
+  #onUnreachable(error: Error): void {
+    const { message } = error
+    const rootCause = causesOf(error).at(-1)
+    this.#refusal = isSetteeError(rootCause) ? rootCause : undefined
     this.#failureReason = message
     if (this.#isChangingToken) return void (this.#isChangingToken = false)
     if (!this.#isUnreachable)

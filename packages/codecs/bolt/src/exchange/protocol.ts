@@ -59,7 +59,7 @@ export interface Protocol<ExchangeMap extends Exchanges = Exchanges> extends Omi
   ProtocolOptions<ExchangeMap, string>,
   'errors'
 > {
-  error(kind: ErrorKind, message: string, details?: Details): SetteeError
+  error(kind: ErrorKind, message: string, details?: Details, cause?: unknown): SetteeError
   /**
    * Converts a refusal from the server to an error. A code that is not in the error table becomes
    * REFUSED, except for SETTEE_ACCESS_DENIED.
@@ -107,8 +107,8 @@ export function defineProtocol<ExchangeMap extends Exchanges, Prefix extends str
   ...rest
 }: ProtocolOptions<ExchangeMap, Prefix>): Protocol<ExchangeMap> {
   const create = defineErrors<Readonly<Record<string, ErrorSpec>>>(errors)
-  const error: Protocol['error'] = (kind, message, details = {}) =>
-    create(rest.codePrefix + kind, message, { details })
+  const error: Protocol['error'] = (kind, message, details = {}, cause) =>
+    create(rest.codePrefix + kind, message, { details, cause })
   return {
     ...rest,
     error,

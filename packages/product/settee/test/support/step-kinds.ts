@@ -4,7 +4,7 @@ import type { AppContext, Incident, Module } from '@settee/boot'
 import type { WorkflowStep } from '@settee/workflow'
 import { createApp, defineSaga, orchestrate, refuse, sagas } from '../../src/index.ts'
 import { defineWorkflow, workflows } from '../../src/index.ts'
-import type { Barrier, Step } from '../../src/index.ts'
+import type { Barrier, Step, StepDefaults } from '../../src/index.ts'
 import { testApp } from '../../src/testing.ts'
 import { callCommand } from './call-command.ts'
 
@@ -103,8 +103,10 @@ export async function startStepTest(kind: StepKind, step: StepUnderTest) {
     ctx,
     url,
     advanceUntil,
-    addWorker: () =>
-      tested.add(createApp({ name: 'bank' }).use(definition.module), ['--log.level=error']),
+    addWorker: (stepDefaults?: StepDefaults) =>
+      tested.add(createApp({ name: 'bank', stepDefaults }).use(definition.module), [
+        '--log.level=error',
+      ]),
     start: (id: string) => definition.start(ctx, id),
     end: (id: string) =>
       advanceUntil(async () => {

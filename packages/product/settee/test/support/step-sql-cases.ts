@@ -47,10 +47,15 @@ export function testStepSql<Db>(
         },
       })
       await tested.addWorker()
-      const ends: Record<string, { status: string; result?: unknown; reason?: string }> = {}
+      const ends: Record<string, { status: string; result?: unknown }> = {}
+      const mistakes: Record<string, RegExp> = {
+        unstorable: /is a function/,
+        forgotten: /is done, but its result is missing/,
+      }
       for (const id of Object.keys(works)) {
         await tested.start(id)
-        ends[id] = await tested.end(id)
+        if (id in mistakes) await tested.incident(mistakes[id]!)
+        else ends[id] = await tested.end(id)
       }
       assert.deepEqual(ends['typed']!.result, valueOf(1))
       for (const id of ['typed', 'nothing', 'large', 'write', 'read']) {
@@ -59,8 +64,6 @@ export function testStepSql<Db>(
       }
       assert.equal(seen.get('large')![1], '1借'.repeat(50_000))
       assert.match(JSON.stringify(ends['read']!.result), /\[\{"found":"rows"\}\]/)
-      assert.match(ends['unstorable']!.reason!, /is a function/)
-      assert.match(ends['forgotten']!.reason!, /is done, but its result is missing/)
       const rows = (await select('SELECT id FROM payments ORDER BY id')) as { id: string }[]
       assert.equal(rows.map(({ id }) => id).join(), 'forgotten,large,nothing,read,typed,write')
       await select('DELETE FROM payments')

@@ -195,8 +195,8 @@ export function testRepeats(kind: StepKind): void {
           tx.run({ name: 'pay', ...options }, () => (paid.push(what), what))
         const rows = step.attempt === 1 ? [1, 2] : [3, 2]
         const results = [
-          await pay('first'),
-          await pay('second'),
+          await pay('first', { isOrderFixed: true }),
+          await pay('second', { isOrderFixed: true }),
           await pay('named', { name: 'fee' }),
         ]
         for (const row of rows) results.push(await pay(`key ${row}`, { key: row }))
@@ -225,9 +225,10 @@ export function testRepeats(kind: StepKind): void {
 }
 
 export function testFailures(kind: StepKind): void {
-  test('fails because of a result that cannot be stored only if it uses that result', async () => {
+  test('waits because of a result that cannot be stored only if it uses that result', async () => {
     class Entity {
       id = 1
+      response = new Response()
       save(): void {}
     }
     await using tested = await open(kind, {
@@ -243,8 +244,11 @@ export function testFailures(kind: StepKind): void {
     await tested.addWorker()
     assert.equal((await tested.run('once')).result, 1)
     assert.equal((await tested.run('ignored')).result, 0)
-    assert.match((await tested.run('used')).reason!, /has committed the transaction "used".*Entity/)
-    assert.match((await tested.run('text')).reason!, /could not be stored: it has 7\d+ bytes/)
+    await tested.start('used')
+    await tested.incident(/has committed the transaction ..used...*Response/)
+    await tested.command(`${kind.name} skip order used pay`)
+    await tested.start('text')
+    await tested.incident(/could not be stored: it has 7\d+ bytes/)
     assert.deepEqual(tested.committed(), ['once', 'ignored', 'used', 'text'])
   })
 

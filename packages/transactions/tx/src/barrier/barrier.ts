@@ -2,7 +2,7 @@
  * The barrier gives work that is delivered at least once an exactly-once effect. rule.ts has its
  * state transitions.
  */
-import { currentContext, currentWork, type WorkAttempt } from '@settee/kit/internal'
+import { currentContext, currentWork, type WorkAttempt, type Stored } from '@settee/kit/internal'
 import { badOption, txError } from '../errors.ts'
 import { databaseOf, type BarrierDatabase, type ConnectionOf, type Driver } from './drivers.ts'
 import { BarrierCallTracker } from './call-tracker.ts'
@@ -64,12 +64,12 @@ export interface Barrier<
   <Result>(
     step: WorkflowStepKey,
     work: (connection: Connection) => Result,
-  ): Promise<Awaited<Result>>
+  ): Promise<Awaited<Stored<Result>>>
   <Result>(
     step: WorkflowStepKey,
     name: string,
     work: (connection: Connection) => Result,
-  ): Promise<Awaited<Result>>
+  ): Promise<Awaited<Stored<Result>>>
   /**
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
    * Only the changes that `work` makes through its connection happen once, and `work` must not end
@@ -98,12 +98,15 @@ export interface Barrier<
    * @throws also SETTEE_TX_BARRIER_NO_RESULT; SETTEE_TX_BAD_OPTION in a compensation or in Redis.
    */
   readonly result: {
-    <Result>(step: StepKey, work: (connection: Connection) => Result): Promise<Awaited<Result>>
+    <Result>(
+      step: StepKey,
+      work: (connection: Connection) => Result,
+    ): Promise<Awaited<Stored<Result>>>
     <Result>(
       step: StepKey,
       name: string,
       work: (connection: Connection) => Result,
-    ): Promise<Awaited<Result>>
+    ): Promise<Awaited<Stored<Result>>>
   }
   /**
    * Deletes old records, 1,000 per transaction. Nothing else deletes them. Work whose record is

@@ -9,7 +9,7 @@ export type BeforeCommit = (xid: string, result: unknown) => Promise<void>
 
 /** Wraps every `tx.run` that begins a transaction, and need not call `run`. */
 export type TransactionInterceptor = (
-  options: { readonly name: string; readonly key?: unknown },
+  options: { readonly name: string; readonly key?: unknown; readonly isOrderFixed?: unknown },
   run: (beforeCommit?: BeforeCommit) => Promise<unknown>,
 ) => Promise<unknown>
 

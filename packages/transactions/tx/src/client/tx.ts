@@ -93,9 +93,14 @@ export interface TxRunOptions {
   /**
    * In a step of a saga or workflow, a transaction commits at most once: a later attempt gets its
    * result, and `work` does not run. `key` distinguishes the transactions of a step that have the
-   * same name, such as those of a loop. Without it, their order does. Outside a step it has no effect.
+   * same name, such as those of a loop. Outside a step it has no effect.
    */
   readonly key?: string | number | bigint | undefined
+  /**
+   * States that every attempt of the step runs the transactions of this name for the same items in
+   * the same order, so that they need no `key`. Otherwise a repeated loop waits with an incident.
+   */
+  readonly isOrderFixed?: boolean | undefined
   /** Called before `run` throws, if the transaction that it began was rolled back. */
   readonly onRollback?: ((outcome: RollbackOutcome) => void) | undefined
 }
@@ -180,6 +185,7 @@ const optionNames: OptionNames<TxOptions> = {
 const runOptionNames = {
   name: true,
   key: true,
+  isOrderFixed: true,
   timeoutMs: true,
   propagation: true,
   onRollback: true,

@@ -93,6 +93,12 @@ export function holdStep(incident: 'mistake' | 'outage', error: string): StepEnd
   return { status: 'unknown', error, incident, isHopeless: true, undecided: incident }
 }
 
+/** The step has done its work, so no timer repeats it. */
+export function holdBadResult(problem: unknown): StepEnding {
+  const error = `the result of the step cannot be stored: ${describeError(problem, maxErrorLength)}`
+  return holdStep('mistake', error)
+}
+
 /** A mistake uses up no attempt, and the duration begins again after it. */
 function applyPolicy(
   error: string,

@@ -2,6 +2,7 @@
 export { RunningStep } from '../steps/running-step.ts'
 export { RunningSteps, type StepEnvironment, type StepErrors } from '../steps/running-steps.ts'
 export type { StepNotes } from '../steps/step-attempt.ts'
+export { writeResult } from '../steps/stored-result.ts'
 export { AttemptChannel, type ChannelSources, type ProcessRelease } from './attempt-channel.ts'
 export { awaitNewCode } from './back-off.ts'
 export { drainMicrotasks } from './drain.ts'

@@ -11,6 +11,7 @@ import {
   type ResultCodec,
   type TransactionInterceptor,
 } from '@settee/scheduler/internal/durable'
+import { withOrigin } from '../core/error-origin.ts'
 import type { CallResult, StepEnding } from '../core/step-ending.ts'
 import type { Step } from '../definition/step.ts'
 import { stepError } from '../errors.ts'
@@ -105,9 +106,14 @@ export class RunningStep implements Step<unknown> {
   }
 
   /** Ends the attempt, and corrects its outcome by what its barriers and transactions have done. */
-  amend(ending: StepEnding): StepEnding {
+  amend(ending: StepEnding, thrown?: unknown): StepEnding {
     this.#ending = this.#amendByBarriers(ending)
-    return this.#transactions?.end(this.#ending) ?? this.#ending
+    return this.#transactions?.end(this.#ending, thrown) ?? this.#ending
+  }
+
+  /** Like `amend`, and adds the cause and the stack of the error. */
+  amendFailure(ending: StepEnding, thrown: unknown): StepEnding {
+    return withOrigin(this.amend(ending, thrown), thrown, this.#options.earlier)
   }
 
   #amendByBarriers(ending: StepEnding): StepEnding {

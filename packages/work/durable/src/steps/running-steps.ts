@@ -16,8 +16,7 @@ export interface StepEnvironment {
 }
 
 /** What an engine says about the call of a step or compensation. */
-export interface StepCall extends Omit<StepAttempt, 'id' | 'uses' | 'clock' | 'run'> {
-  readonly spanName: string
+export interface StepCall extends Omit<StepAttempt, 'id' | 'uses' | 'clock' | 'run' | 'scope'> {
   readonly call: (step: RunningStep) => unknown
   /** Not called if the attempt has lost its firing. */
   readonly onEnd: (step: RunningStep, result: CallResult) => void
@@ -52,8 +51,9 @@ export class RunningSteps implements Calls {
   start(call: StepCall): RunningStep {
     const { uses, clock, tracer } = this.#environment
     const run = this.#attempt
+    const scope = this.#environment
     const notes: StepNotes = { ...call.notes, add: (note) => this.#addNote(step, call, note) }
-    const step = new RunningStep({ ...call, id: run.start.key, uses, clock, run, notes })
+    const step = new RunningStep({ ...call, id: run.start.key, uses, clock, run, notes, scope })
     this.#running.set(step, call)
     void runAttempt(step, tracer, call.spanName, () => call.call(step)).then((result) =>
       this.#end(step, result),

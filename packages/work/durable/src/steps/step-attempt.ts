@@ -25,11 +25,15 @@ export interface StepAttempt {
   readonly id: string
   /** The step's key in logs and messages, such as `pay` or `pay!undo`. */
   readonly key: string
+  /** The name of the step or compensation, without the counters of its key. */
+  readonly spanName: string
+  /** The same object for all runs of one definition in this application. */
+  readonly scope: object
   readonly idempotencyKey: string
   readonly undoes: string | undefined
   readonly attempt: number
-  /** How the earlier attempts ended. Only `undecided` is read. */
-  readonly earlier: readonly Pick<StepEnding, 'undecided'>[]
+  /** How the earlier attempts ended. */
+  readonly earlier: readonly StepEnding[]
   readonly uses: unknown
   readonly timeoutMs: number
   readonly clock: Clock

@@ -9,6 +9,7 @@
  */
 import { hash } from 'node:crypto'
 import {
+  causesOf,
   currentBusinessKey,
   currentContext,
   isSetteeError,
@@ -18,16 +19,26 @@ import {
 import { maxEntryBytes, openClients } from '@settee/scheduler/internal/durable'
 import type { TransactionInterceptor } from '@settee/scheduler/internal/durable'
 import type { StepEnding } from '../core/step-ending.ts'
+import { holdStep } from '../core/step-failure.ts'
 import { badOption, stepError } from '../errors.ts'
 import { stepMessages } from '../message-catalog.ts'
 import { settleTransaction, type TransactionOutcome } from './settle-transaction.ts'
 import type { StepAttempt } from './step-attempt.ts'
 import { describeResult, minRoomBytes, readNote, restoreResult } from './transaction-notes.ts'
 import type { CommitNote, OverflowNote } from './transaction-notes.ts'
+import { UnkeyedLoops } from './unkeyed-loops.ts'
 
 type Options = Parameters<TransactionInterceptor>[0]
 type RunTransaction = Parameters<TransactionInterceptor>[1]
 type Recorded = CommitNote | OverflowNote
+
+/** Tells a call of `tx.run` from the others in its attempt. */
+interface Position {
+  readonly id: string
+  readonly identity: string
+  readonly ordinal: number
+  readonly release: () => void
+}
 
 /** The identity of the enclosing transaction, whose replay skips the transactions inside it. */
 const enclosingId: unique symbol = Symbol('enclosing transaction')
@@ -46,16 +57,25 @@ export class StepTransactions {
   /** For each identity without its ordinal: how many ordinals were given out, and the free ones. */
   readonly #ordinals = new Map<string, { count: number; readonly free: number[] }>()
   readonly #usedIds = new Set<string>()
+  /** The ids that earlier attempts have recorded, whatever their outcomes. */
+  readonly #earlierIds = new Set<string>()
+  readonly #loops: UnkeyedLoops
   #settling: Promise<void> | undefined
   #overflow: Promise<void> | undefined
-  #undecided: { readonly xid: string; readonly error: string } | undefined
+  /** The outcome of the attempt, if it must not go on. */
+  #stop: StepEnding | undefined
+  /** The name of a transaction whose result this attempt got without its classes. */
+  #convertedName: string | undefined
   #hasLostResult = false
   #state: 'running' | 'succeeded' | 'failed' = 'running'
 
   constructor(attempt: StepAttempt, notes: readonly unknown[]) {
     this.#attempt = attempt
     this.#isUndo = attempt.undoes !== undefined
-    for (const note of notes.map(readNote)) {
+    const earlierNotes = notes.map(readNote)
+    this.#loops = new UnkeyedLoops(attempt, earlierNotes)
+    for (const note of earlierNotes) {
+      if (note.is === 'commit' && this.#isOwn(note)) this.#earlierIds.add(note.id)
       if (note.is === 'outcome') this.#setOutcome(note.xid, note.outcome)
       else {
         this.#recorded.set(note.xid, note)
@@ -82,10 +102,12 @@ export class StepTransactions {
   async run(options: Options, run: RunTransaction): Promise<unknown> {
     // Work that a successful step has left running is not part of the step.
     if (this.#state === 'succeeded') return run()
-    const { id, release } = this.#identify(options)
+    const position = this.#identify(options)
+    const { id, release } = position
     try {
       if (this.#unsettled.size > 0) await this.#settle()
       this.#checkNotFailed(options.name)
+      this.#checkLoop(options, position)
       const note = this.#committed.get(id)
       if (note === undefined) return await this.#commit(id, options.name, run)
       this.#log(
@@ -93,6 +115,7 @@ export class StepTransactions {
         'an earlier attempt has committed this transaction, so it is not run again',
         note,
       )
+      if (note.isConverted) this.#convertedName = note.name
       return restoreResult(note, () => (this.#hasLostResult = true))
     } catch (error) {
       // If the step repeats the call itself, it repeats this transaction and not a further one.
@@ -102,16 +125,9 @@ export class StepTransactions {
   }
 
   /** Ends the attempt, and corrects its outcome even if its function has caught an error. */
-  end(ending: StepEnding): StepEnding {
-    const undecided = this.#undecided
-    this.#state = ending.status === 'succeeded' && !undecided ? 'succeeded' : 'failed'
-    if (undecided !== undefined)
-      return {
-        status: 'unknown',
-        error: undecided.error,
-        isHopeless: true,
-        undecided: undecided.xid,
-      }
+  end(ending: StepEnding, thrown?: unknown): StepEnding {
+    this.#state = ending.status === 'succeeded' && !this.#stop ? 'succeeded' : 'failed'
+    if (this.#stop !== undefined) return this.#stop
     if (ending.error === undefined) {
       for (const [id, note] of this.#committed)
         if (!this.#usedIds.has(id))
@@ -126,25 +142,48 @@ export class StepTransactions {
       .values()
       .some((note) => this.#isOwn(note) && this.#outcomes.get(note.xid) !== 'rolledBack')
     if (!mayHaveCommitted) return ending
-    if (!this.#hasLostResult) return { ...ending, status: 'unknown' }
-    const { retryMs: _retryMs, ...finalEnding } = ending
-    return { ...finalEnding, status: 'unknown', isHopeless: true }
+    if (this.#hasLostResult) return holdStep('mistake', ending.error)
+    const name = this.#convertedName
+    // A TypeError of `fetch` has a cause, unlike that of a missing method.
+    if (name === undefined || !(causesOf(thrown).at(-1) instanceof TypeError))
+      return { ...ending, status: 'unknown' }
+    return holdStep(
+      'mistake',
+      stepMessages.format('saga.resultConverted', { name, error: ending.error }),
+    )
   }
 
-  #identify({ name, key }: Options): { readonly id: string; readonly release: () => void } {
+  /** Stops the attempt before a loop skips an item or runs one twice. */
+  #checkLoop({ name, key, isOrderFixed }: Options, { id, identity, ordinal }: Position): void {
+    if (this.#stop !== undefined) this.#halt(this.#stop)
+    if (key !== undefined) return this.#checkNewKey(name)
+    if (isOrderFixed === true) return
+    const hasSibling =
+      ordinal > 0 || (this.#earlierIds.size > 1 && this.#earlierIds.has(idOf(identity, 1)))
+    if (this.#loops.isAmbiguous(name, hasSibling, this.#committed.has(id)))
+      this.#halt(holdStep('mistake', stepMessages.format('saga.loopWithoutKey', { name })))
+  }
+
+  /** A deployment has given keys to a loop, so its earlier records match no call. */
+  #checkNewKey(name: string): void {
+    if (this.#earlierIds.size === 0 || !this.#loops.isNoted(name)) return
+    const id = idOf(identityOf(name, undefined), 0)
+    if (this.#committed.has(id) && !this.#usedIds.has(id))
+      this.#requireOperator(id, stepMessages.format('saga.keysAdded', { name }))
+  }
+
+  #identify({ name, key }: Options): Position {
     const isValid =
       typeof key === 'string' ? key !== '' : typeof key === 'bigint' || Number.isFinite(key)
     if (key !== undefined && !isValid)
       throw badOption(`the key of transaction "${name}" must be a non-empty string or a number`)
-    const parent = (currentContext() as ScopedContext)[enclosingId]
-    const keyText = (key as string | number | bigint | undefined)?.toString()
-    const identity = JSON.stringify([parent, name, currentBusinessKey(), keyText])
+    const identity = identityOf(name, (key as string | number | bigint | undefined)?.toString())
     const ordinals = this.#ordinals.get(identity) ?? { count: 0, free: [] }
     this.#ordinals.set(identity, ordinals)
     const ordinal = ordinals.free.sort((a, b) => a - b).shift() ?? ordinals.count++
-    const id = hash('sha256', identity + ordinal, 'base64url').slice(0, 22)
+    const id = idOf(identity, ordinal)
     this.#usedIds.add(id)
-    return { id, release: () => void ordinals.free.push(ordinal) }
+    return { id, identity, ordinal, release: () => void ordinals.free.push(ordinal) }
   }
 
   async #commit(id: string, name: string, run: RunTransaction): Promise<unknown> {
@@ -207,18 +246,26 @@ export class StepTransactions {
     }
   }
 
-  /** After the incident, only an operator starts another attempt, and that is the answer. */
   #askOperator(note: Recorded): TransactionOutcome {
     const { xid } = note
-    if (this.#attempt.earlier.some(({ undecided }) => undecided === xid))
-      return this.#isOwn(note) ? 'rolledBack' : 'committed'
     const code = this.#isOwn(note) ? 'saga.undecided' : 'saga.undecidedBeforeUndo'
     const error =
       note.is === 'commit'
         ? stepMessages.format(code, { name: note.name, xid })
         : stepMessages.format('saga.transactionsUnrecorded')
-    this.#undecided = { xid, error }
-    throw stepError('SETTEE_SAGA_UNDECIDED', error)
+    this.#requireOperator(xid, error)
+    return this.#isOwn(note) ? 'rolledBack' : 'committed'
+  }
+
+  /** After the incident, only an operator starts another attempt, and that is the answer. */
+  #requireOperator(undecided: string, error: string): void {
+    if (this.#attempt.earlier.some((one) => one.undecided === undecided)) return
+    this.#halt({ status: 'unknown', error, isHopeless: true, undecided })
+  }
+
+  #halt(ending: StepEnding): never {
+    this.#stop = { ...ending, cause: 'SETTEE_SAGA_UNDECIDED' }
+    throw stepError('SETTEE_SAGA_UNDECIDED', ending.error!)
   }
 
   #addOutcome(xid: string, outcome: TransactionOutcome): void {
@@ -254,4 +301,13 @@ export class StepTransactions {
     const fields = note && { transaction: note.name, xid: note.xid }
     run.writeLog(level, message, { id, step, attempt, ...fields })
   }
+}
+
+function identityOf(name: string, key: string | undefined): string {
+  const parent = (currentContext() as ScopedContext)[enclosingId]
+  return JSON.stringify([parent, name, currentBusinessKey(), key])
+}
+
+function idOf(identity: string, ordinal: number): string {
+  return hash('sha256', identity + ordinal, 'base64url').slice(0, 22)
 }

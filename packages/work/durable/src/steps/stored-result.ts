@@ -1,39 +1,93 @@
-/** Encodes the results of barriers and global transactions, so that a later attempt can get them. */
-import { readValue, writeValue } from '@settee/bolt/internal'
+/**
+ * Encodes the results of steps, barriers, global transactions and workflows. Unlike a message, a
+ * result may have instances of classes, because its work is done and a refusal comes too late.
+ */
+import { EventEmitter } from 'node:events'
+import { types } from 'node:util'
+import { readValue, writeConverted } from '@settee/bolt/internal'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Throws SETTEE_BOLT_UNENCODABLE_VALUE. Undefined becomes the empty text. */
-export function encodeResult(result: unknown): string {
-  return writeValue(withoutDriverState(result)) ?? ''
+/**
+ * @param onConverted called if the result does not come back with all its classes.
+ * @throws SETTEE_BOLT_UNENCODABLE_VALUE.
+ */
+export function writeResult(result: unknown, onConverted?: () => void): string | undefined {
+  return writeConverted(result, onConverted ? (value) => (onConverted(), dataOf(value)) : dataOf)
+}
+
+/** Like {@link writeResult}, but undefined becomes the empty text. */
+export function encodeResult(result: unknown, onConverted?: () => void): string {
+  return writeResult(result, onConverted) ?? ''
 }
 
 export function decodeResult(text: string): unknown {
   return text === '' ? undefined : readValue(text)
 }
 
-/** Work often ends with `db.query(…)`, whose result also holds the driver's parsers and buffers. */
-function withoutDriverState(result: unknown): unknown {
-  if (typeof result !== 'object' || result === null) return result
-  if (!Array.isArray(result)) return isPgResult(result) ? copyPgResult(result) : result
-  if (result.length > 0 && result.every(isPgResult)) return result.map(copyPgResult)
-  const [rows, columns] = result as unknown[]
-  if (result.length !== 2 || !Array.isArray(columns) || !isMysqlColumn(columns[0])) return result
-  return [rows, (columns as Fields[]).map(({ name, table, type }) => ({ name, table, type }))]
+/** Returns `value` itself if its data cannot be read whole. The type `Stored` mirrors this. */
+function dataOf(value: object): unknown {
+  const fields = value as Fields
+  // Work often ends with `db.query(…)`, whose result also holds the driver's parsers and buffers.
+  if (has(value, 'command', 'rowCount', 'rows', 'fields', 'parseRow'))
+    return pick(fields, 'command', 'rowCount', 'oid', 'rows', 'fields')
+  if (has(value, 'columnType', 'characterSet', 'orgName', 'inspect'))
+    return pick(fields, 'name', 'table', 'type')
+  if (typeof fields['then'] === 'function') return value
+  if (types.isDate(value)) return new Date(value.getTime())
+  if (typeof fields['toJSON'] === 'function') return fields['toJSON']()
+  return isOpaque(value) ? value : (readEntity(fields) ?? value)
 }
 
-function isPgResult(value: unknown): value is Fields {
-  return has(value, 'command', 'rowCount', 'rows', 'fields', 'parseRow')
+/** Built-in objects, collections, streams and connections have state outside their properties. */
+function isOpaque(value: object): boolean {
+  if (Object.prototype.toString.call(value) !== '[object Object]') return true
+  return Symbol.iterator in value || Symbol.asyncIterator in value || value instanceof EventEmitter
 }
 
-function copyPgResult({ command, rowCount, oid, rows, fields }: Fields): Fields {
-  return { command, rowCount, oid, rows, fields }
+/** Includes the values of getters, because a type does not tell them from fields. */
+function readEntity(entity: Fields): Fields | undefined {
+  const prototypes = prototypesOf(entity)
+  const getters = new Set(prototypes.flatMap(gettersOf))
+  const hidesFields = getters.size === 0 && prototypes.some(hasPrivateFields)
+  if (prototypes.length === 0 || hidesFields) return undefined
+  const entries = [...Object.keys(entity), ...getters]
+    .map((name) => [name, readProperty(entity, name)] as const)
+    .filter(([, value]) => typeof value !== 'function')
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
 }
 
-function isMysqlColumn(value: unknown): boolean {
-  return has(value, 'columnType', 'characterSet', 'orgName', 'inspect')
+function readProperty(entity: Fields, name: string): unknown {
+  const value = entity[name]
+  // The writer refuses a promise, and its rejection must not end the process.
+  if (types.isPromise(value)) value.catch(() => {})
+  return value
 }
 
-function has(value: unknown, ...names: readonly string[]): boolean {
-  return typeof value === 'object' && value !== null && names.every((name) => name in value)
+/** Without Object.prototype, which may be that of another realm. */
+function prototypesOf(value: object): object[] {
+  const prototype = Object.getPrototypeOf(value) as object | null
+  if (prototype === null || Object.hasOwn(prototype, 'hasOwnProperty')) return []
+  return [prototype, ...prototypesOf(prototype)]
+}
+
+function gettersOf(prototype: object): string[] {
+  return Object.entries(Object.getOwnPropertyDescriptors(prototype)).flatMap(([name, property]) => {
+    if (property.get === undefined) return []
+    if (property.get.name === `get ${name}`) return name
+    // Such as a lazy relation of an ORM, which would start a query.
+    throw new Error(`a library has added the getter "${name}"; add toJSON(), or return plain data`)
+  })
+}
+
+function hasPrivateFields({ constructor }: object): boolean {
+  return /\bthis\.#[\w$]+(?![\w$(])/.test(String(constructor))
+}
+
+function has(value: object, ...names: readonly string[]): boolean {
+  return names.every((name) => name in value)
+}
+
+function pick(fields: Fields, ...names: readonly string[]): Fields {
+  return Object.fromEntries(names.map((name) => [name, fields[name]]))
 }

@@ -13,6 +13,8 @@ export interface CommitNote {
   readonly xid: string
   readonly isUndo?: true
   readonly result?: string
+  /** Set if `result` had instances of classes, which come back as plain data. */
+  readonly isConverted?: true
   /** Why `result` is missing, and what kind of value it was. */
   readonly lost?: { readonly why: string; readonly type: string }
 }
@@ -44,12 +46,13 @@ export function readNote(note: unknown): Note {
 export function describeResult(
   result: unknown,
   maxBytes: number,
-): Pick<CommitNote, 'result' | 'lost'> {
+): Pick<CommitNote, 'result' | 'isConverted' | 'lost'> {
   let why: string
   try {
-    const text = encodeResult(result)
+    const flags: { isConverted?: true } = {}
+    const text = encodeResult(result, () => (flags.isConverted = true))
     const sizeBytes = Buffer.byteLength(JSON.stringify(text))
-    if (sizeBytes <= maxBytes) return { result: text }
+    if (sizeBytes <= maxBytes) return { result: text, ...flags }
     why = `it has ${sizeBytes} bytes, and there is room for ${maxBytes}`
   } catch (error) {
     why = describeError(error, 200)

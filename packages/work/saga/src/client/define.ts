@@ -14,7 +14,7 @@ import {
 } from '@settee/durable/internal'
 import type { AttemptOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
 import { badOption, classifyFailure, maxErrorLength } from '@settee/durable/internal/core'
-import { checkOptionNames, describeError, numberOption } from '@settee/kit/internal'
+import { checkOptionNames, describeError, numberOption, type Stored } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
 import { readsOf } from './reads.ts'
 
@@ -45,8 +45,8 @@ export interface SagaOptions {
 /** Options of {@link Steps.step}. */
 export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
   /**
-   * Does the work. Its result is stored (up to about 60 kB); Date, Map, Set, bigint and bytes keep
-   * their types.
+   * Does the work. Its result is stored (up to about 60 kB), and later steps get a copy; see
+   * {@link Stored}.
    */
   readonly run: (seen: Seen, step: Step<Uses>) => Result
   /**
@@ -54,7 +54,7 @@ export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
    * unknown. In that case, `result` is undefined.
    */
   readonly compensate?: (
-    seen: Seen & { readonly result: Awaited<Result> | undefined },
+    seen: Seen & { readonly result: Awaited<Stored<Result>> | undefined },
     step: Step<Uses>,
   ) => unknown
   /**
@@ -146,7 +146,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   step<Name extends string, Result>(
     name: Name,
     options: StepOptions<Seen<Input, Results>, Uses, Result>,
-  ): Steps<Input, With<Results, Name, Awaited<Result>>, Uses> {
+  ): Steps<Input, With<Results, Name, Awaited<Stored<Result>>>, Uses> {
     const task = buildTask(name, options as unknown as AnyStep, this.#defaults)
     return this.#add({ ...task, reads: readsOf(task.run, namesOf(this.graph)), writes: [name] })
   }

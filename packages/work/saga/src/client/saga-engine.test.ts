@@ -19,7 +19,13 @@ const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
 
 /** Creates a runner whose start message was delayed by an hour. */
-function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = [], at = 0) {
+function runnerOf(
+  { graph }: Saga,
+  uses?: unknown,
+  entries: readonly string[] = [],
+  at = 0,
+  signals: StoredSignal[] = [],
+) {
   const clock = createManualClock()
   const api = {
     saved: [] as Checkpoint[],
@@ -36,7 +42,7 @@ function runnerOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = 
       }
     },
   }
-  const start = { key: 'one', token: 1, memory: { at, entries, signals: [] } }
+  const start = { key: 'one', token: 1, memory: { at, entries, signals } }
   const attempt = {
     start,
     startMs: clock.monotonic(),
@@ -154,23 +160,20 @@ it('a step times out even while the control plane is down', async () => {
   assert.equal(signal.aborted, true)
 })
 
-it('a step whose result is too large to store is compensated', async () => {
+it('a step whose result is too large to store waits for new code', async () => {
   const { ended } = runnerOf(
     defineSaga('it').step('a', { run: () => 'é'.repeat(30_000), compensate() {} }),
   )
-  assert.match(
-    (await ended).entries.at(-1)!,
-    /compensated.*cannot be stored: it exceeds 60000 bytes/,
-  )
+  assert.match((await ended).trouble, /cannot be stored: it exceeds 60000 bytes.*awaitsNewCode/)
 })
 
-it('a retriable step whose result cannot be stored is not retried, and needs an operator', async () => {
+it('a retriable step whose result cannot be stored waits for a fix', async () => {
   const { ended } = runnerOf(
     defineSaga('it').step('mail', { kind: 'retriable', run: () => () => {} }),
   )
   assert.match(
     (await ended).trouble,
-    /will not be retried automatically: the result of the step cannot be stored/,
+    /for a fix of the code or the deployment: the result of the step cannot be stored/,
   )
 })
 
@@ -181,8 +184,15 @@ it('concurrent results that fill the saga log leave room for their compensations
     { length: 20 },
     (_, i) => (one: typeof saga) => one.step(`s${i}`, large),
   )
-  const { ended } = runnerOf(saga.parallel('p', ...branches))
-  assert.match((await ended).entries.at(-1)!, /compensated.*the saga log is full/)
+  const full = saga.parallel('p', ...branches)
+  const first = runnerOf(full)
+  const last = await first.ended
+  assert.match(last.trouble, /the saga log is full/)
+  const entries = [...first.api.saved, last].flatMap((one) => one.entries)
+  const { ended } = runnerOf(full, undefined, entries, 0, [
+    { at: 0, text: '{"order":"compensate"}' },
+  ])
+  assert.match((await ended).entries.at(-1)!, /compensated/)
 })
 
 it('a looping state machine stops while the log still has room for compensations', async () => {
@@ -304,4 +314,50 @@ it('refusesOn must be a list of codes, and is not part of the shape or the outli
   assert.equal(packOutline(define(['DECLINED'])), packOutline(define()))
   for (const bad of ['DECLINED', [undefined], [''], [declined], null])
     assert.throws(() => define(bad), { code: 'SETTEE_SAGA_BAD_OPTION' })
+})
+
+it('a retry policy is not part of the shape or the outline', () => {
+  const [plain, patient] = [{}, { retryForMs: Infinity, whenExhausted: 'wait' as const }].map(
+    (policy) => {
+      const { graph } = defineSaga('it', { stepDefaults: policy }).step('a', {
+        ...hanging,
+        ...policy,
+      })
+      return [shapeOf(graph), packOutline(graph)]
+    },
+  )
+  assert.deepEqual(patient, plain)
+})
+
+it('endless retries wait for an operator before they fill the log', async () => {
+  const saga = defineSaga('it', { stepDefaults: { retryForMs: Infinity } })
+  const failing = { run: () => Promise.reject(new Error('x '.repeat(500))), compensate() {} }
+  const branches = Array.from(
+    { length: 50 },
+    (_, i) => (one: typeof saga) => one.step(`s${i}`, failing),
+  )
+  const parallel = saga.parallel('p', ...branches)
+  const entries: string[] = []
+  let problem = ''
+  for (let round = 0; round < 15; round++) {
+    const { api, ended } = runnerOf(parallel, undefined, [...entries], round * 2 * hourMs)
+    const last = await ended
+    entries.push(...[...api.saved, last].flatMap((one) => one.entries))
+    problem = last.trouble
+  }
+  assert.match(problem, /will not be retried automatically/)
+  assert.ok(entries.join().length < 2 ** 19 && !entries.join().includes('!undo'))
+})
+
+it('a state machine waits after a mistake, unless a Catch rule names it', async () => {
+  const bank = { ask: () => Promise.reject(sagaError('SETTEE_SAGA_UNSUPPORTED', 'too old')) }
+  for (const name of ['java.lang.Throwable', 'SETTEE_SAGA_UNSUPPORTED']) {
+    const Catch = [{ Exceptions: [name], Next: 'end' }]
+    const ask = { Type: 'ServiceTask', ServiceName: 'bank', ServiceMethod: 'ask', Catch }
+    const machine = { Name: 'it', StartState: 'ask', States: { ask, end: { Type: 'Fail' } } }
+    const { ended } = runnerOf(stateMachine(machine, { timeoutMs: 2 * hourMs }), {
+      services: { bank },
+    })
+    assert.equal((await ended).trouble.includes('awaitsNewCode'), name.startsWith('java'))
+  }
 })

@@ -1,6 +1,6 @@
 /** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
 import { readValue, writeValue } from '@settee/bolt/internal'
-import { decideUnrecorded, maxErrorLength, problemWithFormat } from '@settee/durable/internal/core'
+import { decideUnrecorded, problemWithFormat } from '@settee/durable/internal/core'
 import type { CallResult, Problem, Release } from '@settee/durable/internal/core'
 import {
   AttemptChannel,
@@ -18,13 +18,10 @@ import type {
   StepErrors,
 } from '@settee/durable/internal/runner'
 import { stepKeyOf, undoSuffix } from '@settee/durable/internal/text'
-import { describeError } from '@settee/kit/internal'
 import {
   attachReport,
   endedProblem,
   fitsHeader,
-  maxEntriesLength,
-  maxEntryBytes,
   never,
   toHeaderKey,
 } from '@settee/scheduler/internal/durable'
@@ -44,7 +41,8 @@ import { readUndoneStep } from '../core/undone-step.ts'
 import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { readEntries } from './read-entries.ts'
-import { isTooLarge, SagaStore } from './saga-store.ts'
+import { SagaStore } from './saga-store.ts'
+import { storeEnding } from './stored-ending.ts'
 
 export interface RunnerOptions extends ChannelSources, StepEnvironment {
   readonly graph: Graph
@@ -267,33 +265,14 @@ class SagaEngine implements Engine {
 
   #classifyOutcome(step: RunningStep, call: Call, outcome: CallResult): Ending {
     const { key, action, variables } = call
-    try {
-      const { earlier } = this.#sagaLog.slots.get(key)!
-      const context = { now: this.#channel.entryTime, stepDefaults: this.#options.stepDefaults }
-      const ending: Ending = step.amend(action.judge(outcome, variables, earlier, context))
-      const error = ending.error && describeError(ending.error, maxErrorLength)
-      const text = writeValue(error === undefined ? ending : { ...ending, error })!
-      if (isTooLarge(text + key + ' '.repeat(100)))
-        throw new Error(`it exceeds ${maxEntryBytes} bytes`)
-      // Half of the log is reserved for compensations. Small results are exempt unless the saga is
-      // a state machine, because only a state machine can loop and so fill the log with small
-      // results.
-      if (
-        ending.writes !== undefined &&
-        !key.endsWith(undoSuffix) &&
-        (text.length > 1000 || !this.#options.graph.compensatesFailures) &&
-        2 * this.store.stepsLength > maxEntriesLength
-      )
-        throw new Error('the saga log is full')
-      // Return the value as it would be read after a restart.
-      return readValue(text) as Ending
-    } catch (error) {
-      return {
-        status: 'unknown',
-        isHopeless: true,
-        error: `the result of the step cannot be stored: ${describeError(error, maxErrorLength)}`,
-      }
+    const { graph, stepDefaults } = this.#options
+    const { earlier } = this.#sagaLog.slots.get(key)!
+    const judge = (): Ending => {
+      const context = { now: this.#channel.entryTime, stepDefaults }
+      const ending = action.judge(outcome, variables, earlier, context)
+      return 'error' in outcome ? step.amendFailure(ending, outcome.error) : step.amend(ending)
     }
+    return storeEnding(key, judge, graph, this.store)
   }
 }
 

@@ -50,7 +50,7 @@ export function matcherOf(
   return (error) =>
     names.some((name) => {
       if (Object.hasOwn(customMatchers, name)) return customMatchers[name]!(error)
-      if (/^java\.lang\.(Throwable|Exception|RuntimeException)$/.test(name)) return true
+      if (matchesEveryError(name)) return true
       const simpleName = name.replace(/^.*[.$]/, '')
       const spellings = [name, simpleName, simpleName.replace(/\BException$/, 'Error')]
       return (
@@ -58,6 +58,10 @@ export function matcherOf(
         hasCode(error, ...(codesByName.get(name) ?? []))
       )
     })
+}
+
+export function matchesEveryError(name: string): boolean {
+  return /^java\.lang\.(Throwable|Exception|RuntimeException)$/.test(name)
 }
 
 function namesOf(error: unknown): string[] {

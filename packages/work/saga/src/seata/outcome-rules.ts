@@ -2,7 +2,7 @@
  * Applies a state's Status, Output, Retry and Catch rules to its outcome, in the same way as
  * Seata's ServiceTaskHandlerInterceptor and SpringBeanServiceInvoker.
  */
-import { maxErrorLength, type CallResult } from '@settee/durable/internal/core'
+import { classifyMistake, maxErrorLength, type CallResult } from '@settee/durable/internal/core'
 import { describeError } from '@settee/kit/internal'
 import type { Ending, Status } from '../core/graph.ts'
 import type { StateJson } from './definition.ts'
@@ -10,6 +10,7 @@ import {
   EngineExecutionException,
   hasCode,
   matcherOf,
+  matchesEveryError,
   networkExceptions,
   type Matcher,
 } from './exceptions.ts'
@@ -66,6 +67,8 @@ export class OutcomeRules {
     const { error } = outcome
     if (error instanceof EngineExecutionException) return { status: 'failed', error: error.message }
     if (hasCode(error, 'SETTEE_SAGA_REFUSED')) return { ...this.error(error), status: 'failed' }
+    const mistake = classifyMistake(error, earlierAttempts, [])
+    if (mistake !== undefined && !this.#expects(error)) return mistake
     const ending = { ...this.error(error), ...this.#retry(error, earlierAttempts) }
     // After a timeout the call may still be running, so ignore the Status rules, even if a rule
     // such as `#root == null` matches.
@@ -73,6 +76,15 @@ export class OutcomeRules {
     const hadNoEffect =
       hasCode(error, 'ECONNREFUSED') && (this.#matchStatusRule(outcome) ?? 'failed') === 'failed'
     return hadNoEffect ? { ...ending, status: 'failed' } : ending
+  }
+
+  /** Whether a Catch rule singles the error out, unlike one for `java.lang.Throwable`. */
+  #expects(error: unknown): boolean {
+    const names = this.#json.Catch.flatMap(({ Exceptions }) => Exceptions)
+    return this.#matchesException(
+      names.filter((name) => !matchesEveryError(name)),
+      error,
+    )
   }
 
   /** @param defaultStatus the status if no rule matches. */

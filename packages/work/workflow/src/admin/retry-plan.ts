@@ -89,6 +89,7 @@ function needsJudgement(history: History, key: string): boolean {
   const operation = history.find(key)
   const attempts = key.endsWith(undoSuffix) ? operation?.undoAttempts : operation?.attempts
   const outcome = attempts?.at(-1)?.outcome
+  if (outcome?.incident !== undefined) return false
   return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
 }
 

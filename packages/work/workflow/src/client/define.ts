@@ -1,7 +1,7 @@
 /** `defineWorkflow` and `workflowEvent`. */
 import { isFromContext } from '@settee/boot/internal'
 import { checkStepDefaults, findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
-import { checkOptionNames } from '@settee/kit/internal'
+import { checkOptionNames, type Stored } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import type { Flow } from './flow-types.ts'
 import { orchestrateWorkflow } from './orchestrate.ts'
@@ -27,7 +27,7 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
   name: string,
   run: (flow: Flow<Uses>, input: Input) => Promise<Result>,
   options: WorkflowOptions<Input, Uses> = {},
-): Workflow<Input, Result> {
+): Workflow<Input, Stored<Result>> {
   const optionNames = { version: true, using: true, schema: true, stepDefaults: true }
   checkOptionNames('defineWorkflow()', options, optionNames, badOption)
   const { using: factory, schema, stepDefaults } = options
@@ -50,7 +50,7 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
     usesOf: (ctx) => factory?.create(ctx),
     toModule: (moduleOptions) => orchestrateWorkflow(workflow, moduleOptions),
   }
-  return workflow
+  return workflow as Workflow<Input, unknown> as Workflow<Input, Stored<Result>>
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The public types of `flow`, the first argument of a workflow's function. */
 import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
-import type { LogFields } from '@settee/kit/internal'
+import type { LogFields, Stored } from '@settee/kit/internal'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
@@ -50,8 +50,8 @@ export interface Flow<Uses = undefined> {
   readonly step: <Result>(
     name: string,
     run: (step: WorkflowStep<Uses>) => Result,
-    options?: FlowStepOptions<Awaited<Result>, Uses>,
-  ) => Promise<Awaited<Result>>
+    options?: FlowStepOptions<Awaited<Stored<Result>>, Uses>,
+  ) => Promise<Awaited<Stored<Result>>>
   /** Waits without occupying a worker. */
   readonly sleep: (durationMs: number) => Promise<void>
   /** Waits until a time of the control plane's clock. A string must be ISO 8601 with an offset. */

@@ -1,5 +1,6 @@
 /** Decides what the end of the workflow's function means: a `close` entry, or an incident. */
 import { causeOf, stackOf, type Problem } from '@settee/durable/internal/core'
+import { writeResult } from '@settee/durable/internal/runner'
 import type { EntryData } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -50,7 +51,7 @@ function judgeResult(result: unknown, history: History): EntryData | Problem {
     return {
       is: 'close',
       how: 'returned',
-      value: encodeValue(result, 'the result of the workflow'),
+      value: encodeValue(result, 'the result of the workflow', writeResult),
     }
   } catch (error) {
     return judgeEnding({ how: 'bug', error }, history)

@@ -128,8 +128,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
       if (refusal === undefined) instance.addSaved(entry, text)
     }
     if (refusal === undefined) return arrival.onSaved?.()
-    const message = `the result cannot be stored: ${refusal}`
-    const substitute = arrival.onRefused(workflowError('SETTEE_WORKFLOW_TOO_LARGE', message))
+    const substitute = arrival.onRefused(workflowError('SETTEE_WORKFLOW_TOO_LARGE', refusal))
     if (substitute !== undefined) instance.add(substitute)
   }
 

@@ -1,12 +1,7 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
-import {
-  classifyFailure,
-  decideUnrecorded,
-  holdStep,
-  withOrigin,
-} from '@settee/durable/internal/core'
+import { classifyFailure, decideUnrecorded, holdBadResult } from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
-import { RunningSteps } from '@settee/durable/internal/runner'
+import { RunningSteps, writeResult } from '@settee/durable/internal/runner'
 import type {
   AttemptChannel,
   RunningStep,
@@ -114,7 +109,7 @@ export class StepCalls {
   #end(step: RunningStep, call: Call, outcome: CallResult): void {
     this.#cancellable.delete(step)
     const onRefused = (error: unknown): EntryData =>
-      this.#describeFailure(step, call, error, holdStep('mistake', describeThrown(error)))
+      this.#describeFailure(step, call, error, holdBadResult(error))
     let entry: EntryData
     try {
       entry = this.#describe(step, call, outcome)
@@ -131,7 +126,7 @@ export class StepCalls {
       const ending = step.amend({ status: 'succeeded' })
       const hasValue = !isUndo && ending.status === 'succeeded'
       const value = hasValue
-        ? encodeValue(outcome.result, `the result of step "${key}"`)
+        ? encodeValue(outcome.result, `the result of step "${key}"`, writeResult)
         : undefined
       return { is: 'outcome', key, ...ending, value }
     }
@@ -143,10 +138,13 @@ export class StepCalls {
     return this.#describeFailure(step, call, error, ending)
   }
 
-  #describeFailure(step: RunningStep, call: Call, error: unknown, ending: StepEnding): EntryData {
-    const { key } = call
-    const failure = step.amend({ error: describeThrown(error), ...ending })
-    const amended = withOrigin(failure, error, earlierOutcomesOf(call))
+  #describeFailure(
+    step: RunningStep,
+    { key }: Call,
+    error: unknown,
+    ending: StepEnding,
+  ): EntryData {
+    const amended = step.amendFailure({ error: describeThrown(error), ...ending }, error)
     step.logFailure(amended, error)
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
