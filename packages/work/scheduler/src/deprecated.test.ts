@@ -9,6 +9,7 @@ import { formatTimes, standingWords, statusLabels, tellTimes } from '@settee/sch
 import { endedProblem, endedTrouble, HandledRun, type DurableDesk, type Letter } from './durable.ts'
 import { schedule } from './index.ts'
 import { messageCatalog } from './message-catalog.ts'
+import { noHooks } from './server/partitioning.ts'
 import { incidentDelayMs, patienceMs, scheduler as schedulerModule, schedulerOf } from './module.ts'
 
 it('former exports and members of the scheduler are aliases of the new ones', async () => {
@@ -88,4 +89,16 @@ it('the former callbacks are called beside the listeners', async () => {
   await cluster.addWorker('a', { 'saga:pay@1': [{}, () => {}] })
   await cluster.call('saga:pay@1')
   assert.deepEqual(events, ['job', 'enqueued', 'listener', 'ended', 'firing'])
+})
+
+it('partitionPeers and partitioning can be assigned, as in 0.3.0', async () => {
+  const { scheduler } = await TestCluster.start()
+  const peers = { index: 7 } as never
+  scheduler.partitioning = { ...noHooks }
+  assert.equal(scheduler.partitionPeers, undefined)
+  scheduler.partitionPeers = peers
+  assert.deepEqual([scheduler.partitionPeers, scheduler.peers], [peers, undefined])
+  scheduler.state.partition = {} as never
+  assert.equal(scheduler.peers, peers)
+  delete scheduler.state.partition
 })

@@ -159,7 +159,7 @@ export const scheduler: Module = defineModule({
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
         dryRun === true ? null : rest,
       async start() {
-        await partitioning.prepare()
+        await engine.partitioning?.prepare()
         await listener?.start()
         Object.assign(limits, limitsOf(config))
         subscriptions = [
@@ -168,10 +168,10 @@ export const scheduler: Module = defineModule({
         ]
         engine.start()
         monitor.start()
-        partitioning.onStarted()
+        engine.partitioning?.onStarted()
       },
       async stop() {
-        partitioning.onStopping()
+        engine.partitioning?.onStopping()
         for (const unsubscribe of subscriptions) unsubscribe()
         monitor.stop()
         await engine.stop()

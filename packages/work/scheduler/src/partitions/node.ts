@@ -156,7 +156,7 @@ export class PartitionNode {
     if (this.#isPartitioned) return
     this.#isPartitioned = true
     // They connect again, and then get the greeting and a session that forwards.
-    queueMicrotask(() => this.main.partitioning.disconnectClients?.())
+    queueMicrotask(() => this.main.disconnectClients?.())
   }
 
   /** Returns undefined while there is only one partition. */

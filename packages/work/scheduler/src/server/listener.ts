@@ -20,7 +20,7 @@ import type { EagerStarts } from './eager-starts.ts'
 import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { LongHistories } from './long-histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
-import type { Partitioning } from './partitioning.ts'
+import type { PartitionHooks } from './partitioning.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
@@ -38,7 +38,7 @@ export interface ListenerHandlers {
    * joined.
    */
   leave(worker: string): void
-  readonly partitioning?: Partitioning
+  readonly partitioning?: PartitionHooks
 }
 
 const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges }
@@ -58,7 +58,7 @@ export function createListener(
   }
   const address = { name: 'job', host, port }
   const listener = createClientListener(ctx, address, (worker, connection, caller) => {
-    const visit = scheduler.partitioning?.welcome?.(worker, caller)
+    const visit = scheduler.partitioning?.welcome(worker, caller)
     if (visit !== undefined) return visit
     connections.add(connection)
     const answerer = createAnswerer(scheduler, worker, rightsOf(ctx.access ?? openAccess, caller))

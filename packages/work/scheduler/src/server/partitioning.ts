@@ -22,6 +22,19 @@ export interface Partitioning {
   disconnectClients?(): void
 }
 
+/** The members through which partition 0 is started and connected. A program may replace them. */
+export type PartitionHooks = Required<
+  Omit<Partitioning, 'index' | 'findPeers' | 'disconnectClients'>
+>
+
+export const noHooks: PartitionHooks = {
+  async prepare() {},
+  onStarted() {},
+  onStopping() {},
+  welcome: () => undefined,
+  connect: () => undefined,
+}
+
 /** What the instance of the module `partition` supplies. */
 export interface PartitionProvider {
   readonly partitioning: Omit<Partitioning, 'index' | 'disconnectClients'>

@@ -53,7 +53,7 @@ import type { Claim } from './scheduler-core.ts'
 import { shareGauges } from './shared-gauges.ts'
 import { JournalWriter } from './journal-writer.ts'
 import { logFiring } from './log-firing.ts'
-import { singlePartition, type Partitioning } from './partitioning.ts'
+import { noHooks, singlePartition, type PartitionHooks, type Partitioning } from './partitioning.ts'
 
 export type SchedulerContext = Pick<
   AppContext,
@@ -117,7 +117,9 @@ export class Scheduler {
   readonly managedJobs = new ManagedJobs(this)
   /** Whether this is a partition other than 0, which gets its job definitions from that one. */
   readonly isSecondary: boolean
-  readonly partitioning: Partitioning
+  partitioning?: PartitionHooks
+  /** Closes the connections that were accepted while there was only one partition. */
+  disconnectClients?: () => void
   /** The handlers that other partitions can call, by a name such as `saga.list`. */
   readonly services = new Map<string, (request: never) => unknown>()
   /** @deprecated Use `state.listeners`. */
@@ -126,6 +128,7 @@ export class Scheduler {
     | undefined
   dispatcher!: Dispatcher
   #planner!: Planner
+  #findPeers: Partitioning['findPeers']
   readonly #workers = new WorkerRegistry(this)
   readonly #measures: Measures
   readonly #access: Access
@@ -155,7 +158,9 @@ export class Scheduler {
     limits: SchedulerLimits,
   ) {
     this.#access = access
-    this.partitioning = partitioning
+    this.partitioning = { ...noHooks, ...partitioning }
+    this.disconnectClients = () => partitioning.disconnectClients?.()
+    this.#findPeers = () => partitioning.findPeers()
     this.isSecondary = partitioning.index > 0
     this.findEarlierNode = findEarlierNode ?? (() => undefined)
     const machine = createMachine(limits.rememberedCalls)
@@ -192,7 +197,7 @@ export class Scheduler {
 
   /** Undefined while there is only one partition. */
   get peers(): PartitionPeers | undefined {
-    return this.state.partition && this.partitioning.findPeers()
+    return this.state.partition && this.#findPeers()
   }
 
   get isRunning(): boolean {
@@ -255,12 +260,11 @@ export class Scheduler {
 
   /** @deprecated Use {@link peers}. */
   get partitionPeers(): PartitionPeers | undefined {
-    return this.partitioning.findPeers()
+    return this.#findPeers()
   }
 
-  /** @deprecated Use {@link partitioning}. */
-  disconnectClients(): void {
-    this.partitioning.disconnectClients?.()
+  set partitionPeers(peers: PartitionPeers | undefined) {
+    this.#findPeers = () => peers
   }
 
   /** @deprecated Use {@link writer}. */
