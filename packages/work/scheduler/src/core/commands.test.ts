@@ -26,6 +26,7 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
     at: 2000,
     priority: 9,
   })
+  siblings.apply('dismiss', { family: 'a@', key: 'k', group: 'g' })
   const last = new Map<string, ReturnType<typeof read>>(
     [siblings, liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
       .flatMap(({ records }) => records)

@@ -1,6 +1,7 @@
 /** Compares states without the snapshot codec, which would hide any field that it omits. */
 import { withoutRows } from '../../../src/core/eviction/stored-rows.ts'
 import type { PartitionState } from '../../../src/core/partitions/state.ts'
+import type { ReportGroup } from '../../../src/core/reports.ts'
 import type { Firing, Job, ShardRun, State } from '../../../src/core/state.ts'
 
 /** Returns everything that a journal replay must restore, as text. */
@@ -16,10 +17,12 @@ export function contentOf(state: State): string {
     listeners: _,
     long,
     partition,
+    reports,
     ...counters
   } = state
   return JSON.stringify([
     counters,
+    Array.from(reports.families.keys(), (family) => [family, reports.list(family).map(groupOf)]),
     partition && partitionOf(partition),
     long && [long, [...long.staged], Array.from(long.largeResults, ({ id }) => id)],
     [...calendars],
@@ -40,6 +43,10 @@ export function contentOf(state: State): string {
     Array.from(stubs.inboxes, ([id, { job, deliveries }]) => [id, job.id, deliveries]),
     Buffer.concat(recentCalls.save()).toString('hex'),
   ])
+}
+
+function groupOf(group: ReportGroup): unknown {
+  return [JSON.stringify(group, Object.keys(group).sort()), ...group.firings]
 }
 
 function partitionOf(partition: PartitionState): unknown {
