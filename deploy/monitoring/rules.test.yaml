@@ -287,3 +287,46 @@ tests:
             exp_annotations:
               summary: A range of the key-value store has no leader.
               description: A majority of its nodes is down or cut off. "settee kv status" shows them.
+
+  - name: failed and stuck workflows and sagas raise alerts
+    interval: 1m
+    input_series:
+      - { series: 'settee_workflow_reported{settee_cluster="a"}', values: 0x4 2x10 }
+      - { series: 'settee_workflow_blocked{settee_cluster="a"}', values: 0x4 1x10 }
+      - { series: 'settee_workflow_dead{settee_cluster="a"}', values: 0+0x15 }
+      - { series: 'settee_saga_reported{settee_cluster="a"}', values: 0x4 2x10 }
+      - { series: 'settee_saga_blocked{settee_cluster="a"}', values: 0x4 1x10 }
+      - { series: 'settee_saga_dead{settee_cluster="a"}', values: 0+0x15 }
+    alert_rule_test:
+      - { alertname: SetteeWorkflowsFailed, eval_time: 4m, exp_alerts: [] }
+      - alertname: SetteeWorkflowsFailed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, settee_cluster: a }
+            exp_annotations:
+              summary: Workflows have failures that no operator has handled.
+              description: '"settee workflow reports" lists them by cause.'
+      - { alertname: SetteeWorkflowsStuck, eval_time: 4m, exp_alerts: [] }
+      - alertname: SetteeWorkflowsStuck
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, settee_cluster: a }
+            exp_annotations:
+              summary: Workflows wait for a fix or for an operator.
+              description: '"settee workflow list" shows them first.'
+      - { alertname: SetteeSagasFailed, eval_time: 4m, exp_alerts: [] }
+      - alertname: SetteeSagasFailed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, settee_cluster: a }
+            exp_annotations:
+              summary: Sagas have failures that no operator has handled.
+              description: '"settee saga reports" lists them by cause.'
+      - { alertname: SetteeSagasStuck, eval_time: 4m, exp_alerts: [] }
+      - alertname: SetteeSagasStuck
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, settee_cluster: a }
+            exp_annotations:
+              summary: Sagas wait for a fix or for an operator.
+              description: '"settee saga list" shows them first.'

@@ -52,6 +52,43 @@ groups:
           summary: Commits or rollbacks wait for a service or its database.
           description: '"settee tx list" shows them.'
 
+      # SetteeIncident pages for these four too. They let you notify the team that owns the code.
+      - alert: SetteeWorkflowsFailed
+        expr: max by (settee_cluster) (settee_workflow_reported) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Workflows have failures that no operator has handled.
+          description: '"settee workflow reports" lists them by cause.'
+
+      - alert: SetteeWorkflowsStuck
+        expr: max by (settee_cluster) (settee_workflow_blocked + settee_workflow_dead) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Workflows wait for a fix or for an operator.
+          description: '"settee workflow list" shows them first.'
+
+      - alert: SetteeSagasFailed
+        expr: max by (settee_cluster) (settee_saga_reported) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Sagas have failures that no operator has handled.
+          description: '"settee saga reports" lists them by cause.'
+
+      - alert: SetteeSagasStuck
+        expr: max by (settee_cluster) (settee_saga_blocked + settee_saga_dead) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Sagas wait for a fix or for an operator.
+          description: '"settee saga list" shows them first.'
+
       - alert: SetteeNodeMissing
         expr: settee:ready_nodes < on (settee_cluster) settee:expected_nodes
         for: 5m

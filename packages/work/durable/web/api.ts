@@ -2,7 +2,7 @@
 import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import type { Api } from '@settee/console/internal/web'
 import { defineContract, method, type Method } from '@settee/kit/internal/contract'
-import type { VersionView } from '../src/api.ts'
+import type { ReportView, VersionView } from '../src/api.ts'
 
 /** An object of the API, which has its definition's name in the field `saga` or `workflow`. */
 export type Named<View> = View & Partial<Record<'saga' | 'workflow', string>>
@@ -15,9 +15,10 @@ interface Page {
   readonly archive?: ArchiveStatus
 }
 
-/** The one method that the overview needs. */
+/** The methods that the overview needs. */
 export const contract = defineContract('settee.Durable', {
   definitions: method<object, readonly Version[]>({ http: 'GET /definitions' }),
+  reports: method<object, readonly ReportView[]>({ http: 'GET /reports' }),
 })
 
 export type SharedApi = Api<

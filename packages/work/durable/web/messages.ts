@@ -25,11 +25,13 @@ export const durableMessages = defineMessages(
   {
     open: 'Open',
     stuck: 'Stuck',
+    reported: 'Unhandled failures',
     ...statusLabels,
   },
   {
     open: '未结束',
     stuck: '受阻',
+    reported: '未处理的失败',
     'status.dead': '无法运行',
     'status.troubled': '受阻',
     'status.queued': '等待执行器',

@@ -15,6 +15,9 @@ export const sagaMessages = defineMessages(
     'timeline.saga': 'Saga {status}',
   },
   {
+    'incident.failed': 'Saga“{saga}”（{ids}）已失败：{reason}；手动处理后运行“{command}”',
+    'incident.other':
+      'Saga“{saga}”（{ids}）因多种不同问题之一而结束：{reason}；手动处理后运行“{command}”',
     'incident.troubled': 'Saga“{saga}”（{ids}）受阻：{reason}',
     'incident.undelivered':
       '已提交的信号或取消请求未能送达 Saga“{saga}”：{ids}；请手动处理，然后取消任务“{job}”中对应的触发',
@@ -30,7 +33,8 @@ export const sagaMessages = defineMessages(
     'change.forward': '请求推进 {saga} {id}',
     'change.compensate': '请求补偿 {saga} {id}',
     'change.skip': '请求跳过 {saga} {id} 的 {step}',
-    'change.dismiss': '忽略了 {saga} {id} 未使用的事件',
+    'change.dismissReports': '忽略了 {saga} 的报告',
+    'change.dismiss': '忽略了 {saga} {id} 未使用的事件或报告',
     'change.dismissEnded': '忽略了已结束的 {saga} 未使用的事件',
     'change.erase': '擦除了 {saga} {id} 的数据',
     'change.abandon': '放弃了 {saga} {id}',

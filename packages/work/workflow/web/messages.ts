@@ -5,6 +5,18 @@ import { workflowLabels } from '../src/labels.ts'
 import { messageCatalog } from '../src/message-catalog.ts'
 
 const serverMessagesInChinese = {
+  'incident.failed':
+    '工作流“{workflow}”（{ids}）已失败：{reason}；请重试，或手动处理后运行“{command}”',
+  'incident.cleanUp': '工作流“{workflow}”（{ids}）清理失败：{reason}；手动处理后运行“{command}”',
+  'incident.unreadError':
+    '工作流“{workflow}”（{ids}）忽略了一个错误：{reason}；手动处理后运行“{command}”',
+  'incident.leftEffect':
+    '工作流“{workflow}”（{ids}）可能留下了未撤销的效果：{reason}；手动处理后运行“{command}”',
+  'incident.missedTime':
+    '工作流“{workflow}”（{ids}）未按计划启动：{reason}；手动处理后运行“{command}”',
+  'incident.other':
+    '工作流“{workflow}”（{ids}）因多种不同问题之一而结束：{reason}；手动处理后运行“{command}”',
+  'incident.unnoticed': '工作流“{workflow}”（{ids}）仍在运行，但需要检查：{reason}',
   'incident.troubled': '工作流“{workflow}”（{ids}）受阻：{reason}',
   'incident.mismatch': '工作流“{workflow}”（{ids}）与已部署的代码不匹配：{reason}',
   'incident.bug': '工作流“{workflow}”（{ids}）的代码有缺陷：{reason}',
@@ -27,7 +39,8 @@ const serverMessagesInChinese = {
   'change.terminate': '终止了 {workflow} {id}，未执行清理',
   'change.retry': '请求重试 {workflow} {id}',
   'change.skip': '请求跳过 {workflow} {id} 的 {step}',
-  'change.dismiss': '忽略了 {workflow} {id} 未使用的事件',
+  'change.dismissReports': '忽略了 {workflow} 的报告',
+  'change.dismiss': '忽略了 {workflow} {id} 未使用的事件或报告',
   'change.bulk': '对多个工作流执行了批量操作：{action}',
 }
 

@@ -21,6 +21,7 @@ import type { RunnableCommand } from '../cli/runnable-command.ts'
 import { verifyCommand } from './verify.ts'
 
 const { incidents, find, changes } = systemApi.methods
+const maxOverviewIncidents = 5
 
 /** @param loadCommands returns all commands, to name those of refused changes. */
 export function createSystemCli(
@@ -28,7 +29,16 @@ export function createSystemCli(
 ): ModuleCli<typeof systemApi.methods> {
   return {
     methods: {
-      overview: { render: renderOverview },
+      overview: {
+        async run({ isJson, client, requests: [request] }, runDefault) {
+          if (isJson) return runDefault()
+          const overview = await client.call(systemApi.methods.overview, request)
+          // The count remains if the list cannot be read.
+          const items =
+            overview.incidentCount > 0 ? await client.call(incidents).catch(() => []) : []
+          print(renderOverview(overview, items))
+        },
+      },
       incidents: {
         async run({ isJson, client, options }, runDefault) {
           if (isJson) return runDefault()
@@ -60,7 +70,7 @@ export function createSystemCli(
   }
 }
 
-function renderOverview(overview: Overview): string {
+function renderOverview(overview: Overview, items: readonly Incident[]): string {
   const { name, namespace, version, startedAt, now, dataDir, node } = overview
   return paragraphs(
     renderFields({
@@ -81,6 +91,13 @@ function renderOverview(overview: Overview): string {
       renderFields(
         Object.fromEntries(overview.notReadyReasons.map((one) => [one.module, one.message])),
       ),
+    ),
+    section(
+      items.length > maxOverviewIncidents ? `First ${maxOverviewIncidents} incidents` : 'Incidents',
+      items
+        .slice(0, maxOverviewIncidents)
+        .map((one) => renderEntry(one.since, [one.message]))
+        .join('\n'),
     ),
     renderTable(overview.listeners, {
       columns: {
