@@ -428,6 +428,7 @@ describe('a retry from a step', () => {
     await latch.entered
     await fixture.act(workflow, { order: 'cancel', value: 'stop' })
     latch.release()
+    await fixture.act(workflow, { order: 'cancel', key: (await fixture.problemOf(workflow)).key })
     assert.equal(await fixture.ending(workflow), 'cancelled: stop')
     await fixture.act(workflow, { order: 'retry', key: 'quote#1' })
     assert.deepEqual([await fixture.result(workflow), wireCount], [1, 1])

@@ -1,3 +1,4 @@
+// covers: workflow
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { id, WorkflowFixture } from '../test/support/workflow-fixture.ts'

@@ -197,6 +197,12 @@ export class TestCluster {
         this.#world.check(holds, invariant, instance.label)
       }
       await new Model(instance, { ...ports, check }).check()
+      const groups = this.machine.auditor.state.reports.list(instance.last.job.replace(/@.*/, '@'))
+      if (instance.runs.some(({ status, report }) => status !== 'terminated' && report))
+        check(
+          groups.some(({ firings }) => firings.has(instance.id)),
+          'a report reaches the operator',
+        )
     }
   }
 

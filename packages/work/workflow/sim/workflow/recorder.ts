@@ -148,11 +148,6 @@ export class Recorder {
       const indexes = isOver(firing) ? (JSON.parse(trouble) as Problem).events! : []
       run.reported = indexes.map((index) => readSignal(run.signals[index]!).value as string)
     }
-    if (run.status !== 'terminated' && run.report !== undefined) {
-      const groups = this.#state.reports.list(firing.job.name.replace(/@.*/, '@'))
-      const isListed = groups.some(({ firings }) => firings.has(firing.key))
-      this.#world.check(isListed, 'a report reaches the operator', run.instance.label)
-    }
     this.#world.trace.add(run.instance.label, `it ends as ${run.status}`)
     this.#world.count(`runs ${run.status}`)
   }
