@@ -154,6 +154,7 @@ async function checkArchive(flows: Flows): Promise<void> {
     })
     assert.equal((await workflows.status(order, id)).status, 'failed')
   }
+  assert.partialDeepStrictEqual(await get('/workflow/reports'), [{ count: gone.length }])
   flows.bank.isClosed = false
   const retry = { workflow: 'order', only: 'failed', step: 'pay' }
   const { items } = await post<BulkResult>('/workflow/bulk/retry', retry)
@@ -163,6 +164,7 @@ async function checkArchive(flows: Flows): Promise<void> {
   )
   await flows.reach(gone, 'succeeded')
   assert.ok((await flows.partitionsOf(gone)).size > 1)
+  assert.deepEqual(await get('/workflow/reports'), [])
   const again = await post<BulkResult>('/workflow/bulk/retry', retry)
   assert.deepEqual(
     again.items.map(({ outcome }) => outcome),

@@ -33,10 +33,13 @@ function defineFlows() {
   const pay = (): void => {
     if (bank.isClosed) throw refuse('the bank is closed')
   }
+  const charge = (): void => {
+    if (bank.isClosed) throw new Error('the bank is closed')
+  }
   const order = defineWorkflow('order', async (flow, input: string): Promise<number> => {
     const event = await flow.waitFor(go)
     if (event === 'again') return flow.continueAsNew(`${input}+`)
-    if (event === 'pay') await flow.step('pay', pay)
+    if (event === 'pay') await flow.step('pay', charge, { maxAttempts: 1 })
     return input.length + event.length
   })
   const batch = defineWorkflow('batch', async (flow, ids: string[]) => {

@@ -17,7 +17,7 @@ export {
   traceIdOf,
 } from './queries.ts'
 export type { ListRequest } from './queries.ts'
-export { dismissOwnReports, dismissReports, listReports } from './reports.ts'
+export { dismissReports, dismissReportsOf, listReports, withdrawMovedReport } from './reports.ts'
 export { callAll, callOwner, callPartition, defineService, isStartUnsent } from './services.ts'
 export type { Identity } from './services.ts'
 export { sharedServices } from './shared-services.ts'

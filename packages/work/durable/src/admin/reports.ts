@@ -1,18 +1,27 @@
 /** Lists and dismisses the reports about ended sagas or workflows, in all partitions. */
 import type { ApiCall } from '@settee/boot/internal'
-import { several } from '@settee/kit/internal'
-import { formatJobName } from '@settee/scheduler/internal/module'
+import { messageOf, several } from '@settee/kit/internal'
+import { formatJobName, partitionOfFiring, type Firing } from '@settee/scheduler/internal/module'
 import type { ReportView } from '../api.ts'
 import { parseFullName } from '../protocol/full-name.ts'
 import type { Instances, Service } from '../server/attach-kind.ts'
+import { splitName } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import { listOwnReports } from '../server/reports.ts'
-import { callAll, defineService } from './services.ts'
+import {
+  callAll,
+  callPartition,
+  defineService,
+  listOwners,
+  ownPartitionOf,
+  type Identity,
+} from './services.ts'
 
 interface Selection {
   readonly name: string
   readonly id?: string | undefined
   readonly group?: string | undefined
+  readonly run?: number
 }
 
 const listService = defineService('listReports', ({ monitor }, limit: number) =>
@@ -54,15 +63,44 @@ export async function dismissReports(
   return { count }
 }
 
+/** Returns the number of reports. They stay in the partition that owned the id when the run ended. */
+export async function dismissReportsOf(instances: Instances, identity: Identity): Promise<number> {
+  const counts = await callAll(instances, dismissService, identity, listOwners(instances, identity))
+  return counts.reduce((sum, one) => sum + one, 0)
+}
+
+/** Call this after a retry, which itself ends a report only in its own partition. */
+export async function withdrawMovedReport(
+  instances: Instances,
+  { id: run, job, key: id }: Firing,
+): Promise<void> {
+  const partition = partitionOfFiring(run)
+  if (partition === ownPartitionOf(instances)) return
+  const { name } = splitName(job)
+  await callPartition(instances, partition, dismissService, { name, id, run }).catch(
+    (error: unknown) =>
+      instances.monitor.scheduler.log.warn(
+        `the report of a retried run remains: ${messageOf(error)}`,
+        { name, id },
+      ),
+  )
+}
+
 /** Returns the number of reports. It needs neither a worker nor the runs. */
-export async function dismissOwnReports(
+async function dismissOwnReports(
   { kind, scheduler }: Monitor,
-  { name, id: key = '', group = '' }: Selection,
+  { name, id: key = '', group, run }: Selection,
 ): Promise<number> {
   const family = formatJobName(kind.name, parseFullName(name).name)
-  if (!scheduler.state.reports.families.has(family)) return 0
-  const earlierNode = scheduler.findEarlierNode(4)
+  const groups = scheduler.state.reports
+    .list(family)
+    .filter(({ id, firings }) => id === (group ?? id) && (key === '' || firings.has(key)))
+    .filter(({ firings }) => run === undefined || firings.get(key) === run)
+  const earlierNode = groups.length > 0 ? scheduler.findEarlierNode(4) : undefined
   if (earlierNode !== undefined)
     throw kind.badOption(`reports cannot be dismissed yet: ${earlierNode}`)
-  return scheduler.writer.submit('dismiss', { family, key, group })
+  const counts = await Promise.all(
+    groups.map(({ id }) => scheduler.writer.submit('dismiss', { family, key, group: id })),
+  )
+  return counts.reduce((sum, one) => sum + one, 0)
 }

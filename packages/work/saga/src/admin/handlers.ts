@@ -9,8 +9,8 @@ import {
   callAll,
   callOwner,
   defineService,
-  dismissOwnReports,
   dismissReports,
+  dismissReportsOf,
   eraseInstance,
   findInstance,
   findVersion,
@@ -21,12 +21,7 @@ import {
   routeById,
 } from '@settee/durable/internal/admin'
 import { badOption } from '@settee/durable/internal/core'
-import {
-  hasUnhandledEvents,
-  isReported,
-  sanitize,
-  splitName,
-} from '@settee/durable/internal/server'
+import { hasUnhandledEvents, sanitize, splitName } from '@settee/durable/internal/server'
 import type { Instances, Monitor, Service } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { hash53, sleep } from '@settee/kit/internal'
@@ -167,9 +162,8 @@ async function dismiss(
   const { monitor } = instances
   const firing = await findInstance(instances, saga, id)
   if (hasEnded(firing) || !hasUnhandledEvents(firing)) {
-    if (!isReported(monitor, firing))
+    if ((await dismissReportsOf(instances, { name: saga, id })) === 0)
       throw refusalError(messageCatalog.format('saga.noUnusedEvents'))
-    await dismissOwnReports(monitor, { name: saga, id })
     call.describe({ message: `dismissed the report of saga "${saga}" with id "${id}"` })
     return { outcome: 'followed', saga: viewOf(firing) }
   }

@@ -229,7 +229,7 @@ it('a saga with an entry of a newer release runs no step, and waits with the rea
     [writeValue({ is: 'later', at: 0 })!, /the kind \\"later/],
   ] as const) {
     const { entries, trouble: problem, wakeAt } = await runnerOf(saga, undefined, [entry]).ended
-    assert.deepEqual([entries, wakeAt], [[], 10_000])
+    assert.deepEqual([entries, wakeAt], [[], 5000])
     assert.match(problem, reason)
   }
   assert.throws(() => unpackOutline('#settee-v2 more'), { code: 'SETTEE_FORMAT_NEWER' })
@@ -279,7 +279,7 @@ async function callsAfter(
     const { api, ended } = runnerOf(saga, undefined, [...entries], nowMs)
     const { entries: last, wakeAt, trouble: problem } = await ended
     entries.push(...api.saved.flatMap((one) => one.entries), ...last)
-    if (problem !== '') calls.push('incident')
+    if (problem !== '') calls.push(wakeAt === 0 ? 'report' : 'incident')
     if (problem !== '' || wakeAt === 0) return calls.join(' ')
     nowMs = wakeAt
   }
@@ -288,10 +288,10 @@ async function callsAfter(
 it('the error of a step decides whether it is retried and compensated', async () => {
   const own = sagaError('SETTEE_SAGA_CONFLICT', 'own', { cause: declined })
   const refusesOn = ['DECLINED', '23514']
-  const exhausted = 'charge charge charge refund release'
+  const exhausted = 'charge charge charge refund release report'
   for (const [errors, options, expected] of [
-    [[declined], {}, 'charge refund release'],
-    [[new Error('wrapped', { cause: declined })], {}, 'charge refund release'],
+    [[declined], {}, 'charge refund release report'],
+    [[new Error('wrapped', { cause: declined })], {}, 'charge refund release report'],
     [[declined], { kind: 'pivot' }, 'charge incident'],
     [[busy], {}, exhausted],
     [[own], { refusesOn }, exhausted],
@@ -300,8 +300,9 @@ it('the error of a step decides whether it is retried and compensated', async ()
     [[declined], { refusesOn }, 'charge release'],
     [[violation], { refusesOn }, 'charge release'],
     [[declined], { refusesOn, kind: 'pivot' }, 'charge release'],
-    [[busy, declined], { refusesOn }, 'charge charge refund release'],
+    [[busy, declined], { refusesOn }, 'charge charge refund release report'],
     [[busy, declined], { refusesOn, kind: 'pivot' }, 'charge charge incident'],
+    [[busy, refuse('no')], {}, 'charge charge refund release'],
     [[busy, refuse('no')], { kind: 'pivot' }, 'charge charge incident'],
   ] as const)
     assert.equal(await callsAfter(errors, options), expected, JSON.stringify([errors, options]))

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { readValue } from '@settee/bolt/internal'
 import type { Step } from '@settee/durable/internal'
-import type { Problem } from '@settee/durable/internal/core'
+import type { Problem, Report } from '@settee/durable/internal/core'
 import type { Checkpoint, StoredSignal } from '@settee/scheduler/internal/durable'
 import type { SeededWorld } from '@settee/sim/seeded-world'
 import type { Variables } from '../../src/core/graph.ts'
@@ -78,7 +78,11 @@ export class SagaChecker {
       this.#read(readValue(text) as Entry, token)
     }
     this.entryCount = memory.entries.length
-    this.problem = memory.trouble === '' ? undefined : (JSON.parse(memory.trouble) as Problem)
+    const stored = JSON.parse(memory.trouble || '{}') as Problem & { report?: Report }
+    const isOnlyReport = stored.report !== undefined && stored.events === undefined
+    this.problem = memory.trouble === '' || isOnlyReport ? undefined : stored
+    if (stored.report !== undefined)
+      this.#check(this.#hasFailedUnknown(), 'a reported failure is real')
     if (this.problem !== undefined)
       this.#check(this.#isTrue(this.problem), 'a reported problem is real')
   }
@@ -341,6 +345,14 @@ export class SagaChecker {
       !undo.hasHappened &&
       undo.end?.status !== 'skipped'
     )
+  }
+
+  #hasFailedUnknown(): boolean {
+    if (this.verdict === undefined || this.verdict === 'succeeded') return false
+    const begun = this.saga.leaves
+      .map(({ key }) => this.#of(key))
+      .filter(({ tokens }) => tokens.length > 0)
+    return begun.some(({ end }) => end === undefined || end.status === 'unknown')
   }
 
   #isTrue({ key, sentence: message, events }: Problem): boolean {

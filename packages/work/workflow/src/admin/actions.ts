@@ -4,14 +4,15 @@
  */
 import {
   cancel,
-  dismissOwnReports,
+  dismissReportsOf,
   findInstance,
   hasEnded,
   isOpen,
   requireLive,
+  withdrawMovedReport,
 } from '@settee/durable/internal/admin'
 import { buildCancellation } from '@settee/durable/internal/core'
-import { isDismissible, isReported, sanitize } from '@settee/durable/internal/server'
+import { isDismissible, sanitize } from '@settee/durable/internal/server'
 import type { Instances, Monitor } from '@settee/durable/internal/server'
 import { stepMessages, undoSuffix } from '@settee/durable/internal/text'
 import { hash53, isSetteeError, sleep, systemClock } from '@settee/kit/internal'
@@ -156,6 +157,7 @@ async function sendRetry(
   const reopened = await monitor.scheduler.durables
     .reopen(found, { signalId, text }, missed.replies)
     .catch(throwAsRefusal)
+  await withdrawMovedReport(action.instances, found)
   return awaitProcessing(action, reopened, text, history.entryCount)
 }
 
@@ -192,9 +194,8 @@ export async function dismiss(action: Action): Promise<ActionOutcome> {
   const { instances, monitor, workflow: name, id } = action
   const firing = await findInstance(instances, name, id)
   if (hasEnded(firing) || !isDismissible(firing)) {
-    if (!isReported(monitor, firing))
+    if ((await dismissReportsOf(instances, { name, id })) === 0)
       throw refusalError(messageCatalog.format('workflow.noUnusedEvents'))
-    await dismissOwnReports(monitor, { name, id })
     return 'followed'
   }
   if (!isOver(firing)) return send(action, firing, { order: 'dismiss' })
