@@ -1,6 +1,6 @@
 /** Starts a workflow for one time of its schedule, or reports why it has not. */
 import type { AppContext } from '@settee/boot/internal'
-import { describeError, sleep } from '@settee/kit/internal'
+import { describeError } from '@settee/kit/internal'
 import type { Run } from '@settee/scheduler/internal'
 import {
   attachReport,
@@ -67,9 +67,9 @@ async function waitForEnd<Input>(
   signal: AbortSignal,
 ): Promise<void> {
   for (let i = 0; i < maxPolls; i++) {
-    await sleep(pollIntervalMs, ctx.clock)
+    const { status } = await client.status(workflow, id, { waitMs: pollIntervalMs })
     if (signal.aborted || workerOf(ctx).isDraining) break
-    if ((await client.status(workflow, id)).status !== 'running') return
+    if (status !== 'running') return
   }
   throw new NotAttemptedError(`waiting for the workflow "${id}" to end`)
 }
