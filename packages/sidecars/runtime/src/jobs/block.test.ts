@@ -102,6 +102,25 @@ test('jobs', async (t) => {
     }
   })
 
+  await t.test('the name of a job that `drop` has ended is free', async () => {
+    await ended('failing-1')
+    assert.equal(await put('failing-1', { dueTime: '1h' }), 204)
+    assert.equal(await put('failing-3', { dueTime: '1h' }), 409)
+  })
+
+  await t.test('data of any size above the limit gets the same refusal', async () => {
+    for (const size of [40_000, 100_000]) {
+      const response = await request('POST', '/v1.0/jobs/large', {
+        dueTime: '1h',
+        data: 'x'.repeat(size),
+      })
+      assert.deepEqual(
+        [response.status, (await response.json()).code],
+        [413, 'SETTEE_JOB_TOO_LARGE'],
+      )
+    }
+  })
+
   await t.test('a firing that gets 404 is done, and an unknown field is ignored', async () => {
     const failurePolicy = { constant: { interval: '1ms' } }
     assert.equal(await put('unknown', { dueTime: '0s', failurePolicy, note: 'x' }), 204)

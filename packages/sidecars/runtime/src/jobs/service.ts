@@ -3,7 +3,13 @@ import { randomUUID } from 'node:crypto'
 import { statusOf } from '@settee/grpc/internal'
 import { currentContext, isSetteeError, messageOf, sleep } from '@settee/kit/internal'
 import type { Run } from '@settee/scheduler/internal'
-import { configOf, createLink, NotAttemptedError, Worker } from '@settee/scheduler/internal/managed'
+import {
+  checkPayload,
+  configOf,
+  createLink,
+  NotAttemptedError,
+  Worker,
+} from '@settee/scheduler/internal/managed'
 import { downPauseMs, type AppChannel } from '../application/channel.ts'
 import { badRequest, runtimeError } from '../errors.ts'
 import { daprCallbackService } from '../protocol/fields.ts'
@@ -55,6 +61,7 @@ export class Jobs {
   async schedule(job: JobDefinition, overwrites: boolean): Promise<void> {
     const own = { handler, overwrites, requestId: randomUUID(), payload: JSON.stringify(job) }
     const request = { ...this.#nameOf(job.name), ...translateJob(job), ...own }
+    checkPayload(request.job, request.payload)
     if (await change(() => this.#link.putJob(request))) return
     throw runtimeError(
       'SETTEE_RUNTIME_BAD_REQUEST',

@@ -68,15 +68,17 @@ export class ManagedJobs {
   /** Returns the payload, or an empty string if the job does not exist or has ended. */
   get({ app, job: name }: ManagedName): string {
     const job = this.#scheduler.state.jobs.get(name)
-    return job !== undefined && isManagedBy(job, app) && !this.#hasEnded(job) ? job.payload : ''
+    return job !== undefined && isManagedBy(job, app) && this.#holdsName(job) ? job.payload : ''
   }
 
   /** Returns whether the job existed. */
   delete(request: ManagedName): Promise<boolean> {
     return this.#inTurn(request.job, async () => {
-      if (this.get(request) === '') return false
+      const job = this.#scheduler.state.jobs.get(request.job)
+      if (job === undefined || !isManagedBy(job, request.app)) return false
+      if (job.payload === '' || this.#hasEnded(job)) return false
       // A job with a running attempt cannot be removed, so it first loses its times and payload.
-      const { timing, policy } = this.#scheduler.state.jobs.get(request.job)!
+      const { timing, policy } = job
       const window = { first: 1, last: 0, requestId: '' }
       await this.#replace(request.job, { timing: { ...timing, window }, policy, payload: '' })
       return true
@@ -90,7 +92,7 @@ export class ManagedJobs {
     const payloads: string[] = []
     let length = 0
     for (const job of [...jobs].sort((one, other) => one.id - other.id)) {
-      if (job.payload === '' || this.#hasEnded(job)) continue
+      if (job.payload === '' || !this.#holdsName(job)) continue
       requireEnqueue(rights, job.name)
       payloads.push(job.payload)
       if ((length += job.payload.length) >= batchLength) return { payloads, next: job.id }
@@ -117,7 +119,18 @@ export class ManagedJobs {
 
   /** A dead firing keeps its job, until an operator retries or cancels it. */
   #hasEnded(job: Job): boolean {
-    if (job.timing.window === undefined || job.backlog !== undefined) return false
+    return job.timing.window !== undefined && job.backlog === undefined && this.#hasNoTimes(job)
+  }
+
+  /** An application that wants no retries is done with a dead firing, although operators still see it. */
+  #holdsName(job: Job): boolean {
+    const { backlog, policy } = job
+    if (backlog === undefined) return !this.#hasNoTimes(job)
+    const isAllDead = backlog.deadCount === backlog.firings.size + backlog.evictedCount
+    return !(policy.maxAttempts === 1 && isAllDead && this.#hasNoTimes(job))
+  }
+
+  #hasNoTimes(job: Job): boolean {
     return this.#scheduler.catalog.timetableOf(job)?.next(job.cursor) === Infinity
   }
 
