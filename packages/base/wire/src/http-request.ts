@@ -31,6 +31,8 @@ export interface HttpRequestOptions extends Omit<RequestOptions, 'timeout'> {
     readonly clock: Clock
     readonly createError: () => Error
   }
+  /** If it returns true, the caller reads the body from `stream`, and only `signal` limits it. */
+  readonly isStreamed?: ((response: IncomingMessage) => boolean) | undefined
   /** Called before anything is sent, for a caller that must know how far the request got. */
   readonly onRequest?: (request: ClientRequest) => void
 }
@@ -40,6 +42,7 @@ export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: Buffer
+  readonly stream?: AsyncIterable<Uint8Array>
 }
 
 /**
@@ -57,6 +60,7 @@ export function sendHttpRequest(
     body: _body,
     responseLimit: _limit,
     timeout: _timeout,
+    isStreamed: _isStreamed,
     onRequest,
     ...nodeOptions
   } = options
@@ -91,8 +95,10 @@ async function exchange(
     writeBody(request, options.body)
     // The request ignores the signal while its agent opens a tunnel through a proxy.
     const [response] = (await once(request, 'response', { signal })) as [IncomingMessage]
-    const body = await readLimited(response, responseLimit)
-    return { status: response.statusCode!, headers: response.headers, body }
+    const [status, { headers }] = [response.statusCode!, response]
+    if (options.isStreamed?.(response))
+      return { status, headers, body: Buffer.alloc(0), stream: response }
+    return { status, headers, body: await readLimited(response, responseLimit) }
   } catch (error) {
     signal?.throwIfAborted()
     throw timeoutError ?? error

@@ -157,6 +157,13 @@ export function accessNameOf(serviceName: string): string {
   return serviceName.slice(start, end < 0 ? undefined : end)
 }
 
+/** The name by which rules refer to a method. A runtime has two forms of `invoke`. */
+export function accessMemberOf(serviceName: string, method: string): string {
+  return method === 'invokeForEvents' && serviceName.startsWith(runtimeServicePrefix)
+    ? 'invoke'
+    : method
+}
+
 /** Spring names the document of an application `order.yaml`, and that of a profile `order-dev.yaml`. */
 export function documentOwnerOf(dataId: string): string {
   return dataId.replace(/\.(ya?ml|properties|json|xml|toml|txt)$/, '')

@@ -2,6 +2,7 @@
 import {
   hasRequestStream,
   isSetteeError,
+  accessMemberOf,
   accessNameOf,
   type Access,
   type AnyMethod,
@@ -86,7 +87,11 @@ export function createServedMethods(
       metrics,
       accessName,
       // A rule names the method as a sidecar sees it, and so covers all overloads.
-      permission: access?.permission('call', accessName, method.encoding?.name ?? methodName),
+      permission: access?.permission(
+        'call',
+        accessName,
+        accessMemberOf(contract.serviceName, method.encoding?.name ?? methodName),
+      ),
     })
   }
   return servedMethods

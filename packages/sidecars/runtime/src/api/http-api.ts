@@ -1,5 +1,6 @@
 /** The HTTP port, which serves the routes of the building blocks. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { pipeline } from 'node:stream'
 import type { AppContext } from '@settee/boot/internal'
 import { callWithContext, isSetteeError } from '@settee/kit/internal'
 import { HttpListener, isLoopback, readBody } from '@settee/wire/internal'
@@ -139,10 +140,13 @@ function watchDisconnect(response: ServerResponse): AbortSignal {
   return controller.signal
 }
 
-function send(response: ServerResponse, { status, headers = {}, body }: ApiResponse): void {
+function send(response: ServerResponse, { status, headers = {}, body, stream }: ApiResponse): void {
   response.statusCode = status
   for (const [name, value] of Object.entries(headers)) {
     if (value !== undefined) response.setHeader(name, value)
   }
-  response.end(body)
+  if (stream === undefined) return void response.end(body)
+  response.flushHeaders()
+  // A failure breaks the connection, so the client can tell it from the end of the body.
+  pipeline(stream, response, () => {})
 }

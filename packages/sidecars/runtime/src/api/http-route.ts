@@ -17,6 +17,8 @@ export interface ApiResponse {
   readonly status: number
   readonly headers?: OutgoingHttpHeaders
   readonly body?: Uint8Array | string
+  /** A body that is sent while it arrives. */
+  readonly stream?: AsyncIterable<Uint8Array>
 }
 
 export interface HttpRoute {

@@ -1,6 +1,6 @@
 /** The runtime's connection to its application, over HTTP or gRPC. */
 import { Agent } from 'node:http'
-import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { GrpcClient, type GrpcClientStream } from '@settee/grpc/internal'
 import { isSetteeError, messageOf, type Clock, type SetteeError } from '@settee/kit/internal'
 import { formatAddress, sendHttpRequest } from '@settee/wire/internal'
@@ -18,12 +18,15 @@ export interface AppRequest {
   readonly body?: Uint8Array | string
   /** Default: `limits.appTimeoutMs`. */
   readonly timeoutMs?: number | undefined
+  /** With it, server-sent events are returned as a `stream`, which this signal ends. */
+  readonly streamSignal?: AbortSignal | undefined
 }
 
 export interface AppResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: Buffer
+  readonly stream?: AsyncIterable<Uint8Array>
 }
 
 /** Shorter than the idle time of common servers (gunicorn: 2 s), so that the runtime closes first. */
@@ -63,7 +66,7 @@ export class AppChannel {
   async #request({ method, path, headers, body, ...rest }: AppRequest): Promise<AppResponse> {
     const { host, port } = this.address
     const { appTimeoutMs, maxBodyBytes } = this.#limits
-    const { timeoutMs = appTimeoutMs } = rest
+    const { timeoutMs = appTimeoutMs, streamSignal: signal } = rest
     const complete = this.#complete(headers, 'http')
     // Node would send the body of a GET or DELETE without a length, as if it were another request.
     if (body?.length) complete['content-length'] = Buffer.byteLength(body)
@@ -82,6 +85,7 @@ export class AppChannel {
         headers: complete,
         body,
         agent: this.#agent,
+        ...(signal && { signal, isStreamed: hasEvents }),
         responseLimit: { maxBytes: maxBodyBytes, createTooLongError },
         timeout: { ms: timeoutMs, clock: this.#clock, createError },
       },
@@ -161,6 +165,10 @@ export class AppChannel {
     const message = `the application does not accept connections at ${address}: ${messageOf(cause)}`
     return runtimeError('SETTEE_RUNTIME_APP_UNREACHABLE', message, { cause })
   }
+}
+
+function hasEvents({ statusCode, headers }: IncomingMessage): boolean {
+  return statusCode === 200 && /^text\/event-stream\b/i.test(headers['content-type'] ?? '')
 }
 
 function noResponse(what: string, reason: string, status = 502): SetteeError {

@@ -6,11 +6,12 @@ import type { BlockHost } from '../block-host.ts'
 import { invokeWithPolicy, proxyWithPolicy } from '../resiliency/invocations.ts'
 import { callContract } from './contract-call.ts'
 import { contractOf, frameBytesFor, isAppId } from './contract.ts'
-import type { InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
+import type { Invocation, InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
 import { forwardedHeaders } from './headers.ts'
 import type { InvokeRequest } from './interface.ts'
 import { OwnRoutes, reservedAppId } from './own-routes.ts'
 import { resolveId } from './resolve-id.ts'
+import { receiveEvents } from './server-sent-events.ts'
 import { Targets } from './targets.ts'
 
 export class Caller {
@@ -54,7 +55,7 @@ export class Caller {
   async invoke(name: string, request: InvokeRequest): Promise<InvocationResponse> {
     const id = resolveId(name, this.#runtime)
     const { appId, config } = this.#runtime
-    const { timeoutMs = config.limits.appTimeoutMs, headers = {}, ...rest } = request
+    const { timeoutMs = config.limits.appTimeoutMs, headers = {}, streamSignal, ...rest } = request
     const invocation = {
       method: 'POST',
       query: '',
@@ -65,6 +66,8 @@ export class Caller {
     }
     if (id === reservedAppId) return this.ownRoutes.invoke(invocation)
     const options = { timeoutMs: Math.min(timeoutMs, longestTimerMs) }
+    if (streamSignal !== undefined && isAppId(id))
+      return this.#invokeForEvents(id, invocation, { ...options, signal: streamSignal })
     const call = { id, xid: currentContext().xid }
     this.#running.add(call)
     try {
@@ -75,6 +78,27 @@ export class Caller {
     } finally {
       this.#running.delete(call)
     }
+  }
+
+  /** The call counts as running until its last event. */
+  #invokeForEvents(
+    id: string,
+    invocation: Invocation,
+    limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<InvocationResponse> {
+    const call = { id, xid: currentContext().xid }
+    const { promise, resolve, reject } = Promise.withResolvers<InvocationResponse>()
+    const onResponse = (response: InvocationResponse): void => {
+      if (response.stream === undefined) this.#running.delete(call)
+      resolve(response)
+    }
+    const options = { ...limits, clock: this.#runtime.ctx.clock, onResponse }
+    this.#running.add(call)
+    this.#targets
+      .use(contractOf(id), (target) => receiveEvents(target, invocation, options))
+      .finally(() => this.#running.delete(call))
+      .catch((error: unknown) => reject(explainFailure(error, id)))
+    return promise
   }
 
   findRunningCallee(xid: string): string | undefined {

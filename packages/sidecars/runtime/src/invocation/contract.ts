@@ -1,6 +1,12 @@
 /** The RPC contract with which a runtime offers its application. Releases must agree on it. */
 import type { Status } from '@settee/grpc/internal'
-import { bidiStream, defineContract, method, type Contract } from '@settee/kit/internal'
+import {
+  bidiStream,
+  defineContract,
+  method,
+  serverStream,
+  type Contract,
+} from '@settee/kit/internal'
 
 /** By name in lower case. */
 export type Headers = Readonly<Record<string, string | string[]>>
@@ -34,6 +40,8 @@ export interface InvocationResponse {
   readonly body: Uint8Array
   readonly typeUrl?: string
   readonly grpc?: GrpcOutcome
+  /** Server-sent events, in place of the body. It exists only within a process. */
+  readonly stream?: AsyncIterable<Uint8Array>
 }
 
 /** A proxied gRPC call begins with this item. Its messages follow. */
@@ -42,8 +50,12 @@ export type ProxyHead = Pick<Invocation, 'callerId' | 'path' | 'headers'>
 /** The headers come first, then the messages, and the outcome last. */
 export type ProxyResponse = Uint8Array | { readonly headers: Headers } | GrpcOutcome
 
+export type EventItem = (InvocationResponse & { readonly hasStream: boolean }) | Uint8Array
+
 const methods = {
   invoke: method<Invocation, InvocationResponse>({ timeoutMs: 60_000 }),
+  /** Since 0.4.0. The response comes first. If it has `hasStream`, the pieces of its body follow. */
+  invokeForEvents: serverStream<Invocation, EventItem>(),
   proxy: bidiStream<ProxyHead | Uint8Array, ProxyResponse>(),
 }
 

@@ -20,6 +20,7 @@ export async function deliver(
   app: AppChannel,
   delivery: Delivery,
   timeoutMs: number,
+  streamSignal?: AbortSignal,
 ): Promise<InvocationResponse> {
   if (app.address.protocol === 'grpc')
     return app.concurrency.run(timeoutMs, () => callOnInvoke(app, delivery, timeoutMs))
@@ -31,6 +32,7 @@ export async function deliver(
     headers: withProtobufType(headers, delivery.typeUrl),
     body,
     timeoutMs,
+    streamSignal,
   })
   const length = method === 'HEAD' ? response.headers['content-length'] : undefined
   const forwarded = forwardedHeaders(response.headers)

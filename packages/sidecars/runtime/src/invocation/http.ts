@@ -9,7 +9,11 @@ export function invocationRoutes(caller: Caller): readonly HttpRoute[] {
     const { method, params, query, headers, body } = request
     const id = params['id'] ?? headerText(headers, 'dapr-app-id')
     const path = `/${params['*'] ?? ''}`
-    const response = await caller.invokeForApp(id, { method, path, query, headers, body })
+    const streamSignal = /text\/event-stream/i.test(headers.accept ?? '')
+      ? request.signal
+      : undefined
+    const invocation = { method, path, query, headers, body, streamSignal }
+    const response = await caller.invokeForApp(id, invocation)
     return { ...response, headers: withProtobufType(response.headers, response.typeUrl) }
   }
   const route = { methods: '*', errorCode: 'ERR_DIRECT_INVOKE', handle }

@@ -9,6 +9,8 @@ export interface InvokeRequest extends Partial<Omit<Invocation, 'callerId' | 'he
   readonly headers?: Readonly<Record<string, string | string[] | undefined>>
   /** Default: `limits.appTimeoutMs`. */
   readonly timeoutMs?: number | undefined
+  /** With it, the response may have a `stream`, which the caller must read. This signal ends it. */
+  readonly streamSignal?: AbortSignal | undefined
 }
 
 export interface IncomingInvocation extends Invocation {

@@ -8,6 +8,7 @@ import type { BlockHost } from '../block-host.ts'
 import { contractOf, frameBytesFor, isAppId } from './contract.ts'
 import type { InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
 import { deliver, relay } from './delivery.ts'
+import { sendEvents } from './server-sent-events.ts'
 import { forwardedHeaders } from './headers.ts'
 import type { IncomingInvocation, Interceptor } from './interface.ts'
 import { reservedAppId } from './own-routes.ts'
@@ -47,6 +48,8 @@ export class Receiver {
     this.#ids.add(id)
     this.#server.serve(contractOf(id), {
       invoke: (invocation) => this.#intercept(this.#admit(invocation, id), 0),
+      invokeForEvents: (invocation, { signal }) =>
+        sendEvents(() => this.#intercept(this.#admit(invocation, id), 0, signal), signal),
       proxy: (items, { signal }) => this.#proxy(items, id, signal),
     })
     if (this.#isOpen) this.#server.start().catch(this.#runtime.ctx.fail)
@@ -80,12 +83,17 @@ export class Receiver {
     return { ...request, calleeId, path, headers }
   }
 
-  async #intercept(invocation: IncomingInvocation, index: number): Promise<InvocationResponse> {
+  async #intercept(
+    invocation: IncomingInvocation,
+    index: number,
+    streamSignal?: AbortSignal,
+  ): Promise<InvocationResponse> {
     const interceptor = this.interceptors[index]
     if (interceptor !== undefined)
-      return interceptor(invocation, (passed) => this.#intercept(passed, index + 1))
+      return interceptor(invocation, (passed) => this.#intercept(passed, index + 1, streamSignal))
     const timeoutMs = Math.min(this.#runtime.config.limits.appTimeoutMs, this.#remainingMs())
-    return deliver(this.#applicationOf(invocation.calleeId), invocation, timeoutMs).catch(decline)
+    const app = this.#applicationOf(invocation.calleeId)
+    return deliver(app, invocation, timeoutMs, streamSignal).catch(decline)
   }
 
   async *#proxy(
