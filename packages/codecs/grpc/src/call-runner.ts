@@ -27,6 +27,7 @@ interface RunnerOptions extends Required<GrpcLimits> {
   readonly findMethod?: (path: string, call: GrpcCall) => GrpcMethod
   readonly onError: (error: unknown) => void
   readonly maxConcurrentCalls: number
+  readonly priorityPaths?: ReadonlySet<string>
 }
 
 /** One for each connection. A handler keeps running, and counts, when the peer resets its stream. */
@@ -50,9 +51,10 @@ export class CallRunner implements MessageReceiver {
   }
 
   start(): void {
-    const { maxConcurrentCalls } = this.#options
+    const { maxConcurrentCalls, priorityPaths } = this.#options
     try {
-      if (this.#running.count++ >= maxConcurrentCalls) {
+      const isFull = this.#running.count++ >= maxConcurrentCalls
+      if (isFull && priorityPaths?.has(this.#call.metadata[':path'] ?? '') !== true) {
         const message = `this connection already has ${maxConcurrentCalls} calls in progress`
         throw grpcError('RESOURCE_EXHAUSTED', message)
       }

@@ -77,6 +77,8 @@ export interface GrpcServerOptions extends GrpcLimits {
    * 1,000.
    */
   readonly maxConcurrentCalls?: number
+  /** The methods that are served beyond that limit. Their handlers must end with their calls. */
+  readonly priorityPaths?: ReadonlySet<string>
   /**
    * The limit, across all connections, of bytes in partly received requests and unsent unary
    * responses. Beyond it, messages over 4 KiB get RESOURCE_EXHAUSTED. Default 256 MiB.

@@ -45,6 +45,8 @@ export interface BuildingBlock {
   readonly httpRoutes?: readonly HttpRoute[]
   /** By path, such as `${daprService}/GetState`. */
   readonly grpcMethods?: Readonly<Record<string, GrpcMethod>>
+  /** The gRPC methods that are served even if their connection has too many calls. */
+  readonly priorityPaths?: readonly string[]
   /** Returns the handler for a path that no block lists, or undefined. */
   findGrpcMethod?(path: string, call: GrpcCall): GrpcMethod | undefined
   start?(): Promise<void>

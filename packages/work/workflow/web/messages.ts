@@ -293,7 +293,10 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.noUnusedEvents': '工作流没有未使用的事件',
   'workflow.superseded': '该 ID 已有更晚的运行',
   'workflow.externalNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
-  'workflow.externalRetry': '在 Dapr 工作流中，只能重试已运行一小时仍无结果的活动',
+  'workflow.externalRetry':
+    '除非 Dapr 工作流已失败或因代码错误而等待，否则只能重试已运行一小时仍无结果的活动',
+  'workflow.externalRelatives':
+    '有父工作流、或在子工作流或其他应用处失败的 Dapr 工作流不能重试；请重新启动它',
   'workflow.incomplete': '它的历史已不再完整保存',
   'workflow.needsStep': '它不是因某个步骤而停止的；请选择要从哪个步骤重试',
   'workflow.unrecorded':

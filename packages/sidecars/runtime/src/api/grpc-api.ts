@@ -51,6 +51,7 @@ export function createGrpcApi(
     clock: ctx.clock,
     maxMessageBytes: limits.maxBodyBytes,
     maxConcurrentCalls: limits.maxConcurrentRequests,
+    priorityPaths: new Set(blocks.flatMap((block) => block.priorityPaths ?? [])),
   })
 }
 

@@ -70,6 +70,21 @@ export const defaultLimits: Limits = {
   drainTimeoutMs: 10_000,
 }
 
+/** How many turns, or how many activities, the application runs at once. */
+export interface WorkLimit {
+  /** The workflow or activity; undefined for all together. */
+  readonly name: string | undefined
+  readonly maxCount: number
+}
+
+/** The section `workflow` of Dapr's `Configuration`. */
+export interface WorkflowSettings {
+  readonly turnLimits: readonly WorkLimit[]
+  readonly activityLimits: readonly WorkLimit[]
+  /** By Dapr's final status: how long after its end a workflow is purged. */
+  readonly retentionMs: Readonly<Record<string, number | undefined>>
+}
+
 export interface RuntimeConfig {
   readonly host: string
   readonly httpPort: number
@@ -82,4 +97,5 @@ export interface RuntimeConfig {
   readonly components: readonly Component[]
   readonly resources: readonly Resource[]
   readonly limits: Limits
+  readonly workflows?: WorkflowSettings
 }

@@ -89,7 +89,13 @@ function readValue(document: Document, item: Field, references: References): str
     name in env
       ? (readVariable(name, env) ?? '')
       : document.refuse(`the environment variable ${name} is not set`, item)
-  if (item.has('envRef')) return requireVariable(item.get('envRef').nonEmptyText())
+  if (item.has('envRef')) {
+    const name = item.get('envRef').nonEmptyText()
+    const allowed = readVariable('DAPR_ENV_KEYS', env)?.toUpperCase().split(' ')
+    if (allowed?.includes(name.toUpperCase()) === false)
+      document.refuse(`DAPR_ENV_KEYS does not allow the environment variable ${name}`, item)
+    return requireVariable(name)
+  }
   const placeholders: Readonly<Record<string, () => string>> = {
     '{uuid}': randomUUID,
     '{appID}': () => appId,

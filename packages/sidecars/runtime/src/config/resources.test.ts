@@ -116,6 +116,55 @@ test('the Configuration of --config is refused only if it restricts requests', (
     assert.throws(() => readConfig(spec), /spec.\w+ is not supported/)
 })
 
+test('a policy for workflows stops the applications that it protects, even if it is damaged', () => {
+  const policy = (rest: string) => ({
+    'a.yaml': document('WorkflowAccessPolicy', 'p', 'rules: []', rest),
+  })
+  for (const rest of ['', 'scopes: [shop]'])
+    assert.throws(() => read(policy(rest)), /WorkflowAccessPolicy "p".*workflow:dapr:shop/)
+  assert.throws(() => read(policy('scopes: [')), { code: 'SETTEE_CONFIG_BAD_FILE' })
+  assert.deepEqual(read(policy('scopes: [bank]')).resources, [])
+})
+
+test('DAPR_ENV_KEYS limits the variables that a component can read', () => {
+  const files = { 'a.yaml': component('a', 'state.redis', '{ name: redisHost, envRef: HOST }') }
+  const problemOf = (keys: string) =>
+    read(files, { HOST: 'h', DAPR_ENV_KEYS: keys }).components[0]!.problem
+  assert.match(problemOf('HOSTS')!, /DAPR_ENV_KEYS/)
+  assert.deepEqual(['', 'PORT HOST'].map(problemOf), [undefined, undefined])
+})
+
+test('only the Configuration of --config sets the limits and the retention of workflows', (t) => {
+  const configPath = join(createTemporaryFolder(t), 'config.yaml')
+  const text = document(
+    'Configuration',
+    'c',
+    `workflow: { maxConcurrentWorkflowInvocations: -1, maxConcurrentActivityInvocations: 5,
+      activityConcurrencyLimits: [{ name: pay, maxConcurrent: 2 }],
+      stateRetentionPolicy: { anyTerminal: 1m, completed: 0s } }`,
+  )
+  const readConfig = (content: string) => {
+    writeFileSync(configPath, content)
+    return readResources([], { appId: 'a', env: {}, warn: () => {}, configPath }).workflows
+  }
+  assert.deepEqual(readConfig(text), {
+    turnLimits: [],
+    activityLimits: [
+      { name: 'pay', maxCount: 2 },
+      { name: undefined, maxCount: 5 },
+    ],
+    retentionMs: { COMPLETED: 0, FAILED: 60_000, TERMINATED: 60_000 },
+  })
+  for (const [good, bad] of [
+    ['1m', 'soon'],
+    ['5', 'five'],
+    ['completed', 'complete'],
+  ] as const)
+    assert.throws(() => readConfig(text.replace(good, bad)), { code: 'SETTEE_RUNTIME_BAD_OPTION' })
+  assert.equal(readConfig(text.split('spec:')[0]!), undefined)
+  assert.equal(read({ 'a.yaml': text }).workflows, undefined)
+})
+
 test('components of different kinds may have one name', () => {
   const text = component('a', 'lock.settee') + component('a', 'pubsub.settee')
   assert.deepEqual(namesOf(read({ 'a.yaml': text }).components), ['a', 'a'])

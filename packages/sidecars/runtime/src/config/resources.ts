@@ -15,6 +15,7 @@ import { kindOf, readComponents } from './read-components.ts'
 import { Document } from './document.ts'
 import type { Resource, RuntimeConfig } from './model.ts'
 import { resolveSpec } from './spec-values.ts'
+import { readWorkflowSettings } from './workflow-settings.ts'
 
 export interface ResourceOptions {
   readonly appId: string
@@ -33,6 +34,9 @@ const blockKinds: readonly string[] = [
   'TccAction',
   'Saga',
 ]
+
+/** It is read only to be refused, because skipping it would admit every caller. */
+const policyKind = 'WorkflowAccessPolicy'
 
 /** The parts of a `Configuration` that restrict or change requests, which Settee cannot do. */
 const restrictingSettings: ReadonlySet<string> = new Set(
@@ -53,7 +57,7 @@ interface FileContent {
 export function readResources(
   paths: readonly string[],
   options: ResourceOptions,
-): Pick<RuntimeConfig, 'components' | 'resources'> {
+): Pick<RuntimeConfig, 'components' | 'resources' | 'workflows'> {
   const { appId, env, warn, configPath } = options
   const listings = paths.map((path) => listFiles(path, warn))
   const files = [...new Set(listings.flat())].filter(
@@ -68,8 +72,11 @@ export function readResources(
     listings.every((listing) => listing.length > 0) &&
     !contents.some(({ isSuspect }) => isSuspect) &&
     !documents.some((one) => isComponent(one) && defaultKinds.has(kindOf(one)))
-  const resources = [...own.filter((one) => !isComponent(one)), ...readDaprConfig(configPath)]
+  const daprConfig = readDaprConfig(configPath)
+  const resources = [...own.filter((one) => !isComponent(one)), ...daprConfig]
+  const workflow = daprConfig.map(({ spec }) => spec.get('workflow')).findLast(({ isSet }) => isSet)
   return {
+    ...(workflow && { workflows: readWorkflowSettings(workflow, warn) }),
     components: [
       ...(hasDefaults ? defaultComponents : []),
       ...readComponents(own.filter(isComponent), options),
@@ -101,17 +108,18 @@ function listFiles(path: string, warn: ResourceOptions['warn']): readonly string
 /** Skips what is meant for other programs, such as a Deployment of Kubernetes. */
 function readContent(path: string, warn: ResourceOptions['warn']): FileContent {
   const kinds = ['Component', ...blockKinds]
+  const readKinds = [...kinds, policyKind]
   let files: readonly DataFile[]
   try {
     files = readYamlDocuments(path)
   } catch (error) {
-    const ownKind = new RegExp(`kind\\W+(${kinds.join('|')})\\b`)
+    const ownKind = new RegExp(`kind\\W+(${readKinds.join('|')})\\b`)
     if (ownKind.test(readTextFile(path))) throw error
     warn(`${messageOf(error)}. The file is skipped`)
     return { documents: [], isSuspect: true }
   }
   if (files.length === 0) warn(`${path} has no resource`)
-  const isOwn = ({ fields }: DataFile): boolean => kinds.includes(String(fields['kind']))
+  const isOwn = ({ fields }: DataFile): boolean => readKinds.includes(String(fields['kind']))
   const others = files.filter((file) => !isOwn(file)).map(({ fields }) => fields)
   for (const { kind } of others) {
     const name = typeof kind === 'string' ? kind : ''
@@ -145,15 +153,19 @@ function readDaprConfig(path: string | undefined): readonly Document[] {
   })
 }
 
-function readResource(document: Document, { warn, configPath }: ResourceOptions): Resource {
+function readResource(document: Document, { appId, warn, configPath }: ResourceOptions): Resource {
   const { apiVersion, kind, name, path } = document
+  if (kind === policyKind)
+    document.refuse(
+      `it is not supported; limit the right "enqueue" on "workflow:dapr:${appId}" with Settee's access rules, and then remove it`,
+    )
   if (kind === 'HTTPEndpoint')
     warn(document.describe('it cannot be invoked; call the address from the application'))
   const settings = kind === 'Configuration' ? document.spec.entries() : []
   for (const setting of settings.filter(({ key, isSet }) => isSet && key !== 'secrets')) {
     // Dapr applies only the Configuration that --config names.
     if (path === configPath && restricts(setting)) setting.refuse('is not supported; remove it')
-    warn(setting.describe('has no effect'))
+    if (path !== configPath || setting.key !== 'workflow') warn(setting.describe('has no effect'))
   }
   const spec = resolveSpec(document.spec.value)
   return { apiVersion, kind, name, path, spec: isFields(spec) ? spec : {} }

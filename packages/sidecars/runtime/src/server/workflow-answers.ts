@@ -3,6 +3,7 @@ import { isOpen } from '@settee/durable/internal/admin'
 import { splitName, type Instances } from '@settee/durable/internal/server'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { decodeValue, isExternalJob, isExternalText } from '@settee/workflow/internal/external'
+import { readExternalText, writeExternalText } from '@settee/workflow/internal/external'
 import type { WorkflowExtension } from '@settee/workflow/internal/module'
 import * as v from 'valibot'
 import { joinSignal } from '../workflows/queries.ts'
@@ -97,7 +98,13 @@ function headOf(firing: Firing, entryCount: number): RunHead {
 }
 
 function withoutInput(payload: string): string {
-  if (payload === '' || isExternalText(payload)) return payload.split('\n', 1)[0]!
+  if (payload === '') return ''
+  if (isExternalText(payload))
+    return writeExternalText(
+      'start',
+      { ...readExternalText(payload).head, propagated: undefined },
+      undefined,
+    )
   const [start] = decodeValue(payload) as ({ readonly name?: unknown } | null | undefined)[]
   return JSON.stringify([{ name: typeof start?.name === 'string' ? start.name : '' }])
 }

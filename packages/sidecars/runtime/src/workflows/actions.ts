@@ -2,17 +2,12 @@
 import { never } from '@settee/scheduler/internal/durable'
 import type { Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryData } from '@settee/workflow/internal/external'
+import { actionOf } from './events.ts'
 import { endWait, recordResult } from './inputs.ts'
 import type { Instance } from './instance.ts'
 import type { Action, Timer, TurnResponse } from './messages.ts'
-import {
-  failureOf,
-  isTooLarge,
-  jobOfApp,
-  maxValueBytes,
-  writeFailure,
-  writeSignal,
-} from './stored.ts'
+import { propagate, readReceivedScope } from './propagation.ts'
+import { failureOf, jobOfApp, writeFailure, writeSignal } from './stored.ts'
 import {
   writeStart,
   writeTermination,
@@ -35,26 +30,16 @@ type Completion = NonNullable<Action['completion']>
 
 const maxLabelLength = 200
 const maxReasonLength = 500
+const maxStackLength = 4000
 
-/** Returns why the response must not be recorded, so that the workflow waits for other code. */
-export function findStall(
-  instance: Instance,
-  { actions, version, customStatus }: TurnResponse,
-): string | undefined {
-  if (actions.some((action) => action.lacksVersion !== undefined))
-    return 'the application lacks the version of the workflow that this instance began with; deploy it again'
-  const known = new Set(version?.patches)
-  const patch = instance.patches.values().find((name) => !known.has(name))
-  if (patch !== undefined)
-    return `the code no longer reaches the patch "${patch.slice(0, maxLabelLength)}" of this instance; deploy it again`
-  for (const { task, child, timer, event, completion, detached } of actions) {
-    const known = task ?? child ?? event ?? detached
-    if ((known ?? timer ?? completion) === undefined)
-      return 'the SDK has sent a kind of action that Settee does not implement'
-    if (isTooLarge(known?.input ?? completion?.result))
-      return `a value exceeds ${maxValueBytes} bytes`
-  }
-  return isTooLarge(customStatus) ? `the custom status exceeds ${maxValueBytes} bytes` : undefined
+/** Its timer never fires, so new code may give its id to another action. */
+export function isEndlessWait(timer: Timer | undefined): boolean {
+  return timer?.forEvent !== undefined && timer.fireAt.seconds * 1000 >= Date.UTC(9999)
+}
+
+function isRepeat({ openById }: Instance, { id, timer }: Action): boolean {
+  const open = openById.get(id)
+  return open !== undefined && (isEndlessWait(timer) || !isEndlessWait(actionOf(open).timer))
 }
 
 export function recordTurn(
@@ -65,7 +50,7 @@ export function recordTurn(
 ): void {
   const { version } = response
   const completion = response.actions.find((action) => action.completion)?.completion
-  const actions = response.actions.filter((one) => !one.completion && !instance.openIds.has(one.id))
+  const actions = response.actions.filter((one) => !one.completion && !isRepeat(instance, one))
   const patches = version?.patches.filter((name) => !instance.patches.has(name)) ?? []
   const hasVersion = patches.length > 0 || version?.name !== undefined
   const size = actions.length + Number(completion !== undefined)
@@ -140,11 +125,7 @@ function planCall(instance: Instance, { trace }: Turn, action: Action, appId: st
   const { identity } = instance
   const [job, tag] = [jobOfApp(appId), instance.tagAt(instance.operations.length)]
   const parent = { ...identity, name: instance.start.name, taskId, tag }
-  const stored: StoredAction = {
-    id: taskId,
-    name,
-    ...(task?.executionId && { executionId: task.executionId }),
-  }
+  const stored = toStoredAction(action, name)
   const plan = (kind: Begin['kind'], id: string) => ({
     key: instance.nextKey(kind === 'step' ? shorten(name) : `${kind}(${shorten(name)})`),
     kind,
@@ -152,7 +133,11 @@ function planCall(instance: Instance, { trace }: Turn, action: Action, appId: st
     target: { job, id },
   })
   const start = (kind: Begin['kind'], id: string, head: Partial<StartHead>): Plan => {
-    const payload = writeStart({ name, nonce: tag, ...head }, input)
+    const propagated = propagate(instance, stored.propagation)?.toString('base64')
+    const payload = writeStart(
+      { name, nonce: tag, version: stored.version, propagated, ...head },
+      input,
+    )
     const isDetached = kind === 'start'
     return {
       ...plan(kind, id),
@@ -186,14 +171,27 @@ function planCall(instance: Instance, { trace }: Turn, action: Action, appId: st
   return { ...local, value: writeValueText(input) }
 }
 
+function toStoredAction({ id, task, child, detached }: Action, name: string): StoredAction {
+  return {
+    id,
+    name,
+    ...(task?.executionId && { executionId: task.executionId }),
+    version: (task ?? child ?? detached)?.version || undefined,
+    propagation: (task ?? child)?.propagation || undefined,
+    retryOf: child?.retryOf,
+  }
+}
+
 function closeEntryOf(
   instance: Instance,
-  { status, result, failure, keptEvents }: Completion,
+  { status, result, failure, keptEvents, newVersion }: Completion,
 ): EntryData {
   if (status === 'COMPLETED') return { is: 'close', how: 'returned', value: writeValueText(result) }
   if (status === 'CONTINUED_AS_NEW') {
     const { name, parent } = instance.start
-    const value = writeStart({ name, parent, isContinued: true }, result)
+    const version = newVersion || undefined
+    const propagated = propagate(instance, readReceivedScope(instance))?.toString('base64')
+    const value = writeStart({ name, parent, version, propagated, isContinued: true }, result)
     const job = jobOfApp(instance.identity.appId)
     return {
       is: 'close',
@@ -212,6 +210,8 @@ function closeEntryOf(
     is: 'close',
     how: 'failed',
     reason: error.message.slice(0, maxReasonLength),
+    key: instance.results.unansweredFailures.at(-1)?.operation.key,
+    stack: error.stack?.slice(0, maxStackLength),
     value: writeFailure(error),
   }
 }

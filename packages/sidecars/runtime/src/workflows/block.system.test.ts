@@ -246,8 +246,10 @@ test('without tokens, the result of an earlier generation does not count for the
   )
   await next.answer([task(1, 'poll', '"new"')])
   await until(async () => (await show('loop')).steps.length === 1)
+  // The earlier activity, which may hang, does not hold it up.
+  const current = await worker.activity('loop')
   await old.answer('"old"')
-  await (await worker.activity('loop')).answer('"new"')
+  await current.answer('"new"')
   const last = await worker.turn('loop')
   assert.equal(last.news[0]!.taskCompleted!.result, '"new"')
   await last.answer([task(2, 'notify'), done()])

@@ -14,9 +14,12 @@ const taskHub = '/TaskHubSidecarService'
 /** These two may belong to a transaction, and the start continues a trace. */
 const joiningMethods = ['StartInstance', 'RaiseEvent']
 const changingMethods = ['TerminateInstance', 'SuspendInstance', 'ResumeInstance', 'PurgeInstances']
+/** No SDK repeats a response that was refused. */
+// prettier-ignore
+const workerMethods = ['Hello', 'CompleteOrchestratorTask', 'CompleteWorkflowTask', 'CompleteActivityTask']
 // prettier-ignore
 const contextFreeMethods = [
-  'Hello', 'CompleteOrchestratorTask', 'CompleteWorkflowTask', 'CompleteActivityTask', 'GetInstance',
+  ...workerMethods, 'GetInstance',
   'WaitForInstanceStart', 'WaitForInstanceCompletion', 'ListInstanceIDs', 'GetInstanceHistory', 'RerunWorkflowFromEvent',
 ]
 const managementVerbs = ['Start', 'Get', 'RaiseEvent', 'Terminate', 'Pause', 'Resume', 'Purge']
@@ -67,6 +70,7 @@ export function createWorkflowsBlock(runtime: BlockHost): BuildingBlock {
   return {
     httpRoutes,
     grpcMethods,
+    priorityPaths: [...workerMethods, 'GetWorkItems'].map((name) => `${taskHub}/${name}`),
     // After a restart, the client starts the workflows of the transactions that committed earlier.
     start: async () => void workflows(runtime.ctx),
     close: async () => service?.worker.close(),

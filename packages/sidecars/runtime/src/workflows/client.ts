@@ -22,6 +22,7 @@ import {
 export interface StartRequest {
   readonly name: string
   readonly input: string | undefined
+  readonly version?: string | undefined
   /** In ms since the Unix epoch, or 0. */
   readonly startAt: number
   /** Whether even a workflow that has ended keeps its id. */
@@ -45,12 +46,15 @@ export class WorkflowClient {
   /** In a transaction, the workflow starts only after the commit. Returns its id. */
   async start({ appId, id: givenId }: Identity, request: StartRequest): Promise<string> {
     const { name, input, startAt } = request
+    const version = request.version || undefined
     if (name === '') throw badRequest('name the workflow to start', 'ERR_WORKFLOW_NAME_MISSING')
     checkSizes(name, input)
+    checkSizes(version ?? '', undefined)
     const problem = findNewIdProblem(givenId)
     if (problem !== undefined) throw badRequest(problem, 'ERR_INSTANCE_ID_INVALID')
     const id = givenId || randomUUID()
-    const payload = writeStart({ name, nonce: randomUUID(), startAt: startAt || undefined }, input)
+    const head = { name, version, nonce: randomUUID(), startAt: startAt || undefined }
+    const payload = writeStart(head, input)
     const isTaken =
       request.isUnique === true && (await this.get({ appId, id }, false)) !== undefined
     // The payload is unique, so a duplicate without a difference is a retry of this very request.

@@ -9,6 +9,7 @@
  */
 import type { Problem } from '@settee/durable/internal/core'
 import {
+  awaitNewCode,
   HistoryChannel,
   HistoryStore,
   runEngine,
@@ -21,18 +22,22 @@ import type {
   Engine,
   NextAction,
 } from '@settee/durable/internal/runner'
-import { never, type Attempt } from '@settee/scheduler/internal/durable'
+import { attachReport, never, type Attempt } from '@settee/scheduler/internal/durable'
 import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
 import { encodeResult, encodeSummary } from '@settee/workflow/internal/external'
 import type { Operation } from '@settee/workflow/internal/external'
 import { Activities } from './activities.ts'
-import { admitInputs, findNextTimerAt, recordResult } from './inputs.ts'
+import { endingOf } from './events.ts'
+import { admitInputs, findNextTimerAt, isOneWay, recordResult } from './inputs.ts'
 import { Instance } from './instance.ts'
+import { findFinalReport, findOverdueReport, findUnreadDueAt } from './reports.ts'
+import type { Retention } from './retention.ts'
 import { summarize } from './summary.ts'
-import { stallPauseMs, Turns, type TurnOptions } from './turns.ts'
+import { Turns, type TurnOptions } from './turns.ts'
 
 export interface RunOptions extends ChannelOptions, TurnOptions {
   readonly appId: string
+  readonly retention: Retention
   /** Whether the workers have gone, or the runtime is stopping. */
   readonly isLeaving: () => boolean
 }
@@ -92,7 +97,11 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
   }
 
   get problem(): Problem | undefined {
-    return this.#turns.problem ?? this.#activities.problem
+    return (
+      this.#turns.problem ??
+      this.#activities.problem ??
+      findOverdueReport(this.#instance, this.#channel.now)
+    )
   }
 
   get hasCalled(): boolean {
@@ -105,17 +114,15 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
 
   async decide(): Promise<NextAction> {
     const [instance, turns, activities] = [this.#instance, this.#turns, this.#activities]
-    const { history, unstarted } = instance
+    const { unstarted } = instance
     const { stopReason } = this.#channel.attempt
     if (stopReason !== undefined) throw stopReason
     this.hasWork = false
     const hasTurned = this.#collect()
-    // Like Dapr, a workflow that returns still hands out the activities that it has not awaited.
-    const hasUnsent = unstarted.size + activities.unsent.size > 0 && history.finish === undefined
-    if (history.close !== undefined && (history.close.how === 'cancelled' || !hasUnsent))
-      return this.#end()
+    if (this.#canEnd) return this.#end()
     const isLeaving = this.#options.isLeaving()
     if (!isLeaving) turns.startIfDue()
+    if (!isLeaving && !this.isEnding) activities.offerMissing()
     if (!isLeaving && unstarted.size > 0) return this.#prepareActivities()
     if (!turns.isRunning && activities.isIdle) return this.#suspend()
     return hasTurned || !turns.isRunning ? 'save' : 'defer'
@@ -148,6 +155,17 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
     this.#channel.wake()
   }
 
+  get #canEnd(): boolean {
+    const {
+      history: { close, finish, open },
+      unstarted,
+    } = this.#instance
+    if (close === undefined) return false
+    if (close.how === 'cancelled' || finish !== undefined) return true
+    // Like Dapr, a workflow that returns still hands out the activities that it has not awaited.
+    return unstarted.size + this.#activities.unsent.size === 0 && !open.values().some(isOneWay)
+  }
+
   /** Records what has arrived. Returns whether that includes a turn. */
   #collect(): boolean {
     const [instance, { now, confirmedAt }] = [this.#instance, this.#channel]
@@ -171,12 +189,19 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
     const instance = this.#instance
     this.hasWork = instance.unsavedLength > maxFinalLength
     if (this.hasWork) return 'save'
-    const workAt = instance.unstarted.size > 0 ? 0 : this.#turns.dueAt
+    const { problem } = this
+    const turnAt = this.#turns.problem === undefined ? this.#turns.dueAt : Infinity
+    const workAt = instance.unstarted.size > 0 ? 0 : turnAt
+    const reportAt = problem === undefined ? findUnreadDueAt(instance) : Infinity
     const wakeAt = Math.max(
-      Math.min(workAt, findNextTimerAt(instance), never),
+      Math.min(workAt, reportAt, findNextTimerAt(instance), never),
       this.#channel.confirmedAt,
     )
-    return { ...this.store.buildCheckpoint(instance.unsaved.nextBatch(), this.problem), wakeAt }
+    const checkpoint = {
+      ...this.store.buildCheckpoint(instance.unsaved.nextBatch(), problem),
+      wakeAt,
+    }
+    return problem?.awaitsNewCode ? awaitNewCode(this.#channel, checkpoint, problem) : checkpoint
   }
 
   async #end(): Promise<LongCheckpoint> {
@@ -184,11 +209,14 @@ class DaprEngine implements Engine, Calls, CheckpointSource {
     const { history, result, unsaved, signals } = instance
     const { how, job, value, kept = [] } = history.close!
     if (instance.unsavedLength > maxFinalLength) await this.store.save()
+    const report = findFinalReport(instance)
+    if (how !== 'continued')
+      await this.#options.retention.schedule(instance.identity.id, endingOf(result).status)
     // A checkpoint with an effect needs an entry.
     if (history.finish === undefined || how === 'continued')
-      instance.add({ is: 'finish', status: result.status }, this.#channel.entryTime)
-    const checkpoint = this.store.buildCheckpoint(unsaved.nextBatch())
-    if (how !== 'continued') return { ...checkpoint, result: encodeResult(result) }
+      instance.add({ is: 'finish', status: result.status, report }, this.#channel.entryTime)
+    const checkpoint = attachReport(this.store.buildCheckpoint(unsaved.nextBatch()), report)
+    if (how !== 'continued') return { ...checkpoint, result: encodeResult(instance.result) }
     const unseen = signals.keys().filter((index) => !history.processed.has(index))
     // A suspension that came during the last turn holds for the next generation.
     const suspension = instance.isSuspended

@@ -19,20 +19,20 @@ export function actionOf({ begin }: Operation): StoredAction {
 }
 
 export function startEventOf(
-  { name, input, parent }: Start,
+  { name, version, input, parent }: Start,
   instance: { readonly id: string; readonly executionId: string },
   appId: string,
 ): HistoryEvent {
   const parentInfo = parent && { ...parent, instance: { id: parent.id } }
   return {
-    executionStarted: { name, input, instance, parent: parentInfo },
+    executionStarted: { name, version, input, instance, parent: parentInfo },
     router: { source: appId },
   }
 }
 
 export function beginEventOf(operation: Operation, appId: string): HistoryEvent {
   const { kind, target, value } = operation.begin
-  const { id, name, executionId, timer } = actionOf(operation)
+  const { id, name, executionId, timer, retryOf } = actionOf(operation)
   if (timer !== undefined) return { id, timerCreated: timer }
   const targetApp = target && appOfJob(target.job)
   const event = {
@@ -41,7 +41,7 @@ export function beginEventOf(operation: Operation, appId: string): HistoryEvent 
   }
   if (kind === 'step')
     return { ...event, taskScheduled: { name, executionId, input: readValueText(value) } }
-  if (kind === 'child') return { ...event, childCreated: { id: target!.id, name } }
+  if (kind === 'child') return { ...event, childCreated: { id: target!.id, name, retryOf } }
   if (kind === 'start') return { ...event, detachedCreated: { id: target!.id } }
   return { ...event, eventSent: { id: target!.id, name } }
 }
@@ -65,6 +65,15 @@ export function endEventOf(operation: Operation, reply: DaprSignal['reply']): Hi
 function readOutcome({ outcome }: Operation): Omit<DaprEnding, 'status'> {
   const { status, value } = outcome!
   return status === 'failed' ? { failure: readFailure(value!) } : { result: readValueText(value) }
+}
+
+/** For an operation that has ended, other than a timer. */
+export function findFailure(
+  operation: Operation,
+  signals: readonly DaprSignal[],
+): Failure | undefined {
+  const reply = signals[operation.end!.signal ?? -1]?.reply
+  return (reply ? readReply(operation, reply) : readOutcome(operation)).failure
 }
 
 export function readReply(

@@ -4,11 +4,16 @@ import { historyFormat, type Operation } from '@settee/workflow/internal/externa
 import { readReply } from './events.ts'
 import type { Instance } from './instance.ts'
 import type { ActivityResponse } from './messages.ts'
-import { failureOf, isTooLarge, maxValueBytes, writeFailure, writeSignal } from './stored.ts'
+import { isTooLarge, maxValueBytes, writeFailure, writeSignal } from './stored.ts'
 import { writeTermination, writeValueText, type DaprSignal } from './stored.ts'
 
 const maxReasonLength = 200
 const maxErrorLength = 2000
+/** The types of the SDKs' errors for an activity that the application lacks. */
+const missingActivityTypes: ReadonlySet<string> = new Set([
+  'ActivityNotRegisteredError',
+  'TaskActivityNotRegistered',
+])
 
 /**
  * Records the new signals and the due timers, in the order of their times.
@@ -19,6 +24,7 @@ export function admitInputs(instance: Instance, now: number): Operation[] {
   const { history, signals } = instance
   if (history.entryCount === 0)
     instance.add({ is: 'start', format: historyFormat, seed: randomUUID(), isDapr: true }, now)
+  if (history.close !== undefined) admitAfterClose(instance, now)
   const interrupted: Operation[] = []
   for (let index = history.firstUnprocessed; index < signals.length; index++) {
     if (history.close !== undefined) return interrupted
@@ -46,16 +52,28 @@ export function findNextTimerAt({ timers, history }: Instance): number {
 
 export function recordResult(
   instance: Instance,
-  { key }: Operation,
+  operation: Operation,
   response: Pick<ActivityResponse, 'result' | 'failure'>,
   now: number,
 ): void {
-  const failure = isTooLarge(response.result)
-    ? failureOf('TooLarge', `the result of the activity exceeds ${maxValueBytes} bytes`)
-    : response.failure
+  const [{ key }, { failure }] = [operation, response]
+  const unknown = { is: 'outcome', key, status: 'unknown' } as const
+  if (failure !== undefined && missingActivityTypes.has(failure.type)) {
+    if (instance.blocked.has(operation)) return
+    const error = 'the application has not registered it; deploy code that does'
+    return instance.add({ ...unknown, incident: 'mistake', cause: failure.type, error }, now)
+  }
+  // The activity has had its effect, so only an operator repeats it.
+  if (isTooLarge(response.result)) {
+    const error = `its result exceeds ${maxValueBytes} bytes; skip it with a smaller result, or fix and retry it`
+    return instance.add({ ...unknown, incident: 'outage', cause: 'TooLarge', error }, now)
+  }
   const status = failure === undefined ? 'succeeded' : 'failed'
   const value = failure ? writeFailure(failure) : writeValueText(response.result)
-  const error = failure && { error: failure.message.slice(0, maxErrorLength) }
+  const error = failure && {
+    error: failure.message.slice(0, maxErrorLength),
+    ...(failure.stack && { stack: failure.stack.slice(0, maxErrorLength) }),
+  }
   instance.add({ is: 'outcome', key, status, ...error, value }, now)
   instance.add({ is: 'end', key, status }, now)
 }
@@ -66,6 +84,28 @@ export function endWait(instance: Instance, signal: number, now: number): void {
   for (const { key, begin, end } of instance.timers) {
     if (end === undefined && begin.events?.[0]!.toLowerCase() === name)
       return instance.add({ is: 'end', key, status: 'succeeded', signal }, now)
+  }
+}
+
+/** Whether the operation is an event or a detached start, of whose failure no SDK learns. */
+export function isOneWay({ begin: { kind } }: Operation): boolean {
+  return kind === 'signal' || kind === 'start'
+}
+
+/** Admits the replies that the end waits for, and after the end an operator's retry. */
+function admitAfterClose(instance: Instance, now: number): void {
+  const { history, signals, results } = instance
+  for (let signal = history.firstUnprocessed; signal < signals.length; signal++) {
+    if (history.processed.has(signal)) continue
+    const { reply, order, key } = signals[signal]!
+    const operation = reply && instance.findByTag(reply.tag)
+    if (operation !== undefined && isOneWay(operation)) admitReply(instance, signal, now)
+    if (order !== 'retry' || key || history.finish?.status !== 'failed') continue
+    const keys = [...results.unansweredFailures, ...results.pending]
+      .map((result) => result.operation)
+      .filter(({ begin, end }) => begin.target === undefined && end!.status === 'failed')
+      .map((failed) => failed.key)
+    return instance.add({ is: 'daprRetry', keys, signal }, now)
   }
 }
 

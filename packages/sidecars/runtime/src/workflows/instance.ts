@@ -26,6 +26,7 @@ import {
   startEventOf,
 } from './events.ts'
 import { historyEvent, type HistoryEvent } from './messages.ts'
+import { Results } from './results.ts'
 import { readDaprSignal, readStart, readValueText, type DaprSignal, type Start } from './stored.ts'
 
 export interface Identity {
@@ -55,10 +56,15 @@ export class Instance {
   readonly timers = new Set<Operation>()
   /** The open activities of this application that no attempt is running. */
   readonly unstarted = new Set<Operation>()
-  /** The ids of the actions whose activity, timer or child is open. */
-  readonly openIds = new Set<number>()
+  /** The activities that wait after a mistake. */
+  readonly blocked = new Set<Operation>()
+  /** By the id of its action: each activity, timer or child that is open. */
+  readonly openById = new Map<number, Operation>()
+  /** For each activity that gets the history: how many events of the past that is. */
+  readonly propagatedCounts = new Map<Operation, number>()
+  readonly results = new Results()
   /** The signals that became events, each with its position among all events of the inbox. */
-  readonly raised: { readonly signal: number; readonly position: number }[] = []
+  readonly raised: { readonly signal: number; position: number }[] = []
   readonly patches = new Set<string>()
   /** Unique to this generation of this run. */
   executionId = ''
@@ -69,10 +75,18 @@ export class Instance {
   turnAt = 0
   /** How many events the turns have taken from the inbox. */
   takenCount = 0
+  /** The length of the past before the actions of the last turn. */
+  lastTurnEnd = 0
   /** The characters of the unsaved entries and effects. */
   unsavedLength = 0
   /** How many entries of the last turn are missing, because a crash came between two saves. */
   #missingCount = 0
+  /** What the turns since the last `begin` have taken. A retry takes these turns back. */
+  #idleTurns: {
+    readonly pastLength: number
+    readonly events: readonly Buffer[]
+    readonly patches: readonly string[]
+  }[] = []
   readonly #counts = new Map<string, number>()
   readonly #isForDisplay: boolean
 
@@ -92,7 +106,7 @@ export class Instance {
   /** The history must be closed. */
   get result(): WorkflowResult {
     const { how, reason, value } = this.history.close!
-    return { status: finalStatuses[how], reason, value }
+    return { status: finalStatuses[how], reason, report: this.history.finish?.report, value }
   }
 
   /** @throws SETTEE_FORMAT_NEWER. */
@@ -140,6 +154,8 @@ export class Instance {
     else if (is === 'begin') this.#begin(this.history.operations.get(entry.key)!)
     else if (is === 'end') this.#end(entry)
     else if (is === 'processed' && entry.refusal === undefined) this.#process(entry.signal, at)
+    else if (is === 'attempt' || is === 'outcome') this.#trackAttempt(entry)
+    else if (is === 'daprRetry') this.#retry(entry)
     else if (is === 'dapr') this.#applyOwn(entry)
     else if (is === 'close' && this.#isForDisplay)
       this.past.push(encodeEvent({ executionCompleted: endingOf(this.result) }, at))
@@ -154,16 +170,50 @@ export class Instance {
   #begin(operation: Operation): void {
     const { key, kind, target, at } = operation.begin
     const hashAt = key.lastIndexOf('#')
-    const { id, timer } = actionOf(operation)
+    const { id, timer, propagation } = actionOf(operation)
     this.#counts.set(key.slice(0, hashAt), Number(key.slice(hashAt + 1)))
     this.operations.push(operation)
-    this.openIds.add(id)
+    this.openById.set(id, operation)
+    this.#idleTurns = []
+    this.results.unansweredFailures = []
+    if (propagation !== undefined) this.propagatedCounts.set(operation, this.lastTurnEnd)
     if (timer !== undefined) this.timers.add(operation)
     if (kind === 'step' && target === undefined) this.unstarted.add(operation)
     this.past.push(encodeEvent(beginEventOf(operation, this.identity.appId), at))
   }
 
-  #end({ key, signal, at }: EntryOf<'end'>): void {
+  #trackAttempt(entry: EntryOf<'attempt' | 'outcome'>): void {
+    const operation = this.history.operations.get(entry.key)!
+    if (entry.is === 'outcome' && entry.incident !== undefined) {
+      this.unstarted.delete(operation)
+      this.blocked.add(operation)
+    } else if (this.blocked.delete(operation)) this.unstarted.add(operation)
+  }
+
+  /** The SDK then sees a history in which these activities have not ended, and the code has not failed. */
+  #retry({ keys }: EntryOf<'daprRetry'>): void {
+    const [turns, { results }, retriedKeys] = [this.#idleTurns.splice(0), this, new Set(keys)]
+    const failures = results.unansweredFailures.splice(0)
+    const taken = turns.flatMap(({ events }) => events)
+    this.past.length = turns[0]?.pastLength ?? this.past.length
+    for (const patch of turns.flatMap(({ patches }) => patches)) this.patches.delete(patch)
+    this.takenCount -= taken.length
+    for (const event of [...taken, ...this.inbox.splice(0)]) this.inbox.push(event)
+    const ended = [...failures, ...results.pending]
+    results.pending = ended.filter(({ operation }) => !retriedKeys.has(operation.key))
+    for (const { operation, position } of ended.toReversed()) {
+      if (!retriedKeys.has(operation.key)) continue
+      this.inbox.splice(position - this.takenCount, 1)
+      for (const later of [...this.raised, ...results.pending])
+        if (later.position > position) later.position--
+      results.unread.delete(operation)
+      this.openById.set(actionOf(operation).id, operation)
+      this.unstarted.add(operation)
+    }
+    this.#missingCount = Number(keys.length === 0)
+  }
+
+  #end({ key, signal, status, at }: EntryOf<'end'>): void {
     const operation = this.history.operations.get(key)!
     const { kind, until } = operation.begin
     if (kind === 'wait' && signal !== undefined) {
@@ -172,16 +222,18 @@ export class Instance {
       return
     }
     if (this.timers.has(operation)) return this.#fire(operation, at)
-    this.openIds.delete(actionOf(operation).id)
+    this.openById.delete(actionOf(operation).id)
     this.unstarted.delete(operation)
     const reply = signal === undefined ? undefined : this.signals[signal]!.reply
-    if (kind === 'step' || kind === 'child')
+    if (kind === 'step' || kind === 'child') {
+      this.results.pending.push({ operation, position: this.takenCount + this.inbox.length })
       this.inbox.push(encodeEvent(endEventOf(operation, reply), at))
+    } else if (status === 'failed') this.results.unread.add(operation)
   }
 
   #fire(operation: Operation, at: number): void {
     this.timers.delete(operation)
-    this.openIds.delete(actionOf(operation).id)
+    this.openById.delete(actionOf(operation).id)
     this.inbox.push(encodeEvent(firedEventOf(operation), at))
   }
 
@@ -196,17 +248,21 @@ export class Instance {
         ? { executionSuspended: { input } }
         : { executionResumed: { input } }
       if (this.#isForDisplay) this.past.push(encodeEvent(event, at))
-    }
+    } else if (order === 'dismiss') this.results.unread.clear()
   }
 
   #applyOwn({ what, key, count = 0, size = 0, version, value, at }: EntryOf<'dapr'>): void {
     if (what === 'status') this.customStatus = readValueText(value)
     if (what === 'fired') this.#fire(this.history.operations.get(key!)!, at)
     if (what !== 'turn') return
+    const [events, patches] = [this.inbox.splice(0, count), version?.patches ?? []]
+    this.#idleTurns.push({ pastLength: this.past.length, events, patches })
     this.past.push(encodeEvent({ workflowStarted: { version } }, at))
-    for (const event of this.inbox.splice(0, count)) this.past.push(event)
-    for (const patch of version?.patches ?? []) this.patches.add(patch)
+    for (const event of events) this.past.push(event)
+    for (const patch of patches) this.patches.add(patch)
     this.takenCount += count
+    this.lastTurnEnd = this.past.length
+    this.results.deliver(this.takenCount, size > 0, this.history.open)
     this.#missingCount = size
     this.startedAt ??= at
     this.turnAt = at

@@ -102,8 +102,8 @@ test('managing Dapr workflows', async (t) => {
     for (const body of [{}, { step: 'pay' }])
       assert.match(await admin('stuck/retry', body), /only an activity that has run for an hour/)
     await activity.answer('1')
-    await (await worker.turn('stuck')).answer([{ completion: { status: 'FAILED' } }])
-    await reach('stuck', 'FAILED')
+    await (await worker.turn('stuck')).answer([done()])
+    await reach('stuck', 'COMPLETED')
     assert.match(await admin('stuck/retry', {}), /only an activity that has run for an hour/)
   })
 

@@ -50,6 +50,8 @@ export const router = message({
   namespace: [3, optional(text)],
 })
 
+export const traceContext = message({ parent: [1, text], state: [3, stringValue] })
+
 /** Not in ms, because SDKs recognise a wait without a timeout by the nanoseconds of its timer. */
 const exactTime = message({ seconds: [1, int], nanos: [2, int] })
 const instance = message({ id: [1, text], executionId: [2, stringValue] })
@@ -57,6 +59,7 @@ const version = message({ patches: [1, repeated(text)], name: [2, optional(text)
 const raised = message({ name: [1, text], input: [2, stringValue] })
 const nothing = optional(message({}))
 const named = optional(message({ name: [1, text] }))
+const retryOf = optional(message({ id: [1, text] }))
 const withInput = message({ input: [1, stringValue] })
 const completed = message({ id: [1, int], result: [2, stringValue], executionId: [3, text] })
 const failed = message({ id: [1, int], failure: [2, failure], executionId: [3, text] })
@@ -71,12 +74,12 @@ const parent = message({
 export const historyEvent = message({
   id: [1, int],
   at: [2, ms],
-  executionStarted: [3, optional(message({ name: [1, text], input: [3, stringValue], instance: [4, instance], parent: [5, parent] }))],
+  executionStarted: [3, optional(message({ name: [1, text], version: [2, stringValue], input: [3, stringValue], instance: [4, instance], parent: [5, parent] }))],
   executionCompleted: [4, optional(message({ status: [1, status], result: [2, stringValue], failure: [3, failure] }))],
   taskScheduled: [6, optional(message({ name: [1, text], input: [3, stringValue], executionId: [5, text] }))],
   taskCompleted: [7, optional(completed)],
   taskFailed: [8, optional(failed)],
-  childCreated: [9, optional(message({ id: [1, text], name: [2, text] }))],
+  childCreated: [9, optional(message({ id: [1, text], name: [2, text], retryOf: [8, retryOf] }))],
   childCompleted: [10, optional(completed)],
   childFailed: [11, optional(failed)],
   timerCreated: [12, optional(message({
@@ -107,19 +110,24 @@ const action = message({
   // Older SDKs put the router into the task or child.
   task: [2, optional(message({
     name: [1, text], input: [3, stringValue], router: [4, router], executionId: [5, text], propagation: [6, int],
+    version: [2, stringValue],
   }))],
   child: [3, optional(message({
     id: [1, text], name: [2, text], input: [4, stringValue], router: [5, router], propagation: [6, int],
+    version: [3, stringValue], retryOf: [7, retryOf],
   }))],
   timer: [4, optional(timer)],
   event: [5, optional(message({ instance: [1, instance], name: [2, text], input: [3, stringValue] }))],
   completion: [6, optional(message({
-    status: [1, status], result: [2, stringValue], failure: [6, optional(failure)],
+    status: [1, status], result: [2, stringValue], failure: [6, optional(failure)], details: [3, stringValue], newVersion: [4, stringValue],
     keptEvents: [5, repeated(message({ raised: [17, optional(message({ name: [1, text] }))] }))],
   }))],
   router: [9, router],
   lacksVersion: [10, nothing],
-  detached: [11, optional(message({ id: [1, text], name: [2, text], input: [4, stringValue], startAt: [5, ms] }))],
+  detached: [11, optional(message({
+    id: [1, text], name: [2, text], version: [3, stringValue], input: [4, stringValue], startAt: [5, ms],
+    executionId: [6, stringValue], tags: [7, repeated(bytes)], parentTraceContext: [8, optional(bytes)],
+  }))],
 })
 export type Action = Decoded<typeof action>
 export const blankAction: Action = action.blank
@@ -129,6 +137,7 @@ export const turnResponse = apiMessage({
   actions: [2, repeated(action)],
   customStatus: [3, stringValue],
   token: [4, text],
+  processedCount: [5, optional(message({ value: [1, int] }))],
   version: [6, optional(version)],
 })
 export type TurnResponse = Decoded<typeof turnResponse>
@@ -146,11 +155,18 @@ export type ActivityResponse = Decoded<typeof activityResponse>
 export const workItem = message({
   turn: [1, optional(message({
     id: [1, text], executionId: [2, stringValue], pastEvents: [3, repeated(bytes)], newEvents: [4, repeated(bytes)],
+    propagated: [8, optional(bytes)],
   }))],
   activity: [2, optional(message({
     name: [1, text], input: [3, stringValue], instance: [4, instance], taskId: [5, int],
-    trace: [6, message({ parent: [1, text], state: [3, stringValue] })], executionId: [7, text],
+    trace: [6, traceContext], executionId: [7, text], version: [2, stringValue], propagated: [8, optional(bytes)],
   }))],
   token: [10, text],
 })
 export type WorkItemMessage = Draft<typeof workItem>
+
+// prettier-ignore
+export const propagatedHistory = message({
+  scope: [1, int],
+  chunks: [2, repeated(message({ events: [1, repeated(bytes)], appId: [2, text], id: [3, text], name: [4, text] }))],
+})

@@ -13,6 +13,7 @@ import { appOfJob, jobOfApp, readStart, readValueText, type DaprSummary } from '
 export interface WorkflowState extends DaprEnding {
   readonly id: string
   readonly name: string
+  readonly version: string | undefined
   readonly hasEnded: boolean
   readonly createdAt: number
   readonly updatedAt: number
@@ -54,13 +55,14 @@ export async function readState(
   if (run === undefined) return undefined
   const { head, texts } = run
   const [payload = head.payload, result = head.result] = texts
-  const { name, input, startAt, isContinued } = readStart(payload)
+  const { name, version, input, startAt, isContinued } = readStart(payload)
   const { dapr, customStatus } = decodeSummary(head.summary) as DaprSummary
   const hasEnded = head.state !== 'open'
   const ending = hasEnded ? readEnding(head, result) : { status: openStatusOf(dapr, isContinued) }
   const state = {
     id: identity.id,
     name,
+    version,
     status: ending.status,
     hasEnded,
     createdAt: head.startedAt,

@@ -2,6 +2,7 @@
 import type { GrpcMethod } from '@settee/grpc/internal/server'
 import type { BlockHost } from '../block-host.ts'
 import { WorkflowClient } from './client.ts'
+import { IgnoredFields } from './ignored-fields.ts'
 import { Management } from './management.ts'
 import { clientMethods, workerMethods } from './task-hub.ts'
 import { WorkflowWorker } from './worker.ts'
@@ -15,11 +16,12 @@ export interface WorkflowService {
 
 export function createService(runtime: BlockHost): WorkflowService {
   const client = new WorkflowClient(runtime.ctx)
-  const worker = new WorkflowWorker(runtime)
+  const ignored = new IgnoredFields(runtime.ctx.log.warn)
+  const worker = new WorkflowWorker(runtime, client, ignored)
   const management = new Management(runtime.appId, client)
   const methods = {
     ...workerMethods(worker.items),
-    ...clientMethods(runtime, client),
+    ...clientMethods(runtime, client, ignored),
     ...management.listMethods(),
   }
   return { worker, management, methods }

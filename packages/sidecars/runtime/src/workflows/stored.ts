@@ -18,6 +18,9 @@ export interface StartHead {
   /** Tells apart the starts of one id. */
   readonly nonce?: string
   readonly startAt?: number | undefined
+  readonly version?: string | undefined
+  /** The history that the caller has propagated, as Dapr's message in base64. */
+  readonly propagated?: string | undefined
   readonly isContinued?: true
   /** `tag` identifies the parent's operation. */
   readonly parent?: ParentLink | undefined
@@ -43,6 +46,11 @@ export interface StoredAction {
   readonly name?: string
   readonly executionId?: string
   readonly timer?: Timer
+  readonly version?: string | undefined
+  /** The first attempt of a child that the SDK retries. */
+  readonly retryOf?: { readonly id: string } | undefined
+  /** Dapr's scope of the history that an activity gets. */
+  readonly propagation?: number | undefined
 }
 
 /** @format */

@@ -1,5 +1,6 @@
 /** The gRPC service `TaskHubSidecarService`, which the workflow SDKs use. */
 import type { GrpcCall, GrpcMethod } from '@settee/grpc/internal/server'
+import { callWithContext, currentContext, readTrace } from '@settee/kit/internal'
 import {
   bytes,
   flag,
@@ -17,8 +18,17 @@ import { runtimeError } from '../errors.ts'
 import { apiMessage, empty } from '../protocol/fields.ts'
 import { notFound, type WorkflowClient } from './client.ts'
 import { identityOf } from './identity.ts'
+import type { IgnoredFields } from './ignored-fields.ts'
 import type { Identity } from './instance.ts'
-import { activityResponse, failure, router, status, stringValue, turnResponse } from './messages.ts'
+import {
+  activityResponse,
+  failure,
+  router,
+  status,
+  stringValue,
+  traceContext,
+  turnResponse,
+} from './messages.ts'
 import { readInstance, type WorkflowState } from './reader.ts'
 import { keyOf, type WorkItems } from './work-items.ts'
 
@@ -26,13 +36,14 @@ const id = [1, text] as const
 // prettier-ignore
 const startRequest = apiMessage({
   id, name: [2, text], input: [4, stringValue], startAt: [5, ms], isUnique: [10, flag], router: [11, router],
-  reusePolicy: [6, message({ action: [2, int] })],
+  reusePolicy: [6, message({ action: [2, int] })], version: [3, stringValue],
+  executionId: [7, stringValue], tags: [8, repeated(bytes)], trace: [9, traceContext],
 })
 const idMessage = apiMessage({ id })
 const getRequest = apiMessage({ id, hasValues: [2, flag], router: [3, router] })
 // prettier-ignore
 const state = message({
-  id, name: [2, text], status: [4, status], startAt: [5, ms], createdAt: [6, ms], updatedAt: [7, ms],
+  id, name: [2, text], version: [3, stringValue], status: [4, status], startAt: [5, ms], createdAt: [6, ms], updatedAt: [7, ms],
   input: [8, stringValue], result: [9, stringValue], customStatus: [10, stringValue], failure: [11, optional(failure)],
   endedAt: [13, ms], parentId: [14, stringValue], parentAppId: [16, stringValue], startedAt: [17, ms],
 })
@@ -91,6 +102,7 @@ export function workerMethods(items: WorkItems): Record<string, GrpcMethod> {
 export function clientMethods(
   runtime: BlockHost,
   client: WorkflowClient,
+  ignored: IgnoredFields,
 ): Record<string, GrpcMethod> {
   const { ctx, appId } = runtime
   const identify = (
@@ -115,7 +127,9 @@ export function clientMethods(
     StartInstance: unary(startRequest, idMessage, async (request) => {
       if (request.reusePolicy.action !== 0)
         throw unimplemented('policies for reusing the id of a running workflow')
-      return { id: await client.start(identify(request, true), request) }
+      ignored.checkStart(request)
+      const start = () => client.start(identify(request, true), request)
+      return { id: await callInTrace(request.trace, start) }
     }),
     GetInstance: unary(getRequest, getResponse, (request) =>
       client.get(identify(request), request.hasValues).then(toResponse),
@@ -150,6 +164,14 @@ export function clientMethods(
       throw unimplemented('running a workflow again from an event; start a new one')
     }),
   }
+}
+
+function callInTrace<Result>(
+  { parent: traceparent, state: tracestate }: Decoded<typeof traceContext>,
+  run: () => Result,
+): Result {
+  if (traceparent === '') return run()
+  return callWithContext({ ...currentContext(), ...readTrace({ traceparent, tracestate }) }, run)
 }
 
 function toResponse(found: WorkflowState | undefined): {

@@ -1,19 +1,22 @@
 /** Runs the turns of one attempt of a workflow, one at a time. */
 import type { Problem } from '@settee/durable/internal/core'
 import type { HistoryChannel } from '@settee/durable/internal/runner'
-import { findStall, recordTurn, type Turn } from './actions.ts'
+import { recordTurn, type Turn } from './actions.ts'
 import { endingOf } from './events.ts'
+import type { IgnoredFields } from './ignored-fields.ts'
 import { encodeEvent, type Instance } from './instance.ts'
 import { blankAction, turnResponse, type Action, type TurnResponse } from './messages.ts'
-import { failureOf } from './stored.ts'
-import { keyOf, type WorkItem, type WorkItems } from './work-items.ts'
+import { findStall, stallOf, type Stall } from './mistakes.ts'
+import { readReceivedHistory } from './propagation.ts'
+import { failureOf, maxValueBytes } from './stored.ts'
+import type { WorkItem, WorkItems } from './work-items.ts'
 
 export interface TurnOptions {
   readonly items: WorkItems
   readonly namespace: string
   readonly turnTimeoutMs: number
   readonly maxMessageBytes: number
-  readonly warnOnce: (message: string) => void
+  readonly ignored: IgnoredFields
 }
 
 interface RunningTurn extends Turn {
@@ -21,8 +24,8 @@ interface RunningTurn extends Turn {
   response?: TurnResponse
 }
 
-/** After this pause, another process may have code that fits. */
-export const stallPauseMs = 5000
+/** Within an attempt that an activity keeps running: the pause before a stalled turn is repeated. */
+const stallPauseMs = 5000
 /** What an event and a work item need in addition to the events' own bytes. */
 const overheadBytes = { event: 5, item: 500 }
 
@@ -65,22 +68,20 @@ export class Turns {
     if (turn?.response === undefined) {
       if (turn !== undefined && this.#channel.now >= this.dueAt) {
         const message = `the application has not answered a turn within ${this.#options.turnTimeoutMs} ms; check its worker`
-        this.#pause('bug', message)
+        this.#pause('bug', stallOf(message))
       }
       return false
     }
     const { response } = turn
-    const stall = findStall(this.#instance, response)
+    const stall =
+      findStall(this.#instance, response, turn.count) ?? this.#checkPropagation(response)
     if (stall !== undefined) {
       this.#pause('mismatch', stall)
       return false
     }
     this.#running = undefined
     this.problem = undefined
-    if (response.actions.some(({ task, child }) => (task ?? child)?.propagation))
-      this.#options.warnOnce(
-        'Settee does not propagate the history of a workflow to its activities and children',
-      )
+    for (const action of response.actions) this.#options.ignored.checkAction(action)
     recordTurn(this.#instance, turn, response, this.#channel.entryTime)
     return true
   }
@@ -101,14 +102,16 @@ export class Turns {
       return this.#onChange()
     }
     // A larger message would end the stream, and with it the work of all other workflows.
-    if (sizeOf(past) + sizeOf(inbox) + overheadBytes.item > maxMessageBytes) {
+    if (measureTurn(instance) > maxMessageBytes) {
       const message = `the history exceeds ${maxMessageBytes} bytes; raise --max-body-size and the message limit of the SDK, or terminate the workflow`
-      return this.#pause('full', message)
+      return this.#pause('full', stallOf(message))
     }
     const newEvents = [encodeEvent({ workflowStarted: {} }, turn.at), ...inbox]
+    const propagated = readReceivedHistory(instance)
     const item: WorkItem = {
-      key: keyOf(identity.id),
-      message: { turn: { id: identity.id, executionId, pastEvents: past, newEvents } },
+      name: instance.start.name,
+      executionId,
+      message: { turn: { id: identity.id, executionId, pastEvents: past, newEvents, propagated } },
       onResponse: (response: TurnResponse) => {
         this.#running!.response = response
         this.#onChange()
@@ -127,11 +130,32 @@ export class Turns {
     this.#running = undefined
   }
 
-  #pause(kind: Problem['kind'], message: string): void {
+  /** A propagated history travels with an input: in a work item, and as base64 in a payload. */
+  #checkPropagation({ actions }: TurnResponse): Stall | undefined {
+    const hasReceived = this.#instance.start.propagated !== undefined
+    const maxBytes = Math.min(this.#options.maxMessageBytes, maxValueBytes * 0.75)
+    let historyBytes: number | undefined
+    const isTooLarge = actions.some(({ task, child, completion }) => {
+      const call = task ?? child
+      if (!call?.propagation && !(hasReceived && completion?.status === 'CONTINUED_AS_NEW'))
+        return false
+      historyBytes ??= measureTurn(this.#instance)
+      return historyBytes + Buffer.byteLength(call?.input ?? completion?.result ?? '') > maxBytes
+    })
+    return isTooLarge
+      ? stallOf(`a propagated history and its input exceed ${maxBytes} bytes; propagate less`)
+      : undefined
+  }
+
+  #pause(kind: Problem['kind'], stall: Stall): void {
     this.withdraw()
-    this.problem = { key: '', kind, sentence: message }
+    this.problem = { key: '', kind, ...stall, awaitsNewCode: true }
     this.#notBefore = this.#channel.now + stallPauseMs
   }
+}
+
+function measureTurn({ past, inbox, start: { propagated = '' } }: Instance): number {
+  return sizeOf(past) + sizeOf(inbox) + Buffer.byteLength(propagated, 'base64') + overheadBytes.item
 }
 
 function sizeOf(events: readonly Buffer[]): number {
@@ -140,11 +164,12 @@ function sizeOf(events: readonly Buffer[]): number {
 
 /** Returns the actions of a firing that has no code in the application, or undefined. */
 function findOwnActions({ start, operations: [operation] }: Instance): Action[] | undefined {
-  const { name, input, activity, parent } = start
+  const { name, version, input, activity, parent } = start
+  const unset = { result: undefined, failure: undefined, details: undefined, newVersion: undefined }
   const complete = (ending: ReturnType<typeof endingOf>): Action[] => [
     {
       ...blankAction,
-      completion: { result: undefined, failure: undefined, keptEvents: [], ...ending },
+      completion: { ...unset, keptEvents: [], ...ending },
     },
   ]
   if (name === '') {
@@ -153,7 +178,7 @@ function findOwnActions({ start, operations: [operation] }: Instance): Action[] 
   }
   if (activity === undefined) return undefined
   if (operation === undefined) {
-    const task = { name, input, ...activity, router: blankAction.router, propagation: 0 }
+    const task = { name, version, input, ...activity, router: blankAction.router, propagation: 0 }
     return [{ ...blankAction, id: parent!.taskId, task }]
   }
   if (operation.end === undefined) return []

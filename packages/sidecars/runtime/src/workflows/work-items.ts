@@ -3,17 +3,22 @@
  *
  * Not every SDK returns the token of a work item. Until a stream has shown that it does, its
  * connection gets no item while an earlier one with the same key is unanswered. So the response to
- * an earlier turn or generation cannot be taken for that of a later one.
+ * an earlier turn or generation cannot be taken for that of a later one. If an activity of an
+ * earlier generation or run still has the key, the new one is sent with another task id.
  */
 import { randomUUID } from 'node:crypto'
 import type { GrpcStream } from '@settee/grpc/internal'
 import type { GrpcCall } from '@settee/grpc/internal/server'
 import type { Clock } from '@settee/kit/internal'
+import type { WorkflowSettings } from '../config/model.ts'
 import { workItem, type WorkItemMessage } from './messages.ts'
+import { WorkLimits } from './work-limits.ts'
 
 export interface WorkItem {
-  /** From {@link keyOf}. */
-  readonly key: string
+  /** Of the workflow or activity. */
+  readonly name: string
+  /** Of the generation that awaits the response. */
+  readonly executionId: string
   readonly message: WorkItemMessage
   readonly onSent?: () => void
   /** One of these two is called once, unless the item is withdrawn. After a release no worker is left. */
@@ -31,7 +36,13 @@ interface WorkStream {
   returnsTokens: boolean
 }
 
-interface Delivery {
+/** What a response without a token is matched by. */
+interface Address {
+  readonly key: string
+  readonly taskId: number | undefined
+}
+
+interface Delivery extends Address {
   readonly item: WorkItem
   readonly token: string
   readonly stream: WorkStream
@@ -44,6 +55,8 @@ const turnReserve = 10
 const maxUnsentBytes = 2 ** 18
 /** How long a worker may still answer a turn after its stream has ended. */
 const lateTurnMs = 10_000
+/** Larger than the task ids of any history. A thousand such steps fit into an int32. */
+const taskIdStep = 1_000_000
 
 /** @param taskId undefined for a turn. */
 export function keyOf(id: string, taskId?: number): string {
@@ -59,11 +72,20 @@ export class WorkItems {
   readonly #queuedTurns = new Set<WorkItem>()
   readonly #queuedActivities = new Set<WorkItem>()
   readonly #deliveries = new Map<string, Delivery[]>()
+  readonly #lastDeliveries = new Map<WorkItem, Delivery>()
+  readonly #turnLimits: WorkLimits<WorkItem>
+  readonly #activityLimits: WorkLimits<WorkItem>
   readonly #tokenPrefix = `${randomUUID().slice(0, 13)}-`
   #tokenCount = 0
 
-  constructor(clock: Clock, onPresence: (hasWorkers: boolean) => void) {
+  constructor(
+    clock: Clock,
+    settings: WorkflowSettings | undefined,
+    onPresence: (hasWorkers: boolean) => void,
+  ) {
     this.#clock = clock
+    this.#turnLimits = new WorkLimits(settings?.turnLimits)
+    this.#activityLimits = new WorkLimits(settings?.activityLimits)
     this.#onPresence = onPresence
   }
 
@@ -95,6 +117,7 @@ export class WorkItems {
 
   offer(item: WorkItem): void {
     this.#wanted.add(item)
+    if (!this.#limitsOf(item).acquire(item)) return
     this.#queueOf(item).add(item)
     this.#dispatch()
   }
@@ -106,8 +129,9 @@ export class WorkItems {
   withdraw(item: WorkItem, isLost = false): void {
     this.#wanted.delete(item)
     this.#queueOf(item).delete(item)
-    if (!isLost) return
-    for (const delivery of this.#deliveries.get(item.key) ?? []) this.#forget(delivery)
+    if (isLost) for (const delivery of this.#findCopies(item)) this.#forget(delivery)
+    // An activity that is still running counts against the limits.
+    if (item.message.turn !== undefined || !this.#lastDeliveries.has(item)) this.#release(item)
   }
 
   /** Ignores a response that is late or repeated. */
@@ -145,6 +169,26 @@ export class WorkItems {
     return message.turn === undefined ? this.#queuedActivities : this.#queuedTurns
   }
 
+  #limitsOf({ message }: WorkItem): WorkLimits<WorkItem> {
+    return message.turn === undefined ? this.#activityLimits : this.#turnLimits
+  }
+
+  /** Includes the deliveries that an earlier attempt has made of the same activity. */
+  #findCopies({ executionId, message }: WorkItem): Delivery[] {
+    return [...this.#lastDeliveries.values()].filter(
+      ({ item }) =>
+        item.executionId === executionId &&
+        item.message.activity?.taskId === message.activity!.taskId,
+    )
+  }
+
+  #release(item: WorkItem): void {
+    const admitted = this.#limitsOf(item).release(item)
+    for (const next of admitted) this.#queueOf(next).add(next)
+    // The caller may be about to withdraw those too.
+    if (admitted.length > 0) queueMicrotask(() => this.#dispatch())
+  }
+
   #dispatch(): void {
     this.#dispatchFrom(this.#queuedTurns, 0)
     this.#dispatchFrom(this.#queuedActivities, turnReserve)
@@ -158,7 +202,7 @@ export class WorkItems {
         if (one.deliveries.size + reserve >= one.maxDeliveries || one.unsentBytes > maxUnsentBytes)
           continue
         hasRoom = true
-        if (this.#isAmbiguous(item, one)) continue
+        if (!one.returnsTokens && this.#findAddress(item, one) === undefined) continue
         if (best === undefined || one.deliveries.size < best.deliveries.size) best = one
       }
       if (!hasRoom) return
@@ -168,18 +212,31 @@ export class WorkItems {
     }
   }
 
-  #isAmbiguous({ key }: WorkItem, { connection, returnsTokens }: WorkStream): boolean {
-    return (
-      !returnsTokens &&
-      this.#deliveries.get(key)?.some(({ stream }) => stream.connection === connection) === true
-    )
+  /** Returns undefined if the item must wait for an earlier response. */
+  #findAddress({ message, executionId }: WorkItem, target: WorkStream): Address | undefined {
+    const id = (message.turn ?? message.activity!.instance!).id!
+    for (let taskId = message.activity?.taskId; ; taskId += taskIdStep) {
+      const key = keyOf(id, taskId)
+      const earlier = this.#deliveries
+        .get(key)
+        ?.find(({ stream }) => stream.connection === target.connection)
+      if (earlier === undefined || target.returnsTokens) return { key, taskId }
+      if (taskId === undefined || earlier.item.executionId === executionId) return undefined
+    }
   }
 
   #send(item: WorkItem, stream: WorkStream): void {
-    const delivery = { item, stream, token: this.#tokenPrefix + this.#tokenCount++ }
-    this.#deliveries.set(item.key, [...(this.#deliveries.get(item.key) ?? []), delivery])
+    const { key, taskId } = this.#findAddress(item, stream)!
+    const delivery = { key, taskId, item, stream, token: this.#tokenPrefix + this.#tokenCount++ }
+    this.#deliveries.set(key, [...(this.#deliveries.get(key) ?? []), delivery])
+    this.#lastDeliveries.set(item, delivery)
     stream.deliveries.add(delivery)
-    const bytes = workItem.encode({ ...item.message, token: delivery.token })
+    const { turn, activity } = item.message
+    const bytes = workItem.encode({
+      turn,
+      activity: activity && { ...activity, taskId },
+      token: delivery.token,
+    })
     stream.unsentBytes += bytes.length
     void stream.stream.send(bytes).then((isSent) => {
       const wasFull = stream.unsentBytes > maxUnsentBytes
@@ -196,10 +253,12 @@ export class WorkItems {
   }
 
   #forget(delivery: Delivery): void {
-    const { key } = delivery.item
+    const { key, item } = delivery
     const others = this.#deliveries.get(key)?.filter((one) => one !== delivery) ?? []
     if (others.length > 0) this.#deliveries.set(key, others)
     else this.#deliveries.delete(key)
     delivery.stream.deliveries.delete(delivery)
+    if (this.#lastDeliveries.get(item) === delivery) this.#lastDeliveries.delete(item)
+    if (!this.#wanted.has(item)) this.#release(item)
   }
 }

@@ -8,7 +8,10 @@ import { HandledRun } from '@settee/scheduler/internal/durable'
 import { LongLink } from '@settee/scheduler/internal/long-history'
 import { createLink, Worker } from '@settee/scheduler/internal/managed'
 import type { BlockHost } from '../block-host.ts'
+import type { WorkflowClient } from './client.ts'
 import { runAttempt, type RunOptions } from './engine.ts'
+import type { IgnoredFields } from './ignored-fields.ts'
+import { Retention } from './retention.ts'
 import { jobOfApp } from './stored.ts'
 import { WorkItems } from './work-items.ts'
 
@@ -20,13 +23,16 @@ const suspendTimeoutMs = 2000
 export class WorkflowWorker {
   readonly items: WorkItems
   readonly #runtime: BlockHost
-  readonly #warnings = new Set<string>()
+  readonly #client: WorkflowClient
+  readonly #ignored: IgnoredFields
   readonly #leaving = new Set<Promise<void>>()
   #leave: ((limitMs: number) => Promise<void>) | undefined
 
-  constructor(runtime: BlockHost) {
+  constructor(runtime: BlockHost, client: WorkflowClient, ignored: IgnoredFields) {
+    this.#client = client
+    this.#ignored = ignored
     this.#runtime = runtime
-    this.items = new WorkItems(runtime.ctx.clock, (hasWorkers) => {
+    this.items = new WorkItems(runtime.ctx.clock, runtime.config.workflows, (hasWorkers) => {
       if (!hasWorkers) this.#startLeaving(suspendTimeoutMs)
       // The worker's timers and sockets must not inherit the context of a request.
       else if (runtime.phase !== 'stopping') callWithContext({}, () => this.#join())
@@ -48,6 +54,8 @@ export class WorkflowWorker {
     const { ctx, config, appId } = this.#runtime
     const link = createLink(ctx)
     const worker = new Worker(ctx, link, maxActiveWorkflows)
+    const retention = new Retention(this.#runtime, this.#client, link)
+    retention.addTo(worker)
     const options: RunOptions = {
       appId,
       namespace: ctx.identity.namespace,
@@ -58,10 +66,8 @@ export class WorkflowWorker {
       turnTimeoutMs: config.limits.appTimeoutMs,
       maxMessageBytes: config.limits.maxBodyBytes,
       isLeaving: () => worker.isDraining,
-      warnOnce: (message) => {
-        if (!this.#warnings.has(message)) ctx.log.warn(message)
-        this.#warnings.add(message)
-      },
+      ignored: this.#ignored,
+      retention,
     }
     const { workerConcurrency: _concurrency, ...jobOptions } = jobLimits
     const name = jobOfApp(appId)

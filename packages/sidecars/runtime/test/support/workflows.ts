@@ -21,6 +21,9 @@ export const task = (id: number, name: string, input?: string): Action => ({
   task: { name, input },
 })
 export const done = (result?: string): Action => ({ completion: { status: 'COMPLETED', result } })
+export const failed = (type: string): Action => ({
+  completion: { status: 'FAILED', failure: { type, message: 'it broke', stack: 'app.py:7' } },
+})
 export const timer = (id: number, at: number): Action => ({
   id,
   timer: { fireAt: { seconds: Math.floor(at / 1000), nanos: (at % 1000) * 1e6 } },
@@ -54,7 +57,7 @@ export async function connectWorker(grpc: GrpcClient, returnsTokens = true) {
           `${taskHub}/CompleteWorkflowTask`,
           turnResponse.encode({ id, token, actions, ...rest }),
         )
-      return { past, news, at: started.at, answer }
+      return { past, news, at: started.at, propagated: turn!.propagated, answer }
     },
     async activity(this: void, id: string) {
       const { activity, token } = await take('activity', id)
@@ -63,7 +66,17 @@ export async function connectWorker(grpc: GrpcClient, returnsTokens = true) {
           `${taskHub}/CompleteActivityTask`,
           activityResponse.encode({ id, token, taskId: activity!.taskId, result }),
         )
-      return { ...activity!, answer }
+      const fail = (type: string) =>
+        grpc.unary(
+          `${taskHub}/CompleteActivityTask`,
+          activityResponse.encode({
+            id,
+            token,
+            taskId: activity!.taskId,
+            failure: { type, message: 'no' },
+          }),
+        )
+      return { ...activity!, answer, fail }
     },
     async disconnect(this: void) {
       stream.abort(new Error('the worker has gone'))

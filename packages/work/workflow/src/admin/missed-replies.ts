@@ -18,6 +18,8 @@ export async function findMissedReplies(
   parent: Firing,
 ): Promise<{ readonly replies: string[] } | { readonly unknownKey: string }> {
   const { history, signals } = await recordingsOf(instances).read(parent)
+  // It is retried only if it awaits no reply.
+  if (history.isExternal) return { replies: [] }
   const answeredTags = new Set(signals.map(({ reply }) => reply?.tag))
   const replies: string[] = []
   for (const operation of [...history.operations.values(), ...history.discarded.values()]) {

@@ -23,14 +23,25 @@ const needsStep: RetryPlan = { kind: 'refuse', reason: messageCatalog.format('wo
 
 export function planRetry(firing: Firing, history: History): RetryPlan {
   const retrying = isOpen(firing) ? findRetryingSteps(firing) : []
-  if (history.isExternal && retrying.length === 0)
-    return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRetry') }
+  if (history.isExternal && retrying.length === 0) return planExternal(firing, history)
   if (isOpen(firing)) return planForOpen(firing, history, retrying)
   if (firing.memory!.isTrimmed === true)
     return { kind: 'refuse', reason: messageCatalog.format('workflow.incomplete') }
   if (history.close?.how !== 'failed' || history.cancellation || isTerminated(firing))
     return needsStep
   return planContinuation(firing, history, findFailedOperation(history))
+}
+
+/** The external engine chooses the activities. It cannot start other firings again, or reply twice. */
+function planExternal(firing: Firing, history: History): RetryPlan {
+  const { finish, close, open, operations } = history
+  if (isOpen(firing) && problemOf(firing)?.awaitsNewCode) return { kind: 'wake' }
+  if (isOpen(firing) || finish?.status !== 'failed')
+    return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRetry') }
+  const needed = [...open, operations.get(close!.key ?? '')]
+  if (firing.memory!.parent !== undefined || needed.some((one) => one?.begin.target))
+    return { kind: 'refuse', reason: messageCatalog.format('workflow.externalRelatives') }
+  return { kind: 'continue', key: '', failedKey: '' }
 }
 
 function planForOpen(firing: Firing, history: History, retrying: readonly string[]): RetryPlan {

@@ -8,7 +8,8 @@
  */
 import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
-import { externalEntryKind, type externalMark, type ExternalEntry } from '../external/format.ts'
+import { externalEntryKind, type externalMark } from '../external/format.ts'
+import type { ExternalEntry, ExternalRetryEntry } from '../external/format.ts'
 
 export const historyFormat = 1
 
@@ -104,6 +105,7 @@ export type EntryData = { readonly value?: string | undefined } &
     | { readonly is: 'headerKeys' }
     | Begin
     | ExternalEntry
+    | ExternalRetryEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
     | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
     /** The value is a note that the running attempt has stored. */
@@ -165,12 +167,17 @@ export interface Signal {
 }
 
 // prettier-ignore
-export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | 'headerKeys'>, true> = {
+export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | 'daprRetry' | 'headerKeys'>, true> = {
   start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
   cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
 }
 
-const readableKinds = { ...entryKinds, [externalEntryKind]: true, headerKeys: true }
+const readableKinds = {
+  ...entryKinds,
+  [externalEntryKind]: true,
+  daprRetry: true,
+  headerKeys: true,
+}
 
 /** Writes an object as one line of JSON, followed by its `value`. */
 export function writeRecord(record: { readonly value?: string | undefined }): string {

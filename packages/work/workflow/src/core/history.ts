@@ -111,12 +111,23 @@ export class History {
         return this.#rewind(entry)
       case 'close':
         return this.#close(entry)
+      case 'daprRetry':
+        return this.#reopen(entry.keys)
       case 'headerKeys':
       case externalEntryKind:
         return undefined
       case 'finish':
         return (this.finish = entry)
     }
+  }
+
+  /** Discards the `close`, which is the last entry of the script, and the ends of these operations. */
+  #reopen(keys: readonly string[]): void {
+    this.script.pop()
+    this.close = undefined
+    this.finish = undefined
+    for (const key of keys) this.operations.get(key)!.end = undefined
+    for (const operation of this.operations.values()) if (!operation.end) this.open.add(operation)
   }
 
   #process({ signal, refusal, dismissed = [], releasesChildren }: EntryOf<'processed'>): void {

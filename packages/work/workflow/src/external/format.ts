@@ -25,12 +25,28 @@ export interface ExternalEntry {
   readonly version?: { readonly name?: string | undefined; readonly patches: readonly string[] }
 }
 
+/**
+ * An operator has retried the failed workflow, and the activities `keys` run again. It is a kind of
+ * its own so that workers of 0.3.0 refuse the history. @format
+ */
+export interface ExternalRetryEntry {
+  readonly is: 'daprRetry'
+  readonly keys: readonly string[]
+  readonly signal: number
+}
+
 export const externalMessages = {
   'workflow.externalNoRewind': {
     text: 'a Dapr workflow cannot run again from a step that has ended',
   },
   'workflow.externalRetry': {
-    text: 'in a Dapr workflow, only an activity that has run for an hour without a result can be retried',
+    text: 'unless a Dapr workflow has failed or waits after a mistake, only an activity that has run for an hour without a result can be retried',
+    former: [
+      'in a Dapr workflow, only an activity that has run for an hour without a result can be retried',
+    ],
+  },
+  'workflow.externalRelatives': {
+    text: 'a Dapr workflow cannot be retried if it has a parent, or has failed at a child or in another application; start it again',
   },
 } as const
 
