@@ -279,7 +279,12 @@ describe('harms of size', () => {
       assert.deepEqual(did, [])
       await fixture.act(workflow, { order: 'skip', key, value: key })
     }
-    assert.match(await fixture.ending(workflow), /^compensated: .*limit of 20 operations/)
+    await until(async () =>
+      /limit of 20 operations/.test((await fixture.problemOf(workflow)).sentence),
+    )
+    assert.equal(did.length, 1)
+    await fixture.act(workflow, { order: 'cancel', value: 'too long' })
+    assert.equal(await fixture.ending(workflow), 'cancelled: too long')
     assert.deepEqual(did, [
       ['huge#1', 'big#1', 10],
       ['undo', 'held'],

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { SetteeError } from '@settee/kit'
-import { transactions, type Step, type Tx } from '../src/index.ts'
+import { createApp, fromContext, schedule, transactions, type Step, type Tx } from '../src/index.ts'
+import { testApp } from '../src/testing.ts'
 import { startStepTest, stepKinds, type StepKind } from './support/step-kinds.ts'
 
 async function open(kind: StepKind, run: (step: Step, tx: Tx) => unknown) {
@@ -101,6 +102,24 @@ function testLoops(kind: StepKind): void {
 }
 
 for (const kind of stepKinds) {
+  test(`a ${kind.name} warns once at start unless it has a policy`, async (t) => {
+    const { module } = kind.define({ run() {} })
+    for (const stepDefaults of [undefined, { maxAttempts: 3 }]) {
+      const warnings: unknown[] = []
+      const spy = fromContext((ctx) => {
+        t.mock.method(ctx.log, 'warn', (message: unknown) => warnings.push(message))
+        return () => {}
+      })
+      const tested = await testApp(
+        createApp({ name: 'bank', stepDefaults }).use([schedule('spy', {}, spy), module]),
+      )
+      await tested.stop()
+      assert.equal(
+        warnings.filter((one) => /retryForMs/.test(String(one))).length,
+        stepDefaults ? 0 : 1,
+      )
+    }
+  })
   suite(`a step of a ${kind.name}`, () => testOutages(kind))
   suite(`a repeated step of a ${kind.name}`, () => testLoops(kind))
 }

@@ -3,17 +3,26 @@
 /**
  * What a result is after Settee has stored it. Plain data, Date, Map, Set, bigint and bytes keep
  * their types. A value with `toJSON` becomes the result of that method. Any other instance of a
- * class keeps its fields and the values of its getters, and loses its methods.
+ * class keeps its fields and the values of its getters, and loses its methods. A promise is awaited.
  */
-export type Stored<Value> =
-  1 extends FormIndex<Awaited<Value>> ? Forms<Value>[FormIndex<Awaited<Value>>] : Value
+export type Stored<Value> = Value extends null | undefined
+  ? Value
+  : Value extends object & { then(onfulfilled: infer Callback, ...rest: infer _): Any }
+    ? Callback extends (value: infer Settled, ...rest: infer _) => Any
+      ? Stored<Settled>
+      : never
+    : Copy<Value>
 
-type Forms<Value> = { 0: Value } & { [index: number]: Data<Awaited<Value>> }
+// `Stored` has the conditions of `Awaited`, so that generic code can use it as that type.
+// oxlint-disable-next-line typescript/no-explicit-any
+type Any = any
+
+type Copy<Value> = 1 extends FormIndex<Value> ? Forms<Value>[FormIndex<Value>] : Value
+type Forms<Value> = { 0: Value } & { [index: number]: Data<Value> }
 
 // While `Value` is a type parameter, the compiler ignores a branch of type `any`, and assumes the
 // index 0. So generic code can use a `Stored<T>` as a `T`.
-// oxlint-disable-next-line typescript/no-explicit-any
-type FormIndex<Value> = [Value] extends [MethodsForbidden<Value>] ? 0 : any
+type FormIndex<Value> = [Value] extends [MethodsForbidden<Value>] ? 0 : Any
 
 type Kept = string | number | boolean | bigint | null | undefined | void | Date | Uint8Array
 type Method = (...parameters: never) => unknown

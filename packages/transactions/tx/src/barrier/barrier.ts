@@ -61,15 +61,12 @@ export interface Barrier<
     | { readonly sql: string; readonly values?: readonly unknown[] | undefined },
 > {
   /** In a step of a workflow, a barrier on SQL does the same as {@link Barrier.result}. */
-  <Result>(
-    step: WorkflowStepKey,
-    work: (connection: Connection) => Result,
-  ): Promise<Awaited<Stored<Result>>>
+  <Result>(step: WorkflowStepKey, work: (connection: Connection) => Result): Promise<Stored<Result>>
   <Result>(
     step: WorkflowStepKey,
     name: string,
     work: (connection: Connection) => Result,
-  ): Promise<Awaited<Stored<Result>>>
+  ): Promise<Stored<Result>>
   /**
    * Runs `work` in a local transaction, unless a transaction with this key has already committed.
    * Only the changes that `work` makes through its connection happen once, and `work` must not end
@@ -98,15 +95,12 @@ export interface Barrier<
    * @throws also SETTEE_TX_BARRIER_NO_RESULT; SETTEE_TX_BAD_OPTION in a compensation or in Redis.
    */
   readonly result: {
-    <Result>(
-      step: StepKey,
-      work: (connection: Connection) => Result,
-    ): Promise<Awaited<Stored<Result>>>
+    <Result>(step: StepKey, work: (connection: Connection) => Result): Promise<Stored<Result>>
     <Result>(
       step: StepKey,
       name: string,
       work: (connection: Connection) => Result,
-    ): Promise<Awaited<Stored<Result>>>
+    ): Promise<Stored<Result>>
   }
   /**
    * Deletes old records, 1,000 per transaction. Nothing else deletes them. Work whose record is

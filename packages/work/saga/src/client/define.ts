@@ -54,7 +54,7 @@ export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
    * unknown. In that case, `result` is undefined.
    */
   readonly compensate?: (
-    seen: Seen & { readonly result: Awaited<Stored<Result>> | undefined },
+    seen: Seen & { readonly result: Stored<Result> | undefined },
     step: Step<Uses>,
   ) => unknown
   /**
@@ -146,7 +146,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   step<Name extends string, Result>(
     name: Name,
     options: StepOptions<Seen<Input, Results>, Uses, Result>,
-  ): Steps<Input, With<Results, Name, Awaited<Stored<Result>>>, Uses> {
+  ): Steps<Input, With<Results, Name, Stored<Result>>, Uses> {
     const task = buildTask(name, options as unknown as AnyStep, this.#defaults)
     return this.#add({ ...task, reads: readsOf(task.run, namesOf(this.graph)), writes: [name] })
   }

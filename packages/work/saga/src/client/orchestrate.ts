@@ -56,13 +56,15 @@ export function orchestrate(
       )
     const { clock, random, tracer } = ctx
     const holder = workerHolderOf(ctx)
+    const stepDefaults = stepDefaultsOf(ctx)
+    if (failsByDefault(graph, stepDefaults)) warnAboutDefaultPolicy(ctx, 'saga', graph.name)
     const runnerOptions: RunnerOptions = {
       clock,
       random,
       tracer,
       graph,
       uses: usesOf(ctx),
-      stepDefaults: stepDefaultsOf(ctx),
+      stepDefaults,
       api: linkOf(ctx),
       // Only a saga with a slow step loads this.
       link: limitListens(async () =>
@@ -96,7 +98,6 @@ export function orchestrate(
     allowEagerStarts(ctx, jobNameOf(graph))
     for (const { message, rule, position } of checkSaga(graph))
       ctx.log.warn(message, { saga: graph.name, rule, position })
-    if (failsByDefault(graph, stepDefaultsOf(ctx))) warnAboutDefaultPolicy(ctx, 'saga', graph.name)
   }
   return {
     ...job,

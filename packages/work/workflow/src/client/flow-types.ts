@@ -50,8 +50,8 @@ export interface Flow<Uses = undefined> {
   readonly step: <Result>(
     name: string,
     run: (step: WorkflowStep<Uses>) => Result,
-    options?: FlowStepOptions<Awaited<Stored<Result>>, Uses>,
-  ) => Promise<Awaited<Stored<Result>>>
+    options?: FlowStepOptions<Stored<Result>, Uses>,
+  ) => Promise<Stored<Result>>
   /** Waits without occupying a worker. */
   readonly sleep: (durationMs: number) => Promise<void>
   /** Waits until a time of the control plane's clock. A string must be ISO 8601 with an offset. */
