@@ -214,6 +214,8 @@ export type BulkResult = ShownBy<typeof BulkResult>
 
 const bulkActions = ['signal', 'cancel', 'terminate', 'retry', 'dismiss'] as const
 const maxBulkCount = 500
+/** Keeps each request short, also if its workflows are read from the archive. */
+export const workflowsPerRequest = 100
 
 const { text, flag, whole, dryRun } = requestFields
 const maxBodyBytes = 2 ** 24

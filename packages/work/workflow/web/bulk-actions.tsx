@@ -2,7 +2,7 @@
 import { ReasonDialog, useMessages } from '@settee/console/internal/web'
 import { createSignalId, type ListFilter } from '@settee/durable/internal/web'
 import { useRef, useState, type ReactNode } from 'react'
-import type { BulkResult, WorkflowView } from '../src/api.ts'
+import { workflowsPerRequest, type BulkResult, type WorkflowView } from '../src/api.ts'
 import { countOutcomes } from '../src/bulk-outcomes.ts'
 import { linkToWorkflow, workflows } from './api.ts'
 import { EventFields, TextField } from './fields.tsx'
@@ -17,8 +17,6 @@ interface BulkProps {
 
 type Items = BulkResult['items']
 
-/** Keeps each request short, also if its workflows are read from the archive. */
-const workflowsPerRequest = 100
 const actions = ['retry', 'signal', 'cancel', 'dismiss', 'terminate'] as const
 const inclusions = ['includeRefused', 'includeChildren'] as const
 const maxShownRefusals = 10

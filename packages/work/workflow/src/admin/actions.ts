@@ -45,6 +45,8 @@ export interface Action {
   readonly signalId: string
   /** How long to wait until a worker applies or refuses the action. */
   readonly waitMs: number
+  /** The latest run, if the caller has just found it. A search in the archive is slow. */
+  readonly found?: Firing | undefined
 }
 
 type Request = Pick<Signal, 'event' | 'order' | 'key' | 'value' | 'isRepeat' | 'failedKey'>
@@ -105,7 +107,7 @@ export async function cancelWorkflow(
 export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
   const { monitor, recordings, signalId } = action
   const { writer } = monitor.scheduler
-  const found = await recordings.find(action)
+  const found = action.found ?? (await recordings.find(action))
   if (hasSignal(found, signalId)) return 'waiting'
   if (isErased(found)) throw refusalError(messageCatalog.format('workflow.erased'))
   if (found.phase === 'dead' && step === '') {

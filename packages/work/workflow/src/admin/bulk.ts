@@ -52,7 +52,7 @@ export const applyService = defineService(
       if (!options.includeRefused && history.close?.how === 'failed' && hasRefused(history))
         return 'omitted.refusal'
     }
-    return dryRun ? 'selected' : prepareAction(options, why)(action)
+    return dryRun ? 'selected' : prepareAction(options, why)({ ...action, found: firing })
   },
 )
 

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { cliError, print, printJson, usageError } from '@settee/boot/internal/cli'
 import type { CommandContext, Fields } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
-import { workflowApi, type BulkResult } from '../api.ts'
+import { workflowApi, workflowsPerRequest, type BulkResult } from '../api.ts'
 import { countOutcomes } from '../bulk-outcomes.ts'
 import { renderBulkItems } from './render.ts'
 
@@ -22,6 +22,8 @@ export async function runBulk({ requests, client, isJson }: CommandContext): Pro
   if (requests.length > 1) throw usageError('give one action, and any ids with --ids ID,ID')
   // With one id for all pages, a workflow that appears on two pages gets the action once.
   const request: Record<string, unknown> = { signalId: randomUUID(), ...requests[0] }
+  if (request['action'] === 'retry')
+    request['limit'] = Math.min(Number(request['limit'] ?? Infinity), workflowsPerRequest)
   const items: BulkResult['items'][number][] = []
   do {
     const page = await client.call(workflowApi.methods.bulk, request)
