@@ -21,6 +21,7 @@ type Item = BulkResult['items'][number]
 interface Target extends Pick<Item, 'workflow' | 'id'> {
   /** The ended run that was selected. */
   readonly endedRun?: number | undefined
+  readonly isArchived?: boolean | undefined
 }
 
 interface TargetRequest extends Pick<ApiCall, 'by' | 'why'> {
@@ -28,7 +29,8 @@ interface TargetRequest extends Pick<ApiCall, 'by' | 'why'> {
   readonly options: Omit<BulkRequest, 'ids'> & { readonly signalId: string }
 }
 
-const batchSize = 25
+/** Concurrent searches in the archive use up each other's time limit. */
+const batchSizes = { live: 25, archived: 4 }
 const maxDescribedIds = 50
 
 export const applyService = defineService(
@@ -76,6 +78,7 @@ export async function applyToMany(
     }
   }
   const items: Item[] = []
+  const batchSize = targets.some((one) => one.isArchived) ? batchSizes.archived : batchSizes.live
   for (let i = 0; i < targets.length; i += batchSize)
     items.push(...(await Promise.all(targets.slice(i, i + batchSize).map(applyTo))))
   const ids = items.filter(isApplied).map(({ id }) => id)
@@ -129,6 +132,7 @@ async function selectTargets(
   const targets = items.map((view) => ({
     workflow: view.workflow,
     id: view.id,
+    isArchived: view.isArchived,
     endedRun: view.endedAt === null ? undefined : view.run,
   }))
   return { targets, next }
