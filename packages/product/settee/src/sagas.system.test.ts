@@ -187,7 +187,7 @@ it('a job starts a saga, and so does a transaction if it commits', async () => {
   assert.deepEqual(did.toSorted(), ['commit', 'job'])
 })
 
-it('a step cannot pass one barrier twice, and its work is undone if a later pass is refused', async () => {
+it('a step that passes one barrier twice waits, and its work is undone if a later pass is refused', async () => {
   const did: string[] = []
   const once = barrier(new DatabaseSync(':memory:'))
   const other = barrier(new DatabaseSync(':memory:'))
@@ -204,9 +204,18 @@ it('a step cannot pass one barrier twice, and its work is undone if a later pass
   for (const isSame of [true, false]) {
     const { id } = await test.start(buy, isSame)
     await test.advance(1000)
+    if (isSame) {
+      const { address } = test.controlPlane.listeners.find(({ name }) => name === 'http')!
+      assert.match(
+        await (await fetch(`${address}/api/v1/saga/sagas/buy/${id}`)).text(),
+        /one barrier twice/,
+      )
+      assert.deepEqual(did, ['debit'])
+      await Promise.all([test.cancel(buy, id), test.advance(1000)])
+    }
     ends.push(await test.result(buy, id).then(() => 'succeeded', String))
   }
-  assert.match(ends.join(), /compensated.*one barrier twice.*compensated.*sold out/)
+  assert.match(ends.join(), /compensated.*cancelled.*compensated.*sold out/)
   assert.deepEqual(did, ['debit', 'refund', 'debit', 'refund'])
 })
 
