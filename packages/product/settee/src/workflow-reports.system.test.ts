@@ -1,157 +1,169 @@
-// covers: workflow saga
-/** Tests that failures, stuck runs and left-out times reach operators, and how they end. */
+// covers: workflow scheduler
+/** Tries on Settee what users of other workflow engines have reported as bugs. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { ReportView } from '@settee/durable/internal/api'
-import { openWorkflows } from '../test/support/workflow-commands.ts'
-import { createApp, defineSaga, defineWorkflow, orchestrate, refuse, sagas } from './index.ts'
+import { until } from '@settee/test-support/until'
+import { createLatch, day, fail, id, WorkflowFixture } from '../test/support/workflow-fixture.ts'
+import { defineWorkflow, refuse, workflowEvent, type Flow } from './index.ts'
 
-type Test = Awaited<ReturnType<typeof openWorkflows>>
+const fixture = WorkflowFixture.share()
+const go = workflowEvent<unknown>('go')
+const oops = fail(new TypeError('oops'))
 
-const hourMs = 3_600_000
-const once = { maxAttempts: 1 }
-const quiet = ['--log.level=error']
-
-async function listReports({ ask }: Test, noun = 'workflow'): Promise<string[]> {
-  const groups = await ask<ReportView[]>(`${noun} reports`)
-  return groups.map(({ kind, count, ids }) => `${kind} ${count} ${ids.toSorted().join()}`)
+const strayBranches: Record<string, (flow: Flow<unknown>) => Promise<unknown>> = {
+  'at-once': async () => oops(),
+  'after-a-step': async (flow) => {
+    // An awaited value that is not a promise must not count as an `await` of the branch.
+    await ((await flow.step('check', () => 1)) as unknown)
+    oops()
+  },
+  'in-catch': async (flow) => await flow.step('check', fail(refuse('no'))).catch(oops),
+  'in-then': (flow) => flow.step('check', () => 1).then(oops),
+  'in-a-combinator': (flow) =>
+    Promise.all([flow.step('check', () => 1).then(oops), flow.sleep(day)]),
 }
 
-function charge(id: string): never {
-  throw id === 'declined' ? refuse('no money') : new Error(`no answer for ${id}`)
+// temporalio/sdk-typescript#1039
+for (const [name, branch] of Object.entries(strayBranches)) {
+  it(`a bug in a branch that nothing awaits is an incident of that workflow: ${name}`, async (t) => {
+    const define = (run: typeof branch) =>
+      defineWorkflow(`stray-${name}`, async (flow) => {
+        void run(flow)
+        await flow.waitFor(go)
+        return flow.step('pay', () => 'paid')
+      })
+    const workflow = define(branch)
+    const stop = await fixture.start(t, workflow)
+    const { kind, sentence } = await fixture.problemOf(workflow)
+    assert.equal(kind, 'bug')
+    assert.match(sentence, /does not await was rejected.*oops/)
+    if (name !== 'after-a-step') return
+    await stop()
+    await fixture.client.signal(workflow, id, go, undefined)
+    await fixture.deploy(t, [define((flow) => flow.step('check', () => 1))])
+    assert.equal(await fixture.result(workflow), 'paid')
+  })
 }
 
-it('failures with one cause are one incident, until each is retried or dismissed', async () => {
-  let isDown = true
-  const pay = defineWorkflow('pay', (flow, id: string) =>
-    flow.step('charge', () => isDown && charge(id), once),
-  )
-  await using test = await openWorkflows(orchestrate(pay))
-  for (const id of ['a', 'b', 'c', 'd', 'declined']) {
-    await test.start(pay, id, { id })
-    await test.advance(500)
-  }
-  assert.deepEqual(await listReports(test), ['failed 4 a,b,c,d'])
-  assert.match((await test.incidents()).join('\n'), /^failed: .*"a" \(\+3\).*no answer for a.*$/)
-  assert.deepEqual(Object.keys(await test.status(pay, 'a')), ['status', 'reason'])
-  assert.match(await test.workflow('definitions'), / failed=5$/)
-
-  await test.workflow('erase pay a')
-  assert.doesNotMatch(await test.workflow('reports'), /no answer for a/)
-  await test.workflow('retry pay b --step charge')
-  assert.deepEqual(await listReports(test), ['failed 4 a,b,c,d'])
-  isDown = false
-  await test.workflow('retry pay b --step charge')
-  assert.equal((await test.show('pay c')).isReported, true)
-  await test.workflow('dismiss pay c')
-  assert.deepEqual(await listReports(test), ['failed 2 a,d'])
-  await assert.rejects(test.workflow('dismiss-reports pay@1'), /without a version/)
-  assert.equal(await test.workflow('dismiss-reports pay'), 'Dismissed 2 reports.')
-  assert.deepEqual(await test.incidents(), [])
+it('a branch may throw if it is awaited, and a refusal may be awaited later but not never', async (t) => {
+  const workflow = defineWorkflow('late', async (flow, isAwaited: boolean) => {
+    const throwAfterStep = async (error: Error) => {
+      await flow.step('check', () => {})
+      throw error
+    }
+    const caught = [
+      throwAfterStep(new TypeError('caught')).catch(() => 1),
+      Promise.allSettled([throwAfterStep(new TypeError('settled')), (async () => oops())()]),
+      Promise.race([throwAfterStep(new TypeError('lost')), Promise.resolve()]),
+      flow.sleep(0).then(oops).catch(String),
+    ]
+    const refused = throwAfterStep(refuse('over the limit'))
+    await Promise.all([...caught, flow.sleep(1000)])
+    return isAwaited ? refused.catch((error: Error) => error.message) : 'paid'
+  })
+  await fixture.start(t, workflow, { input: false })
+  await fixture.client.start(workflow, true, { id: 'awaited' })
+  assert.equal(await fixture.result(workflow, 'awaited'), 'over the limit')
+  assert.match((await fixture.problemOf(workflow)).sentence, /does not await.*over the limit/)
 })
 
-it('an ignored error is reported after a success, after continueAsNew, and while running', async () => {
-  const ship = defineWorkflow('ship', async (flow, mode: string): Promise<void> => {
-    if (mode === 'next') return
-    void flow.step('charge', () => charge(mode), once)
-    await flow.sleep(mode === 'runs' ? 9 * hourMs : 1000)
-    if (mode === 'continues') await flow.continueAsNew('next')
+it('a request outside a step that fails later does not end the process', async (t) => {
+  const rejecters: ((error: Error) => void)[] = []
+  const workflow = defineWorkflow('careless', async (flow) => {
+    void (async () => await new Promise((_, reject) => rejecters.push(reject)))()
+    return flow.waitFor(go)
   })
-  await using test = await openWorkflows(orchestrate(ship))
-  for (const id of ['ends', 'continues', 'runs']) await test.start(ship, id, { id })
-  await test.advance(3000)
-  assert.deepEqual(await listReports(test), ['unreadError 2 continues,ends'])
-  const { status, problem } = await test.status(ship, 'ends')
-  assert.deepEqual([status, problem], ['succeeded', (await test.show('ship ends')).why])
-  await test.workflow('dismiss-reports ship')
-  await test.jump(2 * hourMs)
-  assert.match((await test.incidents()).join(), /^unnoticed: .*"runs"/)
-  await test.workflow('dismiss ship runs')
-  assert.deepEqual(await test.incidents(), [])
+  await fixture.start(t, workflow)
+  await fixture.suspendedAt(workflow, 'waitFor(go)#1')
+  for (const reject of rejecters) reject(new Error('connection refused'))
+  await fixture.client.signal(workflow, id, go, 'done')
+  assert.equal(await fixture.result(workflow), 'done')
 })
 
-it('a saga with an unknown outcome is reported although it was compensated', async () => {
-  const pay = defineSaga<string>('pay').step('charge', {
-    run: ({ input }) => charge(input),
-    compensate() {},
-    ...once,
-  })
-  await using test = await openWorkflows(orchestrate(pay))
-  for (const id of ['a', 'b', 'declined']) await sagas(test.app.context).start(pay, id, { id })
-  await test.advance(1000)
-  assert.deepEqual(await listReports(test, 'saga'), ['failed 2 a,b'])
-  await test.ask('saga dismiss pay a')
-  assert.match((await test.incidents()).join(), /^failed: saga "pay" with id "b" has failed/)
-  assert.deepEqual(await test.ask('saga dismiss-reports pay --id b'), { count: 1 })
-  assert.deepEqual(await test.incidents(), [])
+// temporalio/temporal#3977
+it('a parent learns of a child that is terminated before it has run', async (t) => {
+  const child = defineWorkflow('undeployed', async () => {})
+  const parent = defineWorkflow('waiting', (flow) => flow.child(child, undefined, { id }))
+  await fixture.start(t, parent)
+  await fixture.suspendedAt(parent, 'child(undeployed)#1')
+  const { job, id: firing } = await fixture.firingOf(child)
+  await fixture.scheduler.writer.submit('cancel', { job: job.name, firing, isDeadOnly: false })
+  assert.match(await fixture.ending(parent), /^failed: .*"undeployed".*ended as terminated/)
 })
 
-it('stuck workflows back off, and resume when new code starts beside the old', async () => {
-  let runCount = 0
-  const faulty = defineWorkflow('pay', async (_flow, id: string) => {
-    if (id === 'a') runCount++
-    throw id === 'a' ? new TypeError('a bug') : new RangeError('another bug')
-  })
-  await using test = await openWorkflows(orchestrate(faulty))
-  const ids = ['a', 'b', 'c', 'd', 'e', 'f']
-  for (const id of ids) await test.start(faulty, id, { id })
-  await test.advance(120_000)
-  assert.ok(runCount > 3 && runCount < 12, `${runCount} runs`)
-  assert.equal((await test.incidents()).length, 2)
-  const fixed = defineWorkflow('pay', async () => {})
-  await test.add(createApp({ name: 'bank' }).use(orchestrate(fixed)), quiet)
-  await test.advance(2000)
-  for (const id of ids) assert.equal((await test.status(fixed, id)).status, 'succeeded')
+// temporalio/sdk-php#113
+it('a parent fails if a workflow that has ended has the id of its child', async (t) => {
+  const child = defineWorkflow('once', async () => 'done')
+  const parent = defineWorkflow('twice', (flow) => flow.child(child, undefined, { id }))
+  await fixture.start(t, parent, { others: [child] })
+  assert.equal(await fixture.result(parent), 'done')
+  await fixture.client.start(parent, undefined, { id: 'second' })
+  assert.match(await fixture.ending(parent, 'second'), /^failed: .*exists already/)
 })
 
-/** Opens an hourly schedule one minute before `first`. */
-async function openSchedule(durationMs: number, options: object) {
-  const events: string[] = []
-  const closing = defineWorkflow('closing', async (flow, at: Date) => {
-    const hour = (at.getTime() - first) / hourMs
-    await flow.step('begin', () => events.push(`begin ${hour}`))
-    await flow.sleep(durationMs)
-    await flow.step('end', () => events.push(`end ${hour}`))
+// Azure/durabletask#285
+it('a new generation has its own timers and children', async (t) => {
+  const child = defineWorkflow('round', async (_, round: number) => round)
+  const workflow = defineWorkflow('rounds', async (flow, round: number): Promise<number[]> => {
+    const result = await flow.child(child, round)
+    if (round === 0) {
+      void flow.sleep(500)
+      return flow.continueAsNew(1)
+    }
+    const startedAt = flow.now()
+    await flow.sleep(2000)
+    await flow.sleepUntil(startedAt)
+    return [result, Number(flow.now()) - Number(startedAt)]
   })
-  const test = await openWorkflows()
-  const first = (Math.ceil(test.clock.now() / hourMs) + 1) * hourMs
-  await test.jump(first - 60_000 - test.clock.now())
-  const schedule = { cron: '0 * * * *', input: (at: Date) => at, ...options }
-  await test.add(createApp({ name: 'books' }).use(orchestrate(closing, { schedule })), quiet)
-  await test.advance(3000)
-  const idOf = (hour: number) => `scheduled-${new Date(first + hour * hourMs).toISOString()}`
-  return { ...test, events, idOf }
-}
-
-it('owed times run one after the other, and those beyond the window are reported', async () => {
-  await using test = await openSchedule(35_000, { catchUp: 'all', catchUpWindowMs: 3 * hourMs })
-  await test.ask('job pause workflow-schedule:closing')
-  await test.jump(4.5 * hourMs)
-  await test.ask('job resume workflow-schedule:closing --catch-up')
-  await test.advance(115_000)
-  assert.equal(test.events.join(), 'begin 2,end 2,begin 3,end 3,begin 4,end 4')
-  assert.deepEqual(await listReports(test), [`missedTime 2 ${test.idOf(0)}`])
+  await fixture.start(t, workflow, { input: 0, others: [child] })
+  const [result, sleptMs] = await fixture.result(workflow)
+  assert.ok(result === 1 && sleptMs! >= 2000, `${result} after ${sleptMs} ms`)
 })
 
-for (const catchUp of ['last', 'all', 'none'])
-  it(`a punctual time that overlaps is skipped, with catchUp ${catchUp}`, async () => {
-    await using test = await openSchedule(1.5 * hourMs, { catchUp })
-    await test.jump(58_000)
-    await test.jump(hourMs)
-    assert.deepEqual(test.events, ['begin 0'])
-    assert.deepEqual(
-      await listReports(test),
-      catchUp === 'none' ? [] : [`missedTime 1 ${test.idOf(1)}`],
-    )
+// inngest/inngest#4897
+it('the loser of a race of steps runs once, while the winner goes on', async (t) => {
+  const [did, slow] = [[] as string[], createLatch()]
+  const workflow = defineWorkflow('race', async (flow) => {
+    const loser = flow.step('c', () => (did.push('c'), slow.run()))
+    await Promise.race([flow.step('a', () => void did.push('a')), loser])
+    await flow.step('b', () => void did.push('b'))
+    await loser
   })
+  await fixture.start(t, workflow)
+  await until(() => did.includes('b'), { intervalMs: 0 })
+  slow.release()
+  await fixture.result(workflow)
+  assert.deepEqual(did, ['c', 'a', 'b'])
+})
 
-it('a scheduled start that keeps failing is an incident until it succeeds', async () => {
-  let isBroken = true
-  await using test = await openSchedule(1, { input: (at: Date) => (isBroken ? charge('x') : at) })
-  await test.jump(58_000)
-  await test.advance(20_000)
-  assert.match((await test.incidents()).join(), /^missedTime: .*no answer for x/)
-  isBroken = false
-  await test.advance(25_000)
-  assert.deepEqual([test.events, await test.incidents()], [['begin 0', 'end 0'], []])
+// temporalio/temporal#11968
+it('a signalWithStart that is repeated after the end starts nothing', async (t) => {
+  const pay = t.mock.fn(() => {})
+  const workflow = defineWorkflow('repeat', async (flow) => {
+    await flow.waitFor(go)
+    await flow.step('pay', pay)
+  })
+  await fixture.deploy(t, [workflow])
+  const send = () => fixture.client.signalWithStart(workflow, id, go, 1, { signalId: 's' })
+  assert.deepEqual(await send(), { hasStarted: true })
+  await fixture.result(workflow)
+  assert.deepEqual(await send(), { hasStarted: false })
+  assert.equal(pay.mock.callCount(), 1)
+})
+
+// dbos-inc/dbos-transact-ts#1186 and #1200
+it('a sleep of a year ends on time, and does not delay the stop of its worker', async (t) => {
+  const workflow = defineWorkflow('year', async (flow) => {
+    const startedAt = flow.now()
+    await flow.sleep(365 * day)
+    return Math.floor((Number(flow.now()) - Number(startedAt)) / day)
+  })
+  const stop = await fixture.start(t, workflow)
+  await fixture.suspendedAt(workflow, 'sleep()#1')
+  await stop()
+  await fixture.deploy(t, [workflow])
+  await fixture.test.jump(364 * day)
+  assert.equal((await fixture.client.status(workflow, id)).status, 'running')
+  await fixture.test.jump(2 * day)
+  assert.equal(await fixture.result(workflow), 365)
 })
