@@ -215,7 +215,7 @@ export type BulkResult = ShownBy<typeof BulkResult>
 const bulkActions = ['signal', 'cancel', 'terminate', 'retry', 'dismiss'] as const
 const maxBulkCount = 500
 /** Keeps each request short, also if its workflows are read from the archive. */
-export const workflowsPerRequest = 100
+export const workflowsPerRequest = 25
 
 const { text, flag, whole, dryRun } = requestFields
 const maxBodyBytes = 2 ** 24
