@@ -8,7 +8,7 @@ const resource = /^kind: Saga$/m
 const lastingPolicy = /stepDefaults(?::| =) \{[^}]*(?:retryForMs|whenExhausted: 'wait')/
 
 function outlastsOutages(code: string): boolean {
-  if (resource.test(code)) return /maxAttempts: 100|retryFor/.test(code)
+  if (resource.test(code)) return code.includes('retryFor')
   if (!lastingPolicy.test(code)) return false
   if (/createApp\(\{[^)]*stepDefaults/.test(code)) return true
   const [, ...definitions] = code.split(definition)

@@ -122,6 +122,21 @@ test('sagas of routes', async (t) => {
     assert.deepEqual([pathsOf('old'), pathsOf('new')], ['/debit /wire', '/debit'])
   })
 
+  await t.test('stepDefaults let a step outlast more than three failures', async () => {
+    await accounts.running.stop()
+    accounts = await startAccounts({
+      version: 2,
+      stepDefaults: { retryFor: 'forever' },
+      steps: [debit],
+    })
+    statuses = { '/debit': [503, 503, 503, 503] }
+    await start('outage')
+    assert.deepEqual(
+      [JSON.parse(await finish('outage')).status, callsOf('outage').length],
+      ['succeeded', 5],
+    )
+  })
+
   await t.test('an invalid Saga is refused with its file', async () => {
     for (const [spec, message] of [
       [{ steps: [{ ...debit, refusal: [409] }] }, /spec.steps.0.refusal is unknown/],

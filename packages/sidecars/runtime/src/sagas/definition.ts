@@ -1,10 +1,11 @@
 /** Turns one version of a `Saga` resource into a saga whose steps call routes. */
+import type { StepDefaults } from '@settee/durable/internal'
 import { isFields } from '@settee/kit/internal'
 import { defineSaga, refuse, type Saga, type Step, type Steps } from '@settee/saga/internal'
 import { asJsonText } from '../protocol/json.ts'
 import { barrierHeaders } from '../transactions/barrier-headers.ts'
 import { describeResponse, isSuccess, type CallRoute } from '../transactions/route-call.ts'
-import type { StepSpec, VersionSpec } from './resource.ts'
+import type { RetrySpec, StepSpec, VersionSpec } from './resource.ts'
 
 /**
  * The input and the results are stored as text, so that their numbers keep their digits.
@@ -19,11 +20,15 @@ export type RouteSaga = Saga<StoredJson, Values>
 
 /** @throws SETTEE_SAGA_BAD_OPTION. */
 export function defineRouteSaga(name: string, spec: VersionSpec, callRoute: CallRoute): RouteSaga {
-  const { version, timeout } = spec
-  const options = { version, ...(timeout !== undefined && { timeoutMs: timeout }) }
+  const { version, timeout, stepDefaults } = spec
+  const options = {
+    version,
+    ...(timeout !== undefined && { timeoutMs: timeout }),
+    ...(stepDefaults && { stepDefaults: retryOptionsOf(stepDefaults) }),
+  }
   let saga = defineSaga(name, options) as unknown as Steps<StoredJson, Values, undefined>
   for (const [index, stepSpec] of spec.steps.entries()) {
-    const { app, route, compensate, refusals, kind, money, maxAttempts, backoff } = stepSpec
+    const { app, route, compensate, refusals, kind, money } = stepSpec
     const names = spec.steps.slice(0, index + 1).map((one) => one.name)
     const call = (path: string, values: Values, step: Step) =>
       callRoute({ app, route: path, ...buildRequest(name, stepSpec, names, values, step) })
@@ -42,12 +47,25 @@ export function defineRouteSaga(name: string, spec: VersionSpec, callRoute: Call
       }),
       ...(kind && { kind }),
       ...(money && { money }),
-      ...(maxAttempts !== undefined && { maxAttempts }),
-      ...(backoff && { backoff: { minMs: backoff.min, maxMs: backoff.max } }),
+      ...retryOptionsOf(stepSpec),
       ...(stepSpec.timeout !== undefined && { timeoutMs: stepSpec.timeout }),
     })
   }
   return saga
+}
+
+function retryOptionsOf({
+  maxAttempts,
+  retryFor,
+  whenExhausted,
+  backoff,
+}: RetrySpec): StepDefaults {
+  return {
+    ...(maxAttempts !== undefined && { maxAttempts }),
+    ...(backoff && { backoff: { minMs: backoff.min, maxMs: backoff.max } }),
+    ...(retryFor !== undefined && { retryForMs: retryFor === 'forever' ? Infinity : retryFor }),
+    ...(whenExhausted && { whenExhausted }),
+  }
 }
 
 function buildRequest(

@@ -19,6 +19,15 @@ const duration = v.pipe(
   }),
 )
 
+const retryPolicy = v.strictObject({
+  maxAttempts: v.optional(v.number()),
+  retryFor: v.optional(
+    v.union([v.literal('forever'), duration], 'expected a duration such as 6h, or forever'),
+  ),
+  whenExhausted: v.optional(v.picklist(['fail', 'wait'])),
+  backoff: v.optional(v.strictObject({ min: duration, max: duration })),
+})
+
 const step = v.strictObject({
   name: v.string(),
   /** Default: this application. */
@@ -31,19 +40,20 @@ const step = v.strictObject({
     v.array(v.pipe(v.number(), v.integer(), v.minValue(400), v.maxValue(499))),
     [],
   ),
-  maxAttempts: v.optional(v.number()),
   timeout: v.optional(duration),
-  backoff: v.optional(v.strictObject({ min: duration, max: duration })),
+  ...retryPolicy.entries,
 })
 
 const versionFields = {
   version: v.optional(v.union([v.string(), v.number(), numericName]), '1'),
   timeout: v.optional(duration),
+  stepDefaults: v.optional(retryPolicy),
   steps: v.pipe(v.array(step), v.nonEmpty('expected at least one step')),
 }
 const version = v.strictObject(versionFields)
 const saga = v.strictObject({ ...versionFields, formerVersions: v.optional(v.array(version), []) })
 
+export type RetrySpec = v.InferOutput<typeof retryPolicy>
 export type StepSpec = v.InferOutput<typeof step>
 type WrittenVersion = v.InferOutput<typeof version>
 export type VersionSpec = WrittenVersion & { version: string }
