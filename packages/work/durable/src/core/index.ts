@@ -2,6 +2,7 @@
 export { badOption, maxErrorLength, stepErrors } from '../errors.ts'
 export { buildCancellation, isCancellation } from './cancellation.ts'
 export { causeOf, stackOf } from './error-origin.ts'
+export { mayHaveFix, withProcessStart } from './newer-process.ts'
 export { encodeProblem, problemWithFormat, type Problem, type Report } from './problem.ts'
 export type { CallResult, StepEnding } from './step-ending.ts'
 export {

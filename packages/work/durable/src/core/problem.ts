@@ -41,6 +41,7 @@ export interface Report {
   readonly key: string
   /** Like {@link Problem.cause}. */
   readonly cause: string
+  /** The message. @format */
   readonly sentence: string
 }
 

@@ -26,9 +26,11 @@ export interface StepEnding {
   /**
    * If set, the step raises an incident, and neither fails nor is compensated. It is retried after
    * `retryMs`, if that is set, or by an operator. After a `mistake` in the code or the deployment,
-   * a process that has started since retries it too.
+   * a newer process retries it too.
    */
   readonly incident?: 'mistake' | 'outage'
+  /** For a mistake: when the process that made it had started. */
+  readonly processStartedAt?: number
   /** The `code` of the error, or else its name. Failures with one cause are one incident. */
   readonly cause?: string
   /** Where the error was thrown. An attempt that repeats an earlier `cause` may omit it. */

@@ -86,7 +86,7 @@ export function warnAboutDefaultPolicy(
   name: string,
 ): void {
   ctx.log.warn(
-    `by default a step of ${kind} "${name}" fails after three attempts, so an outage of a few seconds undoes finished steps; set stepDefaults: { retryForMs: Infinity } in its definition or in createApp(), or { maxAttempts: 3 } to keep the default`,
+    `by default a step of ${kind} "${name}" fails after three attempts, so an outage of a few seconds undoes finished steps; set stepDefaults: { retryForMs: Infinity } in its definition or in createApp(), or { maxAttempts: 3 } to keep the default${kind === 'saga' ? '; in YAML, write { retryFor: forever }' : ''}`,
     { [kind]: name },
   )
 }

@@ -1,6 +1,10 @@
 /** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
 import { readValue, writeValue } from '@settee/bolt/internal'
-import { decideUnrecorded, problemWithFormat } from '@settee/durable/internal/core'
+import {
+  decideUnrecorded,
+  problemWithFormat,
+  withProcessStart,
+} from '@settee/durable/internal/core'
 import type { CallResult, Problem, Release } from '@settee/durable/internal/core'
 import {
   AttemptChannel,
@@ -272,7 +276,7 @@ class SagaEngine implements Engine {
       const ending = action.judge(outcome, variables, earlier, context)
       return 'error' in outcome ? step.amendFailure(ending, outcome.error) : step.amend(ending)
     }
-    return storeEnding(key, judge, graph, this.store)
+    return withProcessStart(storeEnding(key, judge, graph, this.store), this.#release?.startedAt)
   }
 }
 

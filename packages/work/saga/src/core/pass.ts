@@ -1,7 +1,7 @@
 /**
  * One evaluation of a saga: collects new log entries, the steps to call, and the next wake time.
  */
-import { retryPolicy, type Problem } from '@settee/durable/internal/core'
+import { mayHaveFix, retryPolicy, type Problem } from '@settee/durable/internal/core'
 import { messageOf } from '@settee/kit/internal'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Action, Ending, Graph, Status, Variables } from './graph.ts'
@@ -142,11 +142,11 @@ export class Pass {
 
   /** Like `shouldRetry`, for a step whose outcome is an incident. */
   #shouldResume(key: string, action: Signal['order']): boolean {
-    const { sagaLog, startedAt = -Infinity } = this.engineInput
+    const { sagaLog, startedAt } = this.engineInput
     const { attempts, ending } = sagaLog.slots.get(key)!
-    const { incident, at, retryMs } = ending!
+    const { at, retryMs } = ending!
     this.#report(key, attempts, retryMs !== undefined)
-    if (this.consumeAction(action, key) || (incident === 'mistake' && startedAt > at)) return true
+    if (this.consumeAction(action, key) || mayHaveFix(ending!, startedAt)) return true
     return retryMs !== undefined && this.isDue(at + retryMs)
   }
 

@@ -45,8 +45,8 @@ function isAccountedFor(
     return true
   const { path, statement } = attempts[0]!
   const key = keyOf(attempts[0]!)
-  const sentence = run.report?.sentence ?? ''
-  if (sentence.includes(key) || sentence.includes('(+') || run.dismissed.includes(key)) return true
+  const message = run.report?.sentence ?? ''
+  if (message.includes(key) || message.includes('(+') || run.dismissed.includes(key)) return true
   if (run.skipped.has(key) || run.skipped.has(`${key}!undo`)) return true
   const seen = lines.find((line) => line.path === path && line.is !== 'begin')
   if (seen?.is === 'error' && !seen.text.startsWith('SETTEE_WORKFLOW_CANCELLED')) return true

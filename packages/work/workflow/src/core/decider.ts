@@ -46,8 +46,8 @@ export class Decider {
     const { blockingChild, close, open } = this.#host.history
     if (blockingChild === undefined || open.size > 0) return this.#agenda.firstProblem
     const { key } = blockingChild
-    const sentence = messageCatalog.format('workflow.childPivot', { key })
-    return { key: close!.key ?? key, kind: 'step', sentence }
+    const message = messageCatalog.format('workflow.childPivot', { key })
+    return { key: close!.key ?? key, kind: 'step', sentence: message }
   }
 
   /** When to decide again, unless a step ends or a signal arrives earlier. */

@@ -106,7 +106,7 @@ export class History {
       case 'cancelChild':
         return (this.find(entry.key)!.isChildCancelled = true)
       case 'processed':
-        return this.#process(entry)
+        return this.#applyProcessed(entry)
       case 'rewind':
         return this.#rewind(entry)
       case 'close':
@@ -130,7 +130,12 @@ export class History {
     for (const operation of this.operations.values()) if (!operation.end) this.open.add(operation)
   }
 
-  #process({ signal, refusal, dismissed = [], releasesChildren }: EntryOf<'processed'>): void {
+  #applyProcessed({
+    signal,
+    refusal,
+    dismissed = [],
+    releasesChildren,
+  }: EntryOf<'processed'>): void {
     for (const key of dismissed) this.dismissed.add(key)
     for (const [key, { begin }] of releasesChildren ? this.pivots : [])
       if (begin.kind === 'child') this.pivots.delete(key)

@@ -9,6 +9,7 @@
  * After a mistake or during an outage, a step can wait with an incident instead. One that has lost a
  * race is paused, and one that outlives the function is compensated.
  */
+import { mayHaveFix } from '@settee/durable/internal/core'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
@@ -21,8 +22,6 @@ export class Steps {
   readonly #agenda: Agenda
   /** The steps and compensations that wait for their turn to run, by key. */
   readonly #ready = new Map<string, Operation>()
-  /** After the clock was set back, this process would look new after each of its own attempts. */
-  readonly #repeated = new Set<string>()
 
   constructor(agenda: Agenda) {
     this.#agenda = agenda
@@ -43,7 +42,6 @@ export class Steps {
 
   start(operation: Operation, key: string): void {
     this.#unqueue(operation)
-    if (operation.attempts.length > 0) this.#repeated.add(key)
     this.#agenda.host.call(operation, key)
   }
 
@@ -127,8 +125,7 @@ export class Steps {
 
   #awaitRepair(operation: Operation, outcome: EntryOf<'outcome'>): void {
     const { key, retryMs } = outcome
-    const isNewProcess = (this.#agenda.host.release?.startedAt ?? -Infinity) > outcome.at
-    if (outcome.incident === 'mistake' && isNewProcess && !this.#repeated.has(key))
+    if (mayHaveFix(outcome, this.#agenda.host.release?.startedAt))
       return void this.#ready.set(key, operation)
     this.#report(operation, outcome, retryMs !== undefined)
     if (retryMs !== undefined) this.#retry(operation, outcome, retryMs)

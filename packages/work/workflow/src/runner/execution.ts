@@ -18,7 +18,6 @@ import { badOption, workflowError } from '../errors.ts'
 import { FlowPromise, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
-import { scopeKey } from './scope.ts'
 import { cancelledError } from './settlement.ts'
 import { UnreadOutcomes } from './unread-outcomes.ts'
 
@@ -34,6 +33,7 @@ export type FunctionEnding =
     }
   | { readonly how: 'bug'; readonly error: unknown }
 
+const scopeKey = Symbol('settee.workflowScope')
 type ScopedContext = RequestContext & {
   readonly [scopeKey]?: { readonly execution: Execution; readonly isCleanUp: boolean }
 }

@@ -149,8 +149,8 @@ export function combineFindings([first, ...rest]: readonly Finding[]): Report | 
   if (keys.length === 0) return report
   const more = keys.length > maxListedKeys ? ` (+${keys.length - maxListedKeys})` : ''
   const names = keys.slice(0, maxListedKeys).join(', ') + more
-  const sentence = messageCatalog.format('workflow.alsoCheck', { error: first.sentence, names })
-  return { ...report, sentence }
+  const message = messageCatalog.format('workflow.alsoCheck', { error: first.sentence, names })
+  return { ...report, sentence: message }
 }
 
 function isInDoubt({ mayHaveEffect, outcome, isUndone }: Operation): boolean {
@@ -163,8 +163,14 @@ function describeError(
   thrown: unknown,
 ): Finding {
   const error = key === '' ? describeThrown(thrown) : `${key}: ${describeThrown(thrown)}`
-  const sentence = kind === 'failed' ? error : messageCatalog.format(`workflow.${kind}`, { error })
-  return { kind, key, cause: `${labelOf(key)} ${causeOf(thrown)}`.trim(), sentence, since: 0 }
+  const message = kind === 'failed' ? error : messageCatalog.format(`workflow.${kind}`, { error })
+  return {
+    kind,
+    key,
+    cause: `${labelOf(key)} ${causeOf(thrown)}`.trim(),
+    sentence: message,
+    since: 0,
+  }
 }
 
 function hasCode(thrown: unknown, code: string): boolean {

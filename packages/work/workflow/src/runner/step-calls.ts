@@ -1,5 +1,10 @@
 /** Calls the steps and compensations of one attempt, and turns what they do into entries. */
-import { classifyFailure, decideUnrecorded, holdBadResult } from '@settee/durable/internal/core'
+import {
+  classifyFailure,
+  decideUnrecorded,
+  holdBadResult,
+  withProcessStart,
+} from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
 import { RunningSteps, writeResult } from '@settee/durable/internal/runner'
 import type {
@@ -123,7 +128,7 @@ export class StepCalls {
     const { key, operation, code } = call
     const isUndo = key !== operation.key
     if ('result' in outcome) {
-      const ending = step.amend({ status: 'succeeded' })
+      const ending = withProcessStart(step.amend({ status: 'succeeded' }), this.#release.startedAt)
       const hasValue = !isUndo && ending.status === 'succeeded'
       const value = hasValue
         ? encodeValue(outcome.result, `the result of step "${key}"`, writeResult)
@@ -148,7 +153,8 @@ export class StepCalls {
     step.logFailure(amended, error)
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
-    return { is: 'outcome', key, ...amended, value: isLast ? encodeError(error) : undefined }
+    const stored = withProcessStart(amended, this.#release.startedAt)
+    return { is: 'outcome', key, ...stored, value: isLast ? encodeError(error) : undefined }
   }
 
   #push(arrival: Arrival): void {
