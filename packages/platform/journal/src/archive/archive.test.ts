@@ -414,3 +414,22 @@ test('the record of an early command is stored and found only when that command 
   assert.deepEqual(files.names, [pathOf(1)])
   await replica.stop()
 })
+
+test('searches for many keys decode only the files that have them', async (t) => {
+  const read = t.mock.fn((reader: RecordReader) => codec.read(reader))
+  const { archive, add } = await openFixture({
+    codec: { ...codec, read, keyOf: ({ text }) => text },
+  })
+  add(1, 101)
+  await archive.flush()
+  const counts = []
+  for (const id of [95, 5, 6, 55, 101]) {
+    const key = itemOf(id).text
+    const query = { columns: { key }, limit: 1, isOnlyPage: true }
+    const { items } = await archive.search({ ...query, matches: ({ text }) => text === key })
+    assert.deepEqual(items, [itemOf(id)])
+    counts.push(read.mock.callCount())
+    read.mock.resetCalls()
+  }
+  assert.deepEqual(counts, [11, 101, 91, 11, 1])
+})

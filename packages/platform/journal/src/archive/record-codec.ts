@@ -35,6 +35,8 @@ export interface RecordCodec<Item> {
   startedAtOf(item: Item): number
   /** In ms since the Unix epoch. */
   endedAtOf(item: Item): number
+  /** What `columns.key` of a query is compared with. With it, such searches skip most files. */
+  readonly keyOf?: (item: Item) => string
   /** Without it, the records cannot be erased. */
   readonly erasure?: ErasureCodec<Item>
 }

@@ -6,6 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '@settee/kit/internal'
 import { decompressSection, type BlockHead } from './block-file.ts'
 import type { Block, BlockStore } from './block-store.ts'
+import { KeyIndex } from './key-index.ts'
 import { RecordReader, type RecordCodec } from './record-codec.ts'
 import type { RecordColumns } from './table/layout.ts'
 
@@ -33,6 +34,8 @@ export interface ArchiveQuery<Item> {
    * application. An empty text says nothing.
    */
   readonly columns?: { readonly [Name in keyof RecordColumns | 'part']?: string | undefined }
+  /** The caller reads no further page, so the search may end without `next` when this one is full. */
+  readonly isOnlyPage?: boolean | undefined
   /** The result may lack what lists do not show; see `TableLayout.abridge`. */
   readonly isAbridged?: boolean | undefined
   /** Hint: a record with this order may match even without `texts` and `columns`. */
@@ -68,6 +71,7 @@ const maxRememberedSearches = 32
 
 export class ArchiveSearch<Item> {
   readonly #options: SearchOptions<Item>
+  readonly #keys = new KeyIndex()
   readonly #missesByTexts = new Map<string, WeakSet<Block>>()
 
   constructor(options: SearchOptions<Item>) {
@@ -84,9 +88,10 @@ export class ArchiveSearch<Item> {
     const visited = store.blocks.filter(({ head }) => head === undefined)
     let items = takeFirst(codec, live, limit + 1)
     let next: ArchiveCursor | undefined
+    const enough = query.isOnlyPage === true ? limit : limit + 1
     for (const block of candidates) {
       const { maxOrder } = block.head!
-      if (items.length > limit && maxOrder < codec.orderOf(items.at(-1)!)) break
+      if (items.length >= enough && maxOrder < codec.orderOf(items[enough - 1]!)) break
       // Stop only if the next page begins further on, so that paging always ends.
       if (clock.monotonic() > endMs && maxOrder + 1 < (before?.order ?? Infinity)) {
         items = items.filter((item) => codec.orderOf(item) > maxOrder)
@@ -94,7 +99,7 @@ export class ArchiveSearch<Item> {
         break
       }
       visited.push(block)
-      const found = await this.#scan(block, query).catch((error: unknown) => {
+      const found = await this.#scanByKey(block, query).catch((error: unknown) => {
         store.markUnreadable(block, error)
         return []
       })
@@ -107,6 +112,16 @@ export class ArchiveSearch<Item> {
       ? visited.find((block) => block.problem !== undefined)?.problem
       : store.writeProblem
     return { items: items.slice(0, limit), next, hasTimedOut, unreadable: problem?.message }
+  }
+
+  async #scanByKey(block: Block, query: ArchiveQuery<Item>): Promise<Item[]> {
+    const [{ keyOf }, key] = [this.#options.codec, query.columns?.key]
+    const isKeyed = keyOf && key && (query.before ?? query.orOrder) === undefined
+    const answer = isKeyed ? this.#keys.look(block, key) : 'possible'
+    if (answer !== 'unindexed') return answer === 'absent' ? [] : this.#scan(block, query)
+    const all = await this.#scan(block, { matches: () => true, limit: Infinity })
+    if (all.length === block.head!.count) this.#keys.add(block, all.map(keyOf!))
+    return all.filter(query.matches)
   }
 
   async #scan(block: Block, query: ArchiveQuery<Item>): Promise<Item[]> {

@@ -95,7 +95,7 @@ async function searchOwn(
   const { monitor } = instances
   const { name, id } = search
   const acceptsEnded = (firing: Firing): boolean => isSelected(firing, search)
-  const query = { name, id, acceptsEnded, limit: 1, needsHistory: true }
+  const query = { name, id, acceptsEnded, limit: 1, isOnlyPage: true, needsHistory: true }
   const page = await findEnded(instances, query, findInHistory(monitor, query).filter(usesCopy))
   const [found] = name === '' || id === '' ? [] : page.items
   return { firing: found && ((await withHistory(monitor, rowOf(found))) ?? found), page }

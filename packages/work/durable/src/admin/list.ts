@@ -30,6 +30,8 @@ export interface ListQuery extends Partial<TimeRange> {
   readonly limit: number
   /** Without it, an archived workflow may lack its input, history and result. */
   readonly needsHistory?: boolean
+  /** The caller reads no further page. */
+  readonly isOnlyPage?: boolean
   /**
    * Selects among the open ones, and among the stuck ones whatever `only` is. `liveCount` does not
    * take it into account.
@@ -227,6 +229,7 @@ export function findEnded(
       status: only,
       part: text,
     },
+    isOnlyPage: query.isOnlyPage,
     isAbridged: query.needsHistory !== true,
     limit,
     before,

@@ -38,7 +38,7 @@ export function createArchive(
   }
   const archive = createModuleArchive(ctx, settings, {
     name: kind.name,
-    codec: { ...kind.codec, erasure: createErasureCodec(kind) },
+    codec: { ...kind.codec, keyOf: ({ key }) => key, erasure: createErasureCodec(kind) },
     layout: kind.layout,
     listRestored,
     listErasures: () => state.long?.erasures ?? noErasures,

@@ -56,6 +56,7 @@ export class Recordings {
       name: '',
       id,
       limit: 1,
+      isOnlyPage: true,
       needsHistory: true,
       acceptsEnded: (one: Firing) => one.id === firing.id,
     }
