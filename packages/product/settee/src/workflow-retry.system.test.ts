@@ -62,10 +62,6 @@ const scenarios: Record<string, [(step: RunStep) => Promise<unknown>, string[]]>
     },
     ['hold', 'bank'],
   ],
-  'repeats a step that has reacted to the failure': [
-    (step) => step('bank').finally(() => step('store-status')),
-    ['bank', 'store-status'],
-  ],
   'does not start a step that has lost a race': [
     async (step) => {
       await step('wire', { kind: 'pivot' })
@@ -97,6 +93,27 @@ for (const [name, [run, repeated]] of Object.entries(scenarios))
     await assert.rejects(test.workflow('retry pay a'), { code: /CONFLICT|REFUSED/ })
   })
 
+it('a retry asks before it overlooks a reaction to the failure, or repeats the effects of a child', async () => {
+  const { bank, stepsOf } = createBank()
+  const pay = defineWorkflow('pay', async (flow, isUndone: boolean): Promise<unknown> => {
+    const step = stepsOf(flow)
+    if (flow.id === 'reaction') return step('bank').finally(() => step('store-status'))
+    if (flow.id === 'kept' || flow.id === 'undone') return flow.child(pay, flow.id === 'undone')
+    return step('bank', isUndone ? undoable : {})
+  })
+  await using test = await openWorkflows(orchestrate(pay))
+  for (const id of ['reaction', 'kept', 'undone']) await test.workflow(`start pay ${id}`)
+  Object.assign(bank, { isDown: false, did: [] })
+  await assert.rejects(
+    test.workflow('retry pay reaction'),
+    /"store-status#1" began after.*--accept-risk/,
+  )
+  await assert.rejects(test.workflow('retry pay kept'), /new idempotency keys.*--accept-risk/)
+  await test.workflow('retry pay reaction --accept-risk')
+  await test.workflow('retry pay undone')
+  assert.deepEqual(bank.did, ['bank', 'store-status', 'bank'])
+})
+
 it('a bulk retry reaches each workflow once, and omits refusals, children and earlier runs', async () => {
   const { bank, stepsOf } = createBank()
   const pay = defineWorkflow('pay', async (flow): Promise<void> => {
@@ -108,7 +125,7 @@ it('a bulk retry reaches each workflow once, and omits refusals, children and ea
   async function bulk(flags = ''): Promise<string[]> {
     const outcomes: string[] = []
     for (let before: string | null = ''; before !== null;) {
-      const line = `workflow bulk retry pay --only failed --limit 1${flags}${before}`
+      const line = `workflow bulk retry pay --only failed --accept-risk --limit 1${flags}${before}`
       const { items, next }: BulkResult = await test.ask(line)
       outcomes.push(
         ...items.map(({ id, outcome }) => `${id} ${outcome.replace('followed', 'waiting')}`),

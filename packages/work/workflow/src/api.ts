@@ -157,7 +157,7 @@ const WorkflowDetail = v.object({
    * Present if a retry without a step continues the workflow at the operation `from`. If that is
    * empty, the retry runs the deployed code against the history now.
    */
-  retry: v.optional(v.object({ from: string, hasRefused: boolean })),
+  retry: v.optional(v.object({ from: string, hasRefused: boolean, risk: v.optional(string) })),
   ...diagnosisFields,
   /** The data of the awaited events, as far as their schemas describe it. */
   eventTypes: v.optional(v.array(v.object({ event: string, type: string }))),
@@ -220,6 +220,9 @@ export const workflowsPerRequest = 25
 const { text, flag, whole, dryRun } = requestFields
 const maxBodyBytes = 2 ** 24
 const workflow = text('Name of the workflow, as NAME or NAME@VERSION.')
+const acceptRisk = flag(
+  'Retry although that may repeat the work of a child, or overlook what the code did after the failure.',
+)
 const ofWorkflow = { workflow, id: text('Id of the workflow, usually a business key.') }
 const ofRun = {
   ...ofWorkflow,
@@ -362,7 +365,7 @@ export const workflowApi = defineContract('settee.Workflow', {
   retry: method({
     http: 'POST /workflows/:workflow/:id/retry',
     summary: 'Continue a failed or stuck workflow, or with --step run it again from that step.',
-    request: v.strictObject({ ...ofWorkflow, step: v.optional(step), signalId }),
+    request: v.strictObject({ ...ofWorkflow, step: v.optional(step), acceptRisk, signalId }),
     response: ActionResult,
   }),
   skip: method({
@@ -407,6 +410,7 @@ export const workflowApi = defineContract('settee.Workflow', {
       includeChildren: flag(
         'For retry: also continue ended workflows that another one has started.',
       ),
+      acceptRisk,
       includeRefused: flag('For retry: also continue the workflows that have ended by a refusal.'),
       event: v.optional(text('For signal: the name of the event.')),
       value: json('For signal: the data of the event, as JSON.'),

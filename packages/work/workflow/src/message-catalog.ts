@@ -35,8 +35,18 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.childPivotReached': {
     text: 'in its descendant "{name}" with id "{id}", the pivot "{key}" has taken effect or is running, and cannot be undone',
   },
+  'workflow.riskOfReaction': {
+    text: '"{key}" began after the failure and may have taken effect; a retry does not undo it, and may use its key for other work',
+  },
+  'workflow.riskOfChild': {
+    text: '"{key}" may have left effects that were not compensated; a retry runs all its steps again, with new idempotency keys',
+  },
+  'workflow.needsConsent': { text: '{error}; if that does no harm, add --accept-risk' },
+  'workflow.notAwaited': { text: 'the function went on without waiting for "{key}"; add an await' },
   'workflow.cleanUp': { text: 'its clean-up has failed: {error}' },
-  'workflow.unreadError': { text: 'the function has not awaited a failure: {error}' },
+  'workflow.unreadError': {
+    text: 'the function lacks an await, and has missed a failure: {error}',
+  },
   'workflow.leftEffect': {
     text: '"{key}" has taken effect, although the function has stopped waiting for it',
   },

@@ -50,13 +50,13 @@ export function Actions(props: { readonly detail: WorkflowDetail }): ReactNode {
 function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
   const { t } = useMessages(workflowMessages)
   const { workflow, id } = detail
-  const { from, hasRefused } = detail.retry!
+  const { from, hasRefused, risk } = detail.retry!
   const [signalId, setSignalId] = useState('')
   return (
     <ReasonDialog
       api={workflows}
       method="retry"
-      request={{ workflow, id, signalId }}
+      request={{ workflow, id, signalId, acceptRisk: risk !== undefined }}
       action={t('bulk.retry')}
       subject={`${workflow} ${id}`}
       isPrimary
@@ -67,6 +67,11 @@ function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
       onDone={() => follow(linkToWorkflow(detail))}
     >
       <p>{from === '' ? t('retry.wake') : t('retry.continue', { step: from })}</p>
+      {risk === undefined ? null : (
+        <p className="toned-notice" data-tone="waiting">
+          {risk}
+        </p>
+      )}
       {hasRefused ? (
         <p className="toned-notice" data-tone="waiting">
           {t('retry.refused')}

@@ -18,7 +18,7 @@ interface BulkProps {
 type Items = BulkResult['items']
 
 const actions = ['retry', 'signal', 'cancel', 'dismiss', 'terminate'] as const
-const inclusions = ['includeRefused', 'includeChildren'] as const
+const inclusions = ['includeRefused', 'includeChildren', 'acceptRisk'] as const
 const maxShownRefusals = 10
 
 /** Returns the entry of `ids` for a row. For an ended run, the server checks that it is the latest. */

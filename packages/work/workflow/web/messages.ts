@@ -145,6 +145,8 @@ const texts = extendMessages(
     'bulk.retry.hint':
       'Without a step, each workflow continues where it has failed or is stuck, or at its first compensated step. Keep this page open until the dialog closes.',
     'bulk.includeChildren': 'Include children, whose parents must then not be retried',
+    'bulk.acceptRisk':
+      'Accept the risk of repeating the work of a child, or of overlooking a clean-up',
     'bulk.includeRefused': 'Include the workflows that ended by a refusal',
     'bulk.step': 'Step to run again from (optional)',
     'bulk.done': 'Requested for {done}, refused for {refused}.',
@@ -248,6 +250,7 @@ const texts = extendMessages(
     'bulk.retry.hint':
       '不填写步骤时，每个工作流从其失败或受阻之处继续，或从第一个已补偿的步骤继续。对话框关闭前请勿关闭本页。',
     'bulk.includeChildren': '包括子工作流（此后不应再重试其父工作流）',
+    'bulk.acceptRisk': '接受重复子工作流的工作或忽略已做清理的风险',
     'bulk.includeRefused': '包括因拒绝而结束的工作流',
     'bulk.step': '从哪个步骤重新执行（可选）',
     'bulk.done': '已对 {done} 个发出请求，{refused} 个被拒绝。',
@@ -274,8 +277,13 @@ const catalog = translateCatalog(messageCatalog, {
     '“{key}”已越过关键点，因此未执行任何补偿；请重试工作流以继续，或用 --pivot 和该键取消以强制补偿',
   'workflow.childPivotReached':
     '在其后代“{name}”（ID“{id}”）中，关键点“{key}”已生效或正在运行，无法撤销',
+  'workflow.riskOfReaction':
+    '“{key}”在失败之后开始，并且可能已生效；重试不会撤销它，且可能把它的键用于其他工作',
+  'workflow.riskOfChild': '“{key}”可能留有未补偿的效果；重试会以新的幂等键再次运行它的所有步骤',
+  'workflow.needsConsent': '{error}；如果这没有危害，请加上 --accept-risk',
+  'workflow.notAwaited': '函数未等待“{key}”就继续执行了；请加上 await',
   'workflow.cleanUp': '清理失败：{error}',
-  'workflow.unreadError': '函数未等待一个已失败的操作：{error}',
+  'workflow.unreadError': '函数缺少 await，因此未发现一个失败：{error}',
   'workflow.leftEffect': '函数已不再等待“{key}”，但它已生效',
   'workflow.leftInDoubt': '“{key}”的结果未知，且未被补偿',
   'workflow.leftEvent': '函数已不再等待“{key}”，但它已消费了一个事件',

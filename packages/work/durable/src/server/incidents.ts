@@ -44,7 +44,10 @@ export function describeReports({ name: noun }: Kind, reports: ReportView): Modu
   const [id = ''] = reports.ids
   const [shownId, others] = [oneLine(id) || '…', describeOthers(count)]
   const command = `settee ${noun} dismiss-reports ${name} --group ${group}`
-  const retry = noun === 'workflow' && kind === 'failed' ? 'retry it, or ' : ''
+  const retry =
+    noun === 'workflow' && kind === 'failed'
+      ? 'retry it (in bulk with --only failed and --only compensated), or '
+      : ''
   const page = `/${noun}s/${encodeURIComponent(name)}`
   const hasPage = count === 1 && id !== '' && kind !== 'missedTime'
   return {

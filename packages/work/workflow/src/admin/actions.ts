@@ -104,7 +104,11 @@ export async function cancelWorkflow(
 }
 
 /** Without a step, resumes a dead workflow, or does what {@link planRetry} decides. */
-export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
+export async function retry(
+  action: Action,
+  step = '',
+  acceptsRisk = false,
+): Promise<ActionOutcome> {
   const { monitor, recordings, signalId } = action
   const { writer } = monitor.scheduler
   const found = action.found ?? (await recordings.find(action))
@@ -118,6 +122,8 @@ export async function retry(action: Action, step = ''): Promise<ActionOutcome> {
   if (step !== '') return sendRetry(action, found, history, buildRetry(found, history, step))
   const plan = planRetry(found, history)
   if (plan.kind === 'refuse') throw refusalError(plan.reason)
+  if (plan.kind === 'continue' && plan.risk !== undefined && !acceptsRisk)
+    throw refusalError(messageCatalog.format('workflow.needsConsent', { error: plan.risk }))
   if (plan.kind === 'continue')
     return sendRetry(action, found, history, {
       order: 'retry',

@@ -102,7 +102,7 @@ function prepareAction(
   if ((event || request.value) && name !== 'signal')
     throw badOption('--event and --value apply only to signal; to filter by an event, use --awaits')
   if (name === 'cancel') return (action) => cancelWorkflow(action, why)
-  if (name === 'retry') return (action) => retry(action, step)
+  if (name === 'retry') return (action) => retry(action, step, request.acceptRisk)
   if (name === 'dismiss') return dismiss
   if (name === 'terminate') {
     requireConfirmation(request.withoutCleanUp || dryRun)

@@ -73,7 +73,9 @@ function retryViewOf(firing: Firing, history: History): WorkflowDetail['retry'] 
   if (firing.phase === 'dead') return undefined
   const plan = planRetry(firing, history)
   if (plan.kind === 'wake') return { from: '', hasRefused: false }
-  return plan.kind === 'continue' ? { from: plan.key, hasRefused: hasRefused(history) } : undefined
+  return plan.kind === 'continue'
+    ? { from: plan.key, hasRefused: hasRefused(history), ...(plan.risk && { risk: plan.risk }) }
+    : undefined
 }
 
 function eventTypesOf({ open }: History): WorkflowDetail['eventTypes'] {

@@ -117,9 +117,9 @@ function createHandlersById(
       requireConfirmation(withoutCleanUp)
       return act(fields, call, terminate, describeTermination)
     },
-    retry({ step, ...fields }, call) {
+    retry({ step, acceptRisk, ...fields }, call) {
       const verb = step ? `retried from step "${step}" the` : 'retried'
-      return request(verb, fields, call, (action) => retry(action, step))
+      return request(verb, fields, call, (action) => retry(action, step, acceptRisk))
     },
     skip({ step, result, ...fields }, call) {
       const value = parseJsonOption(workflowKind, 'result', result)

@@ -4,6 +4,7 @@ import { problemOf } from '@settee/durable/internal/server'
 import { undoSuffix } from '@settee/durable/internal/text'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import type { History } from '../core/history.ts'
+import { findTurningPoint } from '../core/kept-outcomes.ts'
 import type { Operation } from '../core/operation.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { findFailedOperation } from './failure.ts'
@@ -16,7 +17,12 @@ export type RetryPlan =
   /** These steps and compensations get their next attempt now. */
   | { readonly kind: 'repeat'; readonly keys: readonly string[] }
   /** The function runs again from `key`, and keeps the outcomes that still hold. */
-  | { readonly kind: 'continue'; readonly key: string; readonly failedKey: string }
+  | {
+      readonly kind: 'continue'
+      readonly key: string
+      readonly failedKey: string
+      readonly risk?: string | undefined
+    }
   | { readonly kind: 'refuse'; readonly reason: string }
 
 const needsStep: RetryPlan = { kind: 'refuse', reason: messageCatalog.format('workflow.needsStep') }
@@ -90,9 +96,32 @@ function planContinuation(
   const start = operations.findLast(
     ({ key, position }) => position <= first.position && refusals.get(key) === '',
   )
-  if (start !== undefined) return { kind: 'continue', key: start.key, failedKey: failed?.key ?? '' }
+  if (start !== undefined)
+    return {
+      kind: 'continue',
+      key: start.key,
+      failedKey: failed?.key ?? '',
+      risk: findRisk(history, failed),
+    }
   const reason = refusals.get(first.key)
   return reason === undefined ? needsStep : { kind: 'refuse', reason }
+}
+
+/** Returns what a retry might double or overlook. Only the workflow's author can rule that out. */
+function findRisk(
+  { script, operations }: History,
+  failed: Operation | undefined,
+): string | undefined {
+  const turningPoint = findTurningPoint(script, failed)
+  for (const { key, begin, end, position, endPosition, mayRemain } of operations.values()) {
+    if (!mayRemain || endPosition < turningPoint) continue
+    if (position > turningPoint) return messageCatalog.format('workflow.riskOfReaction', { key })
+    const hasFailed =
+      end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
+    if (begin.kind === 'child' && hasFailed)
+      return messageCatalog.format('workflow.riskOfChild', { key })
+  }
+  return undefined
 }
 
 /** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */

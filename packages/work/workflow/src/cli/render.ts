@@ -73,7 +73,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
     renderSteps(detail),
     renderLog(detail),
     section('Events and actions', signals.join('\n')),
-    detail.retry?.from && oneLine(`A retry continues at ${detail.retry.from}.`),
+    detail.retry?.from ? oneLine(`A retry continues at ${detail.retry.from}.`) : '',
     section('Available actions', listCommands(detail).join('\n')),
   )
 }

@@ -99,7 +99,7 @@ export class Actions {
   }
 
   #skip(operation: Operation, key: string, result: unknown): string | undefined {
-    const { host, mayEnd } = this.#agenda
+    const [{ host }, mayEnd] = [this.#agenda, this.#agenda.mayEnd(operation)]
     if (operation.begin.kind === 'sleep' && host.history.open.has(operation) && mayEnd)
       host.add({ is: 'end', key: operation.key, status: 'succeeded' })
     else if (this.#isStuck(operation, key))

@@ -46,6 +46,8 @@ export class Agenda {
   readonly problems = new Map<string, Problem>()
   /** Timers up to this time have fired. It trails the signals, so both take effect in their order. */
   firedUntil = 0
+  /** After a retry: the only operation that may end next. */
+  nextToEnd: Operation | undefined
 
   constructor(host: Host) {
     this.host = host
@@ -70,8 +72,8 @@ export class Agenda {
     )
   }
 
-  get mayEnd(): boolean {
-    return !this.host.isBlocked
+  mayEnd(operation: Operation): boolean {
+    return !this.host.isBlocked && (this.nextToEnd ?? operation) === operation
   }
 
   inspectOpen(): void {

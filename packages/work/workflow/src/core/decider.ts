@@ -10,11 +10,11 @@ import type { Problem } from '@settee/durable/internal/core'
 import { messageCatalog } from '../message-catalog.ts'
 import { Actions } from './actions.ts'
 import { Agenda, type Host } from './agenda.ts'
-import type { Entry, FinalStatus } from './entries.ts'
+import type { Entry, EntryOf, FinalStatus } from './entries.ts'
 import { Mailbox, type Match } from './mailbox.ts'
-import type { Operation } from './operation.ts'
+import { hasSucceeded, type Operation } from './operation.ts'
 import { Steps } from './steps.ts'
-import { decodeResult } from './summary.ts'
+import { decodeResult, type WorkflowResult } from './summary.ts'
 
 export class Decider {
   readonly mailbox: Mailbox
@@ -91,12 +91,14 @@ export class Decider {
    * @param confirmedAt all signals that were sent before this time are known.
    */
   decide(confirmedAt: number): boolean | Match {
+    if (this.#host.history.expectedEnds !== undefined && this.#repeatEnd()) return true
     const operation = this.#agenda.changed.shift()
     if (operation !== undefined) {
       this.#inspect(operation)
       return true
     }
-    const match = this.#host.isBlocked ? undefined : this.mailbox.findMatch()
+    const match =
+      this.#host.isBlocked || this.#agenda.nextToEnd ? undefined : this.mailbox.findMatch()
     if (match !== undefined) return match
     if (this.#beginCompensation()) return true
     this.#dropStaleTimers()
@@ -107,9 +109,46 @@ export class Decider {
     return true
   }
 
+  /** Follows the order of the ends before a retry. Returns true if it has ended an operation. */
+  #repeatEnd(): boolean {
+    const agenda = this.#agenda
+    const { history } = this.#host
+    const end = this.#findExpectedEnd()
+    const [previous, next] = [agenda.nextToEnd, end && history.operations.get(end.key)]
+    agenda.nextToEnd = next
+    if (next !== undefined && next.begin.kind !== 'step') {
+      this.#host.add(end!)
+      return true
+    }
+    if (next === previous) return false
+    for (const operation of next === undefined ? history.open : [next]) this.#schedule(operation)
+    return false
+  }
+
+  #findExpectedEnd(): EntryOf<'end'> | undefined {
+    const host = this.#host
+    const { expectedEnds, operations, open, close, cancellation } = host.history
+    if (host.isBlocked || (close ?? cancellation) !== undefined) return undefined
+    const end = expectedEnds!.findNext((key) => {
+      const operation = operations.get(key)
+      const isPaused =
+        operation?.begin.kind === 'step' &&
+        !hasSucceeded(operation.outcome) &&
+        !host.history.kept.has(key) &&
+        !host.running.has(key) &&
+        host.isDormant(operation)
+      return !isPaused
+    })
+    return end && open.has(operations.get(end.key)!) ? end : undefined
+  }
+
   #adopt(operation: Operation): void {
-    const { kind, until } = operation.begin
-    if (kind === 'wait') this.mailbox.addWait(operation)
+    if (operation.begin.kind === 'wait') this.mailbox.addWait(operation)
+    this.#schedule(operation)
+  }
+
+  #schedule(operation: Operation): void {
+    const { until } = operation.begin
     if (until !== undefined) this.#agenda.timers.push(until, operation)
     this.#agenda.changed.push(operation)
   }
@@ -120,7 +159,7 @@ export class Decider {
     const operation = agenda.timers.pop()!
     const { key, kind } = operation.begin
     if (kind === 'step') agenda.changed.push(operation)
-    else if (this.#host.history.open.has(operation) && agenda.mayEnd)
+    else if (this.#host.history.open.has(operation) && agenda.mayEnd(operation))
       this.#host.add({ is: 'end', key, status: kind === 'wait' ? 'timedOut' : 'succeeded' })
   }
 
@@ -145,7 +184,7 @@ export class Decider {
     if (operation === this.compensating) this.#compensateNext()
     else if (!this.#host.history.open.has(operation)) return
     else if (kind === 'step') this.steps.advance(operation)
-    else if (!this.#agenda.mayEnd) return
+    else if (!this.#agenda.mayEnd(operation)) return
     else if (kind !== 'sleep' && kind !== 'wait') this.#awaitReply(operation)
     else if (operation.isCancelled) this.#host.add({ is: 'end', key, status: 'cancelled' })
   }
@@ -170,11 +209,17 @@ export class Decider {
   #endWithReply({ key, isCancelled }: Operation, signal: number): void {
     const host = this.#host
     const { kind, result } = host.signals[signal]!.reply!
-    const { status, pivot } = kind === 'ended' ? decodeResult(result) : {}
-    const isDone = status === 'succeeded' || kind === 'done'
+    const { status, pivot, leavesNothing } = readReply(kind, result)
+    const isDone = status === 'succeeded'
     // A child that is part of the clean-up cannot prevent the cancellation.
     const hasPivot = pivot !== undefined && (isCancelled || host.history.cancellation === undefined)
-    const end = { is: 'end', key, signal, ...(hasPivot && { hasPivot }) } as const
+    const end = {
+      is: 'end',
+      key,
+      signal,
+      ...(hasPivot && { hasPivot }),
+      ...(leavesNothing && { leavesNothing }),
+    } as const
     if (!isCancelled) return host.add({ ...end, status: isDone ? 'succeeded' : 'failed' })
     // Code that got the cancellation would believe that the child has been undone.
     if (hasPivot && host.history.close === undefined) host.add({ is: 'close', how: 'cancelled' })
@@ -226,4 +271,11 @@ export class Decider {
     if (!isCompensating) return 'succeeded'
     return operations.values().some((one) => one.isUndone) ? 'compensated' : 'failed'
   }
+}
+
+/** Every other kind of reply is a refusal of the scheduler. */
+function readReply(kind: string, result: string): WorkflowResult {
+  if (kind === 'ended') return decodeResult(result)
+  if (kind === 'done') return { status: 'succeeded' }
+  return kind === 'terminated' ? { status: 'failed' } : { status: 'failed', leavesNothing: true }
 }

@@ -58,6 +58,8 @@ export interface End {
   readonly hasEffect?: true
   /** The child has passed a pivot, which binds this workflow too. */
   readonly hasPivot?: true
+  /** The child, start or signal has failed without a remaining effect. */
+  readonly leavesNothing?: true
 }
 
 /** A cancellation was accepted. */

@@ -2,7 +2,7 @@
 import { stepKeyOf } from '@settee/durable/internal/text'
 import { externalEntryKind, externalMark } from '../external/format.ts'
 import { readEntry, type Entry, type EntryData, type EntryOf } from './entries.ts'
-import { findKeptOutcome } from './kept-outcomes.ts'
+import { ExpectedEnds, findKeptOutcome, findTurningPoint } from './kept-outcomes.ts'
 import { Operation } from './operation.ts'
 
 export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>
@@ -26,6 +26,7 @@ export class History {
   readonly mayBeUnused = new Set<string>()
   /** The keys of the unread outcomes that an operator has dismissed. */
   readonly dismissed = new Set<string>()
+  expectedEnds: ExpectedEnds | undefined
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
   finish: EntryOf<'finish'> | undefined
@@ -178,6 +179,7 @@ export class History {
   #end(entry: EntryOf<'end'>): void {
     const operation = this.operations.get(entry.key)!
     operation.end = entry
+    this.expectedEnds?.onEnd(entry)
     if (entry.hasPivot === true) this.pivots.set(entry.key, operation)
     operation.endPosition = this.script.length
     this.open.delete(operation)
@@ -200,11 +202,18 @@ export class History {
     }
   }
 
+  #expectAgain(from: number, to: number): void {
+    const ends = this.script.slice(from, Math.max(to, 0)).filter((entry) => entry.is === 'end')
+    for (const { key } of ends) this.operations.get(key)!.keepsEnd = true
+    this.expectedEnds = new ExpectedEnds(ends)
+  }
+
   /** An earlier operation that ended after `position` is open again, and keeps its attempts. */
   #rewind({ key, failedKey }: EntryOf<'rewind'>): void {
     const { position } = this.operations.get(key)!
     const failed = this.operations.get(failedKey ?? '')
     if (failedKey === undefined) this.kept.clear()
+    this.#expectAgain(position, failedKey === undefined ? 0 : findTurningPoint(this.script, failed))
     this.script.length = position
     this.cancellation = this.script.find((entry) => entry.is === 'cancel')
     this.close = undefined
@@ -225,6 +234,7 @@ export class History {
         continue
       }
       operation.end = undefined
+      operation.keepsEnd = false
       operation.endPosition = Infinity
       operation.isCancelled &&= this.cancellation !== undefined
       this.open.add(operation)

@@ -1,8 +1,9 @@
 /**
  * Decides which outcomes still hold when a retry continues a failed workflow. The function gets
- * them again, and their steps are not called.
+ * them again, and their steps are not called. It gets them in their first order, or else concurrent
+ * branches would swap their keys, and a race could have another winner.
  */
-import type { EntryData } from './entries.ts'
+import type { EntryData, EntryOf } from './entries.ts'
 import { hasSucceeded, type Operation } from './operation.ts'
 
 /**
@@ -22,4 +23,38 @@ export function findKeptOutcome(
   // The code has handled this failure, for example by charging another card, and must do so again.
   if (end?.status !== 'failed' || operation.endPosition > (failed?.position ?? -1)) return undefined
   return { is: 'outcome', key, status: isUndone ? 'failed' : status, error: error ?? '', value }
+}
+
+/** Returns the position in the script from which the function may take another way. */
+export function findTurningPoint(
+  script: readonly EntryData[],
+  failed: Operation | undefined,
+): number {
+  if (failed === undefined) return script.findLastIndex(({ is }) => is === 'end')
+  const position = script.findIndex(
+    (entry, i) =>
+      i > failed.position &&
+      (entry.is === 'cancel' || (entry.is === 'end' && entry.status === 'failed')),
+  )
+  return position < 0 ? script.length : position
+}
+
+/** The ends that a retry has cut off before its turning point, and that have not come again. */
+export class ExpectedEnds {
+  /** The next one last. */
+  readonly #ends: EntryOf<'end'>[]
+
+  constructor(ends: readonly EntryOf<'end'>[]) {
+    this.#ends = ends.toReversed()
+  }
+
+  findNext(isAwaited: (key: string) => boolean): EntryOf<'end'> | undefined {
+    return this.#ends.findLast(({ key }) => isAwaited(key))
+  }
+
+  /** After any other end than an expected one, the function has taken another way. */
+  onEnd({ key, status }: EntryOf<'end'>): void {
+    const index = this.#ends.findLastIndex((one) => one.key === key && one.status === status)
+    this.#ends.length = Math.max(index, 0)
+  }
 }

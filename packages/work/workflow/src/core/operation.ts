@@ -27,6 +27,8 @@ export class Operation {
   /** It was open when a cancellation was accepted. */
   isCancelled = false
   isChildCancelled = false
+  /** A retry has discarded it, and gives the function the same end again. */
+  keepsEnd = false
 
   constructor(
     begin: EntryOf<'begin'>,
@@ -57,6 +59,13 @@ export class Operation {
     return this.attempts.length > 0 && this.outcome?.status !== 'failed'
   }
 
+  /** Whether it may have done something that has not been compensated. */
+  get mayRemain(): boolean {
+    const { begin, end } = this
+    if (begin.kind === 'step') return this.mayHaveEffect && !this.isUndone
+    return begin.target !== undefined && end?.leavesNothing !== true
+  }
+
   get isUndone(): boolean {
     return hasSucceeded(this.undoAttempts.at(-1)?.outcome)
   }
@@ -77,7 +86,9 @@ export function roundAfter(discarded: Operation | undefined): number {
   const { begin, end, round } = discarded
   const hasFailed =
     end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
-  return (begin.kind === 'step' ? discarded.isUndone : hasFailed) ? round + 1 : round
+  return (begin.kind === 'step' ? discarded.isUndone : hasFailed && !discarded.keepsEnd)
+    ? round + 1
+    : round
 }
 
 /** Precedes the `effectKey` in the tag of a reply, which may reach a later generation. */

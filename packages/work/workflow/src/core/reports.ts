@@ -57,15 +57,16 @@ function describe(operation: Operation, isCompensating: boolean): OpenOperation 
 }
 
 /** The history must have finished. */
-export function resultOf({
-  finish,
-  close,
-  cancellation,
-  bindingPivot: pivot,
-}: History): WorkflowResult {
+export function resultOf(history: History, generation = 0): WorkflowResult {
+  const { finish, close, cancellation, bindingPivot: pivot, operations, discarded } = history
   const { status, report } = finish!
-  if (cancellation !== undefined) return { status, reason: cancellation.reason, pivot, report }
-  return { status, reason: close!.reason, pivot, report, value: close!.value }
+  const isUndone =
+    history.isCompensating &&
+    generation === 0 &&
+    ![...operations.values(), ...discarded.values()].some((one) => one.mayRemain)
+  const facts = { pivot, leavesNothing: isUndone || undefined, report }
+  if (cancellation !== undefined) return { status, reason: cancellation.reason, ...facts }
+  return { status, reason: close!.reason, ...facts, value: close!.value }
 }
 
 /** The indexes of the events and cancellations that no entry has consumed. */

@@ -141,7 +141,7 @@ export class Steps {
     else if (outcome.retryMs !== undefined) this.#retry(operation, outcome, outcome.retryMs)
     else if (isBound) this.#insist(operation, outcome, operation.attempts.length)
     else if (!this.needsCompensation(operation)) this.#end(operation, 'failed')
-    else if (this.#agenda.mayEnd) this.compensate(operation)
+    else if (this.#agenda.mayEnd(operation)) this.compensate(operation)
   }
 
   /** Retries a step or compensation that must succeed, and raises an incident if it does not. */
@@ -186,8 +186,9 @@ export class Steps {
     return last?.outcome
   }
 
-  #end({ key, isCancelled }: Operation, status: EntryOf<'end'>['status']): void {
-    if (!this.#agenda.mayEnd) return
+  #end(operation: Operation, status: EntryOf<'end'>['status']): void {
+    const { key, isCancelled } = operation
+    if (!this.#agenda.mayEnd(operation)) return
     this.#agenda.host.add({ is: 'end', key, status: isCancelled ? 'cancelled' : status })
   }
 }

@@ -46,6 +46,8 @@ export interface WorkflowResult {
   readonly reason?: string | undefined
   /** The key of the pivot that binds the parent. */
   readonly pivot?: string | undefined
+  /** The workflow has not succeeded, and all its effects were compensated. */
+  readonly leavesNothing?: true | undefined
   readonly report?: Report | undefined
 }
 

@@ -17,6 +17,15 @@ const [day, nextDay] = ['2027-01-01', '2027-01-02']
 for (const [name, field, first, next, options, expected] of [
   ['a converted number', cents, 5, 500, {}, 500],
   ['a number that was converted back', cents, 5, 5, {}, 500],
+  ['a converted number with a limit', v.pipe(v.number(), v.maxValue(1000), cents), 5, 500, {}, 500],
+  [
+    'a new number with a limit',
+    v.pipe(v.number(), v.maxValue(1000), cents),
+    5,
+    600,
+    {},
+    /isParsed/,
+  ],
   ['a converted Date', date, day, new Date(nextDay), {}, new Date(nextDay)],
   ['a text for a Date', date, day, nextDay, {}, new Date(nextDay)],
   ['a missing field with a default', v.optional(v.number(), 7), 1, undefined, {}, 7],

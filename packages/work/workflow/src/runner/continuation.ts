@@ -62,12 +62,13 @@ async function inferIsParsed(
     if ((await parse(current)).problem === problem) return true
     throw badOption(`the input of continueAsNew() is invalid: ${problem}; correct it, or ${advice}`)
   }
-  const again = (await parse(converted)).value
-  // The schema refuses its own output, or it leaves that as it is.
-  if (again === undefined || again === converted) return false
   const changes = [...findChanges(inputOf(given), inputOf(converted), inputOf(current))]
   if (changes.every((one) => isDeepStrictEqual(one.converted, one.current))) return false
   if (keepsVersion && changes.every((one) => isDeepStrictEqual(one.given, one.current))) return true
+  const again = (await parse(converted)).value
+  // The schema leaves its own output as it is, or refuses it for its type.
+  const changesTypes = changes.every((one) => typeof one.given !== typeof one.converted)
+  if (again === converted || (again === undefined && changesTypes)) return false
   throw badOption(`the schema would change the input of continueAsNew(); ${advice}`)
 }
 

@@ -168,7 +168,9 @@ export class WorkflowEngine implements Engine, CheckpointSource {
 
   /** A workflow with unused events remains as an incident until an operator dismisses them. */
   #finish(checkpoint: LongCheckpoint): LongCheckpoint {
-    const result = encodeResult(resultOf(this.#instance.history))
+    const result = encodeResult(
+      resultOf(this.#instance.history, this.#instance.identity.generation),
+    )
     const problem = findUnusedEvents(this.#instance)
     if (problem === undefined) return { ...checkpoint, result }
     this.#channel.log('warn', `the workflow has ended, but ${problem.sentence}`)

@@ -45,7 +45,7 @@ type ScopedContext = RequestContext & {
 const maxRefusalRounds = 1000
 const maxRefusingTurns = 16
 const foreignAwaitMessage =
-  'the function awaits something that does not come from `flow`, such as a timer or a request; move it into a step'
+  'the function awaits something that does not come from `flow`, such as a timer or a request; move it into a step, or use flow.sleep()'
 
 export class Execution {
   /** The operations that have not ended, by key. */

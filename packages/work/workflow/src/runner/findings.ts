@@ -1,7 +1,7 @@
 /** Finds the failures and effects of a workflow that its code has not handled. */
 import { causeOf, type Report } from '@settee/durable/internal/core'
 import { errorsWithin, isSetteeError } from '@settee/kit/internal'
-import type { Signal } from '../core/entries.ts'
+import type { Begin, Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { hasSucceeded, labelOf, type Operation } from '../core/operation.ts'
 import { decodeResult } from '../core/summary.ts'
@@ -47,7 +47,8 @@ export class Findings {
   /** For a workflow that has nothing left to do. */
   buildReport(): Report | undefined {
     const { cancellation, isCompensating } = this.#history
-    if (!isCompensating) return combineFindings(this.listUnread())
+    if (!isCompensating)
+      return combineFindings([...this.listUnread(), ...this.#listForgottenWaits()])
     const failures = cancellation === undefined ? this.#listFailures() : this.#listAfterCancel()
     return combineFindings([...failures, ...this.listUnread()])
   }
@@ -62,8 +63,10 @@ export class Findings {
     if (isErrorReported && this.#hasFailed(operation))
       return this.#describe('unreadError', operation)
     if (isInDoubt(operation)) return this.#describe('leftEffect', operation)
-    const isReported = this.#isUnexpected(operation, attention === 'lost', isOpen)
-    return isReported ? this.#describe('leftEffect', operation) : undefined
+    if (!this.#isUnexpected(operation, attention === 'lost', isOpen)) return undefined
+    return attention === 'lost'
+      ? this.#describe('leftEffect', operation)
+      : this.#describeForgotten(operation)
   }
 
   /** Whether the operation has succeeded, and the code may believe that it has not. */
@@ -86,6 +89,23 @@ export class Findings {
     const reply = this.#replyOf(operation)
     if (!operation.isChildCancelled || reply?.kind !== 'ended') return true
     return decodeResult(reply.result).status !== 'cancelled'
+  }
+
+  /** The sleeps and waits that nothing has subscribed to, and that a step or child has overtaken. */
+  #listForgottenWaits(): Finding[] {
+    const { operations, script } = this.#history
+    const ended = this.#execution.unread.list().filter(({ attention }) => attention === 'ignored')
+    const open = this.#execution.open.values().filter(({ promise }) => !promise.node.hasSubscribers)
+    const lastWork = script.findLastIndex((entry) => entry.is === 'begin' && !isWait(entry))
+    return [...ended, ...open]
+      .flatMap(({ key }) => operations.get(key) ?? [])
+      .filter(({ begin, position }) => isWait(begin) && position < lastWork)
+      .map((operation) => this.#describeForgotten(operation))
+  }
+
+  #describeForgotten(operation: Operation): Finding {
+    const message = messageCatalog.format('workflow.notAwaited', { key: operation.key })
+    return { ...this.#describe('leftEffect', operation), sentence: message }
   }
 
   #listFailures(): Finding[] {
@@ -151,6 +171,10 @@ export function combineFindings([first, ...rest]: readonly Finding[]): Report | 
   const names = keys.slice(0, maxListedKeys).join(', ') + more
   const message = messageCatalog.format('workflow.alsoCheck', { error: first.sentence, names })
   return { ...report, sentence: message }
+}
+
+function isWait({ kind }: Begin): boolean {
+  return kind === 'sleep' || kind === 'wait'
 }
 
 function isInDoubt({ mayHaveEffect, outcome, isUndone }: Operation): boolean {

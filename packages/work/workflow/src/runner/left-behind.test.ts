@@ -13,13 +13,13 @@ const [legal, finance] = [workflowEvent('legal'), workflowEvent('finance')]
 const retried = { retryMs: 100 }
 const wraps: Record<string, Wrap> = {
   directly: (one) => one,
-  'in all': (one, flow) => Promise.all([1, one, flow.waitFor(finance)]),
+  'in all': (one, flow) => Promise.all([Promise.resolve(), one, flow.waitFor(finance)]),
   'in any': (one, flow) => Promise.any([one, flow.waitFor(finance)]),
   'in allSettled': (one, flow) => Promise.allSettled([one, flow.waitFor(finance)]),
   'in an inner race': (one, flow) => Promise.race([one, flow.waitFor(finance)]),
   'with finally': (one) => one.finally(nothing),
   'in a chain': (one) =>
-    Promise.all([one.then(nothing), 1])
+    Promise.all([one.then(nothing), Promise.resolve()])
       .catch(nothing)
       .finally(nothing),
 }
@@ -98,7 +98,7 @@ it('the queued steps of a lost race never run', async () => {
 })
 
 const branches: Record<string, (flow: Flow) => Promise<unknown>> = {
-  awaits: async (flow) => void (await flow.waitFor(legal)),
+  awaits: async (flow) => [await flow.waitFor(legal)],
   returns: async (flow) => flow.waitFor(legal),
   'goes on after': async (flow) => {
     await flow.sleep(1)
@@ -166,10 +166,10 @@ for (const [name, wrap, ending] of [
   ['nothing', (one) => one, unread],
   ['then', (one) => one.then(nothing), unread],
   ['finally', (one) => one.finally(nothing), unread],
-  ['all', (one) => Promise.all([one, 1]), unread],
+  ['all', (one) => Promise.all([one, Promise.resolve()]), unread],
   ['an async function', async (one) => void (await one), unread],
   ['catch', (one) => one.catch(nothing), 'succeeded'],
-  ['allSettled', (one) => Promise.allSettled([one, 1]), 'succeeded'],
+  ['allSettled', (one) => Promise.allSettled([one, Promise.resolve()]), 'succeeded'],
 ] as [string, Wrap, string][]) {
   it(`a failure that goes to ${name} without an await ends as "${ending}"`, async () => {
     const run = await drive(async (flow) => {
@@ -232,4 +232,13 @@ it('a clean-up that fails or throws after a cancellation is reported', async () 
     await run.end('release#1', status)
     assert.equal(run.ending, ending)
   }
+})
+
+it('a sleep without an await is reported if a step has overtaken it', async () => {
+  const run = await drive(async (flow) => {
+    void flow.sleep(hour)
+    await flow.step('charge', nothing)
+  })
+  await run.end('charge#1')
+  assert.equal(run.ending, 'succeeded leftEffect sleep()#1')
 })
