@@ -69,7 +69,7 @@ function RetryButton({ detail, onOpen }: ActionProps): ReactNode {
       <p>{from === '' ? t('retry.wake') : t('retry.continue', { step: from })}</p>
       {risk === undefined ? null : (
         <p className="toned-notice" data-tone="waiting">
-          {risk}
+          {t.text(risk)}
         </p>
       )}
       {hasRefused ? (

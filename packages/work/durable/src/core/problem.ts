@@ -26,6 +26,8 @@ export interface Problem {
   readonly stack?: string | undefined
   /** A process that starts later may solve the problem. */
   readonly awaitsNewCode?: true
+  /** A step of a workflow is waiting for the end of an outage. */
+  readonly isOutage?: true
 }
 
 /** What an operator must learn about a run, although it does not stop the run. It is stored. */

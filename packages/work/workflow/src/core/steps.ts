@@ -172,6 +172,7 @@ export class Steps {
       kind: 'step',
       cause: cause && `${labelOf(key)} ${cause}`,
       stack: origin?.outcome!.stack,
+      ...(incident === 'outage' && { isOutage: true }),
       ...(isMistake && { awaitsNewCode: true }),
     })
   }
