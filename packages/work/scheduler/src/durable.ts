@@ -30,14 +30,9 @@ export {
   watchWaitMs,
 } from './protocol/durable.ts'
 export type { Checkpoint, DurableApi, StoredSignal } from './protocol/durable.ts'
-export { parseJobName } from './protocol/job-name.ts'
+export { scheduleJobPrefix, parseJobName } from './protocol/job-name.ts'
 export { isRefusal } from './protocol/refusals.ts'
-export {
-  attachReport,
-  scheduledIdOf,
-  scheduledIdPrefix,
-  scheduleJobPrefix,
-} from './protocol/reports.ts'
+export { attachReport, scheduledIdOf, scheduledIdPrefix } from './protocol/reports.ts'
 export { workerOf } from './shared-worker.ts'
 export { workerHolderOf } from './worker-holder.ts'
 

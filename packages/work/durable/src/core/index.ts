@@ -5,11 +5,6 @@ export { causeOf, stackOf } from './error-origin.ts'
 export { mayHaveFix, withProcessStart } from './newer-process.ts'
 export { encodeProblem, problemWithFormat, type Problem, type Report } from './problem.ts'
 export type { CallResult, StepEnding } from './step-ending.ts'
-export {
-  classifyFailure,
-  classifyMistake,
-  holdBadResult,
-  holdStep,
-  retryPolicy,
-} from './step-failure.ts'
+export { classifyByPolicy, holdStep, retryPolicy } from './step-failure.ts'
+export { classifyFailure, classifyMistake, holdBadResult } from './step-mistakes.ts'
 export { decideUnrecorded, type PastAttempt, type Release, type UndoneStep } from './unrecorded.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { defineErrors } from '@settee/kit'
 import { refuse } from '../definition/step.ts'
-import { classifyFailure } from './step-failure.ts'
+import { classifyFailure } from './step-mistakes.ts'
 
 const policy = {
   maxAttempts: 3,

@@ -8,7 +8,6 @@ import {
 } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
 import type { StepEnding } from './step-ending.ts'
-import { findMistake, unretriedMistakes } from './step-mistakes.ts'
 
 /**
  * A step that must succeed is first retried after 1 s. The delay doubles up to ten minutes, and
@@ -46,7 +45,7 @@ export interface FailurePolicy {
  * @param earlier the outcomes of the previous attempts.
  * @param now by the clock of the control plane.
  */
-export function classifyFailure(
+export function classifyByPolicy(
   thrown: unknown,
   earlier: readonly PastEnding[],
   policy: FailurePolicy,
@@ -64,25 +63,7 @@ export function classifyFailure(
   const declared = findSetteeError(thrown)
   if (declared !== undefined && isExpectedError(declared))
     return { status: 'unknown', error, isHopeless: true }
-  return classifyMistake(thrown, earlier, refusesOn) ?? applyPolicy(error, earlier, policy, now)
-}
-
-/**
- * Returns undefined unless the error proves a mistake.
- * @param handledCodes the codes that the definition expects.
- */
-export function classifyMistake(
-  thrown: unknown,
-  earlier: readonly StepEnding[],
-  handledCodes: readonly string[],
-): StepEnding | undefined {
-  const cause = findMistake(thrown)?.code
-  if (cause === undefined || handledCodes.includes(cause)) return undefined
-  const ending = { ...holdStep('mistake', describeError(thrown, maxErrorLength)), cause }
-  if (unretriedMistakes.has(cause)) return ending
-  const { minMs, maxMs } = retryPolicy
-  const pauseMs = Math.min(minMs * 2 ** earlier.filter(isMistake).length, maxMs)
-  return { ...ending, isHopeless: false, retryMs: slowDown(pauseMs, earlier) }
+  return applyPolicy(error, earlier, policy, now)
 }
 
 /**
@@ -91,12 +72,6 @@ export function classifyMistake(
  */
 export function holdStep(incident: 'mistake' | 'outage', error: string): StepEnding {
   return { status: 'unknown', error, incident, isHopeless: true, undecided: incident }
-}
-
-/** The step has done its work, so no timer repeats it. */
-export function holdBadResult(problem: unknown): StepEnding {
-  const error = `the result of the step cannot be stored: ${describeError(problem, maxErrorLength)}`
-  return holdStep('mistake', error)
 }
 
 /** A mistake uses up no attempt, and the duration begins again after it. */
@@ -118,13 +93,13 @@ function applyPolicy(
   return { status: 'unknown', error, retryMs, ...(isOutage && { incident: 'outage' }) }
 }
 
-function slowDown(pauseMs: number, { length }: readonly StepEnding[]): number {
+export function slowDown(pauseMs: number, { length }: readonly StepEnding[]): number {
   const { fromAttempt, minMs, factor, maxMs } = slowdown
   const excess = length + 1 - fromAttempt
   return Math.ceil(Math.max(pauseMs, excess < 0 ? 0 : Math.min(minMs * factor ** excess, maxMs)))
 }
 
-function isMistake({ incident }: StepEnding): boolean {
+export function isMistake({ incident }: StepEnding): boolean {
   return incident === 'mistake'
 }
 

@@ -1,10 +1,14 @@
 /** The errors of Settee that prove a mistake in the code or the deployment. The manual lists them. */
 import {
+  describeError,
   errorsWithin,
   isExpectedError,
   isSetteeError,
   type SetteeError,
 } from '@settee/kit/internal'
+import { maxErrorLength } from '../errors.ts'
+import type { StepEnding } from './step-ending.ts'
+import { classifyByPolicy, holdStep, isMistake, retryPolicy, slowDown } from './step-failure.ts'
 
 /** The same code would only repeat its work and fail again, so no timer retries the step. */
 // prettier-ignore
@@ -61,12 +65,43 @@ export const retriedMistakes: ReadonlySet<string> = new Set([
   'SETTEE_WORKFLOW_UNSUPPORTED',
 ])
 
-/** Looks through wrappers, except those that report a decision which no fix would change. */
-export function findMistake(thrown: unknown): SetteeError | undefined {
-  return errorsWithin(thrown, isDecision).keys().find(isMistake)
+/** Like `classifyByPolicy`, but a mistake waits for a fix, unless the step has refused. */
+export const classifyFailure: typeof classifyByPolicy = (thrown, earlier, policy, now) => {
+  const ending = classifyByPolicy(thrown, earlier, policy, now)
+  if (ending.isHopeless === true && ending.incident === undefined) return ending
+  return classifyMistake(thrown, earlier, policy.refusesOn) ?? ending
 }
 
-function isMistake(error: unknown): error is SetteeError {
+/**
+ * Returns undefined unless the error proves a mistake.
+ * @param handledCodes the codes that the definition expects.
+ */
+export function classifyMistake(
+  thrown: unknown,
+  earlier: readonly StepEnding[],
+  handledCodes: readonly string[],
+): StepEnding | undefined {
+  const cause = findMistake(thrown)?.code
+  if (cause === undefined || handledCodes.includes(cause)) return undefined
+  const ending = { ...holdStep('mistake', describeError(thrown, maxErrorLength)), cause }
+  if (unretriedMistakes.has(cause)) return ending
+  const { minMs, maxMs } = retryPolicy
+  const pauseMs = Math.min(minMs * 2 ** earlier.filter(isMistake).length, maxMs)
+  return { ...ending, isHopeless: false, retryMs: slowDown(pauseMs, earlier) }
+}
+
+/** The step has done its work, so no timer repeats it. */
+export function holdBadResult(problem: unknown): StepEnding {
+  const error = `the result of the step cannot be stored: ${describeError(problem, maxErrorLength)}`
+  return holdStep('mistake', error)
+}
+
+/** Looks through wrappers, except those that report a decision which no fix would change. */
+function findMistake(thrown: unknown): SetteeError | undefined {
+  return errorsWithin(thrown, isDecision).keys().find(provesMistake)
+}
+
+function provesMistake(error: unknown): error is SetteeError {
   if (!isSetteeError(error)) return false
   const { code, details } = error
   return (

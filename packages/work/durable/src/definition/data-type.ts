@@ -1,6 +1,19 @@
 /** Describes the data of an event to the operator who has to type it. */
-import { jsonSchemaOf, type JsonSchema } from '@settee/boot/internal'
+import type { JsonSchema } from '@settee/boot/internal'
 import type { StandardSchema } from '@settee/kit/internal'
+
+interface ValibotSchema {
+  readonly type: string
+  readonly wrapped?: ValibotSchema
+  readonly item?: ValibotSchema
+  readonly entries?: Readonly<Record<string, ValibotSchema>>
+  readonly expects: string
+}
+
+interface JsonSchemaProvider {
+  readonly vendor: string
+  readonly jsonSchema?: { input(options: object): JsonSchema }
+}
 
 /** Each wait stores the text. */
 const maxLength = 300
@@ -15,12 +28,30 @@ export function describeDataType(schema: StandardSchema<unknown> | undefined): s
 
 function convert(schema: StandardSchema<unknown>): string {
   try {
-    // Without this option, Zod refuses a whole schema that has a Date or a bigint.
-    const text = formatType(jsonSchemaOf(schema, { unrepresentable: 'any' }))
+    const { vendor, jsonSchema }: JsonSchemaProvider = schema['~standard']
+    // Without `unrepresentable`, Zod refuses a whole schema that has a Date or a bigint.
+    const options = { target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } }
+    const text = formatType(
+      vendor === 'valibot' ? readValibot(schema as never) : (jsonSchema?.input(options) ?? {}),
+    )
     if (text === 'unknown') return ''
     return text.length > maxLength ? `${text.slice(0, maxLength).toWellFormed()}…` : text
   } catch {
     return ''
+  }
+}
+
+/** Valibot's own converter would add 25 kB to what every application loads at its start. */
+function readValibot({ wrapped, item, entries, expects }: ValibotSchema): JsonSchema {
+  if (wrapped) return readValibot(wrapped)
+  if (item) return { items: readValibot(item) }
+  if (entries === undefined) return { type: expects.replace(/^\((.*)\)$/, '$1') }
+  const fields = Object.entries(entries)
+  return {
+    properties: Object.fromEntries(fields.map(([name, field]) => [name, readValibot(field)])),
+    required: fields.flatMap(([name, { type }]) =>
+      /^(?:exact_)?optional|^nullish/.test(type) ? [] : name,
+    ),
   }
 }
 

@@ -13,7 +13,7 @@ import {
   usesDefaultPolicy,
 } from '@settee/durable/internal'
 import type { AttemptOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
-import { badOption, classifyFailure, maxErrorLength } from '@settee/durable/internal/core'
+import { badOption, classifyByPolicy, maxErrorLength } from '@settee/durable/internal/core'
 import { checkOptionNames, describeError, numberOption, type Stored } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
 import { readsOf } from './reads.ts'
@@ -267,7 +267,7 @@ function buildTask(name: string, options: AnyStep, defaults: StepDefaults | unde
   const judge: Action['judge'] = (outcome, _, earlier, context) =>
     'result' in outcome
       ? { status: 'succeeded', writes: { [name]: outcome.result } }
-      : classifyFailure(
+      : (context?.classifyFailure ?? classifyByPolicy)(
           outcome.error,
           earlier,
           policyWith(defaults, context?.stepDefaults),

@@ -1,6 +1,7 @@
 /** The decisions of a saga, for the run loop. core/engine.ts makes them from the graph and the log. */
 import { readValue, writeValue } from '@settee/bolt/internal'
 import {
+  classifyFailure,
   decideUnrecorded,
   problemWithFormat,
   withProcessStart,
@@ -272,7 +273,7 @@ class SagaEngine implements Engine {
     const { graph, stepDefaults } = this.#options
     const { earlier } = this.#sagaLog.slots.get(key)!
     const judge = (): Ending => {
-      const context = { now: this.#channel.entryTime, stepDefaults }
+      const context = { now: this.#channel.entryTime, stepDefaults, classifyFailure }
       const ending = action.judge(outcome, variables, earlier, context)
       return 'error' in outcome ? step.amendFailure(ending, outcome.error) : step.amend(ending)
     }

@@ -3,7 +3,7 @@
  * form, without the functions, is the {@link Outline} that the checker and the console use.
  */
 import type { StepDefaults } from '@settee/durable/internal'
-import type { CallResult, StepEnding } from '@settee/durable/internal/core'
+import type { classifyFailure, CallResult, StepEnding } from '@settee/durable/internal/core'
 
 export type Variables = Record<string, unknown>
 
@@ -87,6 +87,8 @@ export interface Action {
 }
 
 export interface JudgeContext {
+  /** The engine provides it, so that a definition does not load the lists of mistakes. */
+  readonly classifyFailure: typeof classifyFailure
   /** By the clock of the control plane. */
   readonly now: number
   /** Those of the application. */

@@ -1,7 +1,7 @@
 /** Adds reports to the state, in the command that causes them, so that no crash can lose one. */
 import type { Checkpoint } from '../protocol/durable.ts'
-import { familyOf, formatJobName } from '../protocol/job-name.ts'
-import { readReport, scheduledIdOf, scheduleJobPrefix } from '../protocol/reports.ts'
+import { familyOf, formatJobName, scheduleJobPrefix } from '../protocol/job-name.ts'
+import { readReport, scheduledIdOf } from '../protocol/reports.ts'
 import type { Content } from './commands.ts'
 import type { Firing, Job, State } from './state.ts'
 

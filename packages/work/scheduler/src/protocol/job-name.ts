@@ -74,3 +74,6 @@ export function managerOf(job: string): DurableJobKind | undefined {
   const { kind } = parseJobName(job)
   return kind === 'job' ? undefined : kind
 }
+
+/** The job that starts a workflow on a schedule has this prefix, followed by the workflow's name. @format */
+export const scheduleJobPrefix = 'workflow-schedule:'

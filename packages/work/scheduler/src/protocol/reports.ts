@@ -12,8 +12,6 @@ export interface FiringReport {
   readonly sentence: string
 }
 
-/** The job that starts a workflow on a schedule has this prefix, followed by the workflow's name. @format */
-export const scheduleJobPrefix = 'workflow-schedule:'
 /** @format */
 export const scheduledIdPrefix = 'scheduled-'
 
