@@ -97,7 +97,8 @@ test('sagas that the scheduler has dropped are in one list with the open and rec
   await first.stop()
   const plane = await startControlPlane(stack, createControlPlane(), archivingIn(dir))
   const { drawing, ...archived } = await call<SagaDetail>(plane, 'GET /saga/sagas/refund/first')
-  assert.deepEqual(archived, { ...live, isArchived: true, workerCount: 0 })
+  // Log lines are kept only until the restart.
+  assert.deepEqual(archived, { ...live, isArchived: true, workerCount: 0, log: [] })
   assert.deepEqual(drawing, await call(plane, 'GET /saga/definitions/refund'))
   const all = await listIds(plane, 'limit=100')
   assert.deepEqual([all.slice(0, 2), all.at(-1)], [['open-1', 'open-2'], 'first'])

@@ -118,3 +118,15 @@ test('a rule names a topic as the application writes it, although the queue has 
     (await request('POST', `/v1.0/publish/pubsub/${topic}`, {})).status
   assert.deepEqual([await publish('orders.paid'), await publish('orders.sent')], [403, 204])
 })
+
+test('a rule for the method invoke also covers a request for server-sent events', async (t) => {
+  const bank = { provide: ['bank'], call: ['*'], methods: { invoke: { call: ['nobody'] } } }
+  const access = new TestAccess({ contracts: { bank } })
+  const { startRuntime, startHttpApp } = await startEnvironment(t, [], [access.module])
+  const { address } = await startHttpApp(() => ({ body: '' }))
+  const options = { argv: ['--token', access.createToken('bank').token], modules: [access.module] }
+  const { request } = await startRuntime('bank', { app: address }, options)
+  const headers = { accept: 'text/event-stream' }
+  const response = await request('GET', '/v1.0/invoke/bank/method/events', undefined, headers)
+  assert.match(await response.text(), /SETTEE_ACCESS_DENIED/)
+})

@@ -30,6 +30,7 @@ it('settee_saga_troubled has the value of settee_saga_blocked', () => {
     open: () => 5,
     dead: () => 1,
     blocked: () => 2,
+    reported: () => 3,
   })
   assert.deepEqual([values.get('settee_saga_troubled'), values.get('settee_saga_blocked')], [2, 2])
 })

@@ -7,7 +7,7 @@ import { allowEagerStarts } from '@settee/scheduler/internal/eager'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { jobNameOf } from '../job.ts'
 import { createRunner } from '../runner/index.ts'
-import { testHook } from './test-hook.ts'
+import { testHook } from './function-hook.ts'
 import type { InternalWorkflow } from './workflow-types.ts'
 
 export function createHandler(

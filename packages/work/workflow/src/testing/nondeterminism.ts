@@ -1,6 +1,6 @@
 /** Reports the workflows of a test that use the clock, random numbers or timers outside a step. */
 import type { AppContext } from '@settee/boot/internal'
-import { testHook } from '../client/test-hook.ts'
+import { testHook } from '../client/function-hook.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { callWatched, exempt, stopInterception, type CallListener } from './interception.ts'
