@@ -23,11 +23,9 @@ export function causeOf(thrown: unknown): string {
 /** Returns the first frames without the message, which may have secrets. Never throws. */
 export function stackOf(thrown: unknown): string | undefined {
   try {
-    const frames = framesOf(thrown as Error)
-    if (frames === undefined) return undefined
-    const end = `${frames}\n`.lastIndexOf('\n', maxStackLength)
-    const lines = frames.slice(0, end < 0 ? maxStackLength : end).split('\n')
-    return lines
+    return framesOf(thrown as Error)
+      ?.slice(0, maxStackLength)
+      .split('\n')
       .map((line) => printable(line))
       .join('\n')
       .toWellFormed()

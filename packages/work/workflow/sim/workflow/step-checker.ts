@@ -103,7 +103,10 @@ export class StepChecker {
     const { status } = this.#run
     const isUndone = this.#undoneMsOf(step) < Infinity
     if (status === 'succeeded' || status === 'continued') {
-      const isKept = step.hasSucceeded || lastAttemptOf(step.calls)!.ending === 'result'
+      // An operator who skips a step has completed it, also if the function does not await it.
+      const isSkipped = this.#run.skipped.has(keyOf(step.calls[0]!))
+      const isKept =
+        step.hasSucceeded || isSkipped || lastAttemptOf(step.calls)!.ending === 'result'
       this.#check(
         isKept || isUndone || !mayHaveEffect(step),
         'an unknown outcome is compensated',
