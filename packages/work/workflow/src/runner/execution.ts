@@ -15,7 +15,7 @@ import {
 import type { EntryOf } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { badOption, workflowError } from '../errors.ts'
-import { FlowPromise, nodeOf } from './flow-promise.ts'
+import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
 import { cancelledError } from './settlement.ts'
@@ -130,7 +130,9 @@ export class Execution {
     const context = { ...(span && { span }), ...(baggage && { baggage }) }
     void this.#inScope(context, false, async () => {
       try {
-        this.end({ how: 'returned', value: await run() })
+        const result = run()
+        markAsRead(result)
+        this.end({ how: 'returned', value: await result })
       } catch (error) {
         this.end(this.#judgeError(error))
       }

@@ -47,6 +47,8 @@ export class Findings {
   /** For a workflow that has nothing left to do. */
   buildReport(): Report | undefined {
     const { cancellation, isCompensating } = this.#history
+    const { unread, open } = this.#execution
+    if (!isCompensating && unread.candidateCount + open.size === 0) return undefined
     if (!isCompensating)
       return combineFindings([...this.listUnread(), ...this.#listForgottenWaits()])
     const failures = cancellation === undefined ? this.#listFailures() : this.#listAfterCancel()

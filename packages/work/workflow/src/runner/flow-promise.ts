@@ -38,6 +38,12 @@ export function nodeOf(promise: AnyPromise): PromiseNode | undefined {
   return promise[nodeKey]
 }
 
+/** For what the workflow's function returns, which may be no promise in JavaScript. */
+export function markAsRead(result: AnyPromise | undefined): void {
+  const node = result?.[nodeKey]
+  if (node !== undefined) node.readCount++
+}
+
 /** Call this before each microtask of a turn, and at its beginning and end. */
 export function noteMicrotask(promise?: AnyPromise): void {
   if (task.candidates.length > 0) task.candidates = []

@@ -70,6 +70,10 @@ export class PromiseNode {
   findAttention(crossesAwaits = false): Attention {
     if (!this.hasSubscribers) return 'ignored'
     if (this.#isRead(crossesAwaits)) return 'read'
+    // The usual case needs no search: the workflow's function itself awaits the promise.
+    const first = this.#edges[0]
+    if (first?.kind === 'await' && first.target !== undefined && first.target.readCount > 0)
+      return 'read'
     const reached = new Set<PromiseNode>([this])
     let mayBeLost = false
     for (const node of reached) {
