@@ -113,11 +113,9 @@ function findRisk(
   failed: Operation | undefined,
 ): string | undefined {
   const turningPoint = findTurningPoint(script, failed)
-  for (const { key, begin, end, position, endPosition, mayRemain } of operations.values()) {
+  for (const { key, begin, hasFailed, position, endPosition, mayRemain } of operations.values()) {
     if (!mayRemain || endPosition < turningPoint) continue
     if (position > turningPoint) return messageCatalog.format('workflow.riskOfReaction', { key })
-    const hasFailed =
-      end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
     if (begin.kind === 'child' && hasFailed)
       return messageCatalog.format('workflow.riskOfChild', { key })
   }

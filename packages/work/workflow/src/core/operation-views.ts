@@ -1,7 +1,7 @@
 /** Describes the operations of a history for operators. */
 import type { Begin, End, OperationKind, OutcomeEntry, Signal } from './entries.ts'
 import type { History } from './history.ts'
-import { hasSucceeded, type Operation, type RecordedAttempt } from './operation.ts'
+import { hasSucceeded, labelOf, type Operation, type RecordedAttempt } from './operation.ts'
 import { decodeResult } from './summary.ts'
 
 export interface AttemptView {
@@ -43,7 +43,7 @@ export function viewOfOperation(
   return {
     key,
     kind,
-    name: kind === 'step' ? key.replace(/#\d+$/, '') : key.replaceAll(/^\w+\(|\)#\d+$/g, ''),
+    name: kind === 'step' ? labelOf(key) : key.replaceAll(/^\w+\(|\)#\d+$/g, ''),
     startedAt: at,
     endedAt: isOpen ? undefined : (end ?? history.close)?.at,
     status: isOpen ? 'open' : (end?.status ?? 'cancelled'),

@@ -66,6 +66,12 @@ export class Operation {
     return begin.target !== undefined && end?.leavesNothing !== true
   }
 
+  /** A child that has succeeded in spite of a cancellation, or has passed a pivot, does not count. */
+  get hasFailed(): boolean {
+    const { end } = this
+    return end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
+  }
+
   get isUndone(): boolean {
     return hasSucceeded(this.undoAttempts.at(-1)?.outcome)
   }
@@ -83,9 +89,7 @@ export function hasSucceeded(outcome: EntryOf<'outcome'> | undefined): boolean {
 /** Returns the round of the operation that takes the key of a discarded one. */
 export function roundAfter(discarded: Operation | undefined): number {
   if (discarded === undefined) return 0
-  const { begin, end, round } = discarded
-  const hasFailed =
-    end !== undefined && end.status !== 'succeeded' && !end.hasEffect && !end.hasPivot
+  const { begin, hasFailed, round } = discarded
   return (begin.kind === 'step' ? discarded.isUndone : hasFailed && !discarded.keepsEnd)
     ? round + 1
     : round
