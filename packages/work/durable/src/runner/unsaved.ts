@@ -13,7 +13,7 @@ export interface Batch {
 
 export const emptyBatch: Batch = { entries: [], effects: [], isLarge: false, needsRoom: false }
 
-/** A larger value is stored in a request of its own, so that a refusal can fail its step. */
+/** A larger value is stored in a request of its own, so that a refusal can stop its step. */
 export const largeLength = 16_384
 const maxBatchLength = 2 ** 18
 const maxBatchEntries = 1000

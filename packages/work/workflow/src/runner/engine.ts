@@ -106,7 +106,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     if (onSaved !== undefined) this.#afterSave.push(onSaved)
   }
 
-  /** A large value is stored before the code gets it, so that a refusal can still fail its step. */
+  /** A large value is stored before the code gets it, so that a refusal can still stop its step. */
   async #recordValue(arrival: Arrival): Promise<void> {
     const instance = this.#instance
     const { length } = arrival.entry.value!
