@@ -4,7 +4,6 @@ import path from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createManualClock, type ManualClock } from '@settee/kit'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { until } from '@settee/test-support/until'
 import { allDiskCalls } from './disk-calls.ts'
 import { createFileJournalGroup } from './file-journal-group.ts'
 import type { JournalGroup } from './journal-group.ts'
@@ -46,16 +45,15 @@ async function settle({ replica }: Life, snapshotCount: number): Promise<void> {
 test("the thread's calls to the disk are counted in the main thread", async (t) => {
   const dir = await createDir(t)
   const life = await startLife(dir)
-  const proposals = Array.from({ length: 20 }, (_, i) => life.replica.proposeAsync(i))
-  const calls = await until(
-    () =>
-      [...allDiskCalls].find(
-        (one) => one.path === path.join(dir, 'stream-sum') && one.endedCount > 0,
-      ),
-    { intervalMs: 0 },
-  )
-  await Promise.all(proposals)
+  // The counter is listed only while the thread runs, which can be between two polls.
+  const add = t.mock.method(allDiskCalls, 'add')
+  await Promise.all(Array.from({ length: 20 }, (_, i) => life.replica.proposeAsync(i)))
   await settle(life, 1)
+  assert.ifError(life.replica.stats().snapshotError)
+  const calls = add.mock.calls
+    .map((call) => call.arguments[0])
+    .find((one) => one.path === path.join(dir, 'stream-sum') && one.endedCount > 0)
+  assert.ok(calls)
   assert.equal(calls.startedCount, calls.endedCount)
   assert.equal(allDiskCalls.has(calls), false)
   await life.replica.stop()
