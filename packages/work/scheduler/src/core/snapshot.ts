@@ -2,6 +2,7 @@
  * The whole state as bytes: format, counters, calendars, jobs, open and ended firings, recent calls.
  * Version 2 adds long histories, and is written only once they have been used. Version 3 adds evicted
  * firings, and is written only while the state refers to rows. Version 4 adds partitions.
+ * Version 5 adds the parts of snapshot-sections.ts, and is written only while one is used.
  * Reports come last in any version, where earlier releases ignore them.
  */
 import { taskPhases } from '@settee/kit/internal'
@@ -27,6 +28,7 @@ import { isLong } from './long-history.ts'
 import { readLongFiring, readLongState, writeLongFiring, writeLongState } from './long-snapshot.ts'
 import { indexDurable } from './history.ts'
 import { readPartition, writePartition } from './partitions/snapshot.ts'
+import { listUsedSections, readSections, writeSections } from './snapshot-sections.ts'
 import {
   type LongFields,
   type History,
@@ -39,7 +41,7 @@ import {
   type State,
 } from './state.ts'
 
-const format = formatVersion('the snapshot of the scheduler', 4)
+const format = formatVersion('the snapshot of the scheduler', 5)
 const rows = optional(storedRows)
 const counters = struct({
   lastJobId: uint,
@@ -78,10 +80,12 @@ const memory = struct<Omit<History, keyof LongFields | 'rows'>>({
 export function writeSnapshot(writer: ByteWriter, state: State): void {
   const hasLong = state.long !== undefined
   const hasRows = refersToRows(state)
-  const version = state.partition ? 4 : hasRows ? 3 : hasLong ? 2 : 1
+  const sections = listUsedSections(state)
+  const version = sections.length > 0 ? 5 : state.partition ? 4 : hasRows ? 3 : hasLong ? 2 : 1
   format.write(writer, version)
   if (version >= 3) flag.write(writer, hasLong)
   if (version >= 4) flag.write(writer, hasRows)
+  if (version >= 5) flag.write(writer, state.partition !== undefined)
   counters.write(writer, state)
   createBodyCodec(state, hasLong, hasRows).write(writer, {
     lastToken: state.leases.lastToken,
@@ -94,6 +98,7 @@ export function writeSnapshot(writer: ByteWriter, state: State): void {
   if (hasLong) writeLongState(writer, state)
   if (hasRows) writeStubs(writer, state)
   if (state.partition) writePartition(writer, state.partition)
+  if (version >= 5) writeSections(writer, state, sections)
   if (state.reports.families.size > 0) state.reports.write(writer)
 }
 
@@ -102,6 +107,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   const version = format.read(reader)
   const hasLong = version >= 3 ? flag.read(reader) : version === 2
   const hasRows = version >= 4 ? flag.read(reader) : version === 3
+  const hasPartition = version >= 5 ? flag.read(reader) : version === 4
   Object.assign(state, counters.read(reader))
   const body = createBodyCodec(state, hasLong, hasRows).read(reader)
   state.leases.lastToken = body.lastToken
@@ -115,7 +121,8 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   state.recentCalls.restore(body.recentCalls)
   if (hasLong) readLongState(reader, state)
   if (hasRows) readStubs(reader, state)
-  if (version >= 4) readPartition(reader, state)
+  if (hasPartition) readPartition(reader, state)
+  if (version >= 5) readSections(reader, state)
   if (reader.remaining > 0) state.reports.read(reader)
 }
 

@@ -1,7 +1,7 @@
 /** The working state that the parts of the decider share. All of it follows from the history. */
 import type { Problem, Release, Report, retryPolicy } from '@settee/durable/internal/core'
 import { MinHeap, Queue } from '@settee/kit/internal'
-import type { EntryData, Signal } from './entries.ts'
+import type { EntryData, Feature, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
 
@@ -22,6 +22,8 @@ export interface Host {
   readonly release: Release | undefined
   /** Appends an entry to the history. */
   add(entry: EntryData): void
+  /** Appends a `feature` entry, unless the history has it. */
+  useFeature(name: Feature): void
   /** Appends an `attempt` entry, and calls the step or compensation when that is durable. */
   call(operation: Operation, key: string): void
   /** Whether only races that have ended were waiting for the operation. */

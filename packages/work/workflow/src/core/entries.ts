@@ -13,6 +13,13 @@ import type { ExternalEntry, ExternalRetryEntry } from '../external/format.ts'
 
 export const historyFormat = 1
 
+/** What changes the meaning of other entries, or adds a kind of operation. */
+const features = {
+  conditions: true,
+  scopes: true,
+}
+export type Feature = keyof typeof features
+
 export type OperationKind = 'step' | 'sleep' | 'wait' | 'child' | 'start' | 'signal'
 /** `failed` means that the workflow failed with nothing to compensate. */
 export type FinalStatus = 'succeeded' | 'compensated' | 'failed' | 'cancelled'
@@ -105,6 +112,8 @@ export type EntryData = { readonly value?: string | undefined } &
      * 0.3.0 would use other keys, and refuse this kind of entry.
      */
     | { readonly is: 'headerKeys' }
+    /** Precedes the first use of a feature, so that a worker without it refuses the history. */
+    | { readonly is: 'feature'; readonly name: Feature }
     | Begin
     | ExternalEntry
     | ExternalRetryEntry
@@ -168,8 +177,11 @@ export interface Signal {
   readonly reply?: { readonly tag: string; readonly kind: string; readonly result: string }
 }
 
+/** The kinds that release 0.3.0 refuses. */
+type LaterKind = 'daprRetry' | 'headerKeys' | 'feature'
+
 // prettier-ignore
-export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | 'daprRetry' | 'headerKeys'>, true> = {
+export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | LaterKind>, true> = {
   start: true, begin: true, attempt: true, note: true, outcome: true, end: true, patch: true,
   cancel: true, cancelChild: true, processed: true, rewind: true, close: true, finish: true,
 }
@@ -179,6 +191,7 @@ const readableKinds = {
   [externalEntryKind]: true,
   daprRetry: true,
   headerKeys: true,
+  feature: true,
 }
 
 /** Writes an object as one line of JSON, followed by its `value`. */
@@ -199,6 +212,7 @@ export function readEntry(text: string): Entry {
   const subject = 'an entry of this workflow'
   const entry = readRecord(subject, text) as Entry
   refuseUnknownKind(subject, entry.is, readableKinds)
+  if (entry.is === 'feature') refuseUnknownKind(subject, entry.name, features)
   if (entry.is === 'start') refuseNewerVersion('this workflow', entry.format, historyFormat)
   return entry
 }

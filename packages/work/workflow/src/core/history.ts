@@ -1,11 +1,13 @@
 /** The state that follows from a workflow's entries. It needs none of the workflow's code. */
 import { stepKeyOf } from '@settee/durable/internal/text'
 import { externalEntryKind, externalMark } from '../external/format.ts'
-import { readEntry, type Entry, type EntryData, type EntryOf } from './entries.ts'
+import { readEntry, type Entry, type EntryData, type EntryOf, type Feature } from './entries.ts'
 import { ExpectedEnds, findKeptOutcome, findTurningPoint } from './kept-outcomes.ts'
 import { Operation } from './operation.ts'
 
 export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>
+
+const noFeatures: readonly Feature[] = []
 
 export class History {
   /** The entries that the code receives or produces, without those that a retry has discarded. */
@@ -26,6 +28,7 @@ export class History {
   readonly mayBeUnused = new Set<string>()
   /** The keys of the unread outcomes that an operator has dismissed. */
   readonly dismissed = new Set<string>()
+  features: readonly Feature[] = noFeatures
   expectedEnds: ExpectedEnds | undefined
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
@@ -114,6 +117,8 @@ export class History {
         return this.#close(entry)
       case 'daprRetry':
         return this.#reopen(entry.keys)
+      case 'feature':
+        return (this.features = [...this.features, entry.name])
       case 'headerKeys':
       case externalEntryKind:
         return undefined

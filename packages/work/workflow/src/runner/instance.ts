@@ -12,7 +12,7 @@ import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { Host } from '../core/agenda.ts'
 import { Decider } from '../core/decider.ts'
 import { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
-import type { Entry, EntryData, Signal } from '../core/entries.ts'
+import type { Entry, EntryData, Feature, Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'
 import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
@@ -202,6 +202,10 @@ export class Instance implements Host {
     this.unsaved.push(writeRecord(entry), this.#effectOf(entry))
   }
 
+  useFeature(name: Feature): void {
+    if (!this.history.features.includes(name)) this.add({ is: 'feature', name })
+  }
+
   /** For an entry that was stored before it was applied, when nothing else was unsaved. */
   addSaved(entry: Entry, text: string): void {
     this.#apply(entry)
@@ -343,6 +347,7 @@ export class Instance implements Host {
     }
     for (const name of execution.newPatches.splice(0)) this.add({ is: 'patch', name })
     for (const request of requests) {
+      if (request.draft.feature !== undefined) this.useFeature(request.draft.feature)
       const begin = beginOf(request, history, identity, this.driver.entryTime)
       this.add(request === requests.at(-1) ? begin : { ...begin, hasNext: true })
     }

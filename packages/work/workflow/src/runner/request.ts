@@ -1,6 +1,6 @@
 /** An operation as the workflow's code has requested it. */
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
-import type { Begin } from '../core/entries.ts'
+import type { Begin, Feature } from '../core/entries.ts'
 import type { FlowPromise } from './flow-promise.ts'
 
 export interface StepCode extends StepSettings {
@@ -24,6 +24,7 @@ export interface Message {
 }
 
 export interface Draft {
+  readonly feature?: Feature | undefined
   /** With a counter, it gives the key. */
   readonly label: string
   readonly begin: Omit<Begin, 'is' | 'key' | 'target'>

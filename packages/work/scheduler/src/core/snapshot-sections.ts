@@ -1,0 +1,31 @@
+/** The named parts at the end of a snapshot of version 5. A part that is empty is left out. */
+import { refuseUnknownKind } from '@settee/kit/internal'
+import { list, text } from '@settee/kit/internal/fields'
+import type { ByteReader, ByteWriter } from '@settee/wire/internal'
+import type { State } from './state.ts'
+
+export interface SnapshotSection {
+  isUsed(state: State): boolean
+  write(writer: ByteWriter, state: State): void
+  read(reader: ByteReader, state: State): void
+}
+
+/** The names are stored. @format */
+const sections: Readonly<Record<string, SnapshotSection>> = {}
+const sectionNames = list(text)
+
+export function listUsedSections(state: State): string[] {
+  return Object.keys(sections).filter((name) => sections[name]!.isUsed(state))
+}
+
+export function writeSections(writer: ByteWriter, state: State, names: readonly string[]): void {
+  sectionNames.write(writer, names)
+  for (const name of names) sections[name]!.write(writer, state)
+}
+
+export function readSections(reader: ByteReader, state: State): void {
+  for (const name of sectionNames.read(reader)) {
+    refuseUnknownKind("a section of the scheduler's snapshot", name, sections)
+    sections[name]!.read(reader, state)
+  }
+}
