@@ -4,6 +4,7 @@ import { linkOf } from './client/link.ts'
 import { LongLink } from './client/long-link.ts'
 import type { LongHistoryApi } from './protocol/long-api.ts'
 
+export { jobError } from './errors.ts'
 export * from './protocol/long-history.ts'
 export { reusingPrefix, stagedRef } from './protocol/marked-text.ts'
 export { LongLink, type LongHistoryApi }

@@ -3,7 +3,9 @@ export type {
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
+  WorkflowRunOptions,
   Workflows,
+  WorkflowStartOptions,
   WorkflowStatus,
 } from './client/client-types.ts'
 export { defineWorkflow, workflowEvent } from './client/define.ts'

@@ -17,8 +17,8 @@ export interface Workflows {
   readonly start: <Input>(
     workflow: Workflow<Input>,
     ...rest: undefined extends Input
-      ? [input?: NoInfer<Input>, options?: EnqueueOptions]
-      : [input: NoInfer<Input>, options?: EnqueueOptions]
+      ? [input?: NoInfer<Input>, options?: WorkflowStartOptions]
+      : [input: NoInfer<Input>, options?: WorkflowStartOptions]
   ) => Promise<Enqueued>
   /**
    * Sends an event, and resolves when it is durable. The event is kept until the workflow waits for
@@ -43,9 +43,9 @@ export interface Workflows {
     id: string,
     event: SagaEvent<Value>,
     value: NoInfer<Value>,
-    options: { readonly signalId?: string } & (undefined extends Input
-      ? { readonly input?: NoInfer<Input> }
-      : { readonly input: NoInfer<Input> }),
+    options: WorkflowRunOptions & { readonly signalId?: string } & (undefined extends Input
+        ? { readonly input?: NoInfer<Input> }
+        : { readonly input: NoInfer<Input> }),
   ) => Promise<{ readonly hasStarted: boolean }>
   /**
    * Asks the workflow to clean up and to compensate its steps. The call can be repeated. `pending`
@@ -86,6 +86,15 @@ export interface Workflows {
    */
   readonly list: (workflow: Workflow, options?: WorkflowListOptions) => Promise<WorkflowPage>
 }
+
+/** The options of every call that can start a workflow. They apply only if it does. */
+export interface WorkflowRunOptions {
+  /** From 1 to 9; higher runs first. */
+  readonly priority?: number
+}
+
+/** Options of {@link Workflows.start}. */
+export interface WorkflowStartOptions extends EnqueueOptions, WorkflowRunOptions {}
 
 /** Where a running workflow is. */
 export interface WorkflowProgress extends SagaProgress {

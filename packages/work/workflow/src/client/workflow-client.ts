@@ -9,10 +9,9 @@ import type {
   SignalOptions,
 } from '@settee/durable/internal/client'
 import { checkOptionNames, checkQuietly, currentContext, remember } from '@settee/kit/internal'
-import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
+import type { Enqueued } from '@settee/scheduler/internal'
 import {
   checkConfirmed,
-  findNewIdProblem,
   jobClientOf,
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
@@ -30,10 +29,13 @@ import type {
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
+  WorkflowRunOptions,
   Workflows,
+  WorkflowStartOptions,
   WorkflowStatus,
 } from './client-types.ts'
 import { StagedValues, type StagedValue } from './staged-values.ts'
+import { readStartOptions, runOptionNames } from './start-options.ts'
 import type { InternalWorkflow, Workflow } from './workflow-types.ts'
 
 type Call = Parameters<EnqueueTransport['send']>[0]
@@ -60,6 +62,7 @@ const workflowKind: DurableKind = {
     encodeEvent(job, { ...signal, ...(mayBeUnused && { mayBeUnused }) }),
   statuses: ['running', 'succeeded', 'compensated', 'failed', 'cancelled', 'terminated'],
 }
+const signalWithStartNames = { input: true, signalId: true, ...runOptionNames } as const
 const maxTrackedStarts = 10_000
 
 export class WorkflowClient {
@@ -80,7 +83,7 @@ export class WorkflowClient {
     this.#client = new DurableClient(ctx, workflowKind, branches, this.#starts)
   }
 
-  start(workflow: Workflow, input: unknown, options?: EnqueueOptions): Promise<Enqueued> {
+  start(workflow: Workflow, input: unknown, options?: WorkflowStartOptions): Promise<Enqueued> {
     return this.#start(workflow, input, options, { mayExist: false })
   }
 
@@ -99,10 +102,10 @@ export class WorkflowClient {
     id: string,
     event: SagaEvent<unknown>,
     value: unknown,
-    options: SignalOptions & { readonly input?: unknown } = {},
+    options: SignalOptions & WorkflowRunOptions & { readonly input?: unknown } = {},
   ): ReturnType<Workflows['signalWithStart']> {
-    checkOptionNames('signalWithStart()', options, { input: true, signalId: true }, badOption)
-    const { input, signalId } = options
+    checkOptionNames('signalWithStart()', options, signalWithStartNames, badOption)
+    const { input, signalId, ...runOptions } = options
     const signal = await this.#client.buildSignal(
       definitionOf(workflow),
       id,
@@ -110,7 +113,12 @@ export class WorkflowClient {
       value,
       signalId,
     )
-    const { isDuplicate } = await this.#start(workflow, input, { id }, { mayExist: true, signal })
+    const { isDuplicate } = await this.#start(
+      workflow,
+      input,
+      { ...runOptions, id },
+      { mayExist: true, signal },
+    )
     if (currentContext().xid !== undefined)
       await this.signal(workflow, id, event, value, { signalId })
     return { hasStarted: !isDuplicate }
@@ -180,12 +188,10 @@ export class WorkflowClient {
   async #start(
     workflow: Workflow,
     input: unknown,
-    options: EnqueueOptions | undefined,
+    options: WorkflowStartOptions | undefined,
     { mayExist, signal }: { readonly mayExist: boolean; readonly signal?: FirstSignal },
   ): Promise<Enqueued> {
-    const problem = findNewIdProblem(options?.id)
-    if (problem !== undefined)
-      throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', problem, { status: 400 })
+    const settings = readStartOptions(options)
     const { name, job } = definitionOf(workflow)
     const transport: EnqueueTransport = {
       prepare: async (call) => ({
@@ -203,7 +209,7 @@ export class WorkflowClient {
       },
     }
     const { xid } = currentContext()
-    const started = await this.#jobs.enqueueWith(transport, job, undefined, options)
+    const started = await this.#jobs.enqueueWith(transport, job, undefined, settings.enqueue)
     if (xid !== undefined)
       remember(this.#starts, maxTrackedStarts, `${xid} ${name} ${started.id}`, true)
     return started
