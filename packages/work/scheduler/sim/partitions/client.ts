@@ -46,9 +46,9 @@ export class Client {
   }
 
   readonly workerApi: WorkerApi = {
-    join: (profile) => this.#send('join', profile),
-    poll: (held) => this.#send('poll', held),
-    report: (report) => this.#send('report', report),
+    join: (profile) => this.send('join', profile),
+    poll: (held) => this.send('poll', held),
+    report: (report) => this.send('report', report),
     partitionOf: (token) => (this.#map === undefined ? 0 : partitionOfToken(this.#map, token)),
   }
 
@@ -80,10 +80,15 @@ export class Client {
 
   kill(): void {
     this.isAlive = false
+    this.disconnect()
+  }
+
+  disconnect(): void {
     for (const connection of [this.#first, ...this.#connections.values()]) connection?.close()
   }
 
-  #send<Response>(name: string, request: unknown): Promise<Response> {
+  /** Makes one attempt. */
+  send<Response>(name: string, request: unknown): Promise<Response> {
     return this.isAlive ? (this.#route(name, request) as Promise<Response>) : forever()
   }
 

@@ -3,16 +3,19 @@ import { balance, type Assignment } from '@settee/cluster/internal/partitions'
 import { defaultLimits } from '../../src/core/limits.ts'
 import { indexOf } from '../../src/core/partitions/layout.ts'
 import type { SchedulerLimits } from '../../src/server/scheduler.ts'
-import { Checker } from './checker.ts'
-import { Leader } from './leader.ts'
+import { Leader, type LeaderOptions } from './leader.ts'
 import { Network } from './network.ts'
 import { Node } from './node.ts'
-import { rememberedCalls, Storage } from './storage.ts'
+import { rememberedCalls, Storage, type JournalChecker } from './storage.ts'
 import type { World } from './world.ts'
 
 const roundMs = 300
 
-export class Cluster {
+interface ClusterOptions extends Pick<LeaderOptions, 'addModules'> {
+  readonly limits?: Partial<SchedulerLimits>
+}
+
+export class Cluster<Checker extends JournalChecker = JournalChecker> {
   readonly checker: Checker
   readonly network: Network
   readonly storages: Storage[] = []
@@ -27,16 +30,17 @@ export class Cluster {
   readonly onPartitioned = new Set<() => void>()
   readonly #world: World
   readonly #limits: SchedulerLimits
+  readonly #addModules: LeaderOptions['addModules']
   readonly #leaders: Leader[] = []
   #deposed: Leader[] = []
   #plan: readonly Assignment[] = []
   #nodeCount = 0
 
-  constructor(world: World) {
+  constructor(world: World, checker: Checker, { limits, addModules }: ClusterOptions = {}) {
     const { chance } = (this.#world = world)
-    this.checker = new Checker(world)
+    this.checker = checker
+    this.#addModules = addModules
     this.network = new Network(world, (from, partition) => this.#route(from, partition))
-    this.checker.onNewId = (id) => this.network.repeatMessagesTo(id)
     this.#limits = {
       ...defaultLimits,
       silenceMs: 2500,
@@ -44,6 +48,7 @@ export class Cluster {
       maxEvicted: 1000,
       evictAfterMs: chance.pick([0, 1]),
       evictionTuning: { leadMs: 600, minWaitMs: 700, minIdleMs: 0 },
+      ...limits,
     }
     for (let count = chance.integer(2, 3); count > 0; count--) this.#addNode()
     this.#lead(0, this.nodes[0]!)
@@ -124,6 +129,7 @@ export class Cluster {
       node,
       storage: (this.storages[index] ??= new Storage(index, this.checker)),
       limits: this.#limits,
+      addModules: this.#addModules,
       connect: (isAlive) => this.network.connect(node, isAlive),
       mayFail: (one) => this.#mayFail(one),
     }))

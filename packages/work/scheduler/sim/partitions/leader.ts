@@ -23,6 +23,8 @@ export interface LeaderOptions {
   readonly connect: (isAlive: () => boolean) => CallPartition
   /** Called before and after each flush. It may end the term. */
   readonly mayFail: (leader: Leader) => void
+  /** Called after the recovery, before the scheduler starts. */
+  readonly addModules?: ((leader: Leader) => void) | undefined
 }
 
 interface Proposal {
@@ -42,6 +44,8 @@ export class Leader {
   status: 'leading' | 'resigning' | 'deposed' | 'dead' = 'leading'
   /** They are called when the term is over. */
   readonly onDeath = new Set<() => void>()
+  /** What modules have passed to `Replica.observe`. The simulated journal does not call them. */
+  readonly observers: unknown[] = []
   readonly #options: LeaderOptions
   #machine!: Machine
   #proposals: Proposal[] = []
@@ -62,12 +66,13 @@ export class Leader {
       openRows: () => this.#openRows(),
       replicate: (machine: Machine) => {
         this.#machine = machine
-        return { propose: this.#propose }
+        return { propose: this.#propose, observe: (one: unknown) => this.observers.push(one) }
       },
     }
     const scheduler = (this.scheduler = new Scheduler(ctx as unknown as SchedulerContext, limits))
     storage.recover(this.#machine)
     this.compare()
+    options.addModules?.(this)
     scheduler.start()
     this.partition = new Partition({ index, scheduler, access: openAccess, call: connect(isAlive) })
   }

@@ -2,6 +2,7 @@
 import type { EagerResponse } from '../../src/protocol/eager.ts'
 import type { EnqueueVerdict } from '../../src/protocol/worker-api.ts'
 import type { Answer, Client } from './client.ts'
+import type { Checker } from './checker.ts'
 import type { Cluster } from './cluster.ts'
 import { jobOf, jobs, workflowCount } from './programs.ts'
 import type { World } from './world.ts'
@@ -10,12 +11,12 @@ export class Requests {
   /** Whether the operator has given `export` an order. */
   isExportOrdered = false
   readonly #world: World
-  readonly #cluster: Cluster
+  readonly #cluster: Cluster<Checker>
   readonly #ids: string[] = []
   readonly #storedIds = new Set<string>()
   #signalCount = 0
 
-  constructor(world: World, cluster: Cluster) {
+  constructor(world: World, cluster: Cluster<Checker>) {
     this.#world = world
     this.#cluster = cluster
   }

@@ -10,6 +10,7 @@ import type { Edits } from '../../src/core/options.ts'
 import { countOwners } from '../../src/core/partitions/layout.ts'
 import type { State } from '../../src/core/state.ts'
 import { Application } from './application.ts'
+import { Checker } from './checker.ts'
 import type { Client } from './client.ts'
 import { Cluster } from './cluster.ts'
 import { jobs, Programs } from './programs.ts'
@@ -34,7 +35,7 @@ class Scenario {
   /** The goal that the simulation is waiting for; empty at the end. */
   goal = 'every request gets a response'
   readonly #world: World
-  readonly #cluster: Cluster
+  readonly #cluster: Cluster<Checker>
   readonly #programs: Programs
   readonly #requests: Requests
   readonly #applications: Application[]
@@ -43,7 +44,8 @@ class Scenario {
 
   constructor(world: World) {
     this.#world = world
-    this.#cluster = new Cluster(world)
+    this.#cluster = new Cluster(world, new Checker(world))
+    this.#cluster.checker.onNewId = (id) => this.#cluster.network.repeatMessagesTo(id)
     this.#programs = new Programs(world.chance)
     this.#requests = new Requests(world, this.#cluster)
     this.#applications = [0, 1].map((host) => this.#launch(host))

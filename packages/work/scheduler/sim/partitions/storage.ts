@@ -1,22 +1,29 @@
 /** What outlives the leaders of one partition: its journal, its table, and a follower. */
 import type { MemoryRows } from '@settee/journal/internal/tables'
 import { ByteReader } from '@settee/wire/internal'
+import type { Command } from '../../src/core/commands.ts'
 import type { State } from '../../src/core/state.ts'
 import { createMachine, type Machine } from '../../src/server/machine.ts'
-import type { Checker } from './checker.ts'
 
 /** More than a seed uses, so every id must stay a duplicate. */
 export const rememberedCalls = 256
 
+export interface JournalChecker {
+  /** Called once for each partition, with the state of its follower. */
+  watch(index: number, state: State): void
+  /** Called for each durable command. It must call `apply` once. */
+  follow(index: number, command: Command, apply: () => number): void
+}
+
 export class Storage {
   readonly rows: MemoryRows = new Map()
   readonly #index: number
-  readonly #checker: Checker
+  readonly #checker: JournalChecker
   readonly #follower = createMachine(rememberedCalls)
   #snapshot: Uint8Array | undefined
   #records: Uint8Array[] = []
 
-  constructor(index: number, checker: Checker) {
+  constructor(index: number, checker: JournalChecker) {
     this.#index = index
     this.#checker = checker
     checker.watch(index, this.state)

@@ -15,8 +15,8 @@ export const log: Logger = { ...processLogger, info() {}, warn() {}, error() {} 
 export const forever = (): Promise<never> => new Promise(() => {})
 
 export class World extends SeededWorld<(typeof faults)[number]> {
-  constructor(seed: number) {
-    super(seed, 'partitions', faults, faultPeriodMs)
+  constructor(seed: number, name = 'partitions', periodMs = faultPeriodMs) {
+    super(seed, name, faults, periodMs)
   }
 
   /** Returns a clock whose timers end with their owner. */
