@@ -54,7 +54,7 @@ const WorkflowView = v.object({
   waits: v.array(
     v.object({
       ...waitFields,
-      kind: v.picklist(['call', 'retry', 'sleep', 'event', 'child', 'person']),
+      kind: v.picklist(['call', 'retry', 'sleep', 'event', 'child', 'person', 'condition']),
     }),
   ),
   awaitedEvents: strings,
@@ -91,7 +91,7 @@ export type Attempts = ShownBy<typeof Attempts>
 const StepView = v.object({
   /** Such as `charge#3` or `waitFor(paid)#1`. */
   step: string,
-  kind: v.picklist(['step', 'sleep', 'wait', 'child', 'start', 'signal']),
+  kind: v.picklist(['step', 'sleep', 'wait', 'child', 'start', 'signal', 'scope', 'condition']),
   /** `halted` means that the workflow ended while the operation was open. */
   // prettier-ignore
   status: v.picklist(['running', 'resting', 'troubled', 'halted', 'succeeded', 'skipped', 'failed', 'unknown', 'timedOut', 'cancelled', 'compensating', 'compensated']),

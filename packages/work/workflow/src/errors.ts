@@ -9,11 +9,13 @@ export const workflowErrors = {
   },
   SETTEE_WORKFLOW_TIMEOUT: {
     retryable: true,
-    summary: 'A step exceeded its `timeoutMs`. It is unknown whether the step took effect.',
+    summary:
+      'A step exceeded its `timeoutMs`. It is unknown whether the step took effect. With `details.scope`, a `flow.within` has timed out and was compensated.',
   },
   SETTEE_WORKFLOW_CANCELLED: {
     retryable: false,
-    summary: 'Thrown inside a workflow that was cancelled, so that it can clean up.',
+    summary:
+      'Thrown inside a workflow that was cancelled, or a scope that was aborted, so that it can clean up.',
   },
   SETTEE_WORKFLOW_TOO_LARGE: {
     retryable: false,

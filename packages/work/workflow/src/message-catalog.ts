@@ -41,6 +41,9 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.riskOfChild': {
     text: '"{key}" may have left effects that were not compensated; a retry runs all its steps again, with new idempotency keys',
   },
+  'workflow.riskOfScope': {
+    text: '"{key}" has stopped steps; a retry runs them again, and the workflow may then take another way',
+  },
   'workflow.needsConsent': { text: '{error}; if that does no harm, add --accept-risk' },
   'workflow.notAwaited': { text: 'the function went on without waiting for "{key}"; add an await' },
   'workflow.cleanUp': { text: 'its clean-up has failed: {error}' },

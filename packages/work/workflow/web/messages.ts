@@ -279,6 +279,7 @@ const catalog = translateCatalog(messageCatalog, {
     '在其后代“{name}”（ID“{id}”）中，关键点“{key}”已生效或正在运行，无法撤销',
   'workflow.riskOfReaction':
     '“{key}”在失败之后开始，并且可能已生效；重试不会撤销它，且可能把它的键用于其他工作',
+  'workflow.riskOfScope': '“{key}”曾中止一些步骤；重试会再次运行它们，工作流可能因此走上另一条路径',
   'workflow.riskOfChild': '“{key}”可能留有未补偿的效果；重试会以新的幂等键再次运行它的所有步骤',
   'workflow.needsConsent': '{error}；如果这没有危害，请加上 --accept-risk',
   'workflow.notAwaited': '函数未等待“{key}”就继续执行了；请加上 await',

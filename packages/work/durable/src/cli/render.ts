@@ -96,6 +96,7 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
     call: 'its result',
     retry: 'its next attempt',
     sleep: 'its timer',
+    condition: 'its condition',
     child: `the child ${quoteName(event)}`,
     person: 'an operator',
     event: `the event ${quoteName(event)}`,

@@ -101,7 +101,7 @@ function planContinuation(
       kind: 'continue',
       key: start.key,
       failedKey: failed?.key ?? '',
-      risk: findRisk(history, failed),
+      risk: findRisk(history, failed) ?? findRiskOfScope(history, start, failed),
     }
   const reason = refusals.get(first.key)
   return reason === undefined ? needsStep : { kind: 'refuse', reason }
@@ -120,6 +120,22 @@ function findRisk(
       return messageCatalog.format('workflow.riskOfChild', { key })
   }
   return undefined
+}
+
+/** The steps of a losing branch run again, and this time they might win. */
+function findRiskOfScope(
+  { script, operations, scopes }: History,
+  start: Operation,
+  failed: Operation | undefined,
+): string | undefined {
+  if (scopes === undefined) return undefined
+  const turningPoint = findTurningPoint(script, failed)
+  const scope = operations
+    .values()
+    .filter(({ begin }) => begin.kind === 'step')
+    .map((step) => scopes.findLostScope(step))
+    .find((one) => one && one.endPosition > start.position && one.endPosition < turningPoint)
+  return scope && messageCatalog.format('workflow.riskOfScope', { key: scope.key })
 }
 
 /** Whether a retry states a fact about the step's effect, which a bulk action must not assume. */

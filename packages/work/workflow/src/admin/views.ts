@@ -71,7 +71,8 @@ function waitOf(
   const { key: step, kind, since, until = null, events = [], target } = operation
   const wait = { step, event: '', since, until }
   if (kind === 'wait') return { ...wait, kind: 'event', event: events.join(', ') }
-  if (kind === 'sleep') return { ...wait, kind }
+  if (kind === 'scope') return { ...wait, kind: 'call', until: null }
+  if (kind === 'sleep' || kind === 'condition') return { ...wait, kind }
   if (kind === 'child') return { ...wait, kind, event: target?.id ?? '' }
   if (until !== null) return { ...wait, kind: 'retry' }
   return { ...wait, kind: step === blockedKey ? 'person' : isSuspended ? 'retry' : 'call' }

@@ -35,6 +35,13 @@ type EventValue<Event> = Event extends SagaEvent<infer Value> ? Value : never
 type Received<Events> = {
   [Key in keyof Events]: { readonly event: Key; readonly value: EventValue<Events[Key]> }
 }[keyof Events]
+/** The function that has won: its key in the argument, and its result. */
+type Winner<Branches extends Record<string, () => unknown>> = {
+  [Key in keyof Branches]: {
+    readonly branch: Key
+    readonly value: Awaited<ReturnType<Branches[Key]>>
+  }
+}[keyof Branches]
 
 /**
  * The operations of a workflow. Settee records each outcome, and after a restart it calls the
@@ -75,6 +82,31 @@ export interface Flow<Uses = undefined> {
       options: { readonly timeoutMs: number },
     ): Promise<Received<Events> | undefined>
   }
+  /**
+   * Waits until `condition` holds for the workflow's own variables. It is called after each outcome,
+   * and must only read. Resolves with false after `timeoutMs`.
+   */
+  readonly waitUntil: (
+    condition: () => boolean,
+    options?: { readonly timeoutMs?: number },
+  ) => Promise<boolean>
+  /**
+   * Gives `run` a time limit, which includes retries, waits and downtime. Then its operations are
+   * aborted and awaited, and its steps are compensated. If `run` has passed a pivot, or its last
+   * operations succeed in spite of the abort, the promise resolves with its result.
+   * @throws SETTEE_WORKFLOW_TIMEOUT, or the error of `run`.
+   */
+  readonly within: <Result>(
+    options: { readonly timeoutMs: number },
+    run: () => Promise<Result>,
+  ) => Promise<Result>
+  /**
+   * Runs up to 100 functions, and settles like the first that ends. Before that, the others are
+   * aborted and awaited, and their steps are compensated. One that has reached a pivot wins.
+   */
+  readonly first: <Branches extends Record<string, () => unknown>>(
+    branches: Branches,
+  ) => Promise<Winner<Branches>>
   /**
    * Starts a child workflow exactly once, and resolves with its result. The child is cancelled if
    * this workflow is cancelled, or ends before it.
@@ -119,7 +151,8 @@ export interface Flow<Uses = undefined> {
   readonly patched: (name: string) => boolean
   /**
    * Lets `run` sleep, wait and start children after a cancellation. Steps need no such scope: a
-   * step that begins after the cancellation, as in `finally`, runs normally.
+   * step that begins after the cancellation, as in `finally`, runs normally. After `within` or
+   * `first` has aborted a function, its steps too can begin only here.
    */
   readonly cleanUp: <Result>(run: () => Promise<Result>) => Promise<Result>
   /** Sets a value of up to 1 KiB that `status()`, `list()` and the console show. */

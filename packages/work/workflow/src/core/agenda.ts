@@ -4,6 +4,7 @@ import { MinHeap, Queue } from '@settee/kit/internal'
 import type { EntryData, Feature, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
+import type { BranchEnding } from './scopes.ts'
 
 /** What the decider needs from the workflow's code and from the runner. */
 export interface Host {
@@ -28,6 +29,12 @@ export interface Host {
   call(operation: Operation, key: string): void
   /** Whether only races that have ended were waiting for the operation. */
   isDormant(operation: Operation): boolean
+  /** The key of the oldest open condition that holds. */
+  readonly metCondition: string | undefined
+  /** The branches of a scope whose functions have ended, in that order. */
+  listEndedBranches(key: string): readonly BranchEnding[]
+  /** The keys of the scopes in which a function has ended since the last call. */
+  takeChangedScopes(): readonly string[]
   /** The outcomes that the running function has not read. */
   listUnread(): readonly Report[]
   /** What an operator must learn when the workflow finishes. */

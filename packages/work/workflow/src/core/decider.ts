@@ -10,15 +10,19 @@ import type { Problem } from '@settee/durable/internal/core'
 import { messageCatalog } from '../message-catalog.ts'
 import { Actions } from './actions.ts'
 import { Agenda, type Host } from './agenda.ts'
-import type { Entry, EntryOf, FinalStatus } from './entries.ts'
+import type { Entry, FinalStatus } from './entries.ts'
+import type { ExpectedEnd } from './kept-outcomes.ts'
 import { Mailbox, type Match } from './mailbox.ts'
-import { hasSucceeded, type Operation } from './operation.ts'
+import { hasSucceeded, isPassive, type Operation } from './operation.ts'
+import { Scopes } from './scopes.ts'
 import { Steps } from './steps.ts'
 import { decodeResult, type WorkflowResult } from './summary.ts'
 
 export class Decider {
   readonly mailbox: Mailbox
   readonly steps: Steps
+  /** Undefined until the history has a scope. */
+  scopes: Scopes | undefined
   readonly #host: Host
   readonly #agenda: Agenda
   readonly #actions: Actions
@@ -69,6 +73,7 @@ export class Decider {
     const { history } = this.#host
     if (entry.is === 'begin') this.#adopt(history.find(entry.key)!)
     if (entry.is === 'outcome') this.#agenda.changed.push(history.find(entry.key)!)
+    this.scopes?.onEntry(entry)
     const hasLostPivots = this.#pivotCount > 0 && history.pivots.size === 0
     this.#pivotCount = history.pivots.size
     if (entry.is === 'cancel' || entry.is === 'close' || hasLostPivots) this.#agenda.inspectOpen()
@@ -91,6 +96,8 @@ export class Decider {
    * @param confirmedAt all signals that were sent before this time are known.
    */
   decide(confirmedAt: number): boolean | Match {
+    // These follow from the code's last turn, so they precede any further outcome.
+    if (this.scopes?.decide() === true || this.#endCondition()) return true
     if (this.#host.history.expectedEnds !== undefined && this.#repeatEnd()) return true
     const operation = this.#agenda.changed.shift()
     if (operation !== undefined) {
@@ -106,6 +113,14 @@ export class Decider {
     if (this.wakeAt <= confirmedAt && this.wakeAt < (signalAt ?? Infinity)) this.#fireTimer()
     else if (signalAt === undefined) return this.#finish()
     else this.#admitSignal(this.#nextSignal++)
+    return true
+  }
+
+  #endCondition(): boolean {
+    const { metCondition: key, history } = this.#host
+    if (key === undefined || this.#host.isBlocked || history.close !== undefined) return false
+    const status = history.operations.get(key)!.isCancelled ? 'cancelled' : 'succeeded'
+    this.#host.add({ is: 'end', key, status })
     return true
   }
 
@@ -125,7 +140,7 @@ export class Decider {
     return false
   }
 
-  #findExpectedEnd(): EntryOf<'end'> | undefined {
+  #findExpectedEnd(): ExpectedEnd | undefined {
     const host = this.#host
     const { expectedEnds, operations, open, close, cancellation } = host.history
     if (host.isBlocked || (close ?? cancellation) !== undefined) return undefined
@@ -144,11 +159,13 @@ export class Decider {
 
   #adopt(operation: Operation): void {
     if (operation.begin.kind === 'wait') this.mailbox.addWait(operation)
+    if (operation.begin.kind === 'scope') this.scopes ??= new Scopes(this.#agenda, this.steps)
     this.#schedule(operation)
   }
 
   #schedule(operation: Operation): void {
-    const { until } = operation.begin
+    const { kind, until } = operation.begin
+    if (kind === 'scope') return this.scopes!.touch(operation)
     if (until !== undefined) this.#agenda.timers.push(until, operation)
     this.#agenda.changed.push(operation)
   }
@@ -158,9 +175,9 @@ export class Decider {
     agenda.firedUntil = Math.max(agenda.firedUntil, agenda.timers.minKey)
     const operation = agenda.timers.pop()!
     const { key, kind } = operation.begin
-    if (kind === 'step') agenda.changed.push(operation)
+    if (kind === 'step' || kind === 'scope') agenda.changed.push(operation)
     else if (this.#host.history.open.has(operation) && agenda.mayEnd(operation))
-      this.#host.add({ is: 'end', key, status: kind === 'wait' ? 'timedOut' : 'succeeded' })
+      this.#host.add({ is: 'end', key, status: kind === 'sleep' ? 'succeeded' : 'timedOut' })
   }
 
   #admitSignal(index: number): void {
@@ -182,10 +199,12 @@ export class Decider {
   #inspect(operation: Operation): void {
     const { key, kind } = operation.begin
     if (operation === this.compensating) this.#compensateNext()
+    else if (kind === 'scope' || this.scopes?.compensating.has(operation))
+      this.scopes!.touch(operation)
     else if (!this.#host.history.open.has(operation)) return
     else if (kind === 'step') this.steps.advance(operation)
     else if (!this.#agenda.mayEnd(operation)) return
-    else if (kind !== 'sleep' && kind !== 'wait') this.#awaitReply(operation)
+    else if (!isPassive(operation.begin)) this.#awaitReply(operation)
     else if (operation.isCancelled) this.#host.add({ is: 'end', key, status: 'cancelled' })
   }
 
@@ -206,7 +225,7 @@ export class Decider {
     else this.#unconfirmed.push(operation)
   }
 
-  #endWithReply({ key, isCancelled }: Operation, signal: number): void {
+  #endWithReply({ key, isCancelled, isAborted }: Operation, signal: number): void {
     const host = this.#host
     const { kind, result } = host.signals[signal]!.reply!
     const { status, pivot, leavesNothing } = readReply(kind, result)
@@ -220,7 +239,8 @@ export class Decider {
       ...(hasPivot && { hasPivot }),
       ...(leavesNothing && { leavesNothing }),
     } as const
-    if (!isCancelled) return host.add({ ...end, status: isDone ? 'succeeded' : 'failed' })
+    if (!isCancelled || (isAborted && (isDone || hasPivot)))
+      return host.add({ ...end, status: isDone ? 'succeeded' : 'failed' })
     // Code that got the cancellation would believe that the child has been undone.
     if (hasPivot && host.history.close === undefined) host.add({ is: 'close', how: 'cancelled' })
     host.add({ ...end, status: 'cancelled', ...(isDone && { hasEffect: true }) })
@@ -248,8 +268,9 @@ export class Decider {
     const { timers } = this.#agenda
     while (timers.length > 0) {
       const [at, operation] = [timers.minKey, timers.pop()!]
-      if (this.#host.history.open.has(operation) || operation === this.compensating)
-        return timers.push(at, operation)
+      const isCompensated =
+        operation === this.compensating || this.scopes?.compensating.has(operation)
+      if (this.#host.history.open.has(operation) || isCompensated) return timers.push(at, operation)
     }
   }
 

@@ -4,7 +4,7 @@
  *
  *     start  begin pay#1  attempt pay#1  outcome pay#1  end pay#1  close  finish
  *
- * The workflow's code receives `start`, `end` and `cancel`, and produces `begin`, `patch` and `close`.
+ * The workflow's code receives `start`, `end`, `cancel` and `abort`, and produces `begin`, `patch` and `close`.
  */
 import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
@@ -20,7 +20,15 @@ const features = {
 }
 export type Feature = keyof typeof features
 
-export type OperationKind = 'step' | 'sleep' | 'wait' | 'child' | 'start' | 'signal'
+export type OperationKind =
+  | 'step'
+  | 'sleep'
+  | 'wait'
+  | 'child'
+  | 'start'
+  | 'signal'
+  | 'scope'
+  | 'condition'
 /** `failed` means that the workflow failed with nothing to compensate. */
 export type FinalStatus = 'succeeded' | 'compensated' | 'failed' | 'cancelled'
 
@@ -35,7 +43,11 @@ export interface Begin {
   readonly isCleanUp?: true
   /** The code began a further operation after the same outcome. A save or a retry may cut it off. */
   readonly hasNext?: true
-  /** When a sleep ends, or a wait times out. */
+  /** The branch of the innermost scope. `isShielded` means inside a `flow.cleanUp` of that branch. */
+  readonly place?: { readonly scope: string; readonly branch: string; readonly isShielded?: true }
+  /** The branches of `flow.first`. */
+  readonly branches?: readonly string[]
+  /** When a sleep ends, or a wait, condition or scope times out. */
   readonly until?: number
   readonly events?: readonly string[]
   /** For operators: the type of the data of each of `events`, or '' where no schema gives it. */
@@ -61,6 +73,8 @@ export interface End {
   readonly status: 'succeeded' | 'failed' | 'timedOut' | 'cancelled'
   /** The index of the event or reply that the operation consumed. */
   readonly signal?: number
+  /** The branch that gives a scope its result or error. A scope that has timed out has none. */
+  readonly winner?: string | undefined
   /** The code gets a cancellation, although the child, start or signal has succeeded. */
   readonly hasEffect?: true
   /** The child has passed a pivot, which binds this workflow too. */
@@ -125,6 +139,10 @@ export type EntryData = { readonly value?: string | undefined } &
     | End
     | { readonly is: 'patch'; readonly name: string }
     | Cancel
+    /** These branches of the scope `key` have lost or timed out. */
+    | { readonly is: 'abort'; readonly key: string; readonly branches: readonly string[] }
+    /** The scope `key` begins to compensate its branches, except for the winner. */
+    | { readonly is: 'undo'; readonly key: string; readonly winner?: string | undefined }
     /** The child `key` was asked to cancel. */
     | { readonly is: 'cancelChild'; readonly key: string }
     /** An action was applied, or with `refusal`, an action or event was not. */
@@ -178,7 +196,7 @@ export interface Signal {
 }
 
 /** The kinds that release 0.3.0 refuses. */
-type LaterKind = 'daprRetry' | 'headerKeys' | 'feature'
+type LaterKind = 'abort' | 'undo' | 'daprRetry' | 'headerKeys' | 'feature'
 
 // prettier-ignore
 export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | LaterKind>, true> = {
@@ -189,6 +207,8 @@ export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | Later
 const readableKinds = {
   ...entryKinds,
   [externalEntryKind]: true,
+  abort: true,
+  undo: true,
   daprRetry: true,
   headerKeys: true,
   feature: true,

@@ -2,10 +2,13 @@
 import { stepKeyOf } from '@settee/durable/internal/text'
 import { externalEntryKind, externalMark } from '../external/format.ts'
 import { readEntry, type Entry, type EntryData, type EntryOf, type Feature } from './entries.ts'
-import { ExpectedEnds, findKeptOutcome, findTurningPoint } from './kept-outcomes.ts'
-import { Operation } from './operation.ts'
+import { ExpectedEnds, findKeptOutcome, findTurningPoint, isRepeated } from './kept-outcomes.ts'
+import { isPassive, Operation } from './operation.ts'
+import { ScopeTree } from './scope-tree.ts'
 
-export type ScriptEntry = EntryOf<'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'close'>
+export type ScriptEntry = EntryOf<
+  'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'abort' | 'close'
+>
 
 const noFeatures: readonly Feature[] = []
 
@@ -29,6 +32,7 @@ export class History {
   /** The keys of the unread outcomes that an operator has dismissed. */
   readonly dismissed = new Set<string>()
   features: readonly Feature[] = noFeatures
+  scopes: ScopeTree | undefined
   expectedEnds: ExpectedEnds | undefined
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
@@ -107,6 +111,10 @@ export class History {
         return this.#end(entry)
       case 'cancel':
         return this.#cancel(entry)
+      case 'abort':
+        return this.#abort(entry)
+      case 'undo':
+        return (this.scopes!.get(entry.key)!.undo = entry)
       case 'cancelChild':
         return (this.find(entry.key)!.isChildCancelled = true)
       case 'processed':
@@ -152,7 +160,8 @@ export class History {
 
   #addToScript(entry: ScriptEntry): void {
     if (this.close !== undefined) return
-    if (entry.is === 'end' || entry.is === 'cancel') this.#turn = this.script.length
+    if (entry.is === 'end' || entry.is === 'cancel' || entry.is === 'abort')
+      this.#turn = this.script.length
     this.script.push(entry)
   }
 
@@ -164,6 +173,8 @@ export class History {
     this.operations.set(entry.key, operation)
     this.open.add(operation)
     this.#addToScript(entry)
+    if (entry.kind === 'scope') this.scopes ??= new ScopeTree()
+    this.scopes?.add(operation)
     if (entry.kind === 'step') this.stepCount++
     for (const event of entry.mayBeUnused ?? []) this.mayBeUnused.add(event)
   }
@@ -184,7 +195,8 @@ export class History {
   #end(entry: EntryOf<'end'>): void {
     const operation = this.operations.get(entry.key)!
     operation.end = entry
-    this.expectedEnds?.onEnd(entry)
+    if (this.expectedEnds && isRepeated(entry, operation)) this.expectedEnds.onEnd(entry)
+    this.scopes?.end(operation)
     if (entry.hasPivot === true) this.pivots.set(entry.key, operation)
     operation.endPosition = this.script.length
     this.open.delete(operation)
@@ -193,7 +205,17 @@ export class History {
 
   #cancel(entry: EntryOf<'cancel'>): void {
     this.cancellation = entry
-    for (const operation of this.open) operation.isCancelled = operation.begin.isCleanUp !== true
+    for (const operation of this.open) {
+      if (operation.begin.isCleanUp === true) continue
+      operation.isCancelled = true
+      operation.isAborted = false
+    }
+    this.#addToScript(entry)
+  }
+
+  #abort(entry: EntryOf<'abort'>): void {
+    if (isRepeated(entry, this.operations.get(entry.key)!)) this.expectedEnds?.onEnd(entry)
+    this.scopes!.abort(entry, this.script.length)
     this.#addToScript(entry)
   }
 
@@ -202,19 +224,23 @@ export class History {
     this.#addToScript(entry)
     this.close = entry
     for (const operation of this.open) {
-      const { kind } = operation.begin
-      if (kind === 'sleep' || kind === 'wait') this.open.delete(operation)
+      const { begin } = operation
+      const isIdle = begin.kind === 'scope' ? !this.scopes!.isStopping(begin.key) : isPassive(begin)
+      if (isIdle) this.open.delete(operation)
     }
   }
 
   #expectAgain(from: number, to: number): void {
-    const ends = this.script.slice(from, Math.max(to, 0)).filter((entry) => entry.is === 'end')
+    const ends = this.script
+      .slice(from, Math.max(to, 0))
+      .filter((entry) => entry.is === 'end' || entry.is === 'abort')
+      .filter((entry) => isRepeated(entry, this.operations.get(entry.key)!))
     for (const { key } of ends) this.operations.get(key)!.keepsEnd = true
     this.expectedEnds = new ExpectedEnds(ends)
   }
 
   /** An earlier operation that ended after `position` is open again, and keeps its attempts. */
-  #rewind({ key, failedKey }: EntryOf<'rewind'>): void {
+  #rewind({ key, failedKey, at }: EntryOf<'rewind'>): void {
     const { position } = this.operations.get(key)!
     const failed = this.operations.get(failedKey ?? '')
     if (failedKey === undefined) this.kept.clear()
@@ -241,8 +267,10 @@ export class History {
       operation.end = undefined
       operation.keepsEnd = false
       operation.endPosition = Infinity
-      operation.isCancelled &&= this.cancellation !== undefined
+      operation.isCancelled &&= this.cancellation !== undefined && !operation.isAborted
+      operation.isAborted = false
       this.open.add(operation)
     }
+    this.scopes?.rewind(position, at)
   }
 }

@@ -34,27 +34,43 @@ export function findTurningPoint(
   const position = script.findIndex(
     (entry, i) =>
       i > failed.position &&
-      (entry.is === 'cancel' || (entry.is === 'end' && entry.status === 'failed')),
+      (entry.is === 'cancel' ||
+        (entry.is === 'abort' && entry.key === failed.key) ||
+        (entry.is === 'end' && entry.status === 'failed')),
   )
   return position < 0 ? script.length : position
+}
+
+export type ExpectedEnd = EntryOf<'end' | 'abort'>
+
+/** A retry repeats the timeouts of scopes and conditions. Their other entries follow from the code. */
+export function isRepeated(entry: ExpectedEnd, { begin, end }: Operation): boolean {
+  if (entry.is === 'abort') return begin.until !== undefined && end?.winner === undefined
+  return begin.kind === 'condition' ? entry.status === 'timedOut' : begin.kind !== 'scope'
+}
+
+function statusOf(entry: ExpectedEnd): string {
+  return entry.is === 'end' ? entry.status : entry.is
 }
 
 /** The ends that a retry has cut off before its turning point, and that have not come again. */
 export class ExpectedEnds {
   /** The next one last. */
-  readonly #ends: EntryOf<'end'>[]
+  readonly #ends: ExpectedEnd[]
 
-  constructor(ends: readonly EntryOf<'end'>[]) {
+  constructor(ends: readonly ExpectedEnd[]) {
     this.#ends = ends.toReversed()
   }
 
-  findNext(isAwaited: (key: string) => boolean): EntryOf<'end'> | undefined {
+  findNext(isAwaited: (key: string) => boolean): ExpectedEnd | undefined {
     return this.#ends.findLast(({ key }) => isAwaited(key))
   }
 
   /** After any other end than an expected one, the function has taken another way. */
-  onEnd({ key, status }: EntryOf<'end'>): void {
-    const index = this.#ends.findLastIndex((one) => one.key === key && one.status === status)
+  onEnd(entry: ExpectedEnd): void {
+    const index = this.#ends.findLastIndex(
+      (one) => one.key === entry.key && statusOf(one) === statusOf(entry),
+    )
     this.#ends.length = Math.max(index, 0)
   }
 }

@@ -1,5 +1,5 @@
 /** What a history has recorded about one operation of `flow`. */
-import type { EntryOf } from './entries.ts'
+import type { Begin, EntryOf } from './entries.ts'
 
 export interface RecordedAttempt {
   readonly begin: EntryOf<'attempt'> | undefined
@@ -24,8 +24,10 @@ export class Operation {
   readonly notes: EntryOf<'note'>[]
   end: EntryOf<'end'> | undefined
   endPosition = Infinity
-  /** It was open when a cancellation was accepted. */
+  /** It was open when a cancellation was accepted, or when its branch of a scope was aborted. */
   isCancelled = false
+  /** Only a scope has cancelled it, so the code gets its result if it succeeds. */
+  isAborted = false
   isChildCancelled = false
   /** A retry has discarded it, and gives the function the same end again. */
   keepsEnd = false
@@ -75,6 +77,11 @@ export class Operation {
   get isUndone(): boolean {
     return hasSucceeded(this.undoAttempts.at(-1)?.outcome)
   }
+}
+
+/** Whether the operation only waits, and has no effect. */
+export function isPassive({ kind }: Pick<Begin, 'kind'>): boolean {
+  return kind === 'sleep' || kind === 'wait' || kind === 'condition'
 }
 
 /** Returns the key without its counter. */

@@ -21,6 +21,8 @@ export function summarize(
 ): Summary {
   const { finish, close, cancellation, pivots, stepCount, newestRefusal } = history
   const open = decider.compensating === undefined ? [] : [describe(decider.compensating, true)]
+  for (const step of decider.scopes?.compensating ?? [])
+    if (open.length < maxOpenOperations / 2) open.push(describe(step, true))
   let count = 0
   for (const operation of close === undefined ? awaited : history.open) {
     if (history.open.has(operation)) open.push(describe(operation, false))

@@ -20,10 +20,19 @@ export function findRetryPoints(history: History): Map<string, string> {
     }
     const isChildUndone = operation.isChildCancelled && operation.end?.hasPivot !== true
     if (operation.undoAttempts.length === 0 && !isChildUndone) continue
-    const until = operation.end?.status === 'failed' ? operation.endPosition : Infinity
+    const until = findEndOfBelief(history, operation)
     if (until > believedUntil) [believedUntil, undone] = [until, operation]
   }
   return points
+}
+
+/** Returns the position at which the code learns that the operation has been undone. */
+function findEndOfBelief({ scopes }: History, operation: Operation): number {
+  const { begin, end, endPosition, isAborted } = operation
+  // A child that a scope has failed to cancel was not undone.
+  if (isAborted && begin.kind === 'child' && end?.status === 'succeeded') return -1
+  if (end?.status === 'failed' || (isAborted && end?.status === 'cancelled')) return endPosition
+  return scopes?.findLostScope(operation)?.endPosition ?? Infinity
 }
 
 /** A child that has passed a pivot does not run again. The function gets its result. */

@@ -65,7 +65,7 @@ export class Steps {
     if (operation.undoAttempts.length > 0) {
       if (this.compensate(operation)) this.#end(operation, 'failed')
     } else if (hasSucceeded(outcome)) this.#end(operation, 'succeeded')
-    else if (this.isStopped(operation)) this.#end(operation, 'cancelled')
+    else if (this.isStopped(operation)) this.#stop(operation)
     else if (this.#isAbandoned(operation)) this.#abandon(operation)
     else if (outcome === undefined) this.#ready.set(key, operation)
     else this.#afterFailure(operation, outcome)
@@ -114,6 +114,12 @@ export class Steps {
     const { host } = this.#agenda
     if (host.history.close === undefined || host.history.pivots.has(operation.key)) return false
     return operation.attempts.length > 0 || host.isDormant(operation)
+  }
+
+  /** The workflow outlives an aborted scope, so the code gets the error after the compensation. */
+  #stop(operation: Operation): void {
+    if (operation.isAborted && this.needsCompensation(operation)) this.compensate(operation)
+    else this.#end(operation, 'cancelled')
   }
 
   #abandon(operation: Operation): void {
@@ -188,7 +194,8 @@ export class Steps {
   }
 
   #end(operation: Operation, status: EntryOf<'end'>['status']): void {
-    const { key, isCancelled } = operation
+    const { key, isAborted } = operation
+    const isCancelled = operation.isCancelled && !(isAborted && status === 'succeeded')
     if (!this.#agenda.mayEnd(operation)) return
     this.#agenda.host.add({ is: 'end', key, status: isCancelled ? 'cancelled' : status })
   }

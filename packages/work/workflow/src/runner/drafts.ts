@@ -15,6 +15,7 @@ const isoTimePattern = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/
 const delayRange = { min: 0, max: 36_525 * 86_400_000, unit: 'ms' }
 const latestTime = Date.UTC(9999)
 const maxEvents = 100
+const maxBranches = 100
 
 export function checkName(subject: string, name: string): void {
   if (typeof name === 'string' && namePattern.test(name)) return
@@ -79,14 +80,73 @@ export function draftWait(wait: WaitCode, options: { readonly timeoutMs?: number
   if (names.length === 0 || names.length > maxEvents || new Set(names).size < names.length)
     throw badOption(`waitForAny() needs 1 to ${maxEvents} different events`)
   const mayBeUnused = events.filter((one) => one.mayBeUnused === true).map(({ name }) => name)
-  const joined = names.join()
   return {
-    label: `waitFor(${joined.length > 100 ? `${joined.slice(0, 99)}…` : joined})`,
+    label: `waitFor(${abbreviate(names)})`,
     begin: { kind: 'wait', events: names, ...(mayBeUnused.length > 0 && { mayBeUnused }) },
     delayMs:
       options.timeoutMs === undefined ? undefined : readDelay('timeoutMs', options.timeoutMs),
     wait,
   }
+}
+
+export function draftCondition(
+  condition: () => unknown,
+  options: { readonly timeoutMs?: number },
+): Draft {
+  checkOptionNames('flow.waitUntil()', options, { timeoutMs: true }, badOption)
+  if (typeof condition !== 'function')
+    throw badOption(
+      'flow.waitUntil() needs a function, such as () => isApproved; for a time, use flow.sleepUntil()',
+    )
+  const delayMs =
+    options.timeoutMs === undefined ? undefined : readDelay('timeoutMs', options.timeoutMs)
+  return {
+    feature: 'conditions',
+    label: 'waitUntil()',
+    begin: { kind: 'condition' },
+    delayMs,
+    condition,
+  }
+}
+
+export function draftWithin(options: { readonly timeoutMs: number }, run: () => unknown): Draft {
+  if (typeof run !== 'function')
+    throw badOption(
+      'flow.within() needs a function, as in flow.within({ timeoutMs }, () => flow.step(…))',
+    )
+  checkOptionNames('flow.within()', options, { timeoutMs: true }, badOption)
+  return {
+    feature: 'scopes',
+    label: 'within()',
+    begin: { kind: 'scope' },
+    delayMs: readDelay('timeoutMs', options.timeoutMs),
+    scope: { functions: [['', run]], present: (_, value) => value },
+  }
+}
+
+export function draftFirst(byName: Readonly<Record<string, () => unknown>>): Draft {
+  const functions = Object.entries(byName ?? {})
+  const branches = functions.map(([name]) => name).toSorted()
+  if (
+    branches.length === 0 ||
+    branches.length > maxBranches ||
+    functions.some(([, run]) => typeof run !== 'function')
+  )
+    throw badOption(
+      `flow.first() needs 1 to ${maxBranches} functions, as in { paid: () => flow.waitFor(paid) }`,
+    )
+  for (const name of branches) checkName('a branch', name)
+  return {
+    feature: 'scopes',
+    label: `first(${abbreviate(branches)})`,
+    begin: { kind: 'scope', branches },
+    scope: { functions, present: (branch, value) => ({ branch, value }) },
+  }
+}
+
+function abbreviate(names: readonly string[]): string {
+  const joined = names.join()
+  return joined.length > 100 ? `${joined.slice(0, 99)}…` : joined
 }
 
 export function draftStart(

@@ -8,6 +8,7 @@ import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
 import { encodeValue } from '../values.ts'
 import type { Identity, Request, WaitCode } from './request.ts'
+import { describePlace } from './scope-runs.ts'
 
 const maxIdLength = 200
 
@@ -24,6 +25,7 @@ export function beginOf(
     key,
     ...draft.begin,
     ...(isCleanUp && { isCleanUp }),
+    ...(request.place && { place: describePlace(request.place) }),
     ...(draft.wait && describeData(draft.wait, draft.begin.events!)),
   }
   if (delayMs !== undefined) return { ...begin, until: now + delayMs }
@@ -68,7 +70,8 @@ export function effectOfBegin(
 }
 
 export function effectOfCancel(child: Operation, history: History, identity: Identity): Effect {
-  const cause = history.cancellation === undefined ? 'has ended' : 'was cancelled'
+  const ending = history.cancellation === undefined ? 'has ended' : 'was cancelled'
+  const cause = child.isAborted ? 'has stopped waiting for it' : ending
   const text = encodeValue(buildCancellation(`its parent ${cause}`), 'a cancellation')!
   const signalId = signalIdOf(child, history, identity)
   return { kind: 'signal', tag: '', ...child.begin.target!, signalId, text, isAction: true }

@@ -16,7 +16,7 @@ import { findUnread, findUnusedEvents, resultOf } from '../core/reports.ts'
 import { encodeResult, encodeSummary } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
 import type { Instance } from './instance.ts'
-import { cancelledError } from './settlement.ts'
+import { stopReasonOf } from './settlement.ts'
 import type { Arrival, StepCalls } from './step-calls.ts'
 
 export interface EngineOptions {
@@ -87,8 +87,8 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     const { calls, history } = this.#instance
     this.hasCalled ||= calls.length > 0
     for (const call of calls.splice(0)) this.#steps.start(call)
-    if (history.cancellation !== undefined)
-      this.#steps.abortCancelled(() => cancelledError(history.cancellation!))
+    if ((history.cancellation ?? history.scopes) !== undefined)
+      this.#steps.abortCancelled((operation) => stopReasonOf(history, operation))
   }
 
   summarize(): string | undefined {

@@ -14,11 +14,21 @@ import {
 } from '@settee/kit/internal'
 import type { EntryOf } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
+import { isPassive } from '../core/operation.ts'
 import { badOption, workflowError } from '../errors.ts'
+import { Conditions } from './conditions.ts'
 import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
-import { cancelledError } from './settlement.ts'
+import {
+  currentPlace,
+  findAborted,
+  interrupt,
+  runAt,
+  ScopeRuns,
+  type BranchRun,
+} from './scope-runs.ts'
+import { abortedError, cancelledError } from './settlement.ts'
 import { UnreadOutcomes } from './unread-outcomes.ts'
 
 export type FunctionEnding =
@@ -44,6 +54,8 @@ type ScopedContext = RequestContext & {
  */
 const maxRefusalRounds = 1000
 const maxRefusingTurns = 16
+/** An aborted branch that keeps catching refusals gets no answer after this many. */
+const maxAbortRefusals = 10_000
 const foreignAwaitMessage =
   'the function awaits something that does not come from `flow`, such as a timer or a request; move it into a step, or use flow.sleep()'
 
@@ -68,6 +80,11 @@ export class Execution {
   now = 0
   /** The size of the values that the code has received, in characters. */
   receivedLength = 0
+  /** Undefined until the code begins a scope. */
+  scopes: ScopeRuns | undefined
+  /** Whether this turn began with the error of a cancelled operation. */
+  isAfterAbort = false
+  metCondition: string | undefined
   customStatus: string | undefined
   /** Called when the code waits again for an operation that may have been dormant. */
   onAwait: (key: string) => void = () => {}
@@ -76,6 +93,8 @@ export class Execution {
   /** With the key of the operation, which is empty if it was refused before it began. */
   readonly #issuedErrors = new WeakMap<object, string>()
   readonly #rejections: RejectionTracker
+  readonly #warn: (error: unknown) => void
+  #conditions: Conditions | undefined
   #operationCount = 0
   #isInTurn = false
   #limitError: Error | undefined
@@ -87,6 +106,7 @@ export class Execution {
   /** @param onLateError gets the rejections that nothing awaits and that occur between turns. */
   constructor(limits: Limits, onLateError: (error: unknown) => void) {
     this.#limits = limits
+    this.#warn = onLateError
     this.#rejections = new RejectionTracker(() => {
       if (this.#isInTurn) return
       const isFailure = (error: unknown) => this.#isFailure(error)
@@ -120,6 +140,7 @@ export class Execution {
       endTracking()
     }
     this.#judgeRejections()
+    if (this.#conditions !== undefined) this.#checkConditions(this.#conditions)
     if (this.#refusalRounds > refusalRounds) this.#refusingTurns++
     if (this.ending === undefined && !this.#isWaiting()) this.#endAsBug(foreignAwaitMessage)
   }
@@ -140,7 +161,9 @@ export class Execution {
   }
 
   cleanUp<Result>(run: () => Result): Result {
-    return this.#inScope(currentContext(), true, run)
+    const place = currentPlace()
+    const shielded = place && (() => runAt({ ...place, isShielded: true }, run))
+    return this.#inScope(currentContext(), true, shielded ?? run)
   }
 
   end(ending: FunctionEnding): void {
@@ -163,17 +186,26 @@ export class Execution {
 
   request(draft: Draft): Promise<unknown> {
     const isCleanUp = (currentContext() as ScopedContext)[scopeKey]?.isCleanUp === true
+    const place = this.scopes && currentPlace()
+    const aborted = findAborted(place, draft.begin)
+    if (aborted !== undefined) return this.#refuseAborted(aborted, draft)
     const refusal = this.#findRefusal(draft, isCleanUp)
     if (refusal !== undefined) return this.refuse(refusal)
     const count = (this.#counts.get(draft.label) ?? 0) + 1
     const key = `${draft.label}#${count}`
     const promise = new FlowPromise(this.#rejections.noteRejection, () => this.#onSubscribe(key))
-    const request = { key, draft, isCleanUp, promise }
+    const request = { key, draft, isCleanUp, place, promise }
     this.#counts.set(draft.label, count)
     this.#operationCount++
     this.open.set(key, request)
     this.requests.push(request)
     if (draft.step?.compensate !== undefined) this.compensable.set(key, draft.step)
+    if (draft.condition) (this.#conditions ??= new Conditions()).add(key, draft.condition)
+    if (draft.scope)
+      (this.scopes ??= new ScopeRuns((branch) => this.#acceptEnding(branch))).start(
+        request,
+        draft.scope,
+      )
     return promise
   }
 
@@ -209,7 +241,14 @@ export class Execution {
     const request = this.open.get(key)
     this.open.delete(key)
     this.awaited.delete(key)
+    this.#conditions?.delete(key)
     return request
+  }
+
+  /** Returns the key of the operation that has caused an error. */
+  findSource(error: unknown): string | undefined {
+    const issued = this.#findIssued(error)
+    return issued && this.#issuedErrors.get(issued)
   }
 
   /** Iterates over the keys of the operations that the code is waiting for. */
@@ -251,8 +290,39 @@ export class Execution {
       .find((error): error is object => this.#issuedErrors.has(error as object))
   }
 
+  #checkConditions(conditions: Conditions): void {
+    try {
+      this.metCondition = this.ending === undefined ? conditions.findMet() : undefined
+    } catch (error) {
+      this.ending = { how: 'bug', error }
+    }
+  }
+
+  /** A bug in one branch must not make the others lose. */
+  #acceptEnding({ hasFailed, result }: BranchRun): boolean {
+    const ending = hasFailed && !this.cancellation ? this.#judgeError(result) : undefined
+    if (ending?.how === 'bug') this.end(ending)
+    else if (!this.#isInTurn) this.#endAsBug(foreignAwaitMessage)
+    return this.ending === undefined
+  }
+
+  #refuseAborted(branch: BranchRun, { label, step }: Draft): Promise<never> {
+    const promise = new FlowPromise<never>(this.#rejections.noteRejection)
+    interrupt({ branch, isShielded: false })
+    if (++branch.refusalCount > maxAbortRefusals) return promise
+    if (step && branch.refusalCount === 1 && this.isAfterAbort && !this.isSilent)
+      this.#warn(
+        `step "${label}" does not run, because "${branch.scope}" has aborted its function; if the step cleans up, call it inside flow.cleanUp()`,
+      )
+    const error = abortedError(branch.scope)
+    this.#issuedErrors.set(error, '')
+    promise.fail(error)
+    return promise
+  }
+
   #isWaiting(): boolean {
     if (this.awaitedKeys().next().done !== true) return true
+    if (this.scopes?.isEnding === true) return true
     // The function may await a promise of its own, which the callback of a race's loser resolves.
     for (const { promise } of this.open.values()) {
       if (!promise.node.feedsCode) continue
@@ -263,14 +333,16 @@ export class Execution {
   }
 
   #onSubscribe(key: string): void {
-    if (!this.open.has(key)) return
+    // A scope waits only through its members, so a function that awaits other things is noticed.
+    const request = this.open.get(key)
+    if (request === undefined || request.draft.scope !== undefined) return
     this.awaited.add(key)
     this.onAwait(key)
   }
 
   #findRefusal({ begin }: Draft, isCleanUp: boolean): Error | undefined {
     if (this.cancellation !== undefined) {
-      const waits = begin.kind === 'sleep' || begin.kind === 'wait' || begin.kind === 'child'
+      const waits = isPassive(begin) || begin.kind === 'child'
       if (begin.isPivot === true || (waits && !isCleanUp)) return cancelledError(this.cancellation)
     }
     const { maxOperations, reservedOperations } = this.#limits

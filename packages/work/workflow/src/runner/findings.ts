@@ -1,9 +1,9 @@
 /** Finds the failures and effects of a workflow that its code has not handled. */
 import { causeOf, type Report } from '@settee/durable/internal/core'
 import { errorsWithin, isSetteeError } from '@settee/kit/internal'
-import type { Begin, Signal } from '../core/entries.ts'
+import type { Signal } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
-import { hasSucceeded, labelOf, type Operation } from '../core/operation.ts'
+import { hasSucceeded, isPassive, labelOf, type Operation } from '../core/operation.ts'
 import { decodeResult } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { describeThrown, type Execution } from './execution.ts'
@@ -15,6 +15,7 @@ export interface Finding extends Report {
 }
 
 const maxListedKeys = 5
+const maxLeftovers = 100
 
 export class Findings {
   readonly #history: History
@@ -41,18 +42,29 @@ export class Findings {
       )
       if (finding !== undefined) findings.push(finding)
     }
+    findings.push(...this.#listLeftovers())
     return findings.filter(({ key }) => !dismissed.has(key))
   }
 
   /** For a workflow that has nothing left to do. */
   buildReport(): Report | undefined {
     const { cancellation, isCompensating } = this.#history
-    const { unread, open } = this.#execution
-    if (!isCompensating && unread.candidateCount + open.size === 0) return undefined
+    const { unread, open, scopes } = this.#execution
+    if (!isCompensating && !scopes && unread.candidateCount + open.size === 0) return undefined
     if (!isCompensating)
       return combineFindings([...this.listUnread(), ...this.#listForgottenWaits()])
     const failures = cancellation === undefined ? this.#listFailures() : this.#listAfterCancel()
     return combineFindings([...failures, ...this.listUnread()])
+  }
+
+  #listLeftovers(): Finding[] {
+    const { operations, dismissed } = this.#history
+    return (this.#execution.scopes?.leftovers ?? [])
+      .values()
+      .filter(({ key }) => !dismissed.has(key))
+      .take(maxLeftovers)
+      .map(({ kind, key }) => this.#describe(kind, operations.get(key)!))
+      .toArray()
   }
 
   /** @param isOpen whether the function has not been given the outcome. */
@@ -75,13 +87,13 @@ export class Findings {
   #isUnexpected(operation: Operation, isLost: boolean, isOpen: boolean): boolean {
     const { begin, end, isUndone } = operation
     const { close, cancellation, mayBeUnused, isCompensating } = this.#history
-    if (end?.status !== 'succeeded' || isUndone || begin.kind === 'sleep') return false
+    if (end?.status !== 'succeeded' || isUndone) return false
     if (begin.kind === 'wait') {
       const signal = this.#signals[end.signal!]!
       return !isCompensating && signal.mayBeUnused !== true && !mayBeUnused.has(signal.event!)
     }
     // A failure or a cancellation leaves all steps without a compensation in effect, not only this.
-    if (cancellation !== undefined || close?.key !== undefined) return false
+    if (isPassive(begin) || cancellation !== undefined || close?.key !== undefined) return false
     return isLost || (isOpen && (begin.kind === 'step' || begin.kind === 'child'))
   }
 
@@ -98,10 +110,10 @@ export class Findings {
     const { operations, script } = this.#history
     const ended = this.#execution.unread.list().filter(({ attention }) => attention === 'ignored')
     const open = this.#execution.open.values().filter(({ promise }) => !promise.node.hasSubscribers)
-    const lastWork = script.findLastIndex((entry) => entry.is === 'begin' && !isWait(entry))
+    const lastWork = script.findLastIndex((entry) => entry.is === 'begin' && !isPassive(entry))
     return [...ended, ...open]
       .flatMap(({ key }) => operations.get(key) ?? [])
-      .filter(({ begin, position }) => isWait(begin) && position < lastWork)
+      .filter(({ begin, position }) => isPassive(begin) && position < lastWork)
       .map((operation) => this.#describeForgotten(operation))
   }
 
@@ -173,10 +185,6 @@ export function combineFindings([first, ...rest]: readonly Finding[]): Report | 
   const names = keys.slice(0, maxListedKeys).join(', ') + more
   const message = messageCatalog.format('workflow.alsoCheck', { error: first.sentence, names })
   return { ...report, sentence: message }
-}
-
-function isWait({ kind }: Begin): boolean {
-  return kind === 'sleep' || kind === 'wait'
 }
 
 function isInDoubt({ mayHaveEffect, outcome, isUndone }: Operation): boolean {

@@ -10,6 +10,7 @@ import { encodeInput, encodeValue } from '../values.ts'
 import * as drafts from './drafts.ts'
 import type { Execution } from './execution.ts'
 import type { Draft, Identity, WaitCode } from './request.ts'
+import { currentPlace } from './scope-runs.ts'
 import { cancelledError } from './settlement.ts'
 
 export interface FlowOptions {
@@ -58,6 +59,10 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
     id: options.identity.id,
     sleep: (ms) => request('sleep', () => drafts.draftSleep(ms)) as never,
     sleepUntil: (time) => request('sleepUntil', () => drafts.draftSleepUntil(time)) as never,
+    waitUntil: (condition, limit = {}) =>
+      request('waitUntil', () => drafts.draftCondition(condition, limit)) as never,
+    within: (limit, run) => request('within', () => drafts.draftWithin(limit, run)) as never,
+    first: (branches) => request('first', () => drafts.draftFirst(branches)) as never,
     child: (workflow, input, child = {}) =>
       request('child', () => drafts.draftStart('child', workflow, input, child)) as never,
     start: (workflow, input, child = {}) =>
@@ -118,6 +123,8 @@ function continueAsNew(
   return attempt(execution, 'continueAsNew', () => {
     if (!/^[\w.-]{1,32}$/.test(next.version))
       throw badOption(`version must be 1 to 32 letters, digits or _ . -, not "${next.version}"`)
+    if (currentPlace() !== undefined)
+      throw badOption('call flow.continueAsNew() after flow.within() or flow.first(), not inside')
     if (execution.cancellation !== undefined)
       return execution.refuse(cancelledError(execution.cancellation))
     execution.end({ how: 'continued', job: jobNameOf(next), payload: encodeInput(input), isParsed })

@@ -18,6 +18,7 @@ import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
 import { tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
+import type { BranchEnding } from '../core/scopes.ts'
 import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
@@ -228,6 +229,18 @@ export class Instance implements Host {
     if (node?.findAttention(this.history.close !== undefined) !== 'lost') return false
     this.#dormant.add(operation)
     return true
+  }
+
+  get metCondition(): string | undefined {
+    return this.#replay.execution.metCondition
+  }
+
+  listEndedBranches(key: string): readonly BranchEnding[] {
+    return this.#replay.execution.scopes?.listEnded(key) ?? []
+  }
+
+  takeChangedScopes(): readonly string[] {
+    return this.#replay.execution.scopes?.takeChanged() ?? []
   }
 
   listUnread(): Finding[] {

@@ -12,6 +12,7 @@ import { decodeValue } from '../values.ts'
 import { describeThrown, Execution } from './execution.ts'
 import { createFlow, type FlowOptions } from './flow.ts'
 import type { Request } from './request.ts'
+import { deliverScopeEnd } from './scope-ends.ts'
 import { errorOf, valueOf } from './settlement.ts'
 
 export interface ReplayOptions extends FlowOptions {
@@ -22,7 +23,7 @@ export interface ReplayOptions extends FlowOptions {
   readonly warn: (error: unknown) => void
 }
 
-type Input = EntryOf<'start' | 'end' | 'cancel'>
+type Input = EntryOf<'start' | 'end' | 'cancel' | 'abort'>
 
 /** A long replay lets heartbeats and other work through after this many turns. */
 const turnsPerPause = 500
@@ -81,6 +82,8 @@ export class Replay {
     const { execution } = this
     const { script } = this.#options.history
     const begins: EntryOf<'begin'>[] = []
+    if (input.is === 'abort') execution.scopes!.abort(input, this.#position - 1)
+    execution.isAfterAbort = input.is === 'end' && input.status === 'cancelled'
     execution.isReplaying = this.#position < script.length
     execution.now = Math.max(execution.now, input.at)
     for (let next = script[this.#position]; isOutput(next); next = script[++this.#position]) {
@@ -104,6 +107,12 @@ export class Replay {
     if (input.is !== 'end') return
     const request = execution.take(input.key)!
     const operation = history.operations.get(input.key)!
+    if (operation.begin.kind === 'scope') {
+      if (!deliverScopeEnd(execution, history, request))
+        this.#setMismatch(input.key, 'has not ended it')
+      return
+    }
+    execution.scopes?.onEnd(request, operation)
     const signal = input.signal === undefined ? undefined : signals[input.signal]
     execution.receivedLength += signal?.length ?? operation.outcome?.value?.length ?? 0
     if (input.status === 'succeeded' || input.status === 'timedOut')
@@ -114,20 +123,18 @@ export class Replay {
   /** The order within a turn does not matter. */
   #compare(begins: readonly EntryOf<'begin'>[]): void {
     const requests = new Map(this.execution.requests.map((request) => [request.key, request]))
-    const missing = begins.filter(({ key, kind, events }) => {
-      const begin = requests.get(key)?.draft.begin
-      const fits = begin?.kind === kind && begin.events?.join() === events?.join()
-      return !(fits && requests.delete(key))
-    })
+    const missing = begins.filter(
+      (begin) => !(fits(requests.get(begin.key), begin) && requests.delete(begin.key)),
+    )
     this.#unrecorded = [...requests.values()]
     if (missing.length > 0) this.#setMismatch(missing[0]!.key)
     else if (requests.size > 0 && begins.at(-1)!.hasNext !== true) this.#setMismatch(undefined)
   }
 
-  #setMismatch(recordedKey: string | undefined): void {
+  #setMismatch(recordedKey: string | undefined, omission = 'does not begin it'): void {
     const { ending } = this.execution
     const requestedKey = this.#unrecorded[0]?.key
-    let action = ending === undefined ? 'does not begin it' : 'ends'
+    let action = ending === undefined ? omission : 'ends'
     if (requestedKey !== undefined) action = `begins "${requestedKey}"`
     else if (ending !== undefined && 'error' in ending)
       action = `fails: ${describeThrown(ending.error)}`
@@ -139,6 +146,18 @@ export class Replay {
       sentence: messageCatalog.format('workflow.mismatch', { error: this.#difference }),
     }
   }
+}
+
+function fits(
+  request: Request | undefined,
+  { kind, events, branches, place }: EntryOf<'begin'>,
+): boolean {
+  if (request === undefined) return false
+  const [{ begin }, branch] = [request.draft, request.place?.branch]
+  if (branch?.scope !== place?.scope || branch?.name !== place?.branch) return false
+  return (
+    begin.kind === kind && (begin.events ?? begin.branches)?.join() === (events ?? branches)?.join()
+  )
 }
 
 function isOutput(entry: ScriptEntry | undefined): entry is EntryOf<'begin' | 'patch'> {

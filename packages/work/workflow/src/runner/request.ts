@@ -2,6 +2,7 @@
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
 import type { Begin, Feature } from '../core/entries.ts'
 import type { FlowPromise } from './flow-promise.ts'
+import type { Place } from './scope-runs.ts'
 
 export interface StepCode extends StepSettings {
   readonly name: string
@@ -13,6 +14,12 @@ export interface WaitCode {
   readonly events: readonly (readonly [key: string, event: SagaEvent<unknown>])[]
   /** Builds what the code gets for the event with this key. */
   readonly present: (key: string, value: unknown) => unknown
+}
+
+export interface ScopeCode {
+  readonly functions: readonly (readonly [branch: string, run: () => unknown])[]
+  /** Builds what the code gets for the result of this branch. */
+  readonly present: (branch: string, value: unknown) => unknown
 }
 
 export interface Message {
@@ -32,6 +39,8 @@ export interface Draft {
   readonly delayMs?: number | undefined
   readonly step?: StepCode
   readonly wait?: WaitCode
+  readonly scope?: ScopeCode
+  readonly condition?: () => unknown
   readonly message?: Message
 }
 
@@ -39,6 +48,7 @@ export interface Request {
   readonly key: string
   readonly draft: Draft
   readonly isCleanUp: boolean
+  readonly place: Place | undefined
   readonly promise: FlowPromise
 }
 

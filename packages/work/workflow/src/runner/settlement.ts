@@ -13,6 +13,7 @@ import type { Request } from './request.ts'
 export function valueOf({ draft }: Request, operation: Operation, signal?: Signal): unknown {
   const { begin, end, outcome } = operation
   if (begin.kind === 'step') return decodeValue(outcome!.value)
+  if (begin.kind === 'condition') return end!.status === 'succeeded'
   if (begin.kind === 'start') return { id: begin.target!.id }
   if (begin.kind === 'child') return decodeValue(decodeResult(signal!.reply!.result).value)
   if (begin.kind !== 'wait' || end!.status === 'timedOut') return undefined
@@ -25,9 +26,32 @@ export function valueOf({ draft }: Request, operation: Operation, signal?: Signa
 
 export function errorOf(history: History, operation: Operation, signal?: Signal): Error {
   const { begin, end, outcome } = operation
-  if (end!.status === 'cancelled') return cancelledError(history.cancellation!)
+  if (end!.status === 'cancelled') return stopReasonOf(history, operation)
+  if (begin.kind === 'scope') return scopeError(begin, end!)
   if (begin.kind !== 'step') return replyError(begin, signal!.reply!)
   return outcome?.value === undefined ? new Error(outcome?.error) : decodeError(outcome.value)
+}
+
+/** For an operation that is cancelled. */
+export function stopReasonOf(
+  { cancellation }: History,
+  { isAborted, begin }: Operation,
+): SetteeError {
+  return isAborted || cancellation === undefined
+    ? abortedError(begin.place?.scope ?? '')
+    : cancelledError(cancellation)
+}
+
+export function abortedError(scope: string): SetteeError {
+  const message = `the code in "${scope}" was aborted, because it has timed out or lost`
+  return workflowError('SETTEE_WORKFLOW_CANCELLED', message, { details: { scope } })
+}
+
+/** If a function of the scope has failed, the code gets that error, and only reports use this one. */
+function scopeError({ key, at, until }: EntryOf<'begin'>, { winner }: EntryOf<'end'>): Error {
+  if (winner !== undefined || until === undefined) return new Error('its function has failed')
+  const message = `"${key}" exceeded its time limit of ${until - at} ms`
+  return workflowError('SETTEE_WORKFLOW_TIMEOUT', message, { details: { scope: key } })
 }
 
 export function cancelledError({ reason }: EntryOf<'cancel'>): SetteeError {

@@ -90,9 +90,9 @@ export class StepCalls {
   }
 
   /** The steps are still awaited. Compensations continue. */
-  abortCancelled(createReason: () => Error): void {
+  abortCancelled(createReason: (operation: Call['operation']) => Error): void {
     for (const [step, { operation }] of this.#cancellable)
-      if (operation.isCancelled && !step.signal.aborted) step.abort(createReason())
+      if (operation.isCancelled && !step.signal.aborted) step.abort(createReason(operation))
   }
 
   #notesOf({ key, operation }: Call): StepNotes {
