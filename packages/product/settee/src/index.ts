@@ -118,6 +118,7 @@ export {
   daprWorkflow,
   defineWorkflow,
   workflowEvent,
+  workflowQuery,
   workflows,
   type Flow,
   type Workflow,

@@ -292,6 +292,18 @@ export const workflowApi = defineContract('settee.Workflow', {
       text: string,
     }),
   }),
+  query: method({
+    http: 'GET /workflows/:workflow/:id/query',
+    role: 'operator',
+    summary: 'Run a query of a workflow in one of its workers. This changes nothing.',
+    request: v.object({
+      ...ofRun,
+      name: v.optional(text('Name of the query. Without it, the answer is the list of names.')),
+      value: v.optional(text('The value for the query, as JSON.', 1500)),
+    }),
+    /** The answer, in the form of the method `value`. */
+    response: v.object({ text: string }),
+  }),
   histories: method({
     http: 'GET /definitions/:workflow/histories',
     role: 'operator',

@@ -28,6 +28,7 @@ export const cli: ModuleCli<typeof workflowApi.methods> = {
     definitions: { render: (rows) => renderDefinitions('workflow', rows) },
     show: { render: renderWorkflow },
     value: { render: ({ text }) => printable(text) },
+    query: { render: ({ text }) => printable(text) },
     histories: false,
     start: { render: (result, { workflow, id }) => renderStart('workflow', workflow, id, result) },
     signal: {

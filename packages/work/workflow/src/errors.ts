@@ -37,6 +37,10 @@ export const workflowErrors = {
     retryable: false,
     summary: 'In a test, a workflow used the clock, random numbers or a timer outside a step.',
   },
+  SETTEE_WORKFLOW_UNAVAILABLE: {
+    retryable: true,
+    summary: 'No worker can answer the query now. `details.cause` says why.',
+  },
   SETTEE_WORKFLOW_UNSUPPORTED: {
     retryable: false,
     summary: 'The control plane is too old for workflows.',

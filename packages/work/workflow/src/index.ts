@@ -19,3 +19,4 @@ export type {
 export { workflows } from './client/workflows.ts'
 export { workflowErrors, type WorkflowErrorCode } from './errors.ts'
 export { daprWorkflow } from './external/define.ts'
+export { workflowQuery, type WorkflowQuery } from './queries/define.ts'

@@ -7,6 +7,7 @@ import { archiveSettings } from '@settee/boot/internal/archive'
 import { attachKind, type Instances, type Service } from '@settee/durable/internal/server'
 import { workflowKind } from './admin/kind.ts'
 import { workflowApi } from './api.ts'
+import type { serveClientQuery } from './queries/serve.ts'
 
 /** What an external engine adds to the module. */
 export interface WorkflowExtension {
@@ -33,6 +34,7 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
     cli: () => import('./cli.ts'),
     create(ctx, settings) {
       let answers: Awaited<ReturnType<typeof loadAnswers>> | undefined
+      let queries: { readonly serveClientQuery: typeof serveClientQuery } | undefined
       const { instances, hooks } = attachKind(ctx, settings, workflowKind, {
         async answerQuery(...query) {
           const [extension, { workflowQueries }] = (answers ??= await loadAnswers())
@@ -43,6 +45,8 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
           return { services: sources.flatMap(({ services }) => services) }
         },
       })
+      instances.monitor.scheduler.longHistories.inspections.serve = async (...request) =>
+        (queries ??= await import('./queries/serve.ts')).serveClientQuery(instances, ...request)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
       return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
     },

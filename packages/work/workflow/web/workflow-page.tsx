@@ -16,6 +16,7 @@ import type { WorkflowDetail } from '../src/api.ts'
 import { Actions } from './actions.tsx'
 import { linkToWorkflow, workflows } from './api.ts'
 import { workflowMessages } from './messages.ts'
+import { QueryPanel } from './query-panel.tsx'
 import { stepsPerPage, StepTimeline } from './step-timeline.tsx'
 import { Value } from './value-tree.tsx'
 import './section.css'
@@ -48,6 +49,7 @@ export function WorkflowPage({ fields }: PageProps): ReactNode {
               detail={detail}
               linkOf={(first) => linkToWorkflow(detail, { run, generation, from: first })}
             />
+            <QueryPanel key={`queries ${detail.run}`} detail={detail} />
             <LogPanel log={detail.log} />
           </>
         )}

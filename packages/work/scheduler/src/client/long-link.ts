@@ -18,7 +18,7 @@ type Signal = Pick<SignalCall, 'signalId' | 'text'>
 /** A larger append waits for the flow control window, so that it cannot delay a heartbeat. */
 const maxUrgentBytes = 2 ** 15
 /** What a read counts against the window, which limits the large responses that are in flight. */
-const readCostBytes = 2 ** 18
+export const readCostBytes = 2 ** 18
 
 export class LongLink implements LongHistoryApi {
   readonly #caller: JobCaller

@@ -32,6 +32,7 @@ import type {
   Assignments,
   Outcome,
   Start,
+  Ticket,
 } from '../protocol/worker-api.ts'
 import { decodePayload, encodePayload, validatePayload, type Job } from './job.ts'
 import { Reporter } from './reporter.ts'
@@ -77,6 +78,7 @@ const maxQuietRuns = 16
 
 export class Worker {
   eagerHooks?: EagerHooks
+  readonly inspectors: Map<string, (ticket: Ticket) => void> = new Map()
   readonly #ctx: WorkerContext
   readonly #api: WorkerApi
   readonly #concurrency: number
@@ -228,6 +230,7 @@ export class Worker {
         this.#lastPollMs = this.#ctx.clock.monotonic()
         this.#wake()
         const assignments = await this.#api.poll(this.#listHeldRuns())
+        assignments.tickets?.forEach((ticket) => this.inspectors.get(ticket.job)?.(ticket))
         // Discard the response to an outdated poll. The newer poll does not list these runs as
         // held, so the scheduler assigns them again.
         if (generation !== this.#generation) return

@@ -1,5 +1,5 @@
 /** The known workers. They register again after a restart, so the journal does not store them. */
-import { anyHandler, type Offer, type Profile } from '../protocol/worker-api.ts'
+import { anyHandler, type Offer, type Profile, type Ticket } from '../protocol/worker-api.ts'
 import type { Policy, ScheduleOwner } from './options.ts'
 import type { Job, ShardRun } from './state.ts'
 
@@ -43,6 +43,8 @@ export class Member {
   readonly counts = new Map<string, number>()
   /** What the worker runs for other partitions, as of its last poll. */
   foreign?: SharedLoad
+  /** The tickets that the worker has yet to get. */
+  tickets?: Set<Ticket> | undefined
   lastToken = 0
   /** When the worker was last sent runs, in steady ms. */
   suppliedMs = -Infinity

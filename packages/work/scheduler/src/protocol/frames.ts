@@ -114,11 +114,33 @@ const start: Field<Start> = {
     return Object.assign(fields, { memory: kind === 'short' ? memory.read(reader) : undefined })
   },
 }
-export const assignments = struct<Assignments>({
+export const assignments = struct<Omit<Assignments, 'tickets'>>({
   isUnknown: flag,
   starts: list(start, maxHeld),
   stops: list(struct<Stop>({ token: uint, why: oneOf(stopReasons) }), maxHeld),
 })
+
+export const ticketFields = { job: text, id: text, key: text }
+const tickets = list(struct(ticketFields))
+
+/** Tickets follow the other fields of a response, and have no bytes if there are none. */
+export function withTickets<Value>(
+  field: Field<Value>,
+  assignmentsOf: (value: Value) => Assignments,
+): Field<Value> {
+  return {
+    write(writer, value) {
+      field.write(writer, value)
+      if (assignmentsOf(value).tickets) tickets.write(writer, assignmentsOf(value).tickets!)
+    },
+    read(reader) {
+      const value = field.read(reader)
+      if ((reader as ByteReader).remaining > 0)
+        Object.assign(assignmentsOf(value), { tickets: tickets.read(reader) })
+      return value
+    },
+  }
+}
 
 const note = struct<Note>({
   token: uint,
@@ -181,7 +203,11 @@ const isStored: Field<boolean> = {
 
 export const exchanges = {
   join: exchange('join', profile, list(text, maxHandlers)),
-  poll: exchange('poll', heldRuns, assignments),
+  poll: exchange(
+    'poll',
+    heldRuns,
+    withTickets<Assignments>(assignments, (one) => one),
+  ),
   report: exchange('report', report, tokens),
   enqueue: exchange('enqueue', call, verdict),
   check: exchange('check', call, verdict),

@@ -7,7 +7,7 @@
 import { exchange } from '@settee/bolt/internal'
 import type { Isolation } from '@settee/kit/internal'
 import { list, oneOf, struct, text, uint } from '@settee/kit/internal/fields'
-import { assignments, heldRuns, profile } from './frames.ts'
+import { assignments, heldRuns, profile, withTickets } from './frames.ts'
 import type { PartitionMap } from './partition-map.ts'
 import { maxHandlers, maxHeld } from './worker-api.ts'
 import type { Assignments, HeldRuns, Profile } from './worker-api.ts'
@@ -90,10 +90,13 @@ export const partitionExchanges = {
       foreign,
       unnamed: list(uint, maxHeld),
     }),
-    struct<ShareAssignments>({
-      assignments,
-      suspects: list(struct({ token: uint, isolation })),
-      names: list(struct({ token: uint, handler: text })),
-    }),
+    withTickets(
+      struct<ShareAssignments>({
+        assignments,
+        suspects: list(struct({ token: uint, isolation })),
+        names: list(struct({ token: uint, handler: text })),
+      }),
+      (one) => one.assignments,
+    ),
   ),
 }

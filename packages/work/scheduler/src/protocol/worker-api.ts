@@ -55,7 +55,7 @@ export interface Profile {
   readonly handlers: readonly Offer[]
   /** The worker does not wait for the response to a small report before it sends the next one. */
   readonly overlapsReports?: boolean
-  /** The worker decodes a name from `escapeJobName`. Only with `overlapsReports`. */
+  /** The worker decodes a name from `escapeJobName`, and takes tickets. Only with `overlapsReports`. */
   readonly readsEscapedNames?: boolean
 }
 
@@ -88,6 +88,15 @@ export interface Assignments {
    * `released`.
    */
   readonly stops: readonly Stop[]
+  /** Each is sent only once. */
+  readonly tickets?: readonly Ticket[]
+}
+
+/** Announces an inspection; see inspections.ts. `job` and `id` lead to its partition. */
+export interface Ticket {
+  readonly job: string
+  readonly id: string
+  readonly key: string
 }
 
 /** One attempt of one shard of a firing. */

@@ -42,6 +42,11 @@ export function buildPage(
   return fillPage(firing, at, [entryIndex, signalIndex], new Budget(pageLength, true))
 }
 
+/** Returns at least one text, if there is one from this index on. */
+export function takePage(texts: readonly string[], from: number): string[] {
+  return new Budget(pageLength, true).take(texts, from, (text) => text)
+}
+
 /** Returns all of a short history, and none of a long one. */
 export function buildFirstPage(firing: LongFiring, at: number): HistoryPage {
   const isShort = lengthOf(firing) <= maxShortHistoryLength

@@ -14,6 +14,7 @@ import { partitionExchanges } from '../protocol/partitions.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
 import { eagerExchanges } from '../protocol/eager.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
+import { inspectionExchanges } from '../protocol/inspections.ts'
 import { longExchanges } from '../protocol/long-frames.ts'
 import type { Durables } from './durables.ts'
 import type { EagerStarts } from './eager-starts.ts'
@@ -28,7 +29,10 @@ export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
   workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
-  readonly longHistories: Pick<LongHistories, 'launch' | 'outcome' | 'attempts' | 'staging'>
+  readonly longHistories: Pick<
+    LongHistories,
+    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections'
+  >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
@@ -41,7 +45,7 @@ export interface ListenerHandlers {
   readonly partitioning?: PartitionHooks
 }
 
-const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges }
+const ownExchanges = { ...exchanges, ...longExchanges, ...eagerExchanges, ...inspectionExchanges }
 export const clientExchanges: Exchanges = { ...ownExchanges, ...partitionExchanges }
 
 /** @throws SETTEE_JOB_BAD_OPTION if the port would be reachable without authentication. */
@@ -133,5 +137,8 @@ export function createAnswerer(
     stage: (request) =>
       long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
     unstage: (request) => long.staging.unstage(allow(request).job, request.id),
+    inspect: (request) => long.inspections.serve(allow(request).job, request.id, request.text),
+    readInspection: async ({ key, from }) => long.inspections.read(worker, key, from),
+    answerInspection: async ({ key, text }) => long.inspections.answer(worker, key, text),
   }
 }

@@ -20,6 +20,7 @@ import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
+import { Inspections } from './inspections.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
 import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
 import { checkLongJob } from './long-effects.ts'
@@ -48,6 +49,7 @@ interface Dependencies extends AdmissionDependencies, Omit<AttemptDependencies, 
 export class LongHistories {
   readonly attempts: LongAttempts
   readonly staging: LongStaging
+  readonly inspections: Inspections
   readonly admission: LongAdmission
   readonly #scheduler: Dependencies
   /** By `callName`, which all generations share. */
@@ -55,6 +57,7 @@ export class LongHistories {
 
   constructor(scheduler: Dependencies) {
     this.#scheduler = scheduler
+    this.inspections = new Inspections(scheduler)
     this.admission = new LongAdmission(scheduler)
     this.staging = new LongStaging(scheduler, this.admission)
     this.attempts = new LongAttempts(scheduler, this.admission, this.staging)
@@ -211,6 +214,7 @@ export class LongHistories {
     this.#outcomes.sweep(nowMs)
     this.attempts.sweep(nowMs)
     this.staging.sweep()
+    this.inspections.sweep(nowMs)
   }
 
   /** Whether the signal is stored, and has no staged text to consume. */

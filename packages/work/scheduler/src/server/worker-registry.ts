@@ -33,6 +33,7 @@ import type { Catalog } from './catalog.ts'
 import { fitsInRecord, type Durables } from './durables.ts'
 import type { Eviction } from './eviction/eviction.ts'
 import { buildFirstPage, maxShortHistoryLength } from './history-pages.ts'
+import type { Inspections } from './inspections.ts'
 import type { LongAttempts } from './long-attempts.ts'
 import { findContinue } from './long-effects.ts'
 import { copyPrefix } from './attempt-logs.ts'
@@ -45,6 +46,7 @@ interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming
   readonly eviction: Pick<Eviction, 'isLoaded'>
   readonly longHistories: {
     readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'>
+    readonly inspections: Pick<Inspections, 'onTicket' | 'sweep'>
     isWatched(firing: Firing): boolean
   }
 }
@@ -92,6 +94,10 @@ export class WorkerRegistry {
   /** Call this after the journal has been replayed. */
   start(): void {
     this.#lastTokenBeforeRestart = this.#scheduler.state.leases.lastToken
+    this.#scheduler.longHistories.inspections.onTicket = (id) => {
+      this.notify(id)
+      this.#scheduler.wake()
+    }
   }
 
   async join(
@@ -210,6 +216,7 @@ export class WorkerRegistry {
     if (member === undefined) return
     this.#resolvePoll(member, noAssignments)
     member.isConnected = false
+    this.#scheduler.longHistories.inspections.sweep(this.#scheduler.steadyMs)
     member.leftMs = Math.min(member.leftMs, graceMs)
     if (member.isDraining && member.runs.size === 0) roster.members.delete(id)
     roster.version++
@@ -240,7 +247,10 @@ export class WorkerRegistry {
       if (poll === undefined) continue
       const assignments = computeAssignments(member!, poll, this.#scheduler)
       if (assignments.starts.length > 0) member!.suppliedMs = this.#scheduler.steadyMs
-      if (assignments.starts.length + assignments.stops.length > 0)
+      if (member!.tickets !== undefined) {
+        this.#resolvePoll(member!, { ...assignments, tickets: [...member!.tickets] })
+        member!.tickets = undefined
+      } else if (assignments.starts.length + assignments.stops.length > 0)
         this.#resolvePoll(member!, assignments)
     }
     this.#workersToNotify.clear()

@@ -67,7 +67,7 @@ function createHandlersById(
   instances: Instances,
 ): Pick<
   Handlers,
-  'show' | 'value' | 'signal' | 'cancel' | 'terminate' | 'retry' | 'skip' | 'dismiss'
+  'show' | 'value' | 'query' | 'signal' | 'cancel' | 'terminate' | 'retry' | 'skip' | 'dismiss'
 > {
   /** @param verb begins the message in the change log, and is followed by the workflow. */
   async function act<Result extends { readonly outcome: ActionOutcome }>(

@@ -14,6 +14,7 @@ import { pageOf, type Instances, type Service } from '@settee/durable/internal/s
 import type { Firing } from '@settee/scheduler/internal/module'
 import { endings, type workflowApi } from '../api.ts'
 import { badOption } from '../errors.ts'
+import { serveOperatorQuery } from '../queries/serve.ts'
 import { showWorkflow } from './detail.ts'
 import { readHistoryPage } from './history-pages.ts'
 import { workflowKind } from './kind.ts'
@@ -59,10 +60,13 @@ export function queryHandlers(
 }
 
 /** These handlers run in the partition of the workflow. */
-export function queryHandlersById(instances: Instances): Pick<Handlers, 'show' | 'value'> {
+export function queryHandlersById(
+  instances: Instances,
+): Pick<Handlers, 'show' | 'value' | 'query'> {
   const recordings = recordingsOf(instances)
   return {
     show: (request) => showWorkflow(instances.monitor, recordings, request),
+    query: (request) => serveOperatorQuery(instances, request),
     async value({ source, ...selector }) {
       const firing = await recordings.find(selector)
       const value = findValue(firing, await recordings.read(firing), source)

@@ -72,7 +72,7 @@ export function valueViewOf(
 }
 
 /** Returns the text of `writeValue`, in which secrets are masked as in a log. */
-export function formatValue({ decode }: StoredValue): string {
+export function formatValue({ decode }: Pick<StoredValue, 'decode'>): string {
   const decoded = decode()
   const text = writeValue(decoded) ?? '~{"$undefined":0}'
   const mask = (name: string, value: unknown): unknown =>

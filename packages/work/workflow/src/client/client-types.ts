@@ -1,7 +1,9 @@
 /** The public types of the workflow client. */
 import type { SagaEvent } from '@settee/durable/internal'
 import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
+import type { Stored } from '@settee/kit/internal'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
+import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
 import type { Workflow } from './workflow-types.ts'
 
 /**
@@ -85,6 +87,21 @@ export interface Workflows {
    * each oldest first, and then the ended ones, newest first.
    */
   readonly list: (workflow: Workflow, options?: WorkflowListOptions) => Promise<WorkflowPage>
+  /**
+   * Returns what the workflow's `flow.answer` gives for its stored history, also after its end. It
+   * changes nothing, and needs a worker with the workflow's version. It first waits up to 5 s for
+   * the effect of an earlier start or event.
+   * @throws a copy of the handler's error, SETTEE_WORKFLOW_UNAVAILABLE, SETTEE_WORKFLOW_NOT_FOUND,
+   *   or SETTEE_WORKFLOW_BAD_OPTION for an unknown query or an invalid value.
+   */
+  readonly query: <Value, Answer>(
+    workflow: Workflow,
+    id: string,
+    query: WorkflowQuery<Value, Answer>,
+    ...rest: undefined extends Value
+      ? [value?: NoInfer<Value>, options?: QueryOptions]
+      : [value: NoInfer<Value>, options?: QueryOptions]
+  ) => Promise<Stored<Answer>>
 }
 
 /** The options of every call that can start a workflow. They apply only if it does. */

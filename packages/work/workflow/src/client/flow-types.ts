@@ -1,6 +1,7 @@
 /** The public types of `flow`, the first argument of a workflow's function. */
 import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
 import type { LogFields, Stored } from '@settee/kit/internal'
+import type { WorkflowQuery } from '../queries/define.ts'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
@@ -157,6 +158,14 @@ export interface Flow<Uses = undefined> {
   readonly cleanUp: <Result>(run: () => Promise<Result>) => Promise<Result>
   /** Sets a value of up to 1 KiB that `status()`, `list()` and the console show. */
   readonly setStatus: (value: unknown) => void
+  /**
+   * Answers a query from now on, also after the workflow has ended. `handler` is synchronous and
+   * reads the function's variables; what it changes in them is discarded. A later call replaces it.
+   */
+  readonly answer: <Value, Answer>(
+    query: WorkflowQuery<Value, Answer>,
+    handler: (value: Value) => NoInfer<Answer>,
+  ) => void
   /** The control plane's time at the last recorded outcome. */
   readonly now: () => Date
   /** Like `Math.random`, but identical in every replay. Not for secrets. */

@@ -4,8 +4,10 @@ import { stepDefaultsOf, usesDefaultPolicy, warnAboutDefaultPolicy } from '@sett
 import type { Handler } from '@settee/scheduler/internal'
 import { HandledRun, workerOf } from '@settee/scheduler/internal/durable'
 import { allowEagerStarts } from '@settee/scheduler/internal/eager'
+import { serveInspections } from '@settee/scheduler/internal/inspections'
 import { longHistoryOf } from '@settee/scheduler/internal/long-history'
 import { jobNameOf } from '../job.ts'
+import { answerInspection } from '../queries/answer.ts'
 import { createRunner } from '../runner/index.ts'
 import { testHook } from './function-hook.ts'
 import type { InternalWorkflow } from './workflow-types.ts'
@@ -35,6 +37,7 @@ export function createHandler(
     // Only a test has a manual clock.
     replaysEveryStep: 'advance' in clock,
   })
+  serveInspections(ctx, jobNameOf(workflow), (texts) => answerInspection(tracer, workflow, texts))
   allowEagerStarts(ctx, jobNameOf(workflow))
   return (run) => runAttempt(HandledRun.attemptOf(run))
 }

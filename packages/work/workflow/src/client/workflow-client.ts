@@ -23,6 +23,8 @@ import {
 import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
+import { QueryClient } from '../queries/client.ts'
+import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
   ListedWorkflow,
@@ -68,11 +70,13 @@ const maxTrackedStarts = 10_000
 export class WorkflowClient {
   readonly #link: LongHistoryApi
   readonly #jobs: ReturnType<typeof jobClientOf>
+  readonly #queries: QueryClient
   readonly #stagedValues: StagedValues
   readonly #client: DurableClient
   readonly #starts = new Map<string, true>()
 
   constructor(ctx: AppContext) {
+    this.#queries = new QueryClient(ctx)
     this.#link = longHistoryOf(ctx)
     this.#jobs = jobClientOf(ctx)
     const { shorten, release } = (this.#stagedValues = new StagedValues(
@@ -167,6 +171,13 @@ export class WorkflowClient {
       startedAt: new Date(one.startedAt),
     }))
     return { ...page, items }
+  }
+
+  async query(
+    workflow: Workflow,
+    ...rest: [id: string, query: WorkflowQuery<unknown>, value: unknown, options?: QueryOptions]
+  ): Promise<unknown> {
+    return this.#queries.query(definitionOf(workflow), ...rest)
   }
 
   /** Phase two of a committed branch. The coordinator repeats it until it resolves. */

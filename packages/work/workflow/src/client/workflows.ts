@@ -43,6 +43,7 @@ export function workflows(ctx: AppContext): Workflows {
       result: bind('result'),
       status: bind('status'),
       list: bind('list'),
+      query: bind('query'),
     }
     return { value, instance: { start: async () => void (await loading) } }
   })

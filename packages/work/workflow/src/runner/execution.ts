@@ -17,6 +17,7 @@ import type { Limits } from '../core/limits.ts'
 import { isPassive } from '../core/operation.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { Conditions } from './conditions.ts'
+import type { QueryHandlers } from '../queries/handlers.ts'
 import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import type { Draft, Request, StepCode } from './request.ts'
@@ -86,6 +87,8 @@ export class Execution {
   isAfterAbort = false
   metCondition: string | undefined
   customStatus: string | undefined
+  /** Set if this run serves a query. */
+  queries: QueryHandlers | undefined
   /** Called when the code waits again for an operation that may have been dormant. */
   onAwait: (key: string) => void = () => {}
   readonly #limits: Limits
@@ -176,6 +179,8 @@ export class Execution {
    * @throws SETTEE_WORKFLOW_BAD_OPTION inside a step.
    */
   admit(method: string): boolean {
+    if (this.queries?.isAnswering === true)
+      throw badOption(`the handler of a query cannot call flow.${method}(); use a request`)
     if (currentContext()[currentWork] !== undefined) {
       const message = `flow.${method}() was called inside a step; call it in the workflow's function, or use a child workflow`
       throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', message, { details: { isNested: true } })

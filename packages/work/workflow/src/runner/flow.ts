@@ -6,6 +6,7 @@ import type { Flow } from '../client/flow-types.ts'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
+import { addQueryHandler } from '../queries/handlers.ts'
 import { encodeInput, encodeValue } from '../values.ts'
 import * as drafts from './drafts.ts'
 import type { Execution } from './execution.ts'
@@ -39,6 +40,12 @@ class FlowProperties {
     this.#execution = execution
   }
 
+  get answer(): Flow['answer'] {
+    return (query, handler) => {
+      if (this.#execution.admit('answer')) addQueryHandler(this.#execution.queries, query, handler)
+    }
+  }
+
   get shouldContinueAsNew(): boolean {
     return this.#execution.isHalfFull
   }
@@ -55,7 +62,7 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
     execution.admit(method)
     return hash('sha256', JSON.stringify([options.identity, seed, drawCount++]))
   }
-  const methods: Omit<Flow<unknown>, 'step' | 'waitFor' | 'waitForAny' | 'shouldContinueAsNew'> = {
+  const methods: Omit<Flow<unknown>, 'step' | 'waitFor' | 'waitForAny' | keyof FlowProperties> = {
     id: options.identity.id,
     sleep: (ms) => request('sleep', () => drafts.draftSleep(ms)) as never,
     sleepUntil: (time) => request('sleepUntil', () => drafts.draftSleepUntil(time)) as never,

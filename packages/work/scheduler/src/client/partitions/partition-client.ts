@@ -7,6 +7,7 @@ import { Caller, type CallerOptions, type Exchange } from '@settee/bolt/internal
 import { isSetteeError, runWithContext, type Timer } from '@settee/kit/internal'
 import { eagerExchanges } from '../../protocol/eager.ts'
 import { exchanges, protocol } from '../../protocol/frames.ts'
+import { inspectionExchanges } from '../../protocol/inspections.ts'
 import { longExchanges } from '../../protocol/long-frames.ts'
 import { partitionOfToken } from '../../protocol/partition-map.ts'
 import { partitionExchanges, routesWaitMs } from '../../protocol/partitions.ts'
@@ -32,6 +33,7 @@ const exchangesByName: Readonly<Record<string, Exchange>> = {
   ...exchanges,
   ...longExchanges,
   ...eagerExchanges,
+  ...inspectionExchanges,
   ...partitionExchanges,
 }
 const names = new Map(Object.entries(exchangesByName).map(([name, one]) => [one, name]))

@@ -1,5 +1,6 @@
 /** Chooses the partition for each request of one client, in its own process or on a node. */
 import type { EagerRequest, EagerResponse } from '../../protocol/eager.ts'
+import { inspectionExchanges } from '../../protocol/inspections.ts'
 import { hasLongHistory } from '../../protocol/job-name.ts'
 import { partitionOfId, partitionOfToken } from '../../protocol/partition-map.ts'
 import type { HeldRuns, Profile, Report, ReportReceipt } from '../../protocol/worker-api.ts'
@@ -14,6 +15,7 @@ export interface FiringName {
 }
 
 const byId = new Set(['enqueue', 'check', 'probe', 'signal', 'post', 'watch', 'outcome'])
+for (const name of Object.keys(inspectionExchanges)) byId.add(name)
 const byToken = new Set(['save', 'append', 'read', 'listen'])
 
 /** Returns the firing that a request is about, if it names one by its id. */

@@ -9,7 +9,7 @@ import { backoffMs, isSetteeError, type Clock, type Random, type Timer } from '@
 import { adjustCount } from '../../core/lanes.ts'
 import { partitionOfToken, type PartitionMap } from '../../protocol/partition-map.ts'
 import type { ShareApi, ShareAssignments, SharePoll } from '../../protocol/partitions.ts'
-import { pollWaitMs } from '../../protocol/worker-api.ts'
+import { pollWaitMs, type Ticket } from '../../protocol/worker-api.ts'
 import type { Assignments, HeldRuns, Profile, Report, Stop } from '../../protocol/worker-api.ts'
 import { WorkerSlots } from './worker-slots.ts'
 
@@ -46,6 +46,7 @@ export class WorkerMultiplexer {
   readonly #stops = new Map<number, Stop>()
   /** The tokens that the worker still lists, although their runs no longer take a slot. */
   #endedTokens = new Set<number>()
+  readonly #tickets: Ticket[] = []
   #shares: Share[] = []
   #profile: Profile | undefined
   #joinedMs = 0
@@ -221,6 +222,7 @@ export class WorkerMultiplexer {
     const { running, waiting } = this.#slots
     const sinceMs = this.#options.clock.monotonic()
     if (assignments.isUnknown) share.joinId = undefined
+    if (assignments.tickets !== undefined) this.#tickets.push(...assignments.tickets)
     for (const { token, handler } of names)
       if (running.has(token)) running.get(token)!.handler = handler
     for (const stop of assignments.stops) {
@@ -246,10 +248,11 @@ export class WorkerMultiplexer {
       waiting.delete(token)
       this.#stops.set(token, { token, why: 'lost' })
     }
-    if (starts.length + this.#stops.size === 0) return
+    if (starts.length + this.#stops.size + this.#tickets.length === 0) return
     const stops = [...this.#stops.values()]
     this.#stops.clear()
-    this.#respond({ isUnknown: false, starts, stops })
+    const tickets = this.#tickets.length > 0 && { tickets: this.#tickets.splice(0) }
+    this.#respond({ isUnknown: false, starts, stops, ...tickets })
   }
 
   readonly #tick = (): void => {

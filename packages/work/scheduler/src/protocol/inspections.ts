@@ -1,0 +1,34 @@
+/**
+ * An inspection gives texts, such as a history, to a worker and returns its answer. It has no run
+ * and no journal command, and the scheduler parses none of the texts.
+ *
+ *     client ─ inspect ─► scheduler ─ a ticket, in the response to a poll ─► worker
+ *                                   ◄─ readInspection, …, answerInspection ─┘
+ */
+import { exchange } from '@settee/bolt/internal'
+import { list, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import { ticketFields } from './frames.ts'
+import { longText } from './long-fields.ts'
+
+/** How long the scheduler may hold the request `inspect`. */
+export const inspectionWaitMs = 30_000
+
+export interface InspectionPage {
+  readonly texts: readonly string[]
+  readonly textCount: number
+}
+
+export const inspectionExchanges = {
+  inspect: exchange('inspect', struct({ job: text, id: text, text: longText }), longText),
+  /** The response is empty if the inspection has ended. */
+  readInspection: exchange(
+    'readInspection',
+    struct({ ...ticketFields, from: uint }),
+    optional(struct<InspectionPage>({ texts: list(longText), textCount: uint })),
+  ),
+  answerInspection: exchange(
+    'answerInspection',
+    struct({ ...ticketFields, text: longText }),
+    struct({}),
+  ),
+}

@@ -1,0 +1,98 @@
+/** Sends an application's queries to the control plane. */
+import type { AppContext } from '@settee/boot/internal'
+import { unlessAborted, type Definition } from '@settee/durable/internal/client'
+import {
+  backoffMs,
+  checkOptionNames,
+  checkQuietly,
+  currentContext,
+  isSetteeError,
+  sleep,
+  systemClock,
+  traceWork,
+} from '@settee/kit/internal'
+import {
+  configOf,
+  encodeJobTrace,
+  isRefusal,
+  isUnknownRequest,
+} from '@settee/scheduler/internal/durable'
+import { inspect } from '@settee/scheduler/internal/inspections'
+import { badOption, workflowError } from '../errors.ts'
+import { decodeError, decodeValue, encodeValue } from '../values.ts'
+import { QueryAdmission } from './admission.ts'
+import type { QueryOptions, WorkflowQuery } from './define.ts'
+import { checkValueSize, decodeQueryReply, refuseQuery, type Question } from './protocol.ts'
+
+interface Call extends Definition, QueryOptions {
+  readonly id: string
+  readonly question: Question
+}
+
+const backoff = { minMs: 50, maxMs: 1000 }
+
+export class QueryClient {
+  readonly #ctx: AppContext
+  /** The application's worker shares the connection, so queries must not fill it. */
+  readonly #admission = new QueryAdmission({ maxActive: 64, maxOpen: 10_000 })
+
+  constructor(ctx: AppContext) {
+    this.#ctx = ctx
+  }
+
+  async query(
+    definition: Definition,
+    id: string,
+    query: WorkflowQuery<unknown>,
+    value: unknown,
+    options: QueryOptions = {},
+  ): Promise<unknown> {
+    checkOptionNames('query()', options, { signal: true }, badOption)
+    if (query?.kind !== 'query') throw badOption('query() needs the result of workflowQuery()')
+    if (typeof id !== 'string') throw refuseQuery('invalid', 'id must be a string')
+    const { name, schema } = query
+    const { signal } = options
+    const subject = `the value of query "${name}"`
+    const { problem } = schema ? await checkQuietly(schema, value, 'value') : {}
+    if (problem !== undefined) throw refuseQuery('invalid', `${subject} is invalid: ${problem}`)
+    const text = encodeValue(value, subject)
+    const context = currentContext()
+    const span = this.#ctx.tracer.open('client', `query ${definition.name}.${name}`, context.span)
+    span?.set('job.key', id)
+    const trace = encodeJobTrace(span === undefined ? context : { ...context, span })
+    const question = { name, value: text, trace }
+    return traceWork(span, this.#ask({ ...definition, id, question, signal }))
+  }
+
+  async #ask(call: Call): Promise<unknown> {
+    const { name, question, signal } = call
+    checkValueSize(question)
+    signal?.throwIfAborted()
+    const sending = this.#admission.run(name, () => this.#send(call))
+    const text = await (signal ? unlessAborted(sending, signal) : sending)
+    if (text === undefined) throw signal!.reason
+    const { outcome, value } = decodeQueryReply(text)
+    if (outcome === 'answered') return decodeValue(value)
+    throw decodeError(value!)
+  }
+
+  /** A query changes nothing, so it is repeated during an outage, for as long as an enqueue is. */
+  async #send({ job, id, question, signal }: Call): Promise<string> {
+    const ctx = this.#ctx
+    const untilMs = systemClock.monotonic() + configOf(ctx).timeout
+    for (let failures = 1; ; failures++) {
+      signal?.throwIfAborted()
+      try {
+        return await inspect(ctx, job, id, JSON.stringify(question))
+      } catch (cause) {
+        if (isUnknownRequest(cause) || isRefusal(cause, 'noModule')) {
+          const message = 'query() needs a control plane of 0.4.0 or later with the workflow module'
+          throw workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message, { cause })
+        }
+        const isOutage = isSetteeError(cause) && cause.retryable
+        if (!isOutage || systemClock.monotonic() >= untilMs) throw cause
+      }
+      await sleep(backoffMs(failures, backoff, ctx.random), systemClock)
+    }
+  }
+}
