@@ -78,12 +78,14 @@ export {
   type Stored,
 } from '@settee/saga'
 export {
+  defineLimit,
   job,
   jobs,
   schedule,
   type Enqueued,
   type Job,
   type Jobs,
+  type Limit,
   type Run,
 } from '@settee/scheduler'
 export { createApp, type ApplicationOptions } from '@settee/server/internal/application'

@@ -5,6 +5,8 @@ import { LongLink } from './client/long-link.ts'
 import type { LongHistoryApi } from './protocol/long-api.ts'
 
 export { jobError } from './errors.ts'
+export { checkLimit, checkLimitKey, type Limit } from './protocol/limit.ts'
+export { maxStepClaims, type PermitApi } from './protocol/permits.ts'
 export * from './protocol/long-history.ts'
 export { reusingPrefix, stagedRef } from './protocol/marked-text.ts'
 export { LongLink, type LongHistoryApi }

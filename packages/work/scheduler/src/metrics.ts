@@ -44,6 +44,16 @@ export const metrics = defineMetrics({
     summary: 'Delay from the due time of a firing to the first start of a run.',
     unit: 'seconds',
   },
+  settee_job_limit_used: {
+    type: 'gauge',
+    summary: 'Permits of a limit that are in use.',
+    labels: ['limit'],
+  },
+  settee_job_limit_waiting: {
+    type: 'gauge',
+    summary: 'Steps and runs that wait for a permit.',
+    labels: ['limit'],
+  },
   settee_partition_partitions: { type: 'gauge', summary: 'Number of partitions.' },
   settee_partition_leaders: {
     type: 'gauge',

@@ -56,6 +56,7 @@ export const reasonTemplates = {
   concurrency: 'the job is at its concurrency limit of {limit}',
   isolation: 'a worker died, and its runs are retried one at a time',
   group: 'group "{group}" is at its concurrency limit of {limit}',
+  limit: 'it is waiting for a permit of limit "{name}"',
   turn: 'the job has a limit and firings in several partitions, and another partition has the turn',
   overlap: 'an earlier firing has not ended',
   overlapFailing: 'it is queued behind firing {firing}, which had a failed attempt: {reason}',

@@ -263,6 +263,7 @@ export const whyMessages = defineMessages(reasonTemplates, {
   noMatch: '应用“{app}”没有满足 {wanted} 的执行器',
   stopped: '保存其调度计划的应用已失去相应权限',
   denied: '访问规则不允许应用“{app}”的任何在线执行器运行该任务',
+  limit: '正在等待限额“{name}”的许可',
   busyWorkers: '应用“{app}”的执行器都在忙',
   concurrency: '已达并发上限 {limit}',
   group: '任务组“{group}”已达并发上限 {limit}',

@@ -7,6 +7,7 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.lostCompensation': {
     text: 'step "{key}" may have taken effect, but the code has no compensation for it any more; deploy it again, or undo the step manually and skip "{undoKey}"',
   },
+  'workflow.limitRefused': { text: 'step "{key}" cannot use limit "{limit}": {error}' },
   'workflow.unrecorded': {
     text: 'the step may have taken effect, but the barrier has no record of it; if it took effect, run "settee workflow retry" for step "{key}" to undo it, otherwise run "settee workflow skip"',
   },

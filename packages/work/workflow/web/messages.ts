@@ -277,6 +277,7 @@ const texts = extendMessages(
 const catalog = translateCatalog(messageCatalog, {
   'workflow.lostCompensation':
     '步骤“{key}”可能已生效，但代码中已没有它的补偿；请重新部署该补偿，或手动撤销后跳过“{undoKey}”',
+  'workflow.limitRefused': '步骤“{key}”无法使用限额“{limit}”：{error}',
   'workflow.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
   'workflow.earlierUndone': '更早开始的“{key}”已被撤销；请从更早的步骤重试',
   'workflow.cancelling': '工作流正在取消',

@@ -57,6 +57,7 @@ export function writeOptions({ timing, policy, payload }: Spec): Readonly<Record
     heldAt: _held,
     owner: _owner,
     hasHeaderKeys: _keys,
+    limit: _limit,
     ...options
   } = policy
   const entries = Object.entries({ ...timing, ...options, payload })

@@ -134,6 +134,7 @@ export function delayCauseOf(scheduler: Scheduler, job: Job, firing?: Firing): W
   if (waitsForTurn(scheduler.state, job)) return 'turn'
   if (firing.phase === 'queued') return 'overlap'
   const run = firing.runs.find(({ phase }) => phase === 'ready')
+  if (run !== undefined && scheduler.permits.runs.isWaiting(run)) return 'limit'
   return run === undefined ? 'busyWorkers' : scheduler.dispatcher.obstacleOf(run)
 }
 
@@ -185,6 +186,7 @@ export function buildReason(
     wanted: requirements,
     limit,
     until,
+    name: policy.limit?.name ?? '',
     ...extraValues,
   }
   const values: Record<string, string> = {}

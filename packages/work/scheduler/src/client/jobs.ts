@@ -21,6 +21,7 @@ import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
 import type { SignalCall } from '../protocol/durable.ts'
 import { managerOf, parseJobName } from '../protocol/job-name.ts'
+import { checkLimitKey, limitKeyHeader } from '../protocol/limit.ts'
 import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
 import { encodeJobTrace } from './job-trace.ts'
@@ -39,6 +40,11 @@ export interface EnqueueOptions {
   readonly at?: Date | string
   /** From 1 to 9; higher runs first. Default: the priority of the job. */
   readonly priority?: number
+}
+
+interface JobEnqueueOptions extends EnqueueOptions {
+  /** The key under which the job's `limit` counts this firing and its follow-up jobs. */
+  readonly limitKey?: string
 }
 
 /** The result of {@link Jobs.enqueue}. */
@@ -72,8 +78,8 @@ export interface Jobs {
   readonly enqueue: <Payload = unknown>(
     job: Job<Payload> | string,
     ...rest: undefined extends Payload
-      ? [payload?: NoInfer<Payload>, options?: EnqueueOptions]
-      : [payload: NoInfer<Payload>, options?: EnqueueOptions]
+      ? [payload?: NoInfer<Payload>, options?: JobEnqueueOptions]
+      : [payload: NoInfer<Payload>, options?: JobEnqueueOptions]
   ) => Promise<Enqueued>
 }
 
@@ -83,6 +89,7 @@ const optionNames: OptionNames<EnqueueOptions> = {
   at: true,
   priority: true,
 }
+const jobOptionNames = { ...optionNames, limitKey: true }
 const jobsKey = Symbol('jobs')
 /**
  * How long a transaction waits to learn whether an id is known. The wait is short so that a
@@ -162,7 +169,12 @@ function createJobClient(ctx: AppContext): JobClient {
   ) {
     const job = jobOf(jobOrName)
     const kind = managerOf(job.name)
-    checkOptionNames(kind ? 'start()' : 'enqueue()', options, optionNames, badOption)
+    checkOptionNames(
+      kind ? 'start()' : 'enqueue()',
+      options,
+      kind ? optionNames : jobOptionNames,
+      badOption,
+    )
     const { id = schedulerClient.caller.partitions?.pickId(job.name, generateId) ?? generateId() } =
       options
     const span = tracer.open('producer', `enqueue ${job.name}`, context.span)
@@ -324,17 +336,22 @@ function buildCall(
   job: string,
   id: string,
   payload: unknown,
-  { at, delayMs = 0, priority }: EnqueueOptions,
+  { at, delayMs = 0, priority, limitKey }: JobEnqueueOptions,
   context: RequestContext,
 ): Call {
   return {
     job,
     id,
     payload: encodePayload('a payload', payload),
-    trace: encodeJobTrace(context),
+    trace: addLimitKey(encodeJobTrace(context), limitKey),
     at: at === undefined ? 0 : instantOf('at', at),
     // A negative delay, such as the time until a past deadline, means no delay.
     delayMs: typeof delayMs === 'number' ? Math.max(Math.ceil(delayMs), 0) : delayMs,
     priority: numberOption('priority', priority, 0, priorityRange, badOption),
   }
+}
+
+function addLimitKey(trace: string, key: string | undefined): string {
+  if (key === undefined) return trace
+  return JSON.stringify({ ...JSON.parse(trace || '{}'), [limitKeyHeader]: checkLimitKey(key) })
 }

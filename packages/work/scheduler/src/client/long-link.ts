@@ -10,6 +10,8 @@ import { longExchanges } from '../protocol/long-frames.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint } from '../protocol/long-history.ts'
 import type { LongReceipt } from '../protocol/long-history.ts'
 import { stagedRef } from '../protocol/marked-text.ts'
+import { permitExchanges } from '../protocol/permits.ts'
+import type { ClaimRequest, ClaimResponse, PermitApi } from '../protocol/permits.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { JobCaller } from './job-caller.ts'
 
@@ -20,7 +22,7 @@ const maxUrgentBytes = 2 ** 15
 /** What a read counts against the window, which limits the large responses that are in flight. */
 export const readCostBytes = 2 ** 18
 
-export class LongLink implements LongHistoryApi {
+export class LongLink implements LongHistoryApi, PermitApi {
   readonly #caller: JobCaller
 
   constructor(caller: JobCaller) {
@@ -66,6 +68,14 @@ export class LongLink implements LongHistoryApi {
     const end = ending && (await ending)
     if (end !== undefined) return { isTerminated: false, result: end.result }
     return this.#caller.poll(longExchanges.outcome, { job, id }, watchWaitMs).catch(explain)
+  }
+
+  claim(request: ClaimRequest): Promise<ClaimResponse | undefined> {
+    return this.#caller.call(permitExchanges.claim, request)
+  }
+
+  awaitOffer(token: number): Promise<boolean> {
+    return this.#caller.poll(permitExchanges.awaitOffer, { token }, watchWaitMs)
   }
 
   async stage(job: string, id: string, text: string, isTemporary = false): Promise<void> {

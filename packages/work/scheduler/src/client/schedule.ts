@@ -41,7 +41,13 @@ export interface ScheduleOptions<Payload = void> extends Omit<JobOptions, 'next'
 }
 
 const { app: _app, handler: _handler, ...policyNames } = defaultPolicy
-const optionNames = { ...defaultTiming, ...policyNames, payload: true, workerConcurrency: true }
+const optionNames = {
+  ...defaultTiming,
+  ...policyNames,
+  limit: true,
+  payload: true,
+  workerConcurrency: true,
+}
 
 /**
  * Declares a job and runs it, on its schedule or when it is enqueued. Each run goes to one process

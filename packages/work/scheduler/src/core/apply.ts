@@ -33,6 +33,7 @@ import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { adoptLayout, identify } from './partitions/transitions.ts'
 import { isUnstarted } from './past-shards.ts'
+import { storeClaims } from './permits/transitions.ts'
 import { reportMissedTimes, reportScheduledStart } from './report-sources.ts'
 import { stage, unstage } from './staging.ts'
 import type { Ending, Firing, Job, ShardRun, State } from './state.ts'
@@ -64,6 +65,7 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   },
 
   erase,
+  claim: storeClaims,
   dismiss: (state, content) => state.reports.dismiss(content),
 
   remove(state, { job: name }) {

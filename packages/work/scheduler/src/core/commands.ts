@@ -21,6 +21,7 @@ import { eraseFields } from './erase.ts'
 import { longCommandFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { partitionCommandFields } from './partitions/commands.ts'
+import { claimFields } from './permits/stored-claims.ts'
 import { dismissFields } from './reports.ts'
 import { causes, endings } from './state.ts'
 
@@ -59,6 +60,7 @@ export const policy = cachedJsonField(defaultPolicy, {
   heldAt: undefined,
   owner: undefined,
   hasHeaderKeys: undefined,
+  limit: undefined as never,
 })
 export const specFields = { timing, policy, payload: text, declared: text, edits: text }
 const attempt = { run: uint, token: uint }
@@ -112,6 +114,7 @@ const fields = {
   /** Like `call`, but the other jobs of the family may use the id too; see call-ids.ts. */
   callSibling: call,
   dismiss: dismissFields,
+  claim: claimFields,
 }
 
 export type Kind = keyof typeof fields

@@ -119,6 +119,7 @@ export class Dispatcher {
       else if (!this.#tickets.has(run) && !this.#reshardIfNeeded(run)) this.#admit(run)
     }
     if (this.#rosterVersion !== roster.version) this.#servableLanes = new Set(this.#lanes.values())
+    if (this.#rosterVersion !== roster.version) this.#ports.permits?.onWorkersChanged()
     this.#rosterVersion = roster.version
   }
 
@@ -133,6 +134,7 @@ export class Dispatcher {
   reserve(run: ShardRun, starter?: Member): Content<'start'> | undefined {
     const { job } = run.firing
     const { policy } = job
+    if (policy.limit !== undefined) return undefined
     const isLimited = (this.#limiters.get(job)?.passedCount ?? -1) >= policy.concurrency
     if (this.#isHeld(run) || isLimited || this.#isGroupFull(policy)) return undefined
     const member = this.#pickAtOnce(job, starter)
@@ -169,6 +171,8 @@ export class Dispatcher {
     if (ticket?.phase !== 'placed') return
     this.#free(ticket)
     const { ending, pauseMs, text, traceId } = outcome
+    // Until it is durable, a crash could undo the decision that a worker is dead.
+    if (ending === 'succeeded') this.#ports.permits?.release(run)
     this.#ports.decide('end', {
       run: run.offset,
       token: ticket.token,
@@ -186,11 +190,18 @@ export class Dispatcher {
     this.#tickets.delete(run)
     this.#unloaded.delete(run)
     this.stuckFirings.noteEnd(run)
+    this.#ports.permits?.release(run)
   }
 
   /** Call this when the history of the run's firing has been loaded. */
   resume(run: ShardRun): void {
     if (this.#unloaded.delete(run)) this.#admit(run)
+  }
+
+  /** Call this when a waiting run has got or lost the offer of a permit. */
+  readmit(run: ShardRun): void {
+    this.#free(this.#tickets.get(run)!)
+    this.#admit(run)
   }
 
   /** Queues the waiting runs of a job again, after the job has changed. */
@@ -299,7 +310,8 @@ export class Dispatcher {
     const ticket = this.#makeTicket(run)
     const { job } = run.firing
     // The ticket waits until `review` is called for its job.
-    if (this.#isHeld(run)) return
+    if (this.#isHeld(run)) return this.#ports.permits?.release(run)
+    if (this.#ports.permits?.admit(run) === false) return
     const limiter = this.#limiters.get(job)
     if (limiter === undefined || limiter.passedCount < job.policy.concurrency)
       return this.#enterLane(ticket)
@@ -426,6 +438,7 @@ export class Dispatcher {
     ticket.phase = 'placed'
     ticket.member = member
     ticket.token = token
+    if (ticket.policy.limit !== undefined) this.#ports.permits?.take(ticket.run)
     this.#suspects.add(member, ticket.run, ticket.isolation)
     member.runs.set(token, ticket.run)
     this.#adjustCounts(ticket, 1)

@@ -6,6 +6,7 @@ import { addToEnded } from './ended-lists.ts'
 import { retireLong } from './long-ended.ts'
 import { hasUnseenSignal, isLong, longStateOf, sizeOfLong } from './long-history.ts'
 import { indexDurable, isOver, lengthOf, createHistory } from './history.ts'
+import { settleClaims } from './permits/transitions.ts'
 import { reportEnd } from './report-sources.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, ShardRun, State } from './state.ts'
@@ -169,6 +170,7 @@ export function endFiringIfDone(state: State, firing: Firing): void {
   const isDone = runs.length > 0 && runs.every(hasSucceeded)
   const willResume =
     (firing.memory?.wakeAt ?? 0) > 0 || (isLong(firing) && hasUnseenSignal(firing.memory))
+  if (state.claims.size > 0) settleClaims(state, firing, isDone && willResume && stop === '')
   if (isDone && willResume && stop === '') return suspend(state, firing)
   firing.endedAt = state.at
   if (isDone && !willResume) {

@@ -84,7 +84,7 @@ export class Forecast {
 
   /** Returns whether the command may wait for the flush of a later one. */
   add(record: PendingRecord, { kind, content }: Command): boolean {
-    if (kind === 'start' || kind === 'timeout') return false
+    if (kind === 'start' || kind === 'timeout' || kind === 'claim') return false
     if (this.isCertain) {
       if (kind === 'end') {
         const run = this.#findQuietEnd(record, content as Content<'end'>)
@@ -216,6 +216,8 @@ export class Forecast {
     progress.isEnding = true
     // The sender of a cancellation waits for the checkpoint that answers it.
     if (hasUnseenSignal(memory)) return false
+    // The offer of a permit can wake only a firing that is suspended.
+    if (this.#state.claims.has(firing.id)) return false
     return progress.wakeAt === 0 || progress.wakeAt >= this.#now() + minLingeringSleepMs
   }
 }

@@ -12,6 +12,7 @@ import {
 import type { BackoffOptions } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { parseJobName } from '../protocol/job-name.ts'
+import { checkLimit, type Limit } from '../protocol/limit.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Timing } from './timing.ts'
 
@@ -80,6 +81,8 @@ export interface JobOptions {
   /** All jobs of a group together have at most `groupConcurrency` (default 1) concurrent runs. */
   readonly group?: string
   readonly groupConcurrency?: number
+  /** Each attempt needs a permit of this limit, for the `limitKey` of its enqueue. */
+  readonly limit?: Limit
   /** Follow-up jobs, which fire with the shards' results when all shards have succeeded. */
   readonly next?: readonly string[]
 }
@@ -91,11 +94,12 @@ export interface JobOptions {
 export type PastShards = readonly (readonly [untilAt: number, shardCount: number])[]
 
 /** How a job runs, and where. */
-export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backoff'>> {
+export interface Policy extends Required<Omit<JobOptions, keyof Timing | 'backoff' | 'limit'>> {
   /** Empty for a job that was enqueued but is not declared yet. */
   readonly app: string
   readonly handler: string
   readonly backoff: BackoffOptions
+  readonly limit?: Limit
   /** Written by the scheduler; not an option. */
   readonly pastShards?: PastShards | undefined
   /**
@@ -170,7 +174,7 @@ const numberRules = {
   groupConcurrency: [1, countRange],
 } as const
 const shardCountRules = { shards: [1, { ...countRange, max: maxShards }] } as const
-const definitionNames = { ...defaultTiming, ...defaultPolicy, payload: '' }
+const definitionNames = { ...defaultTiming, ...defaultPolicy, payload: '', limit: '' }
 
 /**
  * Validates everything but cron expressions, zones and exclusions. Throws SETTEE_JOB_BAD_OPTION.
@@ -192,6 +196,7 @@ export function specOf(name: string, input: Definition): Spec {
     labels,
     group: checkText('group', input.group),
     next: [...new Set(checkTexts('next', next))],
+    ...(input.limit !== undefined && { limit: checkLimit(input.limit) }),
   }
   if (typeof labels !== 'object' || labels === null || Array.isArray(labels)) {
     throw badOption("labels must be an object such as { disk: 'ssd' }")

@@ -16,17 +16,28 @@ import { dueAtOf } from './history.ts'
 import { hasSchedule, type Policy } from './options.ts'
 import { missedByChange } from './reschedule.ts'
 import type { Roster } from './roster.ts'
-import type { Firing, Job, State } from './state.ts'
+import type { Firing, Job, ShardRun, State } from './state.ts'
 import type { Timetable } from './timing.ts'
 
 /** The maximum number of scheduled firings of one job that may be queued or active. */
 export const maxTimedCount = 100
+
+/** Gives the runs of jobs with a `limit` their permits. */
+export interface RunAdmission {
+  /** Whether the run may start. If that changes, `Dispatcher.readmit` is called. */
+  admit(run: ShardRun): boolean
+  /** The run starts, or was running before a restart. */
+  take(run: ShardRun): void
+  release(run: ShardRun): void
+  onWorkersChanged(): void
+}
 
 export interface Ports {
   readonly state: State
   readonly roster: Roster
   readonly limits: Limits
   readonly decide: Decide
+  readonly permits?: RunAdmission
   /** Returns undefined if the job's schedule cannot be computed. */
   readonly timetableOf: (job: Job) => Timetable | undefined
   /** Whether the owner of the job's schedule still has the right to it. Default: true. */

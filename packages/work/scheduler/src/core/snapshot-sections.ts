@@ -2,6 +2,7 @@
 import { refuseUnknownKind } from '@settee/kit/internal'
 import { list, text } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
+import { claimSection } from './permits/transitions.ts'
 import type { State } from './state.ts'
 
 export interface SnapshotSection {
@@ -11,7 +12,9 @@ export interface SnapshotSection {
 }
 
 /** The names are stored. @format */
-const sections: Readonly<Record<string, SnapshotSection>> = {}
+const sections: Readonly<Record<string, SnapshotSection>> = {
+  claims: claimSection,
+}
 const sectionNames = list(text)
 
 export function listUsedSections(state: State): string[] {

@@ -15,6 +15,7 @@ import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { PartitionState } from './partitions/state.ts'
+import type { StoredClaims } from './permits/stored-claims.ts'
 import { Reports } from './reports.ts'
 import type { Timing } from './timing.ts'
 
@@ -260,6 +261,8 @@ export class State {
   /** The open durable firings whose last checkpoint reported a problem. */
   readonly blocked = new Set<Firing>()
   readonly reports = new Reports()
+  /** The claims of workflows on limits, by the id of the firing. */
+  readonly claims = new Map<number, StoredClaims>()
   /** Undefined until the first long history is used. */
   long?: LongState
   /** Undefined unless the scheduler has partitions. */

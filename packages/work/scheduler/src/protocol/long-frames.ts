@@ -3,6 +3,7 @@ import { exchange } from '@settee/bolt/internal'
 import { flag, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { callFields } from './frames.ts'
 import { historyPage, longCheckpoint, longSignals, longText } from './long-fields.ts'
+import { permitExchanges } from './permits.ts'
 import { enqueueVerdicts, type Call } from './worker-api.ts'
 
 const firing = { job: text, id: text }
@@ -31,4 +32,5 @@ export const longExchanges = {
   ),
   stage: exchange('stage', struct({ ...firing, text: longText, isTemporary: flag }), struct({})),
   unstage: exchange('unstage', struct(firing), struct({})),
+  ...permitExchanges,
 }

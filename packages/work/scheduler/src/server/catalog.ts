@@ -33,7 +33,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
 import type { Offer, Profile } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
-import { checkDeclaration, findOwner, withOwner } from './job-access.ts'
+import { checkDeclaration, findLimitRefusal, findOwner, withOwner } from './job-access.ts'
 import { markJob, type NodeReleases } from './run-keys.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { ShardCounts } from './shard-counts.ts'
@@ -366,6 +366,12 @@ export class Catalog {
       applyEdits(JSON.parse(declared || '{}') as Definition, edits),
     )
     checkTiming(timing)
+    const refusal = policy.limit && findLimitRefusal(this.#scheduler, policy.limit)
+    if (refusal !== undefined) {
+      // The upgrade of a node changes no worker, so each sweep must try again.
+      this.#reconciledVersion = 0
+      throw refusal
+    }
     this.checkJobLimit(name)
     if (withFollowUpJobs(policy.next, (one) => drafts?.get(one) ?? state.jobs.get(one)).has(name)) {
       throw badOption(

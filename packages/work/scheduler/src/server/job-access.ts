@@ -4,9 +4,12 @@ import { policy as policies, type Content } from '../core/commands.ts'
 import { hasSchedule, timingOf, type JobOptions, type ScheduleOwner } from '../core/options.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { Job, State } from '../core/state.ts'
+import { jobError } from '../errors.ts'
 import { parseJobName } from '../protocol/job-name.ts'
+import type { Limit } from '../protocol/limit.ts'
 import type { PutRequest } from '../protocol/managed.ts'
 import type { Offer } from '../protocol/worker-api.ts'
+import type { NodeReleases } from './run-keys.ts'
 
 const anonymous = 'anonymous'
 
@@ -62,12 +65,25 @@ export function requireEnqueue(rights: JobRights, job: string): void {
   if (denial !== undefined) throw denial
 }
 
+/** Whoever may use a limit can also set its numbers and fill it. */
+export function findLimitDenial(rights: JobRights, { name }: Limit): Error | undefined {
+  return rights('run', `limit:${name}`)
+}
+
+/** As the next leader, a node of 0.3.0 would ignore the limit. */
+export function findLimitRefusal(nodes: NodeReleases, { name }: Limit): Error | undefined {
+  const node = nodes.findEarlierNode(4)
+  if (node === undefined) return undefined
+  return jobError('SETTEE_JOB_REFUSED', `limit "${name}" needs 0.4.0 on every node, but ${node}`)
+}
+
 /** Declaring a job needs `run`. Its schedule, and each job that follows it, need `enqueue`. */
 export function checkDeclaration(rights: JobRights, { name, options }: Offer): Error | undefined {
   let denial = rights('run', name)
   try {
     const declared = JSON.parse(options) as JobOptions
     if (hasSchedule(timingOf(declared))) denial ??= rights('enqueue', name)
+    if (declared.limit) denial ??= findLimitDenial(rights, declared.limit)
     for (const next of declared.next ?? []) denial ??= rights('enqueue', next)
   } catch {
     // The catalog refuses invalid options, with a better message.

@@ -274,7 +274,7 @@ function toJobError({ code, message }: SetteeError): SetteeError {
 
 /** Estimates the size of a command in characters, including 128 for its names and numbers. */
 function estimateSize({ kind, content }: Command): number {
-  if (kind === 'define' || kind === 'calendar' || kind === 'split')
+  if (kind === 'define' || kind === 'calendar' || kind === 'split' || kind === 'claim')
     return JSON.stringify(content).length
   if (kind === 'save') {
     const { entries, trouble } = (content as Content<'save'>).checkpoint

@@ -22,6 +22,7 @@ import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { LongHistories } from './long-histories.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { PartitionHooks } from './partitioning.ts'
+import type { StepPermits } from './permits/step-permits.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
@@ -35,6 +36,7 @@ export interface ListenerHandlers {
   >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
+  readonly permits: { readonly steps: Pick<StepPermits, 'claim' | 'awaitOffer'> }
   readonly receipts: Pick<Receipts, 'enqueue' | 'probe'>
   /**
    * Called when the worker's connection was lost or replaced. It is never called after a newer
@@ -136,6 +138,8 @@ export function createAnswerer(
     outcome: (request) => long.outcome(allow(request).job, request.id),
     stage: (request) =>
       long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
+    claim: (request) => scheduler.permits.steps.claim(worker, request, rights),
+    awaitOffer: ({ token }) => scheduler.permits.steps.awaitOffer(worker, token),
     unstage: (request) => long.staging.unstage(allow(request).job, request.id),
     inspect: (request) => long.inspections.serve(allow(request).job, request.id, request.text),
     readInspection: async ({ key, from }) => long.inspections.read(worker, key, from),

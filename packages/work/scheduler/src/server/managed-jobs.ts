@@ -53,6 +53,7 @@ export class ManagedJobs {
       checkPayload(name, payload)
       catalog.checkJobLimit(name)
       const options = JSON.parse(request.options) as JobOptions
+      if (options.limit) throw badOption('only a job that schedule() declares can have a limit')
       const spec = specOf(name, { ...options, app, handler, payload })
       // Every replica may put the same job at each start. That must not drop due or running times.
       if (exists && isUnlimited(request) && job!.payload === payload)

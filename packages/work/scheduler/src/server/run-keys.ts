@@ -62,7 +62,7 @@ function isOrdinary(job: string): boolean {
 }
 
 /** As in a worker, an unreadable trace counts as empty. */
-function readHeaders(trace: string): object {
+export function readHeaders(trace: string): object {
   try {
     return { ...(JSON.parse(trace || '{}') as object) }
   } catch {

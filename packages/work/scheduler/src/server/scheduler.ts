@@ -47,6 +47,7 @@ import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
 import { OpenWork } from './open-work.ts'
 import type { PartitionPeers } from './partition-peers.ts'
+import { Permits } from './permits/permits.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
 import type { Claim } from './scheduler-core.ts'
@@ -111,6 +112,7 @@ export class Scheduler {
   readonly receipts = new Receipts(this)
   readonly openWork: OpenWork = new OpenWork(this)
   readonly eviction: Eviction
+  readonly permits: Permits
   /** Each returns ended firings whose rows must stay, because an archive has yet to read them. */
   readonly rowHolders = new Set<() => Iterable<Firing>>()
   readonly missedTimes = new MissedTimes(this)
@@ -176,6 +178,7 @@ export class Scheduler {
     this.replica = replica
     const forecast = (this.forecast = new Forecast(this.state, () => this.now))
     this.writer = new JournalWriter({ replica, stamp, wake: this.wake, forecast })
+    this.permits = new Permits(this, meter)
     this.eviction = new Eviction(this, {
       store: openRows?.(replica),
       tuning: limits.evictionTuning,
@@ -214,7 +217,11 @@ export class Scheduler {
     const ports = { state, roster, limits, decide: writer.decide, timetableOf: catalog.timetableOf }
     const { isRewinding } = catalog
     this.#planner = new Planner({ ...ports, mayFire: this.#mayFire, isRewinding })
-    this.dispatcher = new Dispatcher({ ...ports, isLoaded: (one) => this.eviction.isLoaded(one) })
+    this.dispatcher = new Dispatcher({
+      ...ports,
+      permits: this.permits.runs,
+      isLoaded: (one) => this.eviction.isLoaded(one),
+    })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())
     this.#warmUpEndMs = state.jobs.size === 0 || this.isSecondary ? 0 : state.steadyMs + warmUpMs
     this.missedTimes.start()
@@ -223,6 +230,7 @@ export class Scheduler {
     state.listeners.add(this.#listener)
     this.#isRunning = true
     this.eviction.start()
+    this.permits.start()
     this.#sweepTimer = this.clock.after(sweepIntervalMs, this.#sweep)
   }
 
@@ -236,6 +244,7 @@ export class Scheduler {
     this.#sweepTimer?.cancel()
     this.#alarm?.timer.cancel()
     this.eviction.stop()
+    this.permits.stop()
     this.writer.flush(true)
     this.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#workers.close()
@@ -443,6 +452,7 @@ export class Scheduler {
     this.durables.sweep(this.steadyMs)
     this.longHistories.sweep(this.steadyMs)
     this.eviction.sweep()
+    this.permits.sweep()
     this.managedJobs.removeEnded()
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + steadyTimeWriteIntervalMs)

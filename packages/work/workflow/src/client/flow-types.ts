@@ -2,6 +2,7 @@
 import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
 import type { LogFields, Stored } from '@settee/kit/internal'
 import type { WorkflowQuery } from '../queries/define.ts'
+import type { Limit } from '@settee/scheduler/internal/long-history'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
@@ -23,6 +24,13 @@ export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Att
    * refused, and a failure raises an incident instead of compensating.
    */
   readonly kind?: 'pivot'
+  /**
+   * From `defineLimit`. Each attempt of the step and of its compensation first waits for a permit.
+   * The wait occupies no worker, and does not count towards `timeoutMs`.
+   */
+  readonly limit?: Limit
+  /** The key under which `limit` counts the step, such as a tenant. Up to 200 characters. */
+  readonly key?: string
 }
 
 /** Options of {@link Flow.child}. */

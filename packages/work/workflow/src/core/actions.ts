@@ -52,7 +52,7 @@ export class Actions {
       key === operation.key && !host.history.pivots.has(key) && host.isDormant(operation)
     if (action.isRepeat && isLoser && !this.#agenda.problems.has(key))
       return `the workflow no longer waits for step "${key}"`
-    this.#steps.start(operation, key)
+    this.#steps.retryNow(operation, key)
     return undefined
   }
 

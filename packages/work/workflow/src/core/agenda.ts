@@ -3,6 +3,7 @@ import type { Problem, Release, Report, retryPolicy } from '@settee/durable/inte
 import { MinHeap, Queue } from '@settee/kit/internal'
 import type { EntryData, Feature, Signal } from './entries.ts'
 import type { History } from './history.ts'
+import type { LimitUse } from './limited-steps.ts'
 import type { Operation } from './operation.ts'
 import type { BranchEnding } from './scopes.ts'
 
@@ -39,6 +40,8 @@ export interface Host {
   listUnread(): readonly Report[]
   /** What an operator must learn when the workflow finishes. */
   buildReport(): Report | undefined
+  /** @param key that of the step or of its compensation. */
+  findLimit(operation: Operation, key: string): LimitUse | undefined
   hasCompensation(operation: Operation): boolean
   encode(value: unknown): string | undefined
 }

@@ -133,6 +133,8 @@ export type EntryData = { readonly value?: string | undefined } &
     | ExternalRetryEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
     | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
+    /** An operator has retried the step or compensation, which now waits for a permit of its limit. */
+    | { readonly is: 'queue'; readonly key: string }
     /** The value is a note that the running attempt has stored. */
     | { readonly is: 'note'; readonly key: string }
     | OutcomeEntry
@@ -196,7 +198,7 @@ export interface Signal {
 }
 
 /** The kinds that release 0.3.0 refuses. */
-type LaterKind = 'abort' | 'undo' | 'daprRetry' | 'headerKeys' | 'feature'
+type LaterKind = 'abort' | 'undo' | 'daprRetry' | 'headerKeys' | 'feature' | 'queue'
 
 // prettier-ignore
 export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | LaterKind>, true> = {
@@ -212,6 +214,7 @@ const readableKinds = {
   daprRetry: true,
   headerKeys: true,
   feature: true,
+  queue: true,
 }
 
 /** Writes an object as one line of JSON, followed by its `value`. */

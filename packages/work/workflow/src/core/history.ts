@@ -105,6 +105,8 @@ export class History {
       case 'attempt':
       case 'outcome':
         return this.#addToAttempts(entry)
+      case 'queue':
+        return (this.find(entry.key)!.attemptsOf(entry.key).at(-1)!.isRetryQueued = true)
       case 'note':
         return this.find(entry.key)!.notes.push(entry)
       case 'end':

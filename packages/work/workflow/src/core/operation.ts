@@ -5,6 +5,8 @@ export interface RecordedAttempt {
   readonly begin: EntryOf<'attempt'> | undefined
   /** Undefined while the attempt is running, or if its process died. */
   outcome: EntryOf<'outcome'> | undefined
+  /** An operator has asked for the next attempt, which waits for a permit. */
+  isRetryQueued?: true
 }
 
 export class Operation {
@@ -50,6 +52,11 @@ export class Operation {
   /** The key with the round. It identifies the operation's effect, and tags the reply to it. */
   get effectKey(): string {
     return this.round === 0 ? this.key : `${this.key}~${this.round}`
+  }
+
+  /** @param key that of the step or of its compensation. */
+  attemptsOf(key: string): RecordedAttempt[] {
+    return key === this.key ? this.attempts : this.undoAttempts
   }
 
   get outcome(): EntryOf<'outcome'> | undefined {

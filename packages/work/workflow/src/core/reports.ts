@@ -5,6 +5,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import type { Host } from './agenda.ts'
 import type { Decider } from './decider.ts'
 import type { History } from './history.ts'
+import type { LimitedSteps } from './limited-steps.ts'
 import type { Operation } from './operation.ts'
 import type { OpenOperation, Summary, WorkflowResult } from './summary.ts'
 
@@ -28,10 +29,11 @@ export function summarize(
     if (history.open.has(operation)) open.push(describe(operation, false))
     if (open.length === maxOpenOperations || ++count === maxInspected) break
   }
+  const { limited } = decider.steps
   return {
     status: finish?.status ?? 'running',
     stepCount,
-    open,
+    open: limited === undefined ? open : open.map((one) => addLimit(one, limited)),
     awaitedEvents: decider.mailbox.awaitedEvents(),
     seen: signals.length,
     customStatus,
@@ -41,6 +43,11 @@ export function summarize(
     hasReturned: close?.how === 'returned' || undefined,
     refusal: newestRefusal,
   }
+}
+
+function addLimit(operation: OpenOperation, limited: LimitedSteps): OpenOperation {
+  const limit = limited.get(operation.key)?.limit.name
+  return limit === undefined ? operation : { ...operation, until: undefined, limit }
 }
 
 function describe(operation: Operation, isCompensating: boolean): OpenOperation {

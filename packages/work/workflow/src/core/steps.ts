@@ -14,11 +14,14 @@ import { undoSuffix } from '@settee/durable/internal/text'
 import { messageCatalog } from '../message-catalog.ts'
 import type { Agenda } from './agenda.ts'
 import type { EntryOf } from './entries.ts'
+import { LimitedSteps, type LimitedStep } from './limited-steps.ts'
 import { hasSucceeded, labelOf, type Operation, type RecordedAttempt } from './operation.ts'
 
 const lostAttemptMessage = 'the process ended while the step was running'
 
 export class Steps {
+  /** Undefined until a step with a limit is ready. */
+  limited: LimitedSteps | undefined
   readonly #agenda: Agenda
   /** The steps and compensations that wait for their turn to run, by key. */
   readonly #ready = new Map<string, Operation>()
@@ -36,13 +39,27 @@ export class Steps {
     for (const [key, operation] of this.#ready) {
       if (host.running.size >= maxRunning) return
       if (key === operation.key && this.#isPaused(operation)) this.#ready.delete(key)
-      else this.start(operation, key)
+      else if (!this.#queueIfLimited(operation, key)) this.start(operation, key)
     }
   }
 
   start(operation: Operation, key: string): void {
     this.#unqueue(operation)
     this.#agenda.host.call(operation, key)
+  }
+
+  /** An operator's retry ends the pause, but does not bypass a limit. */
+  retryNow(operation: Operation, key: string): void {
+    const { host, problems } = this.#agenda
+    if (!this.#queueIfLimited(operation, key)) return this.start(operation, key)
+    if (operation.attemptsOf(key).length > 0) host.add({ is: 'queue', key })
+    problems.delete(key)
+  }
+
+  listLimited(maxPerLimit: number): LimitedStep[] {
+    const isPaused = ({ step, operation }: LimitedStep): boolean =>
+      step === operation.key && this.#isPaused(operation)
+    return this.limited?.list(maxPerLimit, isPaused) ?? []
   }
 
   /** Whether the step gets no further attempt, because the workflow is cancelled or has failed. */
@@ -59,6 +76,7 @@ export class Steps {
     const kept = host.history.kept.get(key)
     if (kept !== undefined) return host.add(kept)
     const outcome = this.#lastOutcome(key, operation.attempts)
+    if (this.#isRetryQueued(operation)) return void this.#ready.set(key, operation)
     if (outcome?.undecided !== undefined && outcome.incident === undefined)
       return this.#report(operation, outcome, false)
     problems.delete(key)
@@ -75,6 +93,7 @@ export class Steps {
   compensate(operation: Operation): boolean {
     const { host, problems } = this.#agenda
     const key = operation.key + undoSuffix
+    this.limited?.delete(key)
     this.#ready.delete(key)
     if (host.running.has(key)) return false
     const outcome = this.#lastOutcome(key, operation.undoAttempts)
@@ -86,7 +105,8 @@ export class Steps {
         undoKey: key,
       })
       problems.set(key, { key, sentence: message, kind: 'step' })
-    } else if (outcome === undefined) this.#ready.set(key, operation)
+    } else if (outcome === undefined || operation.undoAttempts.at(-1)!.isRetryQueued)
+      this.#ready.set(key, operation)
     else if (outcome.incident !== undefined) this.#awaitRepair(operation, outcome)
     else this.#insist(operation, outcome, operation.undoAttempts.length)
     return false
@@ -101,11 +121,32 @@ export class Steps {
   #unqueue({ key }: Operation): void {
     this.#ready.delete(key)
     this.#ready.delete(key + undoSuffix)
+    this.limited?.delete(key)
+    this.limited?.delete(key + undoSuffix)
+  }
+
+  #queueIfLimited(operation: Operation, key: string): boolean {
+    const { host } = this.#agenda
+    const use = host.findLimit(operation, key)
+    if (use === undefined) return false
+    this.#unqueue(operation)
+    this.limited ??= new LimitedSteps()
+    this.limited.add(host.history, operation, key, use)
+    return true
+  }
+
+  /** A step that is stopped is retried only if its transaction is undecided. */
+  #isRetryQueued(operation: Operation): boolean {
+    const { attempts, undoAttempts } = operation
+    if (attempts.at(-1)?.isRetryQueued !== true || undoAttempts.length > 0) return false
+    if (operation.outcome?.undecided !== undefined) return true
+    return !this.isStopped(operation) && !this.#isAbandoned(operation)
   }
 
   /** Whether the step has lost a race. It continues if the code awaits it again. */
   #isPaused(operation: Operation): boolean {
     const { host } = this.#agenda
+    if (this.#isRetryQueued(operation)) return false
     return !host.history.pivots.has(operation.key) && host.isDormant(operation)
   }
 

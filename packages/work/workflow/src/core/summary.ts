@@ -13,6 +13,8 @@ export interface OpenOperation {
   readonly since: number
   /** When a sleep ends, a wait times out, or a step is retried. */
   readonly until?: number | undefined
+  /** The name of the limit for whose permit a step is waiting. */
+  readonly limit?: string | undefined
   readonly attempts?: number | undefined
   readonly events?: readonly string[] | undefined
   readonly target?: { readonly job: string; readonly id: string } | undefined

@@ -1,6 +1,7 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
 import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
+import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
 import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
 import { badOption } from '../errors.ts'
@@ -8,7 +9,7 @@ import { jobNameOf } from '../job.ts'
 import { encodeEvent, encodeStart } from '../values.ts'
 import type { Draft, StepCode, WaitCode } from './request.ts'
 
-const stepOptionNames = { compensate: 1, kind: 1, ...attemptOptionNames }
+const stepOptionNames = { compensate: 1, kind: 1, limit: 1, key: 1, ...attemptOptionNames }
 const namePattern = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u
 const isoTimePattern = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/
 /** A hundred years. */
@@ -42,8 +43,23 @@ export function draftStep(
       ...(kind && { isPivot: true }),
       ...(compensate && { hasCompensation: true }),
     },
-    step: { name, run, compensate, ...readStepOptions(options, random, badOption) },
+    step: {
+      name,
+      run,
+      compensate,
+      limit: readLimit(name, options),
+      ...readStepOptions(options, random, badOption),
+    },
   }
+}
+
+function readLimit(
+  name: string,
+  { limit, key }: FlowStepOptions<unknown, unknown>,
+): StepCode['limit'] {
+  if (limit !== undefined) return { limit: checkLimit(limit), key: checkLimitKey(key ?? '') }
+  if (key !== undefined) throw badOption(`the key of step "${name}" needs a limit`)
+  return undefined
 }
 
 export function draftSleep(durationMs: number): Draft {

@@ -18,8 +18,9 @@ import { workflowError } from '../errors.ts'
 import type { Instance } from './instance.ts'
 import { stopReasonOf } from './settlement.ts'
 import type { Arrival, StepCalls } from './step-calls.ts'
+import { StepClaims, type ClaimOptions } from './step-claims.ts'
 
-export interface EngineOptions {
+export interface EngineOptions extends Pick<ClaimOptions, 'link'> {
   readonly limits: Limits
   readonly isDraining: () => boolean
 }
@@ -37,6 +38,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   readonly #instance: Instance
   readonly #steps: StepCalls
   readonly #afterSave: (() => void)[] = []
+  #claims: StepClaims | undefined
 
   constructor(
     options: EngineOptions,
@@ -53,18 +55,20 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   }
 
   get hasWork(): boolean {
-    const { running, wakeAt } = this.#instance
+    const { wakeAt } = this
+    const { running } = this.#instance
+    if (this.#claims?.hasNews === true) return true
     return (
       this.#steps.arrivals.length > 0 || running.size === 0 || wakeAt <= this.#channel.confirmedAt
     )
   }
 
   get wakeAt(): number {
-    return this.#instance.wakeAt
+    return Math.min(this.#instance.wakeAt, this.#claims?.retryAt ?? Infinity)
   }
 
   get problem(): Problem | undefined {
-    return this.#instance.problem
+    return this.#instance.problem ?? this.#claims?.problem
   }
 
   get isEnding(): boolean {
@@ -80,6 +84,10 @@ export class WorkflowEngine implements Engine, CheckpointSource {
       else this.#record(arrival)
     }
     await instance.advance(!this.#options.isDraining())
+    if (instance.steps.limited !== undefined)
+      this.#claims ??= new StepClaims(this.#options, this.#channel, instance)
+    while (this.#claims !== undefined && (await this.#claims.settle(this.store)))
+      await instance.advance(!this.#options.isDraining())
     return instance.running.size > 0 || instance.needsSave ? 'save' : this.#suspend()
   }
 
@@ -157,12 +165,15 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   }
 
   #wait(checkpoint: LongCheckpoint): LongCheckpoint {
-    const { wakeAt: dueAt, hasWork, fault, problem } = this.#instance
+    const { hasWork, fault } = this.#instance
+    const { problem } = this
+    const dueAt = Math.min(this.#instance.wakeAt, this.#claims?.wakeAt ?? Infinity)
     const wakeAt = hasWork
       ? this.#channel.confirmedAt
       : Math.max(Math.min(Math.ceil(dueAt), never), 1)
     const waiting = { ...checkpoint, wakeAt, trouble: encodeProblem(problem) }
-    const needsCode = fault !== undefined || problem?.awaitsNewCode === true
+    const needsCode =
+      fault !== undefined || (this.#claims?.problem ?? problem)?.awaitsNewCode === true
     return needsCode ? awaitNewCode(this.#channel, waiting, problem!) : waiting
   }
 

@@ -14,11 +14,13 @@ import { Decider } from '../core/decider.ts'
 import { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
 import type { Entry, EntryData, Feature, Signal } from '../core/entries.ts'
 import { History } from '../core/history.ts'
+import type { LimitUse } from '../core/limited-steps.ts'
 import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
 import { tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
 import type { BranchEnding } from '../core/scopes.ts'
+import type { Steps } from '../core/steps.ts'
 import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
@@ -135,6 +137,14 @@ export class Instance implements Host {
     return this.#decider.needsSave || this.#decider.steps.hasReady
   }
 
+  get steps(): Steps {
+    return this.#decider.steps
+  }
+
+  get isMismatched(): boolean {
+    return this.#replay.mismatch !== undefined
+  }
+
   get needsSave(): boolean {
     return this.#decider.needsSave
   }
@@ -214,14 +224,17 @@ export class Instance implements Host {
   }
 
   call(operation: Operation, key: string): void {
-    const { open, compensable } = this.#replay.execution
     const isUndo = key !== operation.key
-    const code = isUndo ? compensable.get(operation.key) : open.get(key)?.draft.step
+    const code = this.#findCode(operation, key)
     const recordsCode = !isUndo && operation.begin.hasCompensation === true
     if (this.#keys.needsEntry(key)) this.add({ is: 'headerKeys' })
     this.add({ is: 'attempt', key, ...(recordsCode && { code: this.#options.code }) })
     this.running.add(key)
     this.calls.push({ key, operation, code: code!, stepKey: this.#keys.keyOf(operation) })
+  }
+
+  findLimit(operation: Operation, key: string): LimitUse | undefined {
+    return this.#findCode(operation, key)?.limit
   }
 
   isDormant(operation: Operation): boolean {
@@ -277,6 +290,11 @@ export class Instance implements Host {
     return (
       this.#obstacle !== undefined || this.driver.wasStuckAt?.(this.history.entryCount) === true
     )
+  }
+
+  #findCode(operation: Operation, key: string): StepCode | undefined {
+    const { open, compensable } = this.#replay.execution
+    return key === operation.key ? open.get(key)?.draft.step : compensable.get(operation.key)
   }
 
   #apply(entry: Entry): void {

@@ -1,11 +1,13 @@
 /** An operation as the workflow's code has requested it. */
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
 import type { Begin, Feature } from '../core/entries.ts'
+import type { LimitUse } from '../core/limited-steps.ts'
 import type { FlowPromise } from './flow-promise.ts'
 import type { Place } from './scope-runs.ts'
 
 export interface StepCode extends StepSettings {
   readonly name: string
+  readonly limit?: LimitUse | undefined
   readonly run: (step: Step<unknown>) => unknown
   readonly compensate: ((step: Step<unknown>, result: unknown) => unknown) | undefined
 }

@@ -16,7 +16,7 @@ export interface FiringName {
 
 const byId = new Set(['enqueue', 'check', 'probe', 'signal', 'post', 'watch', 'outcome'])
 for (const name of Object.keys(inspectionExchanges)) byId.add(name)
-const byToken = new Set(['save', 'append', 'read', 'listen'])
+const byToken = new Set(['save', 'append', 'read', 'listen', 'claim', 'awaitOffer'])
 
 /** Returns the firing that a request is about, if it names one by its id. */
 export function firingOfRequest(name: string, request: unknown): FiringName | undefined {

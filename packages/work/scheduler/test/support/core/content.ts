@@ -18,6 +18,7 @@ export function contentOf(state: State): string {
     long,
     partition,
     reports,
+    claims,
     ...counters
   } = state
   return JSON.stringify([
@@ -26,6 +27,7 @@ export function contentOf(state: State): string {
     partition && partitionOf(partition),
     long && [long, [...long.staged], Array.from(long.largeResults, ({ id }) => id)],
     [...calendars],
+    ...claims.values(),
     Array.from(jobs.values(), jobOf),
     Array.from(firings.values(), firingOf),
     Array.from(ended, ([name, entries]) => [name, entries.map(firingOf)]),

@@ -1,0 +1,63 @@
+/**
+ * How the attempt of a workflow gets permits of limits. It lists all its claims, running or waiting,
+ * and learns which have a permit. A claim that it leaves out has ended. A permit also ends with the
+ * attempt. A waiting claim outlasts the attempt, and wakes the workflow when its turn has come.
+ */
+import { exchange } from '@settee/bolt/internal'
+import { flag, list, optional, struct, text, uint, type Field } from '@settee/kit/internal/fields'
+import type { Limit } from './limit.ts'
+
+export interface StepClaim {
+  /** Names one attempt of one step. */
+  readonly tag: string
+  readonly limit: Limit
+  readonly key: string
+}
+
+export interface ClaimRequest {
+  readonly token: number
+  /** Rises within an attempt, so that a delayed request cannot end a later claim. */
+  readonly sequence: number
+  readonly claims: readonly StepClaim[]
+}
+
+export interface ClaimResponse {
+  /** The tags of the claims that have a permit. It is durable. */
+  readonly granted: readonly string[]
+  /** The first claim that was not stored, and why. */
+  readonly refusal: { readonly tag: string; readonly message: string } | undefined
+}
+
+export interface PermitApi {
+  /** Resolves with undefined if the run was lost. */
+  claim(request: ClaimRequest): Promise<ClaimResponse | undefined>
+  /** Resolves with true when the attempt should claim again, or with false after a few seconds. */
+  awaitOffer(token: number): Promise<boolean>
+}
+
+/** For one workflow. */
+export const maxStepClaims = 1000
+
+const limit: Field<Limit> = {
+  write: (writer, value) => text.write(writer, JSON.stringify(value)),
+  read: (reader) => JSON.parse(text.read(reader)) as Limit,
+}
+export const stepClaimFields = { tag: text, limit, key: text }
+
+export const permitExchanges = {
+  claim: exchange(
+    'claim',
+    struct<ClaimRequest>({
+      token: uint,
+      sequence: uint,
+      claims: list(struct<StepClaim>(stepClaimFields), maxStepClaims),
+    }),
+    optional(
+      struct<ClaimResponse>({
+        granted: list(text),
+        refusal: optional(struct({ tag: text, message: text })),
+      }),
+    ),
+  ),
+  awaitOffer: exchange('awaitOffer', struct({ token: uint }), flag),
+}
