@@ -48,7 +48,7 @@ export const ReportView = v.object({
   /** Of the saga or workflow. */
   name: string,
   group: string,
-  /** `failed`, `cleanUp`, `unreadError`, `leftEffect`, `missedTime` or `other`. */
+  /** `failed`, `cleanUp`, `unreadError`, `leftEffect`, `unusedEvent`, `missedTime` or `other`. */
   kind: string,
   count: number,
   since: number,

@@ -9,9 +9,11 @@ export { checkLimit, checkLimitKey, type Limit } from './protocol/limit.ts'
 export { maxStepClaims, type PermitApi } from './protocol/permits.ts'
 export * from './protocol/long-history.ts'
 export { reusingPrefix, stagedRef } from './protocol/marked-text.ts'
+export { addRunHead, readRunFacts } from './protocol/runs.ts'
+export type { RunApi, RunEntry, RunFacts, RunHead } from './protocol/runs.ts'
 export { LongLink, type LongHistoryApi }
 
 /** Uses the application's connection to the scheduler. */
-export function longHistoryOf(ctx: AppContext): LongHistoryApi {
+export function longHistoryOf(ctx: AppContext): LongLink {
   return new LongLink(linkOf(ctx).caller)
 }

@@ -134,6 +134,10 @@ const WorkflowDetail = v.object({
   ...WorkflowView.entries,
   /** How often the workflow had continued as new before this run. */
   generation: number,
+  /** From 1. Present if the workflow was started with `ifEnded`. */
+  runNumber: v.optional(number),
+  /** When its time limit passes. */
+  deadlineAt: v.optional(number),
   /** False if the id has a later run. Actions apply only to the latest one. */
   isLatest: boolean,
   /** False if the history, or its large values, are no longer stored. */
@@ -227,6 +231,7 @@ const ofWorkflow = { workflow, id: text('Id of the workflow, usually a business 
 const ofRun = {
   ...ofWorkflow,
   generation: v.optional(whole('An earlier generation of a workflow that has continued, from 0.')),
+  runNumber: v.optional(whole('The number that a start with ifEnded has returned, from 1.')),
   run: v.optional(whole('An earlier run of this id, as "settee workflow list --json" prints it.')),
 }
 const json = (summary: string) => v.optional(text(summary, 2 ** 23), '')

@@ -10,7 +10,7 @@ export const workflowErrors = {
   SETTEE_WORKFLOW_TIMEOUT: {
     retryable: true,
     summary:
-      'A step exceeded its `timeoutMs`. It is unknown whether the step took effect. With `details.scope`, a `flow.within` has timed out and was compensated.',
+      'A step exceeded its `timeoutMs`. It is unknown whether the step took effect. With `details.scope`, a `flow.within` has timed out and was compensated. As the cause of a cancellation, the whole workflow has.',
   },
   SETTEE_WORKFLOW_CANCELLED: {
     retryable: false,

@@ -1,5 +1,6 @@
 export type {
   ListedWorkflow,
+  StartedWorkflow,
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
@@ -9,7 +10,13 @@ export type {
   WorkflowStatus,
 } from './client/client-types.ts'
 export { defineWorkflow, workflowEvent } from './client/define.ts'
-export type { ChildOptions, Flow, FlowStepOptions, WorkflowStep } from './client/flow-types.ts'
+export type {
+  ChildOptions,
+  Flow,
+  FlowStartOptions,
+  FlowStepOptions,
+  WorkflowStep,
+} from './client/flow-types.ts'
 export type {
   Workflow,
   WorkflowModuleOptions,

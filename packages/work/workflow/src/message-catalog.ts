@@ -17,6 +17,10 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.earlierUndone': {
     text: '"{key}" began earlier and has been undone; retry from an earlier step',
   },
+  'workflow.timedOut': { text: 'it has exceeded its time limit' },
+  'workflow.overdue': {
+    text: 'it has exceeded its time limit, but the pivot "{key}" cannot be undone; help it to end, or dismiss this to lift the limit',
+  },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },
   'workflow.compensationOpen': { text: 'the compensation of step "{key}" has not ended' },

@@ -47,6 +47,9 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
       })
       instances.monitor.scheduler.longHistories.inspections.serve = async (...request) =>
         (queries ??= await import('./queries/serve.ts')).serveClientQuery(instances, ...request)
+      let runs: typeof import('./admin/runs.ts') | undefined
+      instances.monitor.scheduler.longHistories.runs.findArchived = async (job, id) =>
+        (runs ??= await import('./admin/runs.ts')).findLatestFacts(instances, job, id)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
       return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
     },

@@ -7,7 +7,7 @@ export const workflows = { module: 'workflow', contract: workflowApi } as const
 /** Without `run` and `generation`, the page shows the latest run. */
 export function linkToWorkflow(
   { workflow, id }: Record<'workflow' | 'id', string>,
-  fields: Partial<Record<'run' | 'generation' | 'from', number | undefined>> = {},
+  fields: Partial<Record<'run' | 'runNumber' | 'generation' | 'from', number | undefined>> = {},
 ): string {
   return linkTo('/workflows/:workflow/:id', { workflow, id, ...fields })
 }

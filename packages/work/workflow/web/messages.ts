@@ -12,6 +12,8 @@ const serverMessagesInChinese = {
     '工作流“{workflow}”（{ids}）忽略了一个错误：{reason}；手动处理后运行“{command}”',
   'incident.leftEffect':
     '工作流“{workflow}”（{ids}）可能留下了未撤销的效果：{reason}；手动处理后运行“{command}”',
+  'incident.unusedEvent':
+    '工作流“{workflow}”（{ids}）较早的一次运行留下了未处理的事件：{reason}；手动处理后运行“{command}”',
   'incident.missedTime':
     '工作流“{workflow}”（{ids}）未按计划启动：{reason}；手动处理后运行“{command}”',
   'incident.other':
@@ -65,6 +67,9 @@ const texts = extendMessages(
     latest: 'Show the latest run',
     parent: 'Parent',
     generation: 'Generation',
+    runNumber: 'Run',
+    previousRun: 'previous',
+    deadlineAt: 'Time limit',
     previous: 'previous',
     following: 'next',
     values: 'Values',
@@ -184,6 +189,9 @@ const texts = extendMessages(
     latest: '查看最近一次运行',
     parent: '父工作流',
     generation: '代',
+    runNumber: '运行序号',
+    previousRun: '上一次',
+    deadlineAt: '时间限制',
     previous: '上一代',
     following: '下一代',
     values: '值',
@@ -315,6 +323,9 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.pivotReached': '关键点“{key}”已生效或正在运行，无法撤销',
   'workflow.endedWithProblem': '工作流已结束（{status}），但{error}',
   'workflow.noUnusedEvents': '工作流没有未使用的事件',
+  'workflow.timedOut': '已超过时间限制',
+  'workflow.overdue':
+    '已超过时间限制，但关键点“{key}”无法撤销；请协助其结束，或忽略此事件以解除限制',
   'workflow.superseded': '该 ID 已有更晚的运行',
   'workflow.externalNoRewind': 'Dapr 工作流不能从已结束的步骤重新运行',
   'workflow.externalRetry':

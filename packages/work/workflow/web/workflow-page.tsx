@@ -30,11 +30,11 @@ const valueNames = ['input', 'customStatus', 'result', 'error'] as const
 export function WorkflowPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(workflowMessages)
   const { workflow = '', id = '' } = fields
-  const [run, generation, from] = ['run', 'generation', 'from'].map((name) =>
-    fields[name] === undefined ? undefined : Number(fields[name]),
+  const [run, runNumber, generation, from] = ['run', 'runNumber', 'generation', 'from'].map(
+    (name) => (fields[name] === undefined ? undefined : Number(fields[name])),
   )
   useTitle(`${workflow} ${id}`)
-  const request = { workflow, id, run, generation, from, limit: stepsPerPage }
+  const request = { workflow, id, run, runNumber, generation, from, limit: stepsPerPage }
   return (
     <>
       <BackLink to={linkTo('/workflows')}>{t('nav')}</BackLink>
@@ -47,7 +47,9 @@ export function WorkflowPage({ fields }: PageProps): ReactNode {
             <StepTimeline
               key={`steps ${detail.run}`}
               detail={detail}
-              linkOf={(first) => linkToWorkflow(detail, { run, generation, from: first })}
+              linkOf={(first) =>
+                linkToWorkflow(detail, { run, runNumber, generation, from: first })
+              }
             />
             <QueryPanel key={`queries ${detail.run}`} detail={detail} />
             <LogPanel log={detail.log} />
@@ -117,16 +119,24 @@ function Signals({ detail }: DetailProps): ReactNode {
 function RunFacts({ detail }: DetailProps): ReactNode {
   const { t, format } = useMessages(workflowMessages)
   const now = useServerNow()
-  const { endedAt, traceId, parent, generation } = detail
+  const { endedAt, traceId, parent, generation, runNumber, deadlineAt } = detail
   const workflow = titleOf(detail)
   const hasNext = detail.status === 'continued'
   const linkToGeneration = (offset: number) =>
-    linkToWorkflow(detail, { generation: generation + offset })
+    linkToWorkflow(detail, { runNumber, generation: generation + offset })
   const generations = (
     <>
       {format.count(generation)}{' '}
       {generation > 0 && <a href={linkToGeneration(-1)}>{t('previous')}</a>}{' '}
       {hasNext && <a href={linkToGeneration(1)}>{t('following')}</a>}
+    </>
+  )
+  const runs = runNumber !== undefined && (
+    <>
+      {format.count(runNumber)}{' '}
+      {runNumber > 1 && (
+        <a href={linkToWorkflow(detail, { runNumber: runNumber - 1 })}>{t('previousRun')}</a>
+      )}
     </>
   )
   const trace = (
@@ -143,8 +153,10 @@ function RunFacts({ detail }: DetailProps): ReactNode {
       facts={[
         [t('definition'), definition],
         [t('parent'), parentLink ?? null],
+        [t('runNumber'), runs || null],
         [t('generation'), generation > 0 || hasNext ? generations : null],
         [t('startedAt'), format.time(detail.startedAt, now)],
+        [t('deadlineAt'), deadlineAt === undefined ? null : format.time(deadlineAt, now)],
         [t('endedAt'), endedAt && format.time(endedAt, now)],
         [t('trace'), traceId === '' ? null : trace],
       ]}

@@ -24,7 +24,7 @@ export interface ClientAnswers {
   readonly groupsByStatus: Readonly<Record<string, string>>
   /** The maximum total length of a firing's events, in characters. */
   readonly maxSignalsLength: number
-  status(name: string, id: string): Promise<object>
+  status(name: string, id: string, run?: number): Promise<object>
   /** Returns the client's name of the status. */
   statusOf(row: Row): string
   awaitsEvent(row: Row, event: string): boolean | Promise<boolean>
@@ -49,7 +49,7 @@ const requestSchema = v.pipe(
   v.string(),
   v.parseJson(),
   v.variant('kind', [
-    v.object({ kind: v.literal('status'), id }),
+    v.object({ kind: v.literal('status'), id, run: v.optional(v.number()) }),
     v.object({
       kind: v.literal('list'),
       status: v.optional(v.string()),
@@ -98,7 +98,11 @@ export function defineClientQueries(
     if (!success || name === '') throw misunderstood(monitor)
     const answers = answersOf(instances)
     if (request.kind === 'list') return list(instances, answers, service, { ...request, name })
-    if (request.kind === 'status') return answers.status(name, request.id)
+    if (request.kind === 'status') {
+      const { run } = request
+      const status = await answers.status(name, request.id, run)
+      return run === undefined ? status : { ...status, run }
+    }
     if (request.kind === 'keep') {
       await callPartition(instances, 0, keepService, { ...request, name })
       return {}

@@ -14,13 +14,16 @@ import { joinArchiveStatuses } from './list-pages.ts'
 import { findEnded, findInHistory } from './list.ts'
 import { peekLive, requireLive, withHistory } from './lookup.ts'
 import { rowOf } from './open-rows.ts'
+import { runNumberOf } from './run-number.ts'
 import { callAll, defineService, listOwners, ownPartitionOf, type Identity } from './services.ts'
 
 /** Chooses among the firings of one id. */
 export interface RunFilter {
   readonly startedAt?: number | undefined
   readonly generation?: number | undefined
+  /** The id of the firing. */
   readonly run?: number | undefined
+  readonly runNumber?: number | undefined
 }
 
 type Search = Identity & RunFilter
@@ -58,7 +61,7 @@ export async function findInstance(
   const { monitor, archive } = instances
   const { name } = parseFullName(fullName)
   const live = await peekLive(monitor, name, id)
-  if (live !== undefined && isSelected(live, filter)) return live
+  if (live !== undefined && isSelected(instances, live, filter)) return live
   const search = { ...filter, name, id }
   const { firing, page } = await searchOwn(instances, search)
   const partition = ownPartitionOf(instances)
@@ -81,7 +84,10 @@ export async function findInstance(
   throw await explainNotFound({ status }, page, absence)
 }
 
-function isSelected({ id, scheduledAt, memory }: Firing, filter: RunFilter): boolean {
+function isSelected({ monitor }: Instances, firing: Firing, filter: RunFilter): boolean {
+  const { id, scheduledAt, memory } = firing
+  if (filter.runNumber !== undefined && filter.runNumber !== runNumberOf(monitor, firing))
+    return false
   const { startedAt = scheduledAt, run = id, generation = memory!.generation } = filter
   return startedAt === scheduledAt && run === id && generation === memory!.generation
 }
@@ -94,7 +100,7 @@ async function searchOwn(
 ): Promise<{ readonly firing: Firing | undefined; readonly page: ArchivePage<Firing> }> {
   const { monitor } = instances
   const { name, id } = search
-  const acceptsEnded = (firing: Firing): boolean => isSelected(firing, search)
+  const acceptsEnded = (firing: Firing): boolean => isSelected(instances, firing, search)
   const query = { name, id, acceptsEnded, limit: 1, isOnlyPage: true, needsHistory: true }
   const page = await findEnded(instances, query, findInHistory(monitor, query).filter(usesCopy))
   const [found] = name === '' || id === '' ? [] : page.items

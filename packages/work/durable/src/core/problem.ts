@@ -17,6 +17,7 @@ export interface Problem {
     | 'events'
     | 'format'
     | 'full'
+    | 'overdue'
     | Report['kind']
     | undefined
   /** For unused or invalid events: their indexes among the signals. */

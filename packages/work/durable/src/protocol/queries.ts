@@ -33,7 +33,8 @@ interface ListedInstance<Status> extends SagaProgress {
 }
 
 export interface Requests {
-  readonly status: { readonly id: string }
+  /** The response repeats `run`, unless the control plane is too old for it. */
+  readonly status: { readonly id: string; readonly run?: number | undefined }
   readonly list: {
     readonly status?: string | undefined
     readonly event?: string | undefined

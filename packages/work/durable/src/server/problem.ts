@@ -14,7 +14,9 @@ export function hasUnhandledEvents(firing: Firing): boolean {
 /** Whether an operator can end the firing's problem by dismissing it. */
 export function isDismissible(firing: Firing): boolean {
   const { kind, events } = reportedProblemOf(firing) ?? {}
-  return Array.isArray(events) || kind === 'unreadError' || kind === 'leftEffect'
+  return (
+    Array.isArray(events) || kind === 'unreadError' || kind === 'leftEffect' || kind === 'overdue'
+  )
 }
 
 /** Returns why the firing is stuck, ready for display, or undefined if it is not. */

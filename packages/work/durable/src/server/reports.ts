@@ -16,6 +16,7 @@ export const reportPhrases: Readonly<Record<string, string>> = {
   cleanUp: 'has failed to clean up',
   unreadError: 'has ignored an error',
   leftEffect: 'may have left an effect behind',
+  unusedEvent: 'has left an event unused in an earlier run',
   missedTime: 'was not started by its schedule',
   other: 'has ended with one of many different problems',
 }

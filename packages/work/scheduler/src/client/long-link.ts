@@ -12,6 +12,7 @@ import type { LongReceipt } from '../protocol/long-history.ts'
 import { stagedRef } from '../protocol/marked-text.ts'
 import { permitExchanges } from '../protocol/permits.ts'
 import type { ClaimRequest, ClaimResponse, PermitApi } from '../protocol/permits.ts'
+import { readRunHead, runFeature, type RunApi, type RunReceipt } from '../protocol/runs.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { JobCaller } from './job-caller.ts'
 
@@ -22,7 +23,7 @@ const maxUrgentBytes = 2 ** 15
 /** What a read counts against the window, which limits the large responses that are in flight. */
 export const readCostBytes = 2 ** 18
 
-export class LongLink implements LongHistoryApi, PermitApi {
+export class LongLink implements LongHistoryApi, PermitApi, RunApi {
   readonly #caller: JobCaller
 
   constructor(caller: JobCaller) {
@@ -30,12 +31,32 @@ export class LongLink implements LongHistoryApi, PermitApi {
   }
 
   async launch(call: Call, signal?: Signal): Promise<EnqueueVerdict> {
+    if (readRunHead(call.payload)) return (await this.launchRun(call, signal)).verdict
     const sizeBytes = measureBytes([call, signal])
     if (signal !== undefined && sizeBytes > maxEncodedBytes) return this.#launchStaged(call, signal)
     const send = () =>
       this.#caller.bulk(longExchanges.launch, { call, signal }, sizeBytes).catch(explain)
     const { eagerStarts } = this.#caller
     return signal === undefined && eagerStarts ? eagerStarts.start(call, send) : send()
+  }
+
+  async launchRun(call: Call, signal?: Signal): Promise<RunReceipt> {
+    const sizeBytes = measureBytes([call, signal])
+    if (sizeBytes > maxEncodedBytes)
+      throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
+    return this.#caller
+      .bulk(longExchanges.launchRun, { call, signal }, sizeBytes)
+      .catch(explainRuns)
+  }
+
+  async prepareRun(job: string, id: string, mayRestart: boolean): Promise<void> {
+    await this.#caller.bulk(longExchanges.prepareRun, { job, id, mayRestart }, 0).catch(explainRuns)
+  }
+
+  runOutcome(job: string, id: string, run: number): Promise<FiringOutcome | undefined> {
+    return this.#caller
+      .poll(longExchanges.runOutcome, { job, id, run }, watchWaitMs)
+      .catch(explainRuns)
   }
 
   check(call: Call): Promise<EnqueueVerdict> {
@@ -110,5 +131,11 @@ export class LongLink implements LongHistoryApi, PermitApi {
 function explain(cause: unknown): never {
   if (!isUnknownRequest(cause)) throw cause
   const message = `workflows need a control plane of 0.3.0 or later: ${messageOf(cause)}`
+  throw jobError('SETTEE_JOB_REFUSED', message, { cause })
+}
+
+function explainRuns(cause: unknown): never {
+  if (!isUnknownRequest(cause)) throw cause
+  const message = `${runFeature} needs a control plane of 0.4.0 or later`
   throw jobError('SETTEE_JOB_REFUSED', message, { cause })
 }

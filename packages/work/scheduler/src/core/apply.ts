@@ -27,7 +27,9 @@ import { append } from './long-append.ts'
 import { longResults } from './long-commands.ts'
 import { isLong } from './long-history.ts'
 import { post, replyToParents } from './long-signals.ts'
-import { launch, reopen } from './long-starts.ts'
+import { reopen } from './long-starts.ts'
+import { launchOrRestart } from './restarts.ts'
+import { prepareRun } from './run-numbers.ts'
 import { addSignalId, extend, hasSignal } from './history.ts'
 import { forget, receive, settle, skip } from './partitions/messages.ts'
 import { mayCreate } from './partitions/ownership.ts'
@@ -259,12 +261,13 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
     return 1
   },
 
-  launch: (state, content) => longResults.indexOf(launch(state, content)),
+  launch: (state, content) => longResults.indexOf(launchOrRestart(state, content)),
   post: (state, content) => longResults.indexOf(post(state, content)),
   append: (state, content) => append(state, findLeasedRun(state, content), content),
   stage,
   unstage,
   reopen,
+  prepareRun,
   evict,
   wake,
   refill,

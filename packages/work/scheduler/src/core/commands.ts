@@ -18,7 +18,7 @@ import {
 import { checkpoint } from '../protocol/durable.ts'
 import { evictionCommandFields } from './eviction/commands.ts'
 import { eraseFields } from './erase.ts'
-import { longCommandFields } from './long-commands.ts'
+import { longCommandFields, prepareRunFields } from './long-commands.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { partitionCommandFields } from './partitions/commands.ts'
 import { claimFields } from './permits/stored-claims.ts'
@@ -115,6 +115,7 @@ const fields = {
   callSibling: call,
   dismiss: dismissFields,
   claim: claimFields,
+  prepareRun: prepareRunFields,
 }
 
 export type Kind = keyof typeof fields

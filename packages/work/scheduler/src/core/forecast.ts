@@ -12,6 +12,7 @@
 import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import { isStaged } from '../protocol/marked-text.ts'
+import { isRestart } from '../protocol/runs.ts'
 import { callName, idOfCall } from './call-ids.ts'
 import type { Command, Content } from './commands.ts'
 import { makeFiring, makeRun } from './firings.ts'
@@ -158,7 +159,9 @@ export class Forecast {
     const isNew =
       kind !== 'launch'
         ? idOfCall(state, job.name, key) === undefined
-        : !isStaged(payload) && judgeStart(state, job.name, key, payload) === 'stored'
+        : !isStaged(payload) &&
+          !isRestart(payload) &&
+          judgeStart(state, job.name, key, payload) === 'stored'
     if (!mayCreate(state, job.name, key)) return undefined
     return isNew ? makeFiring(0, job, cause, state.at, content) : undefined
   }

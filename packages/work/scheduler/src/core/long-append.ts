@@ -1,20 +1,22 @@
 /** Applies a checkpoint of a long history, with its effects. */
 import { marksEnd, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
+import { readRunHead } from '../protocol/runs.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { endFiringIfDone, updateHistory } from './firings.ts'
 import type { DecidedEffect } from './long-commands.ts'
 import type { SignalLimits } from './signal-content.ts'
-import { entryCountOf, hasUnseenSignal, isLong, keptSignalIds } from './long-history.ts'
+import { entryCountOf, hasUnseenSignal, isLong } from './long-history.ts'
 import { signalCountOf, signalsFrom, sizeOfEntries } from './long-history.ts'
 import type { LongFiring, LongHistory } from './long-history.ts'
 import { addReply, addressOf, replyToParent, sendSignal } from './long-signals.ts'
-import { isIdFree, openChild, openLong } from './long-starts.ts'
+import { inheritSignalIds, openLong } from './long-starts.ts'
 import { extend, isOver } from './history.ts'
 import type { Message } from './partitions/commands.ts'
 import { send } from './partitions/outbox.ts'
 import { mustSend } from './partitions/ownership.ts'
-import { reportEnd } from './report-sources.ts'
+import { reportEnd, reportUnusedEvents } from './report-sources.ts'
+import { applyStart, startForSignal } from './restarts.ts'
 import { takeStaged } from './staging.ts'
 import type { ShardRun, State } from './state.ts'
 
@@ -52,8 +54,9 @@ export function append(
   }
   storeProgress(state, firing, content)
   if (next === undefined) return 1
-  if (firing.stop === '') continueAsNew(state, run!, next, carried)
-  else updateHistory(state, firing, { wakeAt: 1 })
+  if (firing.stop !== '') updateHistory(state, firing, { wakeAt: 1 })
+  else if (readRunHead(next.payload)?.after === undefined) continueAsNew(state, run!, next, carried)
+  else startNextRun(state, run!, next, carried, content.trouble)
   return 1
 }
 
@@ -90,19 +93,18 @@ function applyEffect(
     const signal = { signalId, text, isAction, limits }
     if (mustSend(state, job, id))
       return sendEffect(state, firing, effect, { kind: 'signal', signal })
+    signal.text = startForSignal(state, effect, text)
     const sender = callName(firing.job.name, firing.key)
     sendSignal(state, callName(job, id), { kind: 'signal', at: state.at, signal, sender, tag })
   }
 }
 
 function startChild(state: State, parent: LongFiring, effect: EffectOf<'start'>): void {
-  const { tag, job, id: key, payload, trace, isDetached } = effect
+  const { job, id: key, payload, trace, isDetached } = effect
   if (mustSend(state, job, key))
     return sendEffect(state, parent, effect, { kind: 'start', payload, trace, isDetached })
-  if (!isIdFree(state, job, key, payload))
-    return addReply(state, parent, { tag, kind: 'taken', result: '' })
-  openChild(state, addressOf(parent), effect)
-  if (isDetached) addReply(state, parent, { tag, kind: 'done', result: '' })
+  const reply = applyStart(state, addressOf(parent), effect)
+  if (reply !== undefined) addReply(state, parent, reply)
 }
 
 function sendEffect(
@@ -129,18 +131,40 @@ function continueAsNew(
     replyTag,
     inputHash,
     signals: carried.concat(signalsFrom(memory, carryFrom)),
-    // The list moves to the new generation, and is rarely copied.
-    signalIds: signalIds.length > 2 * keptSignalIds ? signalIds.slice(-keptSignalIds) : signalIds,
+    signalIds: inheritSignalIds(signalIds),
   }
   reportEnd(state, firing)
   // prettier-ignore
   updateHistory(state, firing, {
     isContinued: true, replyTag: '', signalIds: [], seen: signalCountOf(memory), wakeAt: 0, trouble: '',
   })
+  endAttempt(state, run)
+  openLong(state, { job, cause, key, payload, trace, at: 0, priority }, inherited)
+}
+
+/** Ends the firing with its result, and starts another run for the signals that have raced its end. */
+function startNextRun(
+  state: State,
+  run: ShardRun,
+  { job, payload, carryFrom }: EffectOf<'continue'>,
+  carried: readonly StoredSignal[],
+  problem: string,
+): void {
+  const firing = run.firing as LongFiring
+  const { key, trace, priority, memory } = firing
+  const signals = carried.concat(signalsFrom(memory, carryFrom))
+  updateHistory(state, firing, { seen: signalCountOf(memory), wakeAt: 0, trouble: problem })
+  if (isOver(firing)) reportUnusedEvents(state, firing)
+  reportEnd(state, firing)
+  updateHistory(state, firing, { trouble: '' })
+  endAttempt(state, run)
+  openLong(state, { job, cause: 'call', key, payload, trace, at: 0, priority }, { signals })
+}
+
+function endAttempt(state: State, run: ShardRun): void {
   Object.assign(run.attempts.at(-1)!, { endedAt: state.at, ending: 'succeeded' })
   run.stop = ''
   state.leases.settle(run, { kind: 'ack', afterMs: 0, reason: '' }, state.steadyMs, Infinity)
   state.notify('onRun', run)
-  endFiringIfDone(state, firing)
-  openLong(state, { job, cause, key, payload, trace, at: 0, priority }, inherited)
+  endFiringIfDone(state, run.firing)
 }

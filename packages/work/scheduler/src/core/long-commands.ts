@@ -1,5 +1,5 @@
 /** The journal commands for long histories. Release 0.2.0 cannot read them. */
-import { list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
+import { flag, list, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { checkpointFields, longSignals, longText, variants } from '../protocol/long-fields.ts'
 import { signalEffect, startEffect } from '../protocol/long-fields.ts'
 import { replyKinds, type Effect, type Reply } from '../protocol/long-history.ts'
@@ -52,13 +52,23 @@ export const longCommandFields = {
   }),
 }
 
+/** `wasUsed`: the state knew the id when the leader began to look for its latest run. */
+export const prepareRunFields = struct({
+  job: text,
+  key: text,
+  wasUsed: flag,
+  latest: optional(struct({ number: uint, requestHash: optional(uint) })),
+})
+
 /**
  * `launch` and `post` return a position in this list. `unstaged` means that a text to which the
  * command refers is not staged. After `evicted`, the firing must be woken and the command repeated.
- * `moved` means that the id now belongs to another partition.
+ * `moved` means that the id now belongs to another partition. `ending` means that the id's run can
+ * neither take the call nor make room for another run yet.
  */
 // prettier-ignore
 export const longResults = [
   'missing', 'stored', 'duplicate', 'different', 'cancelled', 'closed', 'full', 'unstaged', 'evicted', 'moved',
+  'ending',
 ] as const
 export type LongResult = (typeof longResults)[number]

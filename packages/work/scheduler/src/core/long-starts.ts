@@ -4,6 +4,7 @@ import { lengthOfEntries } from '../protocol/durable.ts'
 import { familyOf } from '../protocol/job-name.ts'
 import { type Effect } from '../protocol/long-history.ts'
 import { parseMark, reusingPrefix } from '../protocol/marked-text.ts'
+import { isRestart, readRunHead, removeRunHead, writeRunEntry } from '../protocol/runs.ts'
 import type { EnqueueVerdict } from '../protocol/worker-api.ts'
 import { callName, idOfCall } from './call-ids.ts'
 import type { Content } from './commands.ts'
@@ -18,13 +19,48 @@ import { addSignalId, hasSignal, isOver } from './history.ts'
 import type { Address } from './partitions/commands.ts'
 import { takeLateReplies } from './partitions/late-replies.ts'
 import { mayCreate } from './partitions/ownership.ts'
+import { reportUnusedEvents } from './report-sources.ts'
+import { decideRun, noteRun } from './run-numbers.ts'
 import { consumeText, resolveText, takeStaged } from './staging.ts'
-import type { State } from './state.ts'
+import type { Firing, State } from './state.ts'
 
 type Origin = Omit<Content<'launch'>, 'signal'>
 
-/** Adds a firing, and makes it due unless `at` is in the future. */
-export function openLong(state: State, origin: Origin, fields: Partial<LongHistory>): LongFiring {
+/**
+ * Adds a firing, and makes it due unless `at` is in the future. An ended firing gives up the id.
+ * @param signalCount includes a signal that the same command will add.
+ */
+export function openLong(
+  state: State,
+  origin: Origin,
+  fields: Partial<LongHistory>,
+  signalCount: number = fields.signals?.length ?? 0,
+): LongFiring {
+  const head = readRunHead(origin.payload)
+  const run = head && decideRun(state, origin, head)
+  const ended =
+    fields.generation === undefined ? releaseId(state, origin.job, origin.key) : undefined
+  if (run === undefined) return addLong(state, origin, fields)
+  const firing = addLong(
+    state,
+    { ...origin, payload: removeRunHead(origin.payload) },
+    {
+      signalIds: inheritSignalIds(ended?.memory!.signalIds ?? []),
+      ...fields,
+      entries: [writeRunEntry(run, signalCount, state.at)],
+    },
+  )
+  if (run.requestHash !== undefined && fields.generation === undefined)
+    noteRun(state, origin, run.number)
+  return firing
+}
+
+/** The list moves to the next firing of the id, and is rarely copied. */
+export function inheritSignalIds(signalIds: readonly number[]): readonly number[] {
+  return signalIds.length > 2 * keptSignalIds ? signalIds.slice(-keptSignalIds) : signalIds
+}
+
+function addLong(state: State, origin: Origin, fields: Partial<LongHistory>): LongFiring {
   const { job, cause, key, payload, at } = origin
   const { entries = [], signals = [], signalIds = [] } = fields
   longStateOf(state)
@@ -55,7 +91,6 @@ export function openChild(
   parent: Address,
   { tag, job, id: key, payload, trace, isDetached }: Extract<Effect, { kind: 'start' }>,
 ): void {
-  releaseId(state, job, key)
   openLong(
     state,
     { job, cause: 'call', key, payload, trace, at: 0, priority: 0 },
@@ -66,20 +101,29 @@ export function openChild(
 /** Whether a start with this payload would create a firing. */
 export function isIdFree(state: State, job: string, key: string, payload = ''): boolean {
   if (idOfCall(state, job, key) === undefined) return true
-  if (parseMark(payload).kind !== 'reusing') return false
+  const mayRestart = isRestart(payload)
+  if (!mayRestart && parseMark(payload).kind !== 'reusing') return false
   const name = callName(job, key)
-  return (
-    state.stubs.find(name) === undefined && !state.firings.has(state.durables.get(name)?.id ?? 0)
-  )
+  if (state.stubs.find(name) !== undefined) return false
+  const open = state.firings.get(state.durables.get(name)?.id ?? 0)
+  return open === undefined || (mayRestart && isOver(open) && open.phase !== 'active')
 }
 
 /** Makes room for a firing that takes the id of an ended one, which then is only in the archive. */
-function releaseId(state: State, job: string, key: string): void {
-  const ended = state.durables.get(callName(job, key))
-  if (ended === undefined) return
+function releaseId(state: State, job: string, key: string): Firing | undefined {
+  const name = callName(job, key)
+  const previous = state.durables.get(name)
+  if (previous === undefined) return undefined
+  if (state.firings.has(previous.id)) {
+    reportUnusedEvents(state, previous)
+    cancelAll(state, [previous], 'cancelled')
+  }
+  // Its end may have replaced the firing with a trimmed copy.
+  const ended = state.durables.get(name) ?? previous
   dropFromEnded(state, ended)
   const long = longStateOf(state)
   long.omittedAt = Math.max(long.omittedAt, ended.endedAt)
+  return ended
 }
 
 /** The name under which a start that may reuse its id is remembered. No job name has the prefix. */
@@ -103,7 +147,9 @@ export function judgeStart(
   if (!isLong(firing)) return 'duplicate'
   if (isTerminated(firing)) return 'cancelled'
   const isSame =
-    payload === undefined || isErased(firing) || hash53(payload) === firing.memory.inputHash
+    payload === undefined ||
+    isErased(firing) ||
+    hash53(removeRunHead(payload)) === firing.memory.inputHash
   return isSame ? 'duplicate' : 'different'
 }
 
@@ -126,8 +172,7 @@ export function launch(state: State, { signal, ...origin }: Content<'launch'>): 
   }
   consumeText(state, job, origin.payload)
   if (isNew) {
-    releaseId(state, job, key)
-    const { id } = openLong(state, { ...origin, payload: payload! }, {})
+    const { id } = openLong(state, { ...origin, payload: payload! }, {}, signal ? 1 : 0)
     const startName = reusingStartName(job, key, payload)
     if (startName !== undefined) state.recentCalls.set(startName, id)
   }
@@ -153,7 +198,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   state.reports.withdraw({ family: familyOf(job), key, firing: previousId })
   const payload = items[0]!.text
   const origin = { job, cause: 'person', key, payload, trace: '', at: 0, priority: 0 } as const
-  const firing = openLong(state, origin, {
+  const firing = addLong(state, origin, {
     generation,
     parent,
     summary,

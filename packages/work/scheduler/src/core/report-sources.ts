@@ -11,6 +11,14 @@ export function reportEnd({ reports, at }: State, { id, job, key, memory }: Firi
   if (report !== undefined) reports.add({ family: familyOf(job.name), key, firing: id, at }, report)
 }
 
+/** For a firing that remains only as an incident, and must give its id to the next run. */
+export function reportUnusedEvents({ reports, at }: State, { id, job, key }: Firing): void {
+  reports.add(
+    { family: familyOf(job.name), key, firing: id, at },
+    { kind: 'unusedEvent', cause: '', sentence: `see "settee workflow show" with --run ${id}` },
+  )
+}
+
 /** A run of a schedule's job reports on the workflow of its time. Without a report, it has started it. */
 export function reportScheduledStart(
   { reports, at }: State,

@@ -14,6 +14,11 @@ export interface SnapshotSection {
 /** The names are stored. @format */
 const sections: Readonly<Record<string, SnapshotSection>> = {
   claims: claimSection,
+  runs: {
+    isUsed: (state) => state.hasRuns === true,
+    write() {},
+    read: (_, state) => void (state.hasRuns = true),
+  },
 }
 const sectionNames = list(text)
 

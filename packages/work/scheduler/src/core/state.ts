@@ -267,6 +267,8 @@ export class State {
   long?: LongState
   /** Undefined unless the scheduler has partitions. */
   partition?: PartitionState
+  /** Set once a start may have a head, which release 0.3.0 would misread; see protocol/runs.ts. */
+  hasRuns?: true
   lastJobId = 0
   lastFiringId = 0
   lastRunId = 0

@@ -1,10 +1,12 @@
 /** Sends and receives the messages of core/partitions/messages.ts. */
-import { backoffMs, isSetteeError, messageOf, runWithContext, sleep } from '@settee/kit/internal'
+import { backoffMs, messageOf, runWithContext, sleep } from '@settee/kit/internal'
 import type { Envelope } from '../core/partitions/commands.ts'
 import { ownerOf } from '../core/partitions/layout.ts'
+import { startsTarget } from '../core/restarts.ts'
 import { movedError } from '../errors.ts'
 import { measureBytes } from '../protocol/long-fields.ts'
 import type { Reply } from '../protocol/long-history.ts'
+import { ignoreLostHistory } from '../server/eviction/failures.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { nextHop, type Locator } from './locator.ts'
 import type { Pause } from './pause.ts'
@@ -134,7 +136,11 @@ export class MessageRelay {
       state.partition!.inboxes.get(from)?.receipts.get(sequence)
     if (!envelopes.every(findReceipt)) {
       await eviction.recall(job, id, 0)?.catch(ignoreLostHistory)
-      const start = envelopes.find(({ message }) => message.kind === 'start')
+      const start = envelopes.find(({ message, target }) =>
+        message.kind === 'signal'
+          ? startsTarget(state, target, message.signal.text)
+          : message.kind === 'start',
+      )
       const cost = { sizeBytes: measureBytes(envelopes), startCount: start ? 1 : 0 }
       const { admission } = longHistories
       const shortage = start
@@ -164,11 +170,6 @@ export class MessageRelay {
       this.#askedSenders.delete(from)
     }
   }
-}
-
-/** The target has ended and its rows are gone. The message needs none of them for its reply. */
-function ignoreLostHistory(error: unknown): void {
-  if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
 }
 
 function takeBatch(queue: Iterable<Envelope>): Envelope[] {

@@ -10,10 +10,12 @@ const firing = { job: text, id: text }
 const signal = { signalId: text, text: longText }
 const receipt = optional(struct({ at: uint, signals: longSignals, signalCount: uint }))
 const call = struct<Call>({ ...callFields, payload: longText })
+const launch = struct({ call, signal: optional(struct(signal)) })
+const outcome = optional(struct({ isTerminated: flag, result: longText }))
 const verdict = oneOf(enqueueVerdicts)
 
 export const longExchanges = {
-  launch: exchange('launch', struct({ call, signal: optional(struct(signal)) }), verdict),
+  launch: exchange('launch', launch, verdict),
   /** `check` for a long history. */
   probe: exchange('probe', call, verdict),
   /** `signal` for a long history. */
@@ -25,12 +27,11 @@ export const longExchanges = {
     optional(historyPage),
   ),
   listen: exchange('listen', struct({ token: uint, seen: uint }), receipt),
-  outcome: exchange(
-    'outcome',
-    struct(firing),
-    optional(struct({ isTerminated: flag, result: longText })),
-  ),
+  outcome: exchange('outcome', struct(firing), outcome),
   stage: exchange('stage', struct({ ...firing, text: longText, isTemporary: flag }), struct({})),
   unstage: exchange('unstage', struct(firing), struct({})),
   ...permitExchanges,
+  launchRun: exchange('launchRun', launch, struct({ verdict, run: uint })),
+  prepareRun: exchange('prepareRun', struct({ ...firing, mayRestart: flag }), struct({})),
+  runOutcome: exchange('runOutcome', struct({ ...firing, run: uint }), outcome),
 }

@@ -5,6 +5,7 @@
 
 export const replyPrefix = '!'
 export const reusingPrefix = '+'
+export const runPrefix = '^'
 const stagedPrefix = '!staged '
 
 type Mark =
@@ -16,11 +17,14 @@ type Mark =
    * every other start of the id, because an equal one counts as a repetition.
    */
   | { readonly kind: 'reusing' }
+  /** It begins with the head of runs.ts. */
+  | { readonly kind: 'run' }
   /** It stands for a text that was stored earlier. */
   | { readonly kind: 'staged'; readonly stageId: string }
 
 export function parseMark(text: string): Mark {
   if (text.startsWith(reusingPrefix)) return { kind: 'reusing' }
+  if (text.startsWith(runPrefix)) return { kind: 'run' }
   if (!text.startsWith(replyPrefix)) return { kind: 'none' }
   if (!text.startsWith(stagedPrefix)) return { kind: 'reply' }
   return { kind: 'staged', stageId: text.slice(stagedPrefix.length) }

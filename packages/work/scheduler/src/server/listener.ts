@@ -32,7 +32,7 @@ export interface ListenerHandlers {
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly longHistories: Pick<
     LongHistories,
-    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections'
+    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections' | 'runs'
   >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
@@ -129,6 +129,10 @@ export function createAnswerer(
     delete: (name) => managedJobs.delete(allow(name)),
     list: async ({ app, after }) => managedJobs.list(app, after, rights),
     launch: ({ call, signal }) => long.launch(allow(call), signal),
+    launchRun: ({ call, signal }) => long.runs.launchRun(allow(call), signal),
+    prepareRun: (request) =>
+      long.runs.prepareRun(allow(request).job, request.id, request.mayRestart),
+    runOutcome: (request) => long.runs.runOutcome(allow(request).job, request.id, request.run),
     probe: async (call) => receipts.probe(allow(call)),
     post: (signal) => durables.signal(allow(signal)),
     append: ({ token, checkpoint }) => long.attempts.append(worker, token, checkpoint, rights),

@@ -4,6 +4,7 @@ import type { DecidedEffect } from '../core/long-commands.ts'
 import type { LongFiring } from '../core/long-history.ts'
 import { isIdFree } from '../core/long-starts.ts'
 import { checkName } from '../core/options.ts'
+import { startsTarget } from '../core/restarts.ts'
 import type { JobRights } from '../core/roster.ts'
 import type { State } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -14,6 +15,7 @@ import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import { maxSummaryLength } from '../protocol/long-history.ts'
 import type { Effect, LongCheckpoint } from '../protocol/long-history.ts'
 import { parseMark } from '../protocol/marked-text.ts'
+import { readRunHead, removeRunHead } from '../protocol/runs.ts'
 import { checkLongText, type Cost, type LongAdmission } from './long-admission.ts'
 
 export type Continue = Extract<Effect, { kind: 'continue' }>
@@ -72,8 +74,11 @@ export function decideEffect(
   })
   const denial = findDefect(effect) ?? rights('enqueue', effect.job)?.message
   if (denial !== undefined) return refuse('denied', denial)
-  if (effect.kind === 'signal' || !isIdFree(state, effect.job, effect.id, effect.payload))
-    return effect
+  const isNew =
+    effect.kind === 'signal'
+      ? startsTarget(state, effect, effect.text)
+      : isIdFree(state, effect.job, effect.id, effect.payload)
+  if (!isNew) return effect
   const shortage = admission.findStartShortage(effect.job, cost)
   if (shortage !== '') return refuse('full', shortage)
   cost.startCount++
@@ -91,8 +96,12 @@ function findDefect(effect: Exclude<Effect, Continue>): string | undefined {
     checkId(effect.signalId)
     checkLongText('a signal', effect.text)
     if (!hasLongHistory(effect.job)) return `job "${effect.job}" is not a workflow`
-    const { kind } = parseMark(effect.text)
-    return kind === 'reply' || kind === 'staged' ? 'only the scheduler sends replies' : undefined
+    const head = readRunHead(effect.text)
+    const { kind } = parseMark(removeRunHead(effect.text).slice(head?.payloadLength))
+    if (kind === 'reply' || kind === 'staged') return 'only the scheduler sends replies'
+    return (
+      head && findDefect({ ...effect, kind: 'start', payload: '', trace: '', isDetached: true })
+    )
   } catch (error) {
     return messageOf(error)
   }

@@ -8,6 +8,8 @@ import type { Forecast } from '../core/forecast.ts'
 import { isLong } from '../core/long-history.ts'
 import { isInProgress, isTerminated, judgeSignal } from '../core/long-signals.ts'
 import { isIdFree, judgeStart } from '../core/long-starts.ts'
+import { isRepeat } from '../core/restarts.ts'
+import { findLatestRun } from '../core/run-numbers.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption, jobError, movedError } from '../errors.ts'
@@ -18,12 +20,15 @@ import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import type { FiringOutcome } from '../protocol/long-history.ts'
 import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
 import { createRefusal } from '../protocol/refusals.ts'
+import { isRestart, readRunFacts, readRunHead } from '../protocol/runs.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import { ignoreLostHistory } from './eviction/failures.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import { Inspections } from './inspections.ts'
 import { checkLongText, LongAdmission, type AdmissionDependencies } from './long-admission.ts'
 import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
 import { checkLongJob } from './long-effects.ts'
+import { LongRuns } from './long-runs.ts'
 import { LongStaging } from './long-staging.ts'
 import type { Claim } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
@@ -50,6 +55,7 @@ export class LongHistories {
   readonly attempts: LongAttempts
   readonly staging: LongStaging
   readonly inspections: Inspections
+  readonly runs: LongRuns
   readonly admission: LongAdmission
   readonly #scheduler: Dependencies
   /** By `callName`, which all generations share. */
@@ -60,6 +66,7 @@ export class LongHistories {
     this.inspections = new Inspections(scheduler)
     this.admission = new LongAdmission(scheduler)
     this.staging = new LongStaging(scheduler, this.admission)
+    this.runs = new LongRuns(scheduler, this)
     this.attempts = new LongAttempts(scheduler, this.admission, this.staging)
   }
 
@@ -74,7 +81,12 @@ export class LongHistories {
     claim?: Claim,
   ): Promise<EnqueueVerdict> {
     try {
-      return await this.#launch(call, signal, cause, claim)
+      checkLongJob(call.job)
+      checkCall({ ...call, payload: '' })
+      const head = readRunHead(resolveText(this.#scheduler.state, call.job, call.payload))
+      const preparing = head && this.runs.prepare(call.job, call.id, head.requestHash !== undefined)
+      if (preparing !== undefined) await preparing
+      return await this.#launch(call, signal, cause, head ? undefined : claim)
     } catch (error) {
       throw this.#toUnconfirmedIfProposed(error, 'launch', call.id)
     }
@@ -88,8 +100,6 @@ export class LongHistories {
   ): Promise<EnqueueVerdict> {
     const { state, immediateStarts, now } = this.#scheduler
     const { job, id: key, payload, trace, delayMs, priority } = call
-    checkLongJob(job)
-    checkCall({ ...call, payload: '' })
     checkLongText(`the payload of job "${job}"`, payload)
     const content = signal && this.#toContent(signal, false)
     const sizeBytes = Buffer.byteLength(payload) + Buffer.byteLength(signal?.text ?? '')
@@ -97,16 +107,19 @@ export class LongHistories {
       throw jobError('SETTEE_JOB_TOO_LARGE', `payload and signal exceed ${maxEncodedBytes} bytes`)
     this.admission.requireNewNodes()
     const recalling = this.#scheduler.eviction.recall(job, key)
-    if (recalling !== undefined) await recalling
+    const mayRestart = isRestart(payload)
+    if (recalling !== undefined) await (mayRestart ? recalling.catch(ignoreLostHistory) : recalling)
     const findShortage = (): string =>
-      isIdFree(state, job, key, payload)
-        ? this.#findStartShortage(call, sizeBytes)
-        : this.#findSignalShortage(callName(job, key), content)
+      mayRestart && isRepeat(state, { job, key, payload, signal: content })
+        ? ''
+        : isIdFree(state, job, key, payload)
+          ? this.#findStartShortage(call, sizeBytes)
+          : this.#findSignalShortage(callName(job, key), content)
     const shortage = findShortage() && (await this.admission.confirmShortage(findShortage))
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)
     const isNew = isIdFree(state, job, key, payload)
     const addsNothing = !isNew && (content === undefined || this.#isKnown(job, key, content))
-    if (addsNothing && !isStaged(payload)) return this.check(call)
+    if (addsNothing && !mayRestart && !isStaged(payload)) return this.check(call)
     const at = Math.max(call.at, delayMs === 0 ? 0 : now + delayMs)
     const command = { job, cause, key, payload, trace, at, priority, signal: content }
     const cost = { sizeBytes, startCount: isNew ? 1 : 0 }
@@ -176,6 +189,8 @@ export class LongHistories {
     if (isInProgress(state, ended)) throw refuse('it has not ended')
     this.admission.requireNewNodes()
     const { payload, entries, signals: stored } = await durables.readHistory(ended)
+    if ((readRunFacts(entries)?.number ?? 1) < (findLatestRun(state, job.name, key) ?? 1))
+      throw refuse('the id has a later run')
     const signals = stored.concat(replies.map((text) => ({ at: now, text })))
     const items = [payload, ...entries].map((text) => ({ at: 0, text })).concat(signals)
     const cost = { sizeBytes: measureBytes(items), startCount: 0 }
@@ -260,6 +275,7 @@ export class LongHistories {
   ): EnqueueVerdict {
     const subject = `"${parseJobName(job).resource}" with id "${id}"`
     if (result === 'moved') throw movedError(id)
+    if (result === 'ending') throw jobError('SETTEE_JOB_BUSY', `${subject} is still stopping`)
     if (result === 'missing') throw jobError('SETTEE_JOB_NOT_FOUND', `${subject} is not stored`)
     if (result === 'closed')
       throw jobError('SETTEE_JOB_CONFLICT', `${subject} has ended, so the signal was not stored`)

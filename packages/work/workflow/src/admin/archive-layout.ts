@@ -8,7 +8,7 @@ import {
   sizeOfFiring,
   splitName,
 } from '@settee/durable/internal/server'
-import type { Firing, Remains } from '@settee/scheduler/internal/module'
+import { readRunFacts, type Firing, type Remains } from '@settee/scheduler/internal/module'
 import { decodeResult, encodeResult, type Summary, type WorkflowResult } from '../core/summary.ts'
 import { decodeValue } from '../values.ts'
 import { wholeWorkflowCodec } from './archive-codec.ts'
@@ -55,7 +55,7 @@ export const workflowLayout: TableLayout<Firing> = {
     const withoutValue = result === undefined ? '' : encodeResult({ ...result, value: undefined })
     const memory = {
       ...firing.memory!,
-      entries: [],
+      entries: keepRunEntry(firing),
       signals: [],
       result: withoutValue,
       isTrimmed: true,
@@ -70,7 +70,7 @@ export function remainsOfWorkflow(firing: Firing): Remains {
   const summary: Summary = { status, stepCount, open: [], awaitedEvents: [], seen: 0 }
   const result = readResult(firing)
   return {
-    entries: [],
+    entries: keepRunEntry(firing),
     signals: [],
     summary: JSON.stringify(summary),
     result:
@@ -78,6 +78,11 @@ export function remainsOfWorkflow(firing: Firing): Remains {
         ? ''
         : encodeResult({ status: result.status, reason: result.reason && erasedText }),
   }
+}
+
+/** It has no data of users, and the next run of the id takes its number from it. */
+function keepRunEntry({ memory }: Firing): string[] {
+  return memory!.entries.slice(0, readRunFacts(memory!.entries) === undefined ? 0 : 1)
 }
 
 /** Returns undefined if the workflow has no result, or if it is unreadable. */

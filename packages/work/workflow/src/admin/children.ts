@@ -3,7 +3,7 @@ import { bootError } from '@settee/boot/internal'
 import { isStartUnsent, type Identity } from '@settee/durable/internal/admin'
 import { splitName, type Instances } from '@settee/durable/internal/server'
 import { sleep, systemClock } from '@settee/kit/internal'
-import { formatJobName } from '@settee/scheduler/internal/module'
+import { formatJobName, readRunFacts } from '@settee/scheduler/internal/module'
 import type { Firing } from '@settee/scheduler/internal/module'
 import type { Begin } from '../core/entries.ts'
 
@@ -27,7 +27,8 @@ export function childOf({ job, key }: Firing, { target }: Begin): Child {
 
 /** Another workflow may have taken the id that the parent wanted for its child. */
 export function isChildOf({ memory }: Firing, { name, id }: Identity): boolean {
-  const { parent } = memory!
+  const { parent, entries } = memory!
+  if (readRunFacts(entries)?.requestHash !== undefined) return false
   return parent?.id === id && splitName({ name: parent.job }).name === name
 }
 

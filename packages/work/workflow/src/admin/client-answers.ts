@@ -14,6 +14,7 @@ import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 import { endings } from '../api.ts'
 import { examineFamily } from './cancel.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
+import { findRun } from './runs.ts'
 import { awaitsEvent } from './views.ts'
 
 const groupsByStatus = { running: 'open', ...Object.fromEntries(endings.map((one) => [one, one])) }
@@ -27,8 +28,10 @@ function createAnswers(instances: Instances): ClientAnswers {
     examineCancel: (firing, signalId) => examineFamily(instances, firing, signalId),
     awaitsEvent,
     statusOf: ({ firing }) => (firing && !isOpen(firing) ? outcomeOf(firing).status : 'running'),
-    async status(name, id) {
-      const firing = await findLatest(instances, name, id)
+    async status(name, id, run) {
+      const firing = await (run === undefined
+        ? findLatest(instances, name, id)
+        : findRun(instances, name, id, run))
       if (isOpen(firing)) return progressOf(rowOf(firing))
       instances.monitor.scheduler.durables.refuseErased(firing)
       if (isTerminated(firing)) return { result: '', isTerminated: true }

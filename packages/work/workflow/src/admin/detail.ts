@@ -28,7 +28,7 @@ export async function showWorkflow(
 ): Promise<WorkflowDetail> {
   const { workflow, id, run, limit } = request
   const firing = await recordings.findRecent(request)
-  const isSelected = (run ?? request.generation) !== undefined
+  const isSelected = (run ?? request.runNumber ?? request.generation) !== undefined
   const isLatest = !isSelected || (await recordings.find({ workflow, id })).id === firing.id
   let problem: string | undefined
   // The status and the actions must be available even if the history is unreadable.
@@ -44,6 +44,7 @@ export async function showWorkflow(
     ...viewOf(rowOf(firing)),
     ...(problem !== undefined && { why: problem }),
     generation,
+    ...runViewOf(recording.history),
     isLatest,
     isComplete: isTrimmed !== true && problem === undefined,
     ...(isErased(firing) && { isErased: true }),
@@ -67,6 +68,10 @@ export async function showWorkflow(
     from,
     steps: stepViewsOf(firing, recording, from - 1, limit),
   }
+}
+
+function runViewOf({ run, deadlineAt }: History): Pick<WorkflowDetail, 'runNumber' | 'deadlineAt'> {
+  return { runNumber: run?.requestHash === undefined ? undefined : run.number, deadlineAt }
 }
 
 function retryViewOf(firing: Firing, history: History): WorkflowDetail['retry'] {

@@ -26,7 +26,7 @@ export const workflowKind: Kind = {
     const { key, kind, events } = reportedProblemOf(firing) ?? {}
     if (events !== undefined) return 'unhandledEvent'
     if (kind === 'mismatch' || kind === 'bug') return kind
-    if (kind === 'unreadError' || kind === 'leftEffect') return 'unnoticed'
+    if (kind === 'unreadError' || kind === 'leftEffect' || kind === 'overdue') return 'unnoticed'
     if (key?.endsWith(undoSuffix)) return 'compensation'
     return readSummary(firing.memory!.summary)?.pivot === undefined ? 'troubled' : 'afterPivot'
   },

@@ -7,7 +7,7 @@ import type { Instances } from '@settee/durable/internal/server'
 import { isSetteeError } from '@settee/kit/internal'
 import { encodeReply } from '@settee/scheduler/internal/long-history'
 import { isErased, isTerminated, type Firing } from '@settee/scheduler/internal/module'
-import { tagPrefixOf } from '../core/operation.ts'
+import { runMarkOf, tagPrefixOf } from '../core/operation.ts'
 import { childOf, isChildOf, waitForStarts, type Child } from './children.ts'
 import { outcomeOf } from './outcome.ts'
 import { recordingsOf } from './recording.ts'
@@ -24,7 +24,9 @@ export async function findMissedReplies(
   const replies: string[] = []
   for (const operation of [...history.operations.values(), ...history.discarded.values()]) {
     const { begin, effectKey, key } = operation
-    const tag = tagPrefixOf({ generation: parent.memory!.generation! }) + effectKey
+    const tag =
+      tagPrefixOf({ generation: parent.memory!.generation!, runMark: runMarkOf(history.run) }) +
+      effectKey
     if (begin.target === undefined || answeredTags.has(tag)) continue
     if (begin.kind !== 'child') return { unknownKey: key }
     const child = childOf(parent, begin)

@@ -23,6 +23,7 @@ export interface RunSelector {
   readonly id: string
   readonly generation?: number | undefined
   readonly run?: number | undefined
+  readonly runNumber?: number | undefined
 }
 
 const maxCachedCount = 16
@@ -49,8 +50,8 @@ export class Recordings {
   }
 
   /** Finds a run with its history, by default the latest. */
-  async find({ workflow, id, generation, run }: RunSelector): Promise<Firing> {
-    const firing = await findInstance(this.#instances, workflow, id, { generation, run })
+  async find({ workflow, id, generation, run, runNumber }: RunSelector): Promise<Firing> {
+    const firing = await findInstance(this.#instances, workflow, id, { generation, run, runNumber })
     if (firing.memory!.isTrimmed !== true) return firing
     const query = {
       name: '',
@@ -66,9 +67,9 @@ export class Recordings {
   /** Like {@link find}, for display. A workflow that wakes or is retried is always read again. */
   async findRecent(selector: RunSelector): Promise<Firing> {
     const { state, clock } = this.#instances.monitor.scheduler
-    const { workflow, id, generation, run } = selector
+    const { workflow, id, generation, run, runNumber } = selector
     const resident = state.durables.get(callName(formatJobName('workflow', workflow), id))
-    const key = JSON.stringify([workflow, id, generation, run, resident?.id])
+    const key = JSON.stringify([workflow, id, generation, run, runNumber, resident?.id])
     const last = this.#lastLarge
     const recent = last?.key === key && clock.monotonic() < last.untilMs && last.firing.deref()
     if (recent) return recent

@@ -41,6 +41,16 @@ export function renderActionResult({ outcome, workflow }: ActionResult): string 
   return paragraphs(describeOutcome('workflow', outcome), renderWorkflows([workflow]))
 }
 
+function describeRun({
+  runNumber = 1,
+  deadlineAt,
+}: WorkflowDetail): Record<string, string | false> {
+  return {
+    run: runNumber > 1 && `${runNumber}; for the one before, add --run-number ${runNumber - 1}`,
+    'time limit': deadlineAt !== undefined && formatInstant(deadlineAt),
+  }
+}
+
 export function renderWorkflow(detail: WorkflowDetail): string {
   const { parent, generation, pivot, traceId, endedAt } = detail
   const signals = detail.signals.map(
@@ -61,6 +71,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
     renderFields({
       ended: endedAt !== null && formatInstant(endedAt),
       parent: parent && oneLine(`${parent.workflow} ${quoteArgument(parent.id)}`),
+      ...describeRun(detail),
       generation:
         generation > 0 && `${generation}; for the one before, add --generation ${generation - 1}`,
       input: describeValue(detail.input),

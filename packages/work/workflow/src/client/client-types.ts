@@ -21,7 +21,7 @@ export interface Workflows {
     ...rest: undefined extends Input
       ? [input?: NoInfer<Input>, options?: WorkflowStartOptions]
       : [input: NoInfer<Input>, options?: WorkflowStartOptions]
-  ) => Promise<Enqueued>
+  ) => Promise<StartedWorkflow>
   /**
    * Sends an event, and resolves when it is durable. The event is kept until the workflow waits for
    * it. It is delivered once per `signalId`; `isDuplicate` means that this call stored nothing.
@@ -38,7 +38,7 @@ export interface Workflows {
   ) => Promise<{ readonly isDuplicate?: true }>
   /**
    * Sends an event, and starts the workflow with `input` if the id is new, both or neither.
-   * @throws SETTEE_WORKFLOW_CONFLICT if the workflow has ended.
+   * @throws SETTEE_WORKFLOW_CONFLICT if the workflow has ended, unless `ifEnded` is set.
    */
   readonly signalWithStart: <Input, Value>(
     workflow: Workflow<Input>,
@@ -48,7 +48,7 @@ export interface Workflows {
     options: WorkflowRunOptions & { readonly signalId?: string } & (undefined extends Input
         ? { readonly input?: NoInfer<Input> }
         : { readonly input: NoInfer<Input> }),
-  ) => Promise<{ readonly hasStarted: boolean }>
+  ) => Promise<{ readonly hasStarted: boolean; readonly run?: number }>
   /**
    * Asks the workflow to clean up and to compensate its steps. The call can be repeated. `pending`
    * means that the request is stored, but no worker has decided on it yet. `reason` can have up to
@@ -63,14 +63,14 @@ export interface Workflows {
   ) => Promise<{ readonly outcome: 'accepted' | 'pending' }>
   /**
    * Waits for the workflow to end, without a time limit, and returns its result. `signal` aborts
-   * the wait, not the workflow.
+   * the wait, not the workflow. `run` names a run of the id; the default is the latest.
    * @throws SETTEE_WORKFLOW_FAILED, with the workflow's error as its `cause`, or
    *   SETTEE_WORKFLOW_NOT_FOUND if not even the archive has the workflow.
    */
   readonly result: <Result>(
     workflow: Workflow<never, Result>,
     id: string,
-    options?: { readonly signal?: AbortSignal },
+    options?: { readonly signal?: AbortSignal; readonly run?: number | undefined },
   ) => Promise<Result>
   /**
    * Returns the status, without a worker. It first waits up to `waitMs` for the workflow to end;
@@ -80,7 +80,7 @@ export interface Workflows {
   readonly status: <Result>(
     workflow: Workflow<never, Result>,
     id: string,
-    options?: { readonly waitMs?: number },
+    options?: { readonly waitMs?: number; readonly run?: number | undefined },
   ) => Promise<WorkflowStatus<Result>>
   /**
    * Returns one page of the workflows of all versions: the stuck ones and the other running ones,
@@ -108,10 +108,25 @@ export interface Workflows {
 export interface WorkflowRunOptions {
   /** From 1 to 9; higher runs first. */
   readonly priority?: number
+  /** Starts another run if the workflow with this id has ended. Not inside `tx.run`. */
+  readonly ifEnded?: 'restart'
+  /** With `ifEnded`: a call that is repeated with this id starts no further run. */
+  readonly requestId?: string
+  /**
+   * Cancels the workflow this long after it was due to start, with SETTEE_WORKFLOW_TIMEOUT as the
+   * cause. After a pivot, it raises an incident instead.
+   */
+  readonly timeoutMs?: number
 }
 
 /** Options of {@link Workflows.start}. */
 export interface WorkflowStartOptions extends EnqueueOptions, WorkflowRunOptions {}
+
+/** The result of {@link Workflows.start}. */
+export interface StartedWorkflow extends Enqueued {
+  /** With `ifEnded`: the run that the call has started or found, from 1. */
+  readonly run?: number
+}
 
 /** Where a running workflow is. */
 export interface WorkflowProgress extends SagaProgress {
@@ -132,6 +147,8 @@ export type WorkflowStatus<Result> =
   | {
       readonly status: 'compensated' | 'failed' | 'cancelled' | 'terminated'
       readonly reason: string
+      /** Set if its time limit has cancelled the workflow. */
+      readonly errorCode?: 'SETTEE_WORKFLOW_TIMEOUT'
       readonly problem?: string
     }
 

@@ -37,6 +37,14 @@ export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Att
 export interface ChildOptions {
   /** Default: derived from the parent's id, and identical in every replay. */
   readonly id?: string
+  /** The time limit of the new workflow; see `WorkflowRunOptions`. */
+  readonly timeoutMs?: number
+}
+
+/** Options of {@link Flow.start}. */
+export interface FlowStartOptions extends ChildOptions {
+  /** Starts another run if the workflow with this `id` has ended, and accepts one that is running. */
+  readonly ifEnded?: 'restart'
 }
 
 type EventValue<Event> = Event extends SagaEvent<infer Value> ? Value : never
@@ -130,8 +138,19 @@ export interface Flow<Uses = undefined> {
   readonly start: <Input>(
     workflow: Workflow<Input>,
     input: NoInfer<Input>,
-    options?: ChildOptions,
-  ) => Promise<{ readonly id: string }>
+    options?: FlowStartOptions,
+  ) => Promise<{ readonly id: string; readonly run?: number; readonly isDuplicate?: true }>
+  /** Sends an event exactly once, and first starts the workflow, as the client's `signalWithStart` does. */
+  readonly signalWithStart: <Input, Value>(
+    workflow: Workflow<Input>,
+    id: string,
+    event: SagaEvent<Value>,
+    value: NoInfer<Value>,
+    options: Omit<FlowStartOptions, 'id'> &
+      (undefined extends Input
+        ? { readonly input?: NoInfer<Input> }
+        : { readonly input: NoInfer<Input> }),
+  ) => Promise<void>
   /**
    * Sends an event to another workflow exactly once.
    * @throws SETTEE_WORKFLOW_NOT_FOUND, or SETTEE_WORKFLOW_CONFLICT if that workflow has ended.

@@ -29,6 +29,7 @@ export function createHandler(
     uses,
     stepDefaults,
     link,
+    runs: link,
     clock,
     random,
     tracer,

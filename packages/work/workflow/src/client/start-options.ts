@@ -1,18 +1,29 @@
 /** Reads the options of every call that can start a workflow. */
-import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
+import {
+  checkOptionNames,
+  currentContext,
+  type OptionNames,
+  type SetteeError,
+} from '@settee/kit/internal'
 import type { EnqueueOptions } from '@settee/scheduler/internal'
 import { findNewIdProblem } from '@settee/scheduler/internal/durable'
 import { jobError } from '@settee/scheduler/internal/long-history'
-import { workflowError } from '../errors.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { readRunSettings, type RunSettings } from '../run-settings.ts'
 import type { WorkflowRunOptions, WorkflowStartOptions } from './client-types.ts'
 
 export interface StartSettings {
   /** The options that a workflow shares with a job. */
   readonly enqueue: EnqueueOptions
+  readonly run?: RunSettings | undefined
+  readonly requestId?: string | undefined
 }
 
 export const runOptionNames: OptionNames<WorkflowRunOptions> = {
   priority: true,
+  ifEnded: true,
+  requestId: true,
+  timeoutMs: true,
 }
 const optionNames: OptionNames<WorkflowStartOptions> = {
   id: true,
@@ -20,12 +31,21 @@ const optionNames: OptionNames<WorkflowStartOptions> = {
   at: true,
   ...runOptionNames,
 }
-const unknownOption = (message: string): Error => jobError('SETTEE_JOB_BAD_OPTION', message)
+const unknownOption = (message: string): SetteeError => jobError('SETTEE_JOB_BAD_OPTION', message)
 
-export function readStartOptions(options: WorkflowStartOptions = {}): StartSettings {
+export function readStartOptions(job: string, options: WorkflowStartOptions = {}): StartSettings {
   checkOptionNames('start()', options, optionNames, unknownOption)
   const problem = findNewIdProblem(options.id)
   if (problem !== undefined)
     throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', problem, { status: 400 })
-  return { enqueue: options }
+  if (!('ifEnded' in options || 'timeoutMs' in options || 'requestId' in options))
+    return { enqueue: options }
+  const { ifEnded, requestId, timeoutMs: _, ...enqueue } = options
+  if (ifEnded !== undefined && currentContext().xid !== undefined)
+    throw badOption('ifEnded is not possible inside tx.run; enqueue a job that starts the workflow')
+  if (requestId !== undefined && ifEnded === undefined)
+    throw badOption('requestId needs ifEnded; without it, the id alone identifies a start')
+  if (requestId !== undefined && (typeof requestId !== 'string' || requestId === ''))
+    throw badOption('requestId must be a string that is not empty')
+  return { enqueue, run: readRunSettings(job, options), requestId }
 }

@@ -9,7 +9,6 @@ import type {
   SignalOptions,
 } from '@settee/durable/internal/client'
 import { checkOptionNames, checkQuietly, currentContext, remember } from '@settee/kit/internal'
-import type { Enqueued } from '@settee/scheduler/internal'
 import {
   checkConfirmed,
   jobClientOf,
@@ -19,6 +18,7 @@ import {
   longHistoryOf,
   type FiringOutcome,
   type LongHistoryApi,
+  type RunApi,
 } from '@settee/scheduler/internal/long-history'
 import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
@@ -28,6 +28,7 @@ import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
   ListedWorkflow,
+  StartedWorkflow,
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
@@ -36,6 +37,7 @@ import type {
   WorkflowStartOptions,
   WorkflowStatus,
 } from './client-types.ts'
+import { RunStart } from './run-start.ts'
 import { StagedValues, type StagedValue } from './staged-values.ts'
 import { readStartOptions, runOptionNames } from './start-options.ts'
 import type { InternalWorkflow, Workflow } from './workflow-types.ts'
@@ -68,7 +70,7 @@ const signalWithStartNames = { input: true, signalId: true, ...runOptionNames } 
 const maxTrackedStarts = 10_000
 
 export class WorkflowClient {
-  readonly #link: LongHistoryApi
+  readonly #link: LongHistoryApi & RunApi
   readonly #jobs: ReturnType<typeof jobClientOf>
   readonly #queries: QueryClient
   readonly #stagedValues: StagedValues
@@ -87,7 +89,11 @@ export class WorkflowClient {
     this.#client = new DurableClient(ctx, workflowKind, branches, this.#starts)
   }
 
-  start(workflow: Workflow, input: unknown, options?: WorkflowStartOptions): Promise<Enqueued> {
+  start(
+    workflow: Workflow,
+    input: unknown,
+    options?: WorkflowStartOptions,
+  ): Promise<StartedWorkflow> {
     return this.#start(workflow, input, options, { mayExist: false })
   }
 
@@ -109,7 +115,7 @@ export class WorkflowClient {
     options: SignalOptions & WorkflowRunOptions & { readonly input?: unknown } = {},
   ): ReturnType<Workflows['signalWithStart']> {
     checkOptionNames('signalWithStart()', options, signalWithStartNames, badOption)
-    const { input, signalId, ...runOptions } = options
+    const { input, signalId = options.requestId, ...runOptions } = options
     const signal = await this.#client.buildSignal(
       definitionOf(workflow),
       id,
@@ -117,7 +123,7 @@ export class WorkflowClient {
       value,
       signalId,
     )
-    const { isDuplicate } = await this.#start(
+    const { isDuplicate, run } = await this.#start(
       workflow,
       input,
       { ...runOptions, id },
@@ -125,7 +131,7 @@ export class WorkflowClient {
     )
     if (currentContext().xid !== undefined)
       await this.signal(workflow, id, event, value, { signalId })
-    return { hasStarted: !isDuplicate }
+    return { hasStarted: !isDuplicate, ...(run !== undefined && { run }) }
   }
 
   async cancel(
@@ -139,9 +145,9 @@ export class WorkflowClient {
   async result(
     workflow: Workflow,
     id: string,
-    options: { readonly signal?: AbortSignal } = {},
+    { run, ...options }: { readonly signal?: AbortSignal; readonly run?: number } = {},
   ): Promise<unknown> {
-    const outcome = await this.#client.waitForEnd(() => this.#poll(workflow, id), options)
+    const outcome = await this.#client.waitForEnd(() => this.#poll(workflow, id, run), options)
     const ended = readEnd(outcome)
     if (ended.status === 'succeeded') return ended.result
     const error = outcome.isTerminated ? undefined : decodeResult(outcome.result).value
@@ -155,11 +161,11 @@ export class WorkflowClient {
   async status(
     workflow: Workflow,
     id: string,
-    options: { readonly waitMs?: number } = {},
+    { run, ...options }: { readonly waitMs?: number; readonly run?: number } = {},
   ): Promise<WorkflowStatus<unknown>> {
-    const outcome = await this.#client.waitBriefly(() => this.#poll(workflow, id), options, 0)
+    const outcome = await this.#client.waitBriefly(() => this.#poll(workflow, id, run), options, 0)
     if (outcome !== undefined) return readEnd(outcome)
-    const { result, isTerminated = false, ...progress } = await this.#queryStatus(workflow, id)
+    const { result, isTerminated = false, ...progress } = await this.#queryStatus(workflow, id, run)
     if (result !== undefined) return readEnd({ result, isTerminated })
     return { status: 'running', ...decodeProgress(progress) }
   }
@@ -201,16 +207,19 @@ export class WorkflowClient {
     input: unknown,
     options: WorkflowStartOptions | undefined,
     { mayExist, signal }: { readonly mayExist: boolean; readonly signal?: FirstSignal },
-  ): Promise<Enqueued> {
-    const settings = readStartOptions(options)
+  ): Promise<StartedWorkflow> {
     const { name, job } = definitionOf(workflow)
+    const settings = readStartOptions(job, options)
+    const runStart = settings.run && new RunStart(this.#link, settings.run, settings.requestId)
     const transport: EnqueueTransport = {
-      prepare: async (call) => ({
-        ...call,
-        payload: encodeStart(workflow, await checkInput(workflow, input)),
-      }),
+      prepare: async (call) => {
+        const payload = encodeStart(workflow, await checkInput(workflow, input))
+        return { ...call, payload: runStart ? await runStart.prepare(call, payload) : payload }
+      },
       send: async (call) => {
-        const verdict = await this.#link.launch(call, signal).catch(this.#throwLaunchError)
+        const verdict = await (runStart ?? this.#link)
+          .launch(call, signal)
+          .catch(this.#throwLaunchError)
         return mayExist && verdict === 'different' ? 'duplicate' : verdict
       },
       join: async ({ payload, ...call }, joinOptions) => {
@@ -220,7 +229,8 @@ export class WorkflowClient {
       },
     }
     const { xid } = currentContext()
-    const started = await this.#jobs.enqueueWith(transport, job, undefined, settings.enqueue)
+    const starting = this.#jobs.enqueueWith(transport, job, undefined, settings.enqueue)
+    const started = await (runStart?.complete(starting) ?? starting)
     if (xid !== undefined)
       remember(this.#starts, maxTrackedStarts, `${xid} ${name} ${started.id}`, true)
     return started
@@ -229,20 +239,36 @@ export class WorkflowClient {
   readonly #throwLaunchError = (error: unknown): never => this.#client.link.throwTranslated(error)
 
   /** Waits a few seconds for the end. The scheduler forgets an ended workflow before the archive does. */
-  async #poll(workflow: Workflow, id: string): Promise<FiringOutcome | undefined> {
+  async #poll(workflow: Workflow, id: string, run?: number): Promise<FiringOutcome | undefined> {
+    const { job } = definitionOf(workflow)
+    const ended = run === undefined ? undefined : await this.#findEnd(workflow, id, run)
+    if (ended !== undefined) return ended
     try {
-      return await this.#link
-        .outcome(definitionOf(workflow).job, id)
-        .catch(this.#client.link.throwTranslated)
+      const waiting =
+        run === undefined ? this.#link.outcome(job, id) : this.#link.runOutcome(job, id, run)
+      return await waiting.catch(this.#client.link.throwTranslated)
     } catch (error) {
       if (!hasCause(error, workflowKind, 'NOT_FOUND')) throw error
-      const { result, isTerminated = false } = await this.#queryStatus(workflow, id)
-      return result === undefined ? undefined : { result, isTerminated }
+      return this.#findEnd(workflow, id, run)
     }
   }
 
-  #queryStatus(workflow: Workflow, id: string): Promise<StatusResponse> {
-    return this.#client.link.query('status()', definitionOf(workflow).job, 'status', { id })
+  async #findEnd(workflow: Workflow, id: string, run?: number): Promise<FiringOutcome | undefined> {
+    const { result, isTerminated = false } = await this.#queryStatus(workflow, id, run)
+    return result === undefined ? undefined : { result, isTerminated }
+  }
+
+  async #queryStatus(workflow: Workflow, id: string, run?: number): Promise<StatusResponse> {
+    if (run !== undefined && !(Number.isSafeInteger(run) && run >= 1))
+      throw badInput(workflowKind, 'run must be a whole number from 1')
+    const { job } = definitionOf(workflow)
+    const querying = this.#client.link.query('status()', job, 'status', { id, run })
+    const { run: answered, ...status } = (await querying) as StatusResponse & { run?: number }
+    if (answered === run) return status
+    throw workflowError(
+      'SETTEE_WORKFLOW_UNSUPPORTED',
+      'the option run needs a control plane of 0.4.0 or later',
+    )
   }
 }
 
@@ -274,7 +300,13 @@ function readEnd(outcome: FiringOutcome): Exclude<WorkflowStatus<unknown>, { sta
     return { status: 'terminated', reason: 'an operator terminated the workflow' }
   const decoded = decodeResult(outcome.result)
   const { status, value, reason = '' } = decoded
-  const end = status === 'succeeded' ? { status, result: decodeValue(value) } : { status, reason }
+  // Only the time limit gives a cancellation an error.
+  const timeout =
+    status === 'cancelled' &&
+    value !== undefined &&
+    ({ errorCode: 'SETTEE_WORKFLOW_TIMEOUT' } as const)
+  const end =
+    status === 'succeeded' ? { status, result: decodeValue(value) } : { status, reason, ...timeout }
   const problem = describeReport(decoded)
   return problem === undefined ? end : { ...end, problem }
 }

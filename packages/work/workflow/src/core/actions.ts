@@ -56,9 +56,10 @@ export class Actions {
     return undefined
   }
 
-  #cancel({ key, by, value }: Signal, signal: number): string | undefined {
+  #cancel({ key, by, value, isFromParent }: Signal, signal: number): string | undefined {
     const { host } = this.#agenda
-    const { cancellation, pivots } = host.history
+    const { cancellation, pivots, run } = host.history
+    if (isFromParent && run?.requestHash !== undefined) return 'it was meant for an earlier run'
     const named = by === undefined ? undefined : pivots.get(key ?? '')
     const releasesChildren = named?.begin.kind === 'child'
     const refusal = cancellation === undefined ? this.#findCancelRefusal(named) : undefined
@@ -87,7 +88,8 @@ export class Actions {
   #dismiss(index: number): string | undefined {
     const { host } = this.#agenda
     const { invalid } = this.#mailbox
-    if (invalid.size === 0) {
+    if (invalid.size === 0 && host.history.isOverdue) host.add({ is: 'overdue', isLifted: true })
+    else if (invalid.size === 0) {
       const dismissed = host.listUnread().map(({ key }) => key)
       if (dismissed.length === 0) return 'the workflow has no invalid events'
       host.add({ is: 'processed', signal: index, dismissed })

@@ -10,6 +10,7 @@ import type { Problem } from '@settee/durable/internal/core'
 import { messageCatalog } from '../message-catalog.ts'
 import { Actions } from './actions.ts'
 import { Agenda, type Host } from './agenda.ts'
+import { findDeadline, passDeadline } from './deadline.ts'
 import type { Entry, FinalStatus } from './entries.ts'
 import type { ExpectedEnd } from './kept-outcomes.ts'
 import { Mailbox, type Match } from './mailbox.ts'
@@ -56,7 +57,8 @@ export class Decider {
 
   /** When to decide again, unless a step ends or a signal arrives earlier. */
   get wakeAt(): number {
-    return this.#agenda.timers.length === 0 ? Infinity : this.#agenda.timers.minKey
+    const { timers } = this.#agenda
+    return Math.min(timers.length === 0 ? Infinity : timers.minKey, findDeadline(this.#host))
   }
 
   /** Whether a decision is waiting for entries to become durable. */
@@ -172,6 +174,8 @@ export class Decider {
 
   #fireTimer(): void {
     const agenda = this.#agenda
+    if (agenda.timers.length === 0 || this.wakeAt < agenda.timers.minKey)
+      return passDeadline(this.#host)
     agenda.firedUntil = Math.max(agenda.firedUntil, agenda.timers.minKey)
     const operation = agenda.timers.pop()!
     const { key, kind } = operation.begin

@@ -8,6 +8,7 @@
  */
 import type { Report, StepEnding } from '@settee/durable/internal/core'
 import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
+import type { RunEntry } from '@settee/scheduler/internal/long-history'
 import { externalEntryKind, type externalMark } from '../external/format.ts'
 import type { ExternalEntry, ExternalRetryEntry } from '../external/format.ts'
 
@@ -16,6 +17,7 @@ export const historyFormat = 1
 /** What changes the meaning of other entries, or adds a kind of operation. */
 const features = {
   conditions: true,
+  runs: true,
   scopes: true,
 }
 export type Feature = keyof typeof features
@@ -86,7 +88,9 @@ export interface End {
 /** A cancellation was accepted. */
 export interface Cancel {
   readonly is: 'cancel'
-  readonly signal: number
+  /** Absent if the time limit has cancelled the workflow. */
+  readonly signal?: number
+  readonly isTimeout?: true
   readonly reason: string
   /** The function was stuck, so it does not receive the cancellation. */
   readonly isForced?: true
@@ -128,6 +132,12 @@ export type EntryData = { readonly value?: string | undefined } &
     | { readonly is: 'headerKeys' }
     /** Precedes the first use of a feature, so that a worker without it refuses the history. */
     | { readonly is: 'feature'; readonly name: Feature }
+    /** The scheduler writes it before `start`, for a start with `ifEnded` or `timeoutMs`. */
+    | RunEntry
+    /** The time limit has passed after a pivot, or an operator has then lifted it. */
+    | { readonly is: 'overdue'; readonly isLifted?: true }
+    /** Follows `finish`: these unread signals go to the next run of the id. */
+    | { readonly is: 'nextRun'; readonly signals: readonly number[] }
     | Begin
     | ExternalEntry
     | ExternalRetryEntry
@@ -194,11 +204,28 @@ export interface Signal {
   readonly by?: string
   /** The data of an event, the reason of a cancellation, or the result of a skipped step. */
   readonly value?: unknown
+  /** The run to start for this signal, if the current one ends without reading it. */
+  readonly restart?: {
+    readonly job: string
+    readonly payload: string
+    readonly timeoutMs?: number | undefined
+  }
+  /** Marks the cancellation of a child, which must not hit a later run of its id. */
+  readonly isFromParent?: true
   readonly reply?: { readonly tag: string; readonly kind: string; readonly result: string }
 }
 
 /** The kinds that release 0.3.0 refuses. */
-type LaterKind = 'abort' | 'undo' | 'daprRetry' | 'headerKeys' | 'feature' | 'queue'
+type LaterKind =
+  | 'abort'
+  | 'undo'
+  | 'daprRetry'
+  | 'headerKeys'
+  | 'feature'
+  | 'run'
+  | 'overdue'
+  | 'nextRun'
+  | 'queue'
 
 // prettier-ignore
 export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | LaterKind>, true> = {
@@ -215,6 +242,9 @@ const readableKinds = {
   headerKeys: true,
   feature: true,
   queue: true,
+  run: true,
+  overdue: true,
+  nextRun: true,
 }
 
 /** Writes an object as one line of JSON, followed by its `value`. */

@@ -38,6 +38,10 @@ export class History {
   close: EntryOf<'close'> | undefined
   finish: EntryOf<'finish'> | undefined
   newestRefusal: { readonly signal: number; readonly message: string } | undefined
+  run: EntryOf<'run'> | undefined
+  /** Undefined without a time limit, and once an operator has lifted it. */
+  deadlineAt: number | undefined
+  isOverdue = false
   entryCount = 0
   stepCount = 0
   rewindCount = 0
@@ -122,6 +126,8 @@ export class History {
       case 'processed':
         return this.#applyProcessed(entry)
       case 'rewind':
+        // The limit would otherwise cancel the operator's retry at once.
+        if (entry.at >= (this.deadlineAt ?? Infinity)) this.#liftDeadline()
         return this.#rewind(entry)
       case 'close':
         return this.#close(entry)
@@ -134,7 +140,21 @@ export class History {
         return undefined
       case 'finish':
         return (this.finish = entry)
+      default:
+        return this.#applyToRun(entry)
     }
+  }
+
+  #applyToRun(entry: EntryOf<'run' | 'overdue' | 'nextRun'>): void {
+    if (entry.is === 'run') [this.run, this.deadlineAt] = [entry, entry.deadlineAt]
+    else if (entry.is === 'nextRun') for (const index of entry.signals) this.processed.add(index)
+    else if (entry.isLifted) this.#liftDeadline()
+    else this.isOverdue = true
+  }
+
+  #liftDeadline(): void {
+    this.deadlineAt = undefined
+    this.isOverdue = false
   }
 
   /** Discards the `close`, which is the last entry of the script, and the ends of these operations. */

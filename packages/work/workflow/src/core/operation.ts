@@ -109,7 +109,23 @@ export function roundAfter(discarded: Operation | undefined): number {
     : round
 }
 
-/** Precedes the `effectKey` in the tag of a reply, which may reach a later generation. */
-export function tagPrefixOf({ generation }: { readonly generation: number }): string {
-  return `${generation}/`
+/** Precedes the `effectKey` in the tag of a reply, which may reach a later generation or run. */
+export function tagPrefixOf({
+  generation,
+  runMark,
+}: {
+  readonly generation: number
+  readonly runMark?: string | undefined
+}): string {
+  return runMark === undefined ? `${generation}/` : `${runMark}.${generation}/`
+}
+
+/**
+ * Sets a run apart in keys, tags and derived ids. The number alone would repeat once the id is
+ * forgotten, so even a first run has a mark if it was started with `ifEnded`. @format
+ */
+export function runMarkOf(run: EntryOf<'run'> | undefined): string | undefined {
+  return run?.requestHash === undefined
+    ? undefined
+    : `${run.number}-${run.requestHash.toString(36)}`
 }

@@ -2,19 +2,27 @@
 import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
 import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
-import type { ChildOptions, FlowStepOptions } from '../client/flow-types.ts'
+import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
-import { badOption } from '../errors.ts'
+import { badOption, workflowError } from '../errors.ts'
+import { isExternalJob } from '../external/format.ts'
 import { jobNameOf } from '../job.ts'
+import { attachRestart, readRunSettings } from '../run-settings.ts'
 import { encodeEvent, encodeStart } from '../values.ts'
 import type { Draft, StepCode, WaitCode } from './request.ts'
 
 const stepOptionNames = { compensate: 1, kind: 1, limit: 1, key: 1, ...attemptOptionNames }
+const startOptionNames = {
+  child: { id: true, timeoutMs: true },
+  start: { id: true, timeoutMs: true, ifEnded: true },
+  signalWithStart: { input: true, timeoutMs: true, ifEnded: true },
+}
 const namePattern = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u
 const isoTimePattern = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/
 /** A hundred years. */
 const delayRange = { min: 0, max: 36_525 * 86_400_000, unit: 'ms' }
 const latestTime = Date.UTC(9999)
+const maxSignalWithStartBytes = 6 * 2 ** 20
 const maxEvents = 100
 const maxBranches = 100
 
@@ -169,12 +177,14 @@ export function draftStart(
   kind: 'child' | 'start',
   workflow: Workflow,
   input: unknown,
-  options: ChildOptions,
+  options: FlowStartOptions,
 ): Draft {
-  checkOptionNames(`flow.${kind}()`, options, { id: true }, badOption)
+  checkOptionNames<object>(`flow.${kind}()`, options, startOptionNames[kind], badOption)
   const id = options.id === undefined ? undefined : checkId(options.id)
   const message = { job: jobOf(workflow), id, text: encodeStart(workflow, input) }
-  return { label: `${kind}(${workflow.name})`, begin: { kind }, message }
+  const draft = { label: `${kind}(${workflow.name})`, begin: { kind }, message }
+  const start = readRunSettings(message.job, options)
+  return start ? { ...draft, feature: 'runs', message: { ...message, start } } : draft
 }
 
 export function draftSignal(
@@ -188,6 +198,28 @@ export function draftSignal(
   const job = jobOf(workflow)
   const message = { job, id: checkId(id), text: encodeEvent(job, signal, `event "${name}"`) }
   return { label: `signal(${workflow.name})`, begin: { kind: 'signal' }, message }
+}
+
+export function draftSignalWithStart(
+  workflow: Workflow,
+  id: string,
+  event: SagaEvent<unknown>,
+  value: unknown,
+  options: Omit<FlowStartOptions, 'id'> & { readonly input?: unknown } = {},
+): Draft {
+  checkOptionNames('flow.signalWithStart()', options, startOptionNames.signalWithStart, badOption)
+  const draft = draftSignal(workflow, id, event, value)
+  const { job, text } = draft.message!
+  if (isExternalJob(job)) throw badOption('flow.signalWithStart() cannot start a Dapr workflow')
+  const payload = encodeStart(workflow, options.input)
+  const start = { mayRestart: false, ...readRunSettings(job, { ...options, id }), payload }
+  if (Buffer.byteLength(payload) + Buffer.byteLength(text) > maxSignalWithStartBytes)
+    throw workflowError(
+      'SETTEE_WORKFLOW_TOO_LARGE',
+      'the input and the event together exceed 6 MiB',
+    )
+  const message = { job, id, text: attachRestart(text, job, payload, start), start }
+  return { ...draft, feature: 'runs', message }
 }
 
 function jobOf(workflow: Workflow): string {

@@ -2,12 +2,13 @@
 import { hash } from 'node:crypto'
 import { describeDataType } from '@settee/durable/internal'
 import { buildCancellation } from '@settee/durable/internal/core'
-import type { Effect } from '@settee/scheduler/internal/long-history'
+import { addRunHead, type Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
+import { buildRunHead } from '../run-settings.ts'
 import { encodeValue } from '../values.ts'
-import type { Identity, Request, WaitCode } from './request.ts'
+import type { Identity, Message, Request, WaitCode } from './request.ts'
 import { describePlace } from './scope-runs.ts'
 
 const maxIdLength = 200
@@ -47,20 +48,29 @@ function describeData({ events }: WaitCode, names: readonly string[]): Pick<Begi
 }
 
 /** Such as `renewal:ada:child3`. The job of the new workflow has its name. */
-function deriveId({ name, id, generation }: Identity, ordinal: string, round: number): string {
-  const suffix = `${ordinal}${generation === 0 ? '' : `g${generation}`}${round === 0 ? '' : `r${round}`}`
+function deriveId(
+  { name, id, generation, runMark }: Identity,
+  ordinal: string,
+  round: number,
+): string {
+  const run = runMark === undefined ? '' : `${runMark}.`
+  const suffix = `${run}${ordinal}${generation === 0 ? '' : `g${generation}`}${round === 0 ? '' : `r${round}`}`
   const readable = `${name}:${id}:${suffix}`
   return readable.length <= maxIdLength ? readable : `${name}:${hash('sha256', id)}:${suffix}`
 }
 
 export function effectOfBegin(
   operation: Operation,
-  text: string,
+  message: Message,
   sender: { readonly history: History; readonly identity: Identity; readonly trace: string },
 ): Effect | undefined {
   if (operation.predecessor !== undefined) return undefined
   const { kind, target } = operation.begin
   const tag = tagPrefixOf(sender.identity) + operation.effectKey
+  const text =
+    message.start === undefined
+      ? message.text
+      : addHead(message, signalIdOf(operation, sender.history, sender.identity))
   if (kind === 'signal') {
     const signalId = signalIdOf(operation, sender.history, sender.identity)
     return { kind, tag, ...target!, signalId, text, isAction: false }
@@ -69,10 +79,19 @@ export function effectOfBegin(
   return { kind: 'start', tag, ...target!, payload: text, trace: sender.trace, isDetached }
 }
 
+function addHead({ text, start }: Message, requestId: string): string {
+  const [head, payload] = [buildRunHead(start!, requestId), start!.payload]
+  if (payload === undefined) return addRunHead(head, text)
+  return addRunHead({ ...head, payloadLength: payload.length }, payload + text)
+}
+
 export function effectOfCancel(child: Operation, history: History, identity: Identity): Effect {
   const ending = history.cancellation === undefined ? 'has ended' : 'was cancelled'
   const cause = child.isAborted ? 'has stopped waiting for it' : ending
-  const text = encodeValue(buildCancellation(`its parent ${cause}`), 'a cancellation')!
+  const text = encodeValue(
+    { ...buildCancellation(`its parent ${cause}`), isFromParent: true },
+    'a cancellation',
+  )!
   const signalId = signalIdOf(child, history, identity)
   return { kind: 'signal', tag: '', ...child.begin.target!, signalId, text, isAction: true }
 }

@@ -8,6 +8,7 @@ import { encodeError, encodeValue } from '../values.ts'
 import { describeThrown, type FunctionEnding } from './execution.ts'
 
 export function judgeEnding(ending: FunctionEnding, history: History): EntryData | Problem {
+  if (ending.how === 'postponed') return ending.problem
   if (history.cancellation !== undefined) return { is: 'close', how: 'cancelled' }
   switch (ending.how) {
     case 'returned':

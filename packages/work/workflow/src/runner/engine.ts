@@ -15,8 +15,10 @@ import type { Limits } from '../core/limits.ts'
 import { findUnread, findUnusedEvents, resultOf } from '../core/reports.ts'
 import { encodeResult, encodeSummary } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
+import { encodeError } from '../values.ts'
 import type { Instance } from './instance.ts'
-import { stopReasonOf } from './settlement.ts'
+import { stopReasonOf, timeoutError } from './settlement.ts'
+import { addNextRun, passOnRun } from './next-run.ts'
 import type { Arrival, StepCalls } from './step-calls.ts'
 import { StepClaims, type ClaimOptions } from './step-claims.ts'
 
@@ -154,13 +156,19 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     if (signals.length > seen && !continues) return 'save'
     const checkpoint = this.store.buildCheckpoint(unsaved.nextBatch())
     if (history.finish === undefined) return this.#wait(checkpoint)
-    const last = continues ? this.#continue(checkpoint) : this.#finish(checkpoint)
+    const last = continues
+      ? this.#continue(checkpoint)
+      : this.#finish(addNextRun(instance, checkpoint, this.#channel.entryTime))
     return attachReport(last, history.finish.report)
   }
 
   #continue(checkpoint: LongCheckpoint): LongCheckpoint {
     const { job, value } = this.#instance.history.close!
-    const next = { job: job!, payload: value!, unread: findUnread(this.#instance) }
+    const next = {
+      job: job!,
+      payload: passOnRun(this.#instance.history, value!),
+      unread: findUnread(this.#instance),
+    }
     return { ...checkpoint, effects: [...checkpoint.effects!, { kind: 'continue', ...next }] }
   }
 
@@ -179,8 +187,10 @@ export class WorkflowEngine implements Engine, CheckpointSource {
 
   /** A workflow with unused events remains as an incident until an operator dismisses them. */
   #finish(checkpoint: LongCheckpoint): LongCheckpoint {
+    const { history, identity } = this.#instance
+    const end = resultOf(history, identity.generation)
     const result = encodeResult(
-      resultOf(this.#instance.history, this.#instance.identity.generation),
+      history.cancellation?.isTimeout ? { ...end, value: encodeError(timeoutError()) } : end,
     )
     const problem = findUnusedEvents(this.#instance)
     if (problem === undefined) return { ...checkpoint, result }

@@ -2,6 +2,7 @@
  * One run of the workflow's function. It receives outcomes one at a time. What it does between two
  * outcomes is a turn. The function is never interrupted: its promises stay pending, and it is dropped.
  */
+import type { Problem } from '@settee/durable/internal/core'
 import { drainMicrotasks } from '@settee/durable/internal/runner'
 import {
   callWithContext,
@@ -33,6 +34,8 @@ import { abortedError, cancelledError } from './settlement.ts'
 import { UnreadOutcomes } from './unread-outcomes.ts'
 
 export type FunctionEnding =
+  /** The control plane cannot take the operations of this turn yet. */
+  | { readonly how: 'postponed'; readonly problem: Problem }
   | { readonly how: 'returned'; readonly value: unknown }
   /** The operation `key` has failed, or the application has thrown one of its declared errors. */
   | { readonly how: 'failed'; readonly error: unknown; readonly key?: string | undefined }

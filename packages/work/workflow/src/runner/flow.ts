@@ -75,6 +75,8 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
     start: (workflow, input, child = {}) =>
       request('start', () => drafts.draftStart('start', workflow, input, child)) as never,
     signal: (...all) => request('signal', () => drafts.draftSignal(...all)) as never,
+    signalWithStart: (...all) =>
+      request('signalWithStart', () => drafts.draftSignalWithStart(...all)) as never,
     continueAsNew: (input, { version = options.workflow.version, isParsed } = {}) =>
       continueAsNew(
         execution,

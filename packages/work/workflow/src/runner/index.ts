@@ -11,7 +11,8 @@ import { InstanceCache } from './instance-cache.ts'
 import { Instance, type InstanceOptions } from './instance.ts'
 import { StepCalls } from './step-calls.ts'
 
-export interface RunnerOptions extends ChannelOptions, StepEnvironment {
+export interface RunnerOptions
+  extends ChannelOptions, StepEnvironment, Pick<InstanceOptions, 'runs'> {
   readonly workflow: InternalWorkflow
   readonly isDraining: () => boolean
   /** The version of the application. */

@@ -7,9 +7,10 @@ import { retryPolicy, type Problem, type Release, type Report } from '@settee/du
 import { Unsaved } from '@settee/durable/internal/runner'
 import type { LogFields, Random } from '@settee/kit/internal'
 import type { StoredSignal } from '@settee/scheduler/internal/durable'
-import type { Effect } from '@settee/scheduler/internal/long-history'
+import type { Effect, RunApi } from '@settee/scheduler/internal/long-history'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { Host } from '../core/agenda.ts'
+import { findOverdueProblem } from '../core/deadline.ts'
 import { Decider } from '../core/decider.ts'
 import { historyFormat, readEntry, writeRecord } from '../core/entries.ts'
 import type { Entry, EntryData, Feature, Signal } from '../core/entries.ts'
@@ -17,7 +18,7 @@ import { History } from '../core/history.ts'
 import type { LimitUse } from '../core/limited-steps.ts'
 import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
-import { tagPrefixOf, type Operation } from '../core/operation.ts'
+import { runMarkOf, tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
 import type { BranchEnding } from '../core/scopes.ts'
 import type { Steps } from '../core/steps.ts'
@@ -28,6 +29,7 @@ import { completeContinuation } from './continuation.ts'
 import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
 import { combineFindings, Findings, type Finding } from './findings.ts'
+import { needsPreparation, prepareStarts } from './prepare-starts.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
 import { StepKeys } from './step-keys.ts'
@@ -40,6 +42,8 @@ export interface InstanceOptions {
   readonly replaysEveryStep: boolean
   /** The hash of the release. */
   readonly code: number
+  /** Absent where nothing is stored. */
+  readonly runs?: Pick<RunApi, 'prepareRun'> | undefined
 }
 
 /** The attempt that is advancing an instance. */
@@ -68,8 +72,8 @@ const unreadDelayMs = 3_600_000
 const maxInspectedOutcomes = 1000
 
 export class Instance implements Host {
-  readonly identity: Identity
-  readonly tagPrefix: string
+  identity: Identity
+  tagPrefix: string
   readonly history = new History()
   readonly signals: Signal[] = []
   readonly running = new Set<string>()
@@ -81,7 +85,7 @@ export class Instance implements Host {
   signalsLength = 0
   readonly #options: InstanceOptions
   readonly #payload: string
-  readonly #keys: StepKeys
+  #keys: StepKeys
   /** The waits that the mailbox has dropped, and the steps that are paused. */
   readonly #dormant = new Set<Operation>()
   #replay!: Replay
@@ -122,6 +126,7 @@ export class Instance implements Host {
     const problem = this.fault ?? this.#decider.problem ?? findInvalidEvents(this.#decider)
     return (
       problem ??
+      findOverdueProblem(this.history) ??
       (this.#reportAt <= this.driver.confirmedAt ? combineFindings(this.#unread) : undefined)
     )
   }
@@ -178,12 +183,13 @@ export class Instance implements Host {
     for (const text of texts) {
       const entry = readEntry(text)
       this.history.add(entry)
+      if (entry.is === 'run') this.#adoptMark(runMarkOf(entry))
       this.#keys.onEntry(entry)
       this.unsaved.addSaved(text)
     }
     if (this.history.rewindCount > rewindCount) this.#restart()
     else this.#decider = new Decider(this)
-    if (this.#needsCode) await this.#runCode(true)
+    if (this.#needsCode && this.history.start !== undefined) await this.#runCode(true)
     return this.#replay.mismatch === undefined
   }
 
@@ -194,7 +200,7 @@ export class Instance implements Host {
   /** Decides and runs the function until the workflow has to wait. Fills `calls`. */
   async advance(mayCall: boolean): Promise<void> {
     const { history } = this
-    if (history.entryCount === 0) await this.#start()
+    if (history.start === undefined) await this.#start()
     for (;;) {
       if (this.#replay.isBehind && this.#needsCode) await this.#runCode(false)
       if (this.#replay.mismatch !== undefined) return
@@ -310,9 +316,17 @@ export class Instance implements Host {
     if (entry.is === 'cancelChild')
       return effectOfCancel(history.find(entry.key)!, history, identity)
     if (entry.is !== 'begin' || entry.target === undefined) return undefined
-    const { text } = this.#replay.execution.open.get(entry.key)!.draft.message!
+    const message = this.#replay.execution.open.get(entry.key)!.draft.message!
     const sender = { history, identity, trace: this.driver.trace }
-    return effectOfBegin(history.find(entry.key)!, text, sender)
+    return effectOfBegin(history.find(entry.key)!, message, sender)
+  }
+
+  #adoptMark(runMark: string | undefined): void {
+    if (runMark === undefined) return
+    this.identity = { ...this.identity, runMark }
+    this.tagPrefix = tagPrefixOf(this.identity)
+    this.#keys = new StepKeys(this.identity)
+    this.#restart()
   }
 
   #restart(): void {
@@ -356,9 +370,13 @@ export class Instance implements Host {
     const { execution, mismatch } = this.#replay
     if (mismatch !== undefined || this.history.close !== undefined) return
     const { ending } = execution
-    const { workflow } = this.#options
+    const { workflow, runs } = this.#options
     if (ending?.how === 'continued')
       execution.ending = await completeContinuation(ending, workflow, this.history, this.#payload)
+    if (runs !== undefined && requests.some(needsPreparation)) {
+      const problem = await prepareStarts(runs, requests, this)
+      if (problem !== undefined) execution.ending = { how: 'postponed', problem }
+    }
     this.#record(requests)
   }
 

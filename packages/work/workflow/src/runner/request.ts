@@ -2,6 +2,7 @@
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
 import type { Begin, Feature } from '../core/entries.ts'
 import type { LimitUse } from '../core/limited-steps.ts'
+import type { RunSettings } from '../run-settings.ts'
 import type { FlowPromise } from './flow-promise.ts'
 import type { Place } from './scope-runs.ts'
 
@@ -30,6 +31,8 @@ export interface Message {
   readonly id: string | undefined
   /** The payload or the signal. */
   readonly text: string
+  /** For a start that needs a head. With `payload`, it precedes the signal. */
+  readonly start?: RunSettings & { readonly payload?: string }
 }
 
 export interface Draft {
@@ -59,4 +62,6 @@ export interface Identity {
   readonly name: string
   readonly id: string
   readonly generation: number
+  /** See `runMarkOf`. */
+  readonly runMark?: string
 }

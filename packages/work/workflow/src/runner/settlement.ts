@@ -14,7 +14,8 @@ export function valueOf({ draft }: Request, operation: Operation, signal?: Signa
   const { begin, end, outcome } = operation
   if (begin.kind === 'step') return decodeValue(outcome!.value)
   if (begin.kind === 'condition') return end!.status === 'succeeded'
-  if (begin.kind === 'start') return { id: begin.target!.id }
+  if (begin.kind === 'start')
+    return { id: begin.target!.id, ...(JSON.parse(signal?.reply!.result || '{}') as object) }
   if (begin.kind === 'child') return decodeValue(decodeResult(signal!.reply!.result).value)
   if (begin.kind !== 'wait' || end!.status === 'timedOut') return undefined
   const { events, present } = draft.wait!
@@ -54,9 +55,16 @@ function scopeError({ key, at, until }: EntryOf<'begin'>, { winner }: EntryOf<'e
   return workflowError('SETTEE_WORKFLOW_TIMEOUT', message, { details: { scope: key } })
 }
 
-export function cancelledError({ reason }: EntryOf<'cancel'>): SetteeError {
+export function cancelledError({ reason, isTimeout }: EntryOf<'cancel'>): SetteeError {
   const message = `the workflow was cancelled${reason === '' ? '' : `: ${reason}`}`
-  return workflowError('SETTEE_WORKFLOW_CANCELLED', message, { details: { reason } })
+  return workflowError('SETTEE_WORKFLOW_CANCELLED', message, {
+    details: { reason },
+    ...(isTimeout && { cause: timeoutError() }),
+  })
+}
+
+export function timeoutError(): SetteeError {
+  return workflowError('SETTEE_WORKFLOW_TIMEOUT', 'the workflow has exceeded its time limit')
 }
 
 function replyError(begin: EntryOf<'begin'>, reply: NonNullable<Signal['reply']>): SetteeError {

@@ -1,7 +1,7 @@
 /** Builds the idempotency keys of a workflow's steps, in the form that its history has settled. */
 import { fitsHeader, toHeaderKey } from '@settee/scheduler/internal/durable'
 import type { Entry } from '../core/entries.ts'
-import type { Operation } from '../core/operation.ts'
+import { tagPrefixOf, type Operation } from '../core/operation.ts'
 import type { Identity } from './request.ts'
 
 export class StepKeys {
@@ -9,8 +9,8 @@ export class StepKeys {
   /** `open`: all keys so far are the same in both forms. */
   #form: 'plain' | 'open' | 'header' = 'plain'
 
-  constructor({ name, id, generation }: Identity) {
-    this.#prefix = `workflow ${name}/${encodeURIComponent(id)}/${generation}/`
+  constructor(identity: Identity) {
+    this.#prefix = `workflow ${identity.name}/${encodeURIComponent(identity.id)}/${tagPrefixOf(identity)}`
   }
 
   onEntry(entry: Entry): void {

@@ -14,13 +14,24 @@ export interface FiringName {
   readonly id: string
 }
 
-const byId = new Set(['enqueue', 'check', 'probe', 'signal', 'post', 'watch', 'outcome'])
+const byId = new Set([
+  'enqueue',
+  'check',
+  'probe',
+  'signal',
+  'post',
+  'watch',
+  'outcome',
+  'prepareRun',
+  'runOutcome',
+])
 for (const name of Object.keys(inspectionExchanges)) byId.add(name)
 const byToken = new Set(['save', 'append', 'read', 'listen', 'claim', 'awaitOffer'])
 
 /** Returns the firing that a request is about, if it names one by its id. */
 export function firingOfRequest(name: string, request: unknown): FiringName | undefined {
-  if (name === 'launch' || name === 'start') return (request as { call: FiringName }).call
+  if (name === 'launch' || name === 'launchRun' || name === 'start')
+    return (request as { call: FiringName }).call
   if (name === 'query') return firingOfQuery(request as { job: string; text: string })
   return byId.has(name) ? (request as FiringName) : undefined
 }

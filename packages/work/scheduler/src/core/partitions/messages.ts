@@ -10,7 +10,7 @@ import { callName } from '../call-ids.ts'
 import type { Content } from '../commands.ts'
 import { adjustCount } from '../lanes.ts'
 import { replyToSignal, postSignal, storeReply } from '../long-signals.ts'
-import { isIdFree, openChild } from '../long-starts.ts'
+import { applyStart, startForSignal, startsTarget } from '../restarts.ts'
 import type { State } from '../state.ts'
 import type { Envelope } from './commands.ts'
 import { keepLateReply } from './late-replies.ts'
@@ -43,17 +43,18 @@ function apply(
   shortage: string,
 ): Reply | undefined {
   const { target, sender, tag, message } = envelope
-  if (message.kind === 'signal')
-    return replyToSignal(tag, target.id, postSignal(state, name, message.signal))
+  if (message.kind === 'signal') {
+    if (shortage !== '' && startsTarget(state, target, message.signal.text))
+      return { tag, kind: 'full', result: shortage }
+    const text = startForSignal(state, target, message.signal.text)
+    const signal = text === message.signal.text ? message.signal : { ...message.signal, text }
+    return replyToSignal(tag, target.id, postSignal(state, name, signal))
+  }
   if (message.kind === 'reply') {
     storeOrKeep(state, name, message.text)
     return undefined
   }
-  if (!isIdFree(state, target.job, target.id, message.payload))
-    return { tag, kind: 'taken', result: '' }
-  if (shortage !== '') return { tag, kind: 'full', result: shortage }
-  openChild(state, sender, { ...message, ...target, tag })
-  return message.isDetached ? { tag, kind: 'done', result: '' } : undefined
+  return applyStart(state, sender, { ...message, ...target, tag }, shortage)
 }
 
 function storeOrKeep(state: State, name: string, reply: string): void {

@@ -145,3 +145,8 @@ function describeFailure({ job, id, key, problem }: RowFailure): string {
     `or give it up with "settee job cancel ${job.name} --firing ${id}"`
   )
 }
+
+/** For a request that can do without the rows of an ended firing, which may be gone. */
+export function ignoreLostHistory(error: unknown): void {
+  if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
+}

@@ -1,0 +1,39 @@
+/** What a generation passes on at its end: its run to the next generation, or late events to the next run. */
+import { addRunHead, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
+import type { Host } from '../core/agenda.ts'
+import { writeRecord, type Entry } from '../core/entries.ts'
+import type { History } from '../core/history.ts'
+import { buildRunHead } from '../run-settings.ts'
+
+/** Returns the payload of the effect `continue`. */
+export function passOnRun({ run, deadlineAt }: History, payload: string): string {
+  if (run === undefined) return payload
+  return addRunHead({ number: run.number, requestHash: run.requestHash, deadlineAt }, payload)
+}
+
+/** Lets the last checkpoint start the next run, if events that were sent with `ifEnded` are unread. */
+export function addNextRun(host: Host, checkpoint: LongCheckpoint, at: number): LongCheckpoint {
+  const { history, signals } = host
+  if (history.firstUnprocessed >= signals.length) return checkpoint
+  const unread = [...signals.keys()].filter(
+    (index) => signals[index]!.restart !== undefined && !history.processed.has(index),
+  )
+  if (unread.length === 0 || !makesProgress(host, unread.at(-1)!)) return checkpoint
+  const { job, payload, timeoutMs } = signals[unread[0]!]!.restart!
+  const head = buildRunHead({ mayRestart: true, timeoutMs }, history.start!.seed)
+  const next = addRunHead({ ...head, after: history.run?.number ?? 1 }, payload)
+  // Only this checkpoint may store the entry, so it bypasses the unsaved ones.
+  const entry: Entry = { is: 'nextRun', signals: unread, at }
+  history.add(entry)
+  return {
+    ...checkpoint,
+    entries: [...checkpoint.entries, writeRecord(entry)],
+    effects: [...checkpoint.effects!, { kind: 'continue', job, payload: next, unread }],
+  }
+}
+
+/** Code that ignores the events with which it was started would otherwise restart for ever. */
+function makesProgress({ history, signals }: Host, newestUnread: number): boolean {
+  if (newestUnread >= (history.run?.signalCount ?? 0)) return true
+  return signals.some(({ restart }, index) => restart !== undefined && history.processed.has(index))
+}
