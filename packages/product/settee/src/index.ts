@@ -67,6 +67,7 @@ export {
   defineSaga,
   orchestrate,
   refuse,
+  retryAfter,
   sagaEvent,
   sagas,
   type Saga,

@@ -11,6 +11,10 @@ export const stepErrors = {
     retryable: false,
     summary: 'A step reports that it had no effect and that a retry would not help.',
   },
+  SETTEE_SAGA_RETRY_AFTER: {
+    retryable: true,
+    summary: 'A step has failed, and has chosen the pause before its next attempt.',
+  },
   SETTEE_SAGA_UNRECORDED: {
     retryable: false,
     summary: "A compensation's barrier has no record of a step that may have taken effect.",
@@ -40,3 +44,4 @@ export function badOption(message: string): SetteeError {
 
 /** The longest text of a step's error in a history, in characters. */
 export const maxErrorLength = 500
+export const maxRetryAfterMs = 365 * 86_400_000

@@ -15,4 +15,4 @@ export {
 } from './definition/step-defaults.ts'
 export { attemptOptionNames, readStepOptions } from './definition/step-options.ts'
 export type { AttemptOptions, StepSettings } from './definition/step-options.ts'
-export { refuse, type Step } from './definition/step.ts'
+export { refuse, retryAfter, type Step } from './definition/step.ts'

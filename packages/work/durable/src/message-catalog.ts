@@ -17,6 +17,9 @@ export const stepMessages = defineMessageCatalog({
   'saga.loopWithoutKey': {
     text: 'this repeated step runs several transactions "{name}" without a key, so it is unknown which items have committed; pass key to tx.run, or isOrderFixed: true if every attempt has the same items in the same order, or finish the step manually and skip it',
   },
+  'saga.resumedWithoutKey': {
+    text: 'this step continues from its progress, so it is unknown which transactions "{name}" have committed; give each tx.run a key of its own, or finish the step manually and skip it',
+  },
   'saga.keysAdded': {
     text: 'an earlier attempt has committed transactions "{name}" without a key; if the step leaves out finished items by itself, retry it, otherwise finish it manually and skip it',
   },

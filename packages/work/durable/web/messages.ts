@@ -13,6 +13,8 @@ export const stepMessagesInChinese = {
     '全局事务“{name}”（{xid}）的结果未知；若已提交，请重试该补偿，否则请跳过它',
   'saga.loopWithoutKey':
     '该步骤重复执行时运行了多个没有 key 的事务“{name}”，无法得知哪些条目已提交；请向 tx.run 传入 key，若每次尝试的条目及顺序都相同可传入 isOrderFixed: true，或手动完成并跳过该步骤',
+  'saga.resumedWithoutKey':
+    '此步骤从已报告的进度继续，无法确定哪些事务“{name}”已提交；请为每个 tx.run 指定各自的 key，或手动完成该步骤后跳过',
   'saga.keysAdded':
     '先前的尝试提交过没有 key 的事务“{name}”；若该步骤会自行略过已完成的条目，请重试，否则请手动完成并跳过它',
   'saga.resultConverted':

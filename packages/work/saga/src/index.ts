@@ -1,5 +1,5 @@
 export { defineSaga } from './client/define.ts'
-export { refuse, sagaEvent } from '@settee/durable/internal'
+export { refuse, retryAfter, sagaEvent } from '@settee/durable/internal'
 export type { OrchestrateOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
 export type { Stored } from '@settee/kit/internal'
 export type { Saga, SagaOptions, StepOptions, Steps } from './client/define.ts'

@@ -105,6 +105,8 @@ const StepView = v.object({
   compensation: Attempts,
   target: v.optional(Relative),
   value: v.optional(ValueView),
+  /** The last report of a step that has not succeeded. */
+  progress: v.optional(ValueView),
   /** Empty if the workflow can run again from this step, else the reason. Null for other kinds. */
   retryRefusal: v.nullable(string),
 })
@@ -290,7 +292,7 @@ export const workflowApi = defineContract('settee.Workflow', {
     summary: 'Print a whole input or result of a workflow.',
     request: v.object({
       ...ofRun,
-      source: text('input, result, error, status, step:STEP or signal:INDEX.', 2000),
+      source: text('input, result, error, status, step:STEP, progress:STEP or signal:INDEX.', 2000),
     }),
     response: v.object({
       /** JSON. After a leading `~`, it has tags such as `$bigint` and `$date`. Secrets are masked. */

@@ -17,6 +17,11 @@ export const workflowErrors = {
     summary:
       'Thrown inside a workflow that was cancelled, or a scope that was aborted, so that it can clean up.',
   },
+  SETTEE_WORKFLOW_INTERRUPTED: {
+    retryable: true,
+    summary:
+      "The process ended during a step with `ifInterrupted: 'fail'`. Its outcome is unknown.",
+  },
   SETTEE_WORKFLOW_TOO_LARGE: {
     retryable: false,
     summary: 'A value or a history exceeds its limit. The workflow can still clean up.',

@@ -80,10 +80,13 @@ export function StepTimeline(props: {
   )
 }
 
+const maxInlineProgress = 40
+
 function StepRow({ detail, step, axis }: StepProps & { readonly axis: Axis }): ReactNode {
   const { t, format } = useMessages(workflowMessages)
   const [isOpen, setOpen] = useState(false)
   const { target, attempts } = step
+  const progress = step.progress?.text
   const percentOf = (ms: number): string => `${(100 * ms) / Math.max(axis.end - axis.start, 1)}%`
   return (
     <div className="workflow-step" role="group" aria-label={step.step}>
@@ -95,6 +98,9 @@ function StepRow({ detail, step, axis }: StepProps & { readonly axis: Axis }): R
         {step.isPivot && <span>{t('mark.pivot')}</span>}
         {attempts.count > 1 && (
           <span className="quiet">{t('steps.attempts', { count: attempts.count })}</span>
+        )}
+        {progress !== undefined && progress.length <= maxInlineProgress && (
+          <span className="quiet">{t('steps.progress', { progress })}</span>
         )}
         {target && <a href={linkToWorkflow(target)}>{target.id}</a>}
       </div>
@@ -149,6 +155,8 @@ function StepDetails({ detail, step }: StepProps): ReactNode {
           {until !== null && t('until', { time: format.time(until, now) })} {t.text(step.why)}
         </p>
       )}
+      {step.progress && <p className="quiet">{t('steps.lastReport')}</p>}
+      {step.progress && <Value detail={detail} value={step.progress} isOpen />}
       {value && <Value detail={detail} value={value} isOpen />}
       {detail.isLatest && retryRefusal === '' && (
         <div>

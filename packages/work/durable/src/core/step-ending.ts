@@ -11,6 +11,10 @@ export interface StepEnding {
   readonly error?: string
   /** If set, the step is retried after this pause. */
   readonly retryMs?: number
+  /** Without `retryMs`: the pause of `retryAfter`, in case the step or compensation must succeed. */
+  readonly askedMs?: number
+  /** The attempt was interrupted after it had made progress, so the retry policy ignores it. */
+  readonly isUncounted?: true
   /** If true, the step is not retried automatically, but only by an operator action. */
   readonly isHopeless?: boolean
   /** Set if the outcome is unknown and the attempt reached a barrier. */

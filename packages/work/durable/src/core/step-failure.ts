@@ -7,6 +7,7 @@ import {
   isSetteeError,
 } from '@settee/kit/internal'
 import { maxErrorLength } from '../errors.ts'
+import { findAskedPause } from './retry-after.ts'
 import type { StepEnding } from './step-ending.ts'
 
 /**
@@ -63,7 +64,8 @@ export function classifyByPolicy(
   const declared = findSetteeError(thrown)
   if (declared !== undefined && isExpectedError(declared))
     return { status: 'unknown', error, isHopeless: true }
-  return applyPolicy(error, earlier, policy, now)
+  const counted = earlier.filter(({ isUncounted }) => isUncounted !== true)
+  return applyPolicy(error, counted, policy, now, findAskedPause(thrown))
 }
 
 /**
@@ -80,17 +82,27 @@ function applyPolicy(
   earlier: readonly PastEnding[],
   { maxAttempts, retryForMs, whenExhausted, pauseMsAfter }: FailurePolicy,
   now: number,
+  askedMs: number | undefined,
 ): StepEnding {
   const attempt = earlier.length - earlier.filter(isMistake).length + 1
   const failures = earlier.slice(earlier.findLastIndex(isMistake) + 1)
   const elapsedMs = now - (failures.find(({ at }) => at !== undefined)?.at ?? now)
   const leftMs = Math.ceil((retryForMs ?? Infinity) - elapsedMs)
-  if (attempt >= maxAttempts || leftMs <= 0)
+  if (attempt >= maxAttempts || leftMs <= 0 || leftMs < (askedMs ?? 0))
     return whenExhausted === 'wait' ? holdStep('outage', error) : { status: 'unknown', error }
-  const retryMs = Math.min(slowDown(pauseMsAfter(attempt), earlier), leftMs)
+  const retryMs = Math.min(slowDown(askedMs ?? pauseMsAfter(attempt), earlier), leftMs)
   const isLong = elapsedMs >= outageThreshold.elapsedMs || attempt >= outageThreshold.attempts
   const isOutage = retryForMs !== undefined && isLong
   return { status: 'unknown', error, retryMs, ...(isOutage && { incident: 'outage' }) }
+}
+
+export function withAskedPause(
+  ending: StepEnding,
+  thrown: unknown,
+  earlier: readonly StepEnding[],
+): StepEnding {
+  const askedMs = ending.retryMs === undefined ? findAskedPause(thrown) : undefined
+  return askedMs === undefined ? ending : { ...ending, askedMs: slowDown(askedMs, earlier) }
 }
 
 export function slowDown(pauseMs: number, { length }: readonly StepEnding[]): number {

@@ -115,8 +115,8 @@ export class AttemptChannel {
    * @param send resolves with undefined if the attempt has lost its run.
    * @throws the attempt's `stopReason`, or an error that is not retryable.
    */
-  async request<Response extends { readonly at: number }>(
-    send: (token: number) => Promise<Response | undefined>,
+  async request<Response extends object>(
+    send: (token: number) => Promise<(Response & { readonly at?: number }) | undefined>,
     afterPause?: () => void,
   ): Promise<Response> {
     const { clock, random } = this.#sources
@@ -127,6 +127,8 @@ export class AttemptChannel {
         const response = await send(attempt.start.token)
         if (response === undefined) attempt.stop('lost')
         if (attempt.stopReason !== undefined) break
+        // Only a response with the new signals confirms the time.
+        if (response!.at === undefined) return response!
         this.confirmedAt = response!.at
         this.#requestSentMs = requestSentMs
         this.hasFailedToListen = false

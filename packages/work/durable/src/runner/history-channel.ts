@@ -1,11 +1,12 @@
 /** Reads and appends to a history for one attempt. Each method returns all signals that it finds. */
 import { encodeJobTrace, type Attempt, type StoredSignal } from '@settee/scheduler/internal/durable'
 import type { LongCheckpoint, LongHistoryApi } from '@settee/scheduler/internal/long-history'
+import type { StoredSummary } from '@settee/scheduler/internal/long-history'
 import { AttemptChannel, type ChannelSources } from './attempt-channel.ts'
 import { wasStuckAt } from './back-off.ts'
 
 export interface ChannelOptions extends ChannelSources {
-  readonly link: Pick<LongHistoryApi, 'append' | 'read' | 'listen'>
+  readonly link: Pick<LongHistoryApi, 'append' | 'read' | 'listen' | 'readSummary'>
 }
 
 export interface Tail {
@@ -40,6 +41,10 @@ export class HistoryChannel extends AttemptChannel {
 
   async readSignals(entryCount: number, signalIndex: number): Promise<readonly StoredSignal[]> {
     return (await this.#read(entryCount, signalIndex)).signals
+  }
+
+  readSummary(): Promise<StoredSummary> {
+    return this.request((token) => this.#options.link.readSummary(token))
   }
 
   /** @throws SETTEE_JOB_TOO_LARGE. */

@@ -13,8 +13,9 @@ import {
 } from '@settee/scheduler/internal/durable'
 import { withOrigin } from '../core/error-origin.ts'
 import type { CallResult, StepEnding } from '../core/step-ending.ts'
+import { withAskedPause } from '../core/step-failure.ts'
 import type { Step } from '../definition/step.ts'
-import { stepError } from '../errors.ts'
+import { badOption, stepError } from '../errors.ts'
 import type { StepAttempt } from './step-attempt.ts'
 import { StepTransactions } from './step-transactions.ts'
 import { decodeResult, encodeResult } from './stored-result.ts'
@@ -29,6 +30,8 @@ export class RunningStep implements Step<unknown> {
   readonly undoes: string | undefined
   readonly fencingToken: number
   readonly dueMs: number
+  /** When the step has been silent for too long, by the monotonic clock. */
+  silentAtMs: number | undefined
   readonly returnsBarrierResult: boolean
   committedTransactions: readonly string[] | undefined
   readonly #options: StepAttempt
@@ -95,6 +98,19 @@ export class RunningStep implements Step<unknown> {
     run.writeLog(status === 'failed' ? 'info' : 'warn', error, { id, step: key, attempt })
   }
 
+  get progress(): unknown {
+    return this.#options.progress
+  }
+
+  /** A getter, so that it can be destructured and costs other steps nothing. */
+  get report(): (value?: unknown) => void {
+    const { onReport } = this.#options
+    return (value) => {
+      if (onReport === undefined) throw badOption('only the step of a workflow can report progress')
+      onReport(this as never, value)
+    }
+  }
+
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal
   }
@@ -113,7 +129,8 @@ export class RunningStep implements Step<unknown> {
 
   /** Like `amend`, and adds the cause and the stack of the error. */
   amendFailure(ending: StepEnding, thrown: unknown): StepEnding {
-    return withOrigin(this.amend(ending, thrown), thrown, this.#options.earlier)
+    const { earlier } = this.#options
+    return withOrigin(withAskedPause(this.amend(ending, thrown), thrown, earlier), thrown, earlier)
   }
 
   #amendByBarriers(ending: StepEnding): StepEnding {

@@ -24,11 +24,13 @@ export interface StepCall extends Omit<StepAttempt, 'id' | 'uses' | 'clock' | 'r
 
 /** Each kind of work has its own codes for these errors. */
 export interface StepErrors {
-  readonly timeout: (call: StepCall) => Error
+  readonly timeout: (call: StepCall, step: RunningStep) => Error
   readonly conflict: (message: string) => Error
 }
 
 export class RunningSteps implements Calls {
+  /** When the progress that the steps have reported is to be saved, by the monotonic clock. */
+  saveAtMs: number | undefined
   readonly #environment: StepEnvironment
   readonly #attempt: Attempt
   readonly #errors: StepErrors
@@ -43,8 +45,9 @@ export class RunningSteps implements Calls {
   }
 
   get dueMs(): number {
-    let dueMs = Infinity
-    for (const step of this.#running.keys()) dueMs = Math.min(dueMs, step.dueMs)
+    let dueMs = this.saveAtMs ?? Infinity
+    for (const step of this.#running.keys())
+      dueMs = Math.min(dueMs, step.dueMs, step.silentAtMs ?? Infinity)
     return dueMs
   }
 
@@ -64,10 +67,22 @@ export class RunningSteps implements Calls {
   readonly endTimedOut = (): void => {
     const nowMs = this.#environment.clock.monotonic()
     for (const [step, call] of this.#running) {
-      if (step.dueMs > nowMs) continue
-      const error = this.#errors.timeout(call)
-      this.#end(step, { error })
+      if (step.dueMs > nowMs && (step.silentAtMs ?? Infinity) > nowMs) continue
+      this.fail(step, this.#errors.timeout(call, step))
+    }
+  }
+
+  /** Ends an attempt without waiting for its function. */
+  fail(step: RunningStep, error: Error): void {
+    this.#end(step, { error })
+    step.abort(error)
+  }
+
+  /** Ends all attempts. A listener of their signals can still report progress. */
+  interrupt(error: Error): void {
+    for (const step of this.#running.keys()) {
       step.abort(error)
+      this.#end(step, { error })
     }
   }
 

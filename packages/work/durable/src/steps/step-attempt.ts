@@ -48,4 +48,8 @@ export interface StepAttempt {
   readonly notes: StepNotes
   /** Whether `once(step, work)` returns the result of `work`, as in a step of a workflow. */
   readonly returnsBarrierResult?: boolean
+  /** What an earlier attempt has reported. This one may then skip some of that attempt's work. */
+  readonly progress?: unknown
+  /** Receives the `Step` object and the value of each `step.report`. */
+  readonly onReport?: ((step: never, value: unknown) => void) | undefined
 }

@@ -107,6 +107,7 @@ export class StepTransactions {
     try {
       if (this.#unsettled.size > 0) await this.#settle()
       this.#checkNotFailed(options.name)
+      if (this.#attempt.progress !== undefined) this.#checkResumed(options, position)
       this.#checkLoop(options, position)
       const note = this.#committed.get(id)
       if (note === undefined) return await this.#commit(id, options.name, run)
@@ -130,7 +131,7 @@ export class StepTransactions {
     if (this.#stop !== undefined) return this.#stop
     if (ending.error === undefined) {
       for (const [id, note] of this.#committed)
-        if (!this.#usedIds.has(id))
+        if (!this.#usedIds.has(id) && this.#attempt.progress === undefined)
           this.#log(
             'warn',
             'an earlier attempt has committed a transaction that this attempt did not ask for; names and keys must be the same in every attempt',
@@ -162,6 +163,15 @@ export class StepTransactions {
       ordinal > 0 || (this.#earlierIds.size > 1 && this.#earlierIds.has(idOf(identity, 1)))
     if (this.#loops.isAmbiguous(name, hasSibling, this.#committed.has(id)))
       this.#halt(holdStep('mistake', stepMessages.format('saga.loopWithoutKey', { name })))
+  }
+
+  /** An attempt that continues from progress skips calls, so the order identifies no transaction. */
+  #checkResumed({ name, key }: Options, { id, identity, ordinal }: Position): void {
+    const hasRecord = ordinal === 0 && key === undefined && this.#committed.has(id)
+    if (!hasRecord && !this.#earlierIds.has(idOf(identity, 1))) return
+    if (key === undefined) this.#loops.mark(name)
+    const error = stepMessages.format('saga.resumedWithoutKey', { name })
+    this.#halt(this.#stop ?? holdStep('mistake', error))
   }
 
   /** A deployment has given keys to a loop, so its earlier records match no call. */

@@ -35,6 +35,11 @@ export class UnkeyedLoops {
     return this.#reusedNames.has(name)
   }
 
+  /** Remembers that the records of this name have no keys. */
+  mark(name: string): void {
+    if (!this.isNoted(name)) this.#note(this.#markOf(name))
+  }
+
   isNoted(name: string): boolean {
     return this.#noted.has(this.#markOf(name))
   }

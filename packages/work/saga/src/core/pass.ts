@@ -135,9 +135,8 @@ export class Pass {
     if (!retriesAutomatically || attempts >= attemptsBeforeIncident)
       this.#report(key, attempts, retriesAutomatically)
     if (this.consumeAction(action, key)) return true
-    return (
-      retriesAutomatically && this.isDue(ending!.at + Math.min(minMs * 2 ** (attempts - 1), maxMs))
-    )
+    const pauseMs = ending!.askedMs ?? Math.min(minMs * 2 ** (attempts - 1), maxMs)
+    return retriesAutomatically && this.isDue(ending!.at + pauseMs)
   }
 
   /** Like `shouldRetry`, for a step whose outcome is an incident. */

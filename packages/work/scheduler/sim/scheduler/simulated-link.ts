@@ -162,6 +162,11 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
   readonly listen: LongHistoryApi['listen'] = (...args) =>
     this.#call(({ scheduler }) => scheduler.longHistories.attempts.listen(this.#id, ...args), true)
 
+  readonly readSummary: LongHistoryApi['readSummary'] = (token) =>
+    this.#call(async ({ scheduler }) =>
+      scheduler.longHistories.attempts.readSummary(this.#id, token),
+    )
+
   readonly outcome: LongHistoryApi['outcome'] = (job, id) =>
     this.#call(({ scheduler }) => scheduler.longHistories.outcome(job, id), true)
 

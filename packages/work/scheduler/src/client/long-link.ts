@@ -8,7 +8,7 @@ import type { LongHistoryApi } from '../protocol/long-api.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
 import { longExchanges } from '../protocol/long-frames.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint } from '../protocol/long-history.ts'
-import type { LongReceipt } from '../protocol/long-history.ts'
+import type { LongReceipt, StoredSummary } from '../protocol/long-history.ts'
 import { stagedRef } from '../protocol/marked-text.ts'
 import { permitExchanges } from '../protocol/permits.ts'
 import type { ClaimRequest, ClaimResponse, PermitApi } from '../protocol/permits.ts'
@@ -82,6 +82,15 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
     const receipt = await this.#caller.poll(longExchanges.listen, { token, seen }, watchWaitMs)
     const omitsLargeSignal = receipt?.signals.length === 0 && receipt.signalCount > seen
     return omitsLargeSignal ? this.read(token, Number.MAX_SAFE_INTEGER, seen) : receipt
+  }
+
+  async readSummary(token: number): Promise<StoredSummary | undefined> {
+    try {
+      return await this.#caller.bulk(longExchanges.summary, { token }, readCostBytes)
+    } catch (error) {
+      if (!isUnknownRequest(error)) throw error
+      return { summary: '', refusal: 'the control plane is older' }
+    }
   }
 
   async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {

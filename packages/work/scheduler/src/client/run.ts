@@ -121,6 +121,8 @@ export class Attempt {
   stopReason: SetteeError | undefined
   /** For a durable firing: the checkpoint that is sent with the outcome. */
   checkpoint: LongCheckpoint | undefined
+  /** Replaces the first stop of a shutdown, so that the handler can still store a checkpoint. */
+  handOver?: ((reason: SetteeError) => void) | undefined
   hasBegun = false
   /** Whether there are log lines or progress that the scheduler has not received. */
   hasNews = false
@@ -149,7 +151,11 @@ export class Attempt {
   }
 
   stop(why: Stop['why'] | 'closed'): void {
-    this.stopReason ??= jobError('SETTEE_JOB_STOPPED', stopMessages[why], { details: { why } })
+    const reason = jobError('SETTEE_JOB_STOPPED', stopMessages[why], { details: { why } })
+    const { handOver } = this
+    this.handOver = undefined
+    if (handOver && why === 'closed') return handOver(reason)
+    this.stopReason ??= reason
     this.eager?.endWait(false)
     const abort = (): void => (this.#controller ??= new AbortController()).abort(this.stopReason)
     runRequest(this.context, abort, undefined, undefined)

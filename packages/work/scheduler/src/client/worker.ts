@@ -204,10 +204,11 @@ export class Worker {
     for (const [token, attempt] of this.#attempts)
       if (!this.#outcomes.has(token)) attempt.stop('closed')
     await this.#waitUntil(isIdle, shortTimeoutMs)
-    for (const { start } of this.#attempts.values()) {
+    for (const [token, attempt] of this.#attempts) {
+      if (!this.#outcomes.has(token)) attempt.stop('closed')
       this.#ctx.log.warn(
         'the outcome of a run was not reported before shutdown; the scheduler will count the run as lost',
-        { job: start.job },
+        { job: attempt.start.job },
       )
     }
     this.#phase = 'stopped'

@@ -1,6 +1,7 @@
 /** The requests for firings with a long history; see long-history.ts. */
 import type { SignalCall } from './durable.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint, LongReceipt } from './long-history.ts'
+import type { StoredSummary } from './long-history.ts'
 import type { Call, EnqueueVerdict } from './worker-api.ts'
 
 export interface LongHistoryApi {
@@ -28,6 +29,8 @@ export interface LongHistoryApi {
    * or the connection, so the saga can poll with `save` instead.
    */
   listen(token: number, seen: number): Promise<LongReceipt | undefined>
+  /** Returns the summary of the last checkpoint that had one. Undefined if the run was lost. */
+  readSummary(token: number): Promise<StoredSummary | undefined>
   /** Like `watch`, but returns only the result, and follows the firing across `continue`. */
   outcome(job: string, id: string): Promise<FiringOutcome | undefined>
   /**

@@ -34,4 +34,9 @@ export const longExchanges = {
   launchRun: exchange('launchRun', launch, struct({ verdict, run: uint })),
   prepareRun: exchange('prepareRun', struct({ ...firing, mayRestart: flag }), struct({})),
   runOutcome: exchange('runOutcome', struct({ ...firing, run: uint }), outcome),
+  summary: exchange(
+    'summary',
+    struct({ token: uint }),
+    optional(struct({ summary: longText, refusal: text })),
+  ),
 }

@@ -14,6 +14,8 @@ export const maxRecordBytes = 7 * 2 ** 20
 /** The maximum total length of a firing's entries, and of its signals, in characters. */
 export const maxHistoryLength = 2 ** 27
 export const maxSummaryLength = 4096
+/** What the progress of steps may add to a summary. Release 0.3.0 has no room for it. */
+export const maxProgressLength = 2 ** 19
 
 /** A checkpoint, for `append` and for the outcome of an attempt. */
 export interface LongCheckpoint extends Checkpoint {
@@ -99,6 +101,12 @@ export interface HistoryPage extends LongReceipt {
   readonly entries: readonly string[]
   readonly entryCount: number
   readonly signals: readonly StoredSignal[]
+}
+
+export interface StoredSummary {
+  readonly summary: string
+  /** Why a summary must not have progress yet. Empty if it may. */
+  readonly refusal: string
 }
 
 export interface FiringOutcome {

@@ -139,6 +139,7 @@ export function createAnswerer(
     read: ({ token, entryIndex, signalIndex }) =>
       long.attempts.read(worker, token, entryIndex, signalIndex),
     listen: ({ token, seen }) => long.attempts.listen(worker, token, seen, false),
+    summary: async ({ token }) => long.attempts.readSummary(worker, token),
     outcome: (request) => long.outcome(allow(request).job, request.id),
     stage: (request) =>
       long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),

@@ -17,7 +17,7 @@ export interface AdmissionDependencies extends Pick<
   'state' | 'limits' | 'writer' | 'steadyMs'
 > {
   /** Describes a node of the cluster that cannot read the commands of long histories. */
-  readonly findEarlierNode: () => string | undefined
+  readonly findEarlierNode: (minor?: number) => string | undefined
 }
 
 /** What a command adds when it is applied. */

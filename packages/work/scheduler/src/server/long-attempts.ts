@@ -8,7 +8,7 @@ import type { Firing, ShardRun } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
 import { measureBytes } from '../protocol/long-fields.ts'
-import { maxHistoryLength } from '../protocol/long-history.ts'
+import { maxHistoryLength, type StoredSummary } from '../protocol/long-history.ts'
 import type { HistoryPage, LongCheckpoint, LongReceipt } from '../protocol/long-history.ts'
 import type { Outcome } from '../protocol/worker-api.ts'
 import type { Eviction } from './eviction/eviction.ts'
@@ -23,6 +23,7 @@ export interface AttemptDependencies extends Pick<
   SchedulerCore,
   'state' | 'roster' | 'writer' | 'log' | 'now' | 'steadyMs'
 > {
+  readonly findEarlierNode: (minor?: number) => string | undefined
   readonly eviction: Pick<Eviction, 'load' | 'loadSignals' | 'recall'>
   readonly durables: {
     readHistory(firing: Firing): Promise<{ readonly signals: readonly StoredSignal[] }>
@@ -85,6 +86,11 @@ export class LongAttempts {
     const run = this.#findLongRun(worker, token)
     if (run !== undefined) await this.#scheduler.eviction.load(run.firing)
     return run && buildPage(run.firing, this.#settledAt, entryIndex, signalIndex)
+  }
+
+  readSummary(worker: string, token: number): StoredSummary | undefined {
+    const memory = this.#findLongRun(worker, token)?.firing.memory
+    return memory && { summary: memory.summary, refusal: this.#scheduler.findEarlierNode(4) ?? '' }
   }
 
   /**

@@ -12,7 +12,7 @@ import { checkCall, checkId, findNewIdProblem } from '../protocol/call.ts'
 import { maxEntryBytes } from '../protocol/durable.ts'
 import { familyOf, hasLongHistory } from '../protocol/job-name.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
-import { maxSummaryLength } from '../protocol/long-history.ts'
+import { maxProgressLength, maxSummaryLength } from '../protocol/long-history.ts'
 import type { Effect, LongCheckpoint } from '../protocol/long-history.ts'
 import { parseMark } from '../protocol/marked-text.ts'
 import { readRunHead, removeRunHead } from '../protocol/runs.ts'
@@ -37,7 +37,7 @@ export function checkCheckpoint(firing: LongFiring, checkpoint: LongCheckpoint):
     throw jobError('SETTEE_JOB_TOO_LARGE', `a checkpoint exceeds ${maxEncodedBytes} bytes`)
   for (const entry of entries) checkLongText('an entry', entry)
   checkLongText('a result', result)
-  if (summary.length > maxSummaryLength || trouble.length > maxEntryBytes)
+  if (summary.length > maxSummaryLength + maxProgressLength || trouble.length > maxEntryBytes)
     throw badOption('the summary or the problem of a checkpoint is too long')
   if (effects.length > 0 && entries.length === 0)
     throw badOption('a checkpoint with effects must have an entry')

@@ -5,7 +5,7 @@ import { defineBugs, type PlantedBug } from '@settee/sim/planted-bug'
 export const mutants: readonly PlantedBug[] = defineBugs(['workflow', 'durable', 'scheduler'], {
   'called-before-saved': ['durable/src/runner/run-loop', "if (action === 'save') await store.save()\n      engine.startCalls()", "engine.startCalls()\nif (action === 'save') await store.save()"],
   'recorded-step-runs-again': ['workflow/src/core/steps', 'else if (hasSucceeded(outcome)) this.#end', 'else if (hasSucceeded(outcome) && operation.attempts.length === 2) this.#ready.set(key, operation)\nelse if (hasSucceeded(outcome)) this.#end'],
-  'lost-attempt-had-no-effect': ['workflow/src/core/steps', "{ status: 'unknown', error: lostAttemptMessage, retryMs: 0 }", "{ status: 'failed', error: 'the process ended' }"],
+  'lost-attempt-had-no-effect': ['workflow/src/runner/interruptions', '...outcome, retryMs: 0,', "...outcome, status: 'failed',"],
   'error-before-compensation': ['workflow/src/core/steps', 'else if (!this.needsCompensation(operation)) this.#end', 'else if (true) this.#end'],
   'compensates-in-order': ['workflow/src/core/decider', 'one.entryIndex - other.entryIndex', 'other.entryIndex - one.entryIndex'],
   'cancel-passes-pivot': ['workflow/src/core/actions', 'if (!isDenied) return', 'if (false) return', { knownSeeds: [15] }],

@@ -62,5 +62,10 @@ function progressOf({ summary: text, firing }: Row): object {
   const problem = firing && problemOf(firing)?.sentence
   if (summary === undefined) return { problem: problem ?? unreadable }
   const { open, awaitedEvents, customStatus } = summary
-  return { steps: open.map(({ key }) => key), awaitedEvents, customStatus, problem }
+  const steps = open.map(({ key }) => key)
+  const reports = summary.progress?.filter(({ key }) => steps.includes(key))
+  const progress = reports?.length
+    ? Object.fromEntries(reports.map(({ key, value }) => [key, value]))
+    : undefined
+  return { steps, progress, awaitedEvents, customStatus, problem }
 }

@@ -39,6 +39,7 @@ export function stepViewsOf(
       compensation: attemptsOf(view.compensation),
       target: target && relativeOf(target),
       value: valueViewOf(firing, recording, `step:${step}`),
+      progress: valueViewOf(firing, recording, `progress:${step}`),
       retryRefusal: retryRefusals.get(step) ?? null,
     }
   })

@@ -4,6 +4,7 @@ import { hideSecretsOf } from '@settee/kit/internal'
 import { isErased, type Firing } from '@settee/scheduler/internal/module'
 import type { ValueView } from '../api.ts'
 import { hasSucceeded } from '../core/operation.ts'
+import { findProgress, findReported, hasOpenAttempt } from '../core/progress.ts'
 import { decodeResult } from '../core/summary.ts'
 import { decodeValue } from '../values.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
@@ -29,6 +30,7 @@ export function findValue(
   const name = source.slice(source.indexOf(':') + 1)
   if (source.startsWith('step:')) return findStepValue(recording, name)
   if (source.startsWith('signal:')) return findSignalValue(recording, Number(name))
+  if (source.startsWith('progress:')) return findStepProgress(recording, name, summary)
   if (source === 'status') return fromText(readSummary(summary)?.customStatus)
   if (source === 'input' && payload !== '' && payload !== '[]' && !isErased(firing))
     return { length: payload.length, decode: () => (decodeValue(payload) as unknown[])[0] }
@@ -44,6 +46,17 @@ function findStepValue(recording: Recording, key: string): StoredValue | undefin
   if (reply === undefined) return findSignalValue(recording, end.signal)
   const isResult = reply.kind === 'ended' && end.status === 'succeeded'
   return isResult ? fromText(decodeResult(reply.result).value) : undefined
+}
+
+function findStepProgress(
+  { history }: Recording,
+  key: string,
+  summary: string | undefined,
+): StoredValue | undefined {
+  const operation = history.operations.get(key)
+  if (operation === undefined) return undefined
+  const stored = hasOpenAttempt(operation) ? readSummary(summary)?.progress : undefined
+  return fromText(findReported(operation, stored) ?? findProgress(operation))
 }
 
 function findSignalValue(recording: Recording, index: number): StoredValue | undefined {

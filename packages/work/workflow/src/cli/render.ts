@@ -114,8 +114,9 @@ function renderSteps({ steps, from, operationCount }: WorkflowDetail): string {
   )
 }
 
-function describeAttempts({ attempts, compensation, why }: StepView): string {
+function describeAttempts({ attempts, compensation, progress, why }: StepView): string {
   return [
+    progress && `progress: ${describeValue(progress)}`,
     attempts.count > 1 && several(attempts.count, 'attempt'),
     compensation.count > 1 && `${compensation.count} attempts to compensate`,
     compensation.items.at(-1)?.status === 'skipped' && 'an operator skipped the compensation',

@@ -132,6 +132,8 @@ export interface StartedWorkflow extends Enqueued {
 export interface WorkflowProgress extends SagaProgress {
   /** The last value of `flow.setStatus`. */
   readonly customStatus?: unknown
+  /** What `steps` have last reported with `step.report`, by key. */
+  readonly progress?: Readonly<Record<string, unknown>>
   /** Why the workflow needs an operator. */
   readonly problem?: string
 }

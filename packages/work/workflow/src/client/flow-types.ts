@@ -6,9 +6,19 @@ import type { Limit } from '@settee/scheduler/internal/long-history'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
-export interface WorkflowStep<Uses = undefined> extends Step<Uses> {
+export interface WorkflowStep<Uses = undefined, Progress = number> extends Step<Uses> {
   /** With this step as its key, a barrier on SQL returns the result of its work. */
   readonly returnsBarrierResult: true
+  /**
+   * The last stored report of the earlier attempts. After a crash it can be older than their last
+   * report, so the work that follows it may have been done.
+   */
+  readonly progress: Progress | undefined
+  /**
+   * Sets the progress, of up to 1 KiB, from which a later attempt continues. It is stored about once
+   * a second. Without a value, it only restarts `silenceMs`. It has no effect once the attempt has ended.
+   */
+  readonly report: (progress?: Progress) => void
 }
 
 /** Options of {@link Flow.step}. Those that a saga's step has too mean the same. */
@@ -31,6 +41,13 @@ export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Att
   readonly limit?: Limit
   /** The key under which `limit` counts the step, such as a tenant. Up to 200 characters. */
   readonly key?: string
+  /** An attempt times out if it does not call `step.report` for this long, from its first call on. */
+  readonly silenceMs?: number
+  /**
+   * What follows if the process dies or stops during an attempt. `retry`, the default, runs the step
+   * again even with `maxAttempts: 1`. `fail` ends it with SETTEE_WORKFLOW_INTERRUPTED.
+   */
+  readonly ifInterrupted?: 'retry' | 'fail'
 }
 
 /** Options of {@link Flow.child}. */
@@ -71,9 +88,9 @@ export interface Flow<Uses = undefined> {
    * Runs `run` at least once, with retries, and records its result of up to 4 MiB. After the last
    * attempt, the promise rejects with a copy of the error.
    */
-  readonly step: <Result>(
+  readonly step: <Result, Progress = number>(
     name: string,
-    run: (step: WorkflowStep<Uses>) => Result,
+    run: (step: WorkflowStep<Uses, Progress>) => Result,
     options?: FlowStepOptions<Stored<Result>, Uses>,
   ) => Promise<Stored<Result>>
   /** Waits without occupying a worker. */

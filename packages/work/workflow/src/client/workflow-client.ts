@@ -287,12 +287,16 @@ async function checkInput(workflow: Workflow, input: unknown): Promise<unknown> 
 }
 
 function decodeProgress<Progress extends object>(
-  progress: Progress & { customStatus?: string },
+  progress: Progress & Pick<StatusResponse, 'customStatus' | 'progress'>,
 ): Progress {
-  const { customStatus } = progress
-  return customStatus === undefined
-    ? progress
-    : { ...progress, customStatus: decodeValue(customStatus) }
+  const { customStatus, progress: texts } = progress
+  const values =
+    texts && Object.entries(texts).map(([key, text]) => [key, decodeValue(text as string)] as const)
+  return {
+    ...progress,
+    ...(customStatus !== undefined && { customStatus: decodeValue(customStatus) }),
+    ...(values && { progress: Object.fromEntries(values) }),
+  }
 }
 
 function readEnd(outcome: FiringOutcome): Exclude<WorkflowStatus<unknown>, { status: 'running' }> {

@@ -4,7 +4,7 @@ import { MinHeap, Queue } from '@settee/kit/internal'
 import type { EntryData, Feature, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { LimitUse } from './limited-steps.ts'
-import type { Operation } from './operation.ts'
+import type { Operation, RecordedAttempt } from './operation.ts'
 import type { BranchEnding } from './scopes.ts'
 
 /** What the decider needs from the workflow's code and from the runner. */
@@ -42,6 +42,8 @@ export interface Host {
   buildReport(): Report | undefined
   /** @param key that of the step or of its compensation. */
   findLimit(operation: Operation, key: string): LimitUse | undefined
+  /** The outcome of an attempt whose process has died. */
+  describeInterruption(attempt: RecordedAttempt): EntryData
   hasCompensation(operation: Operation): boolean
   encode(value: unknown): string | undefined
 }

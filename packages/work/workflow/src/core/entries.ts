@@ -18,6 +18,8 @@ export const historyFormat = 1
 const features = {
   conditions: true,
   runs: true,
+  interruptions: true,
+  progress: true,
   scopes: true,
 }
 export type Feature = keyof typeof features
@@ -66,6 +68,9 @@ export interface Begin {
 export interface OutcomeEntry extends StepEnding {
   readonly is: 'outcome'
   readonly key: string
+  readonly value?: string | undefined
+  /** The last value that the attempt has reported, if its outcome is unknown. */
+  readonly progress?: string | undefined
 }
 
 /** An operation has ended. The value is what the schema of an event returned. */
@@ -142,7 +147,12 @@ export type EntryData = { readonly value?: string | undefined } &
     | ExternalEntry
     | ExternalRetryEntry
     /** Durable before a step or compensation is called. `code` is the hash of the release. */
-    | { readonly is: 'attempt'; readonly key: string; readonly code?: number }
+    | {
+        readonly is: 'attempt'
+        readonly key: string
+        readonly code?: number
+        readonly failsIfInterrupted?: true
+      }
     /** An operator has retried the step or compensation, which now waits for a permit of its limit. */
     | { readonly is: 'queue'; readonly key: string }
     /** The value is a note that the running attempt has stored. */

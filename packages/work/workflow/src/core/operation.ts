@@ -7,6 +7,8 @@ export interface RecordedAttempt {
   outcome: EntryOf<'outcome'> | undefined
   /** An operator has asked for the next attempt, which waits for a permit. */
   isRetryQueued?: true
+  /** The last value that it has reported. No entry has it before the outcome. */
+  progress?: string | undefined
 }
 
 export class Operation {

@@ -17,8 +17,6 @@ import type { EntryOf } from './entries.ts'
 import { LimitedSteps, type LimitedStep } from './limited-steps.ts'
 import { hasSucceeded, labelOf, type Operation, type RecordedAttempt } from './operation.ts'
 
-const lostAttemptMessage = 'the process ended while the step was running'
-
 export class Steps {
   /** Undefined until a step with a limit is ready. */
   limited: LimitedSteps | undefined
@@ -75,7 +73,7 @@ export class Steps {
     if (host.running.has(key)) return
     const kept = host.history.kept.get(key)
     if (kept !== undefined) return host.add(kept)
-    const outcome = this.#lastOutcome(key, operation.attempts)
+    const outcome = this.#lastOutcome(operation.attempts)
     if (this.#isRetryQueued(operation)) return void this.#ready.set(key, operation)
     if (outcome?.undecided !== undefined && outcome.incident === undefined)
       return this.#report(operation, outcome, false)
@@ -96,7 +94,7 @@ export class Steps {
     this.limited?.delete(key)
     this.#ready.delete(key)
     if (host.running.has(key)) return false
-    const outcome = this.#lastOutcome(key, operation.undoAttempts)
+    const outcome = this.#lastOutcome(operation.undoAttempts)
     problems.delete(key)
     if (hasSucceeded(outcome)) return true
     if (!host.hasCompensation(operation)) {
@@ -198,7 +196,8 @@ export class Steps {
     const isRetried = outcome.isHopeless !== true && (isUndo || attemptCount < maxAttempts)
     if (!isRetried || attemptCount >= attemptsBeforeIncident)
       this.#report(operation, outcome, isRetried)
-    const pauseMs = outcome.retryMs ?? Math.min(minMs * 2 ** (attemptCount - 1), maxMs)
+    const pauseMs =
+      outcome.retryMs ?? outcome.askedMs ?? Math.min(minMs * 2 ** (attemptCount - 1), maxMs)
     if (isRetried) this.#retry(operation, outcome, pauseMs)
   }
 
@@ -225,12 +224,10 @@ export class Steps {
   }
 
   /** Records the outcome of an attempt whose process has died. */
-  #lastOutcome(key: string, attempts: readonly RecordedAttempt[]): EntryOf<'outcome'> | undefined {
+  #lastOutcome(attempts: readonly RecordedAttempt[]): EntryOf<'outcome'> | undefined {
+    const { host } = this.#agenda
     const last = attempts.at(-1)
-    if (last !== undefined && last.outcome === undefined) {
-      const ending = { status: 'unknown', error: lostAttemptMessage, retryMs: 0 } as const
-      this.#agenda.host.add({ is: 'outcome', key, ...ending })
-    }
+    if (last !== undefined && last.outcome === undefined) host.add(host.describeInterruption(last))
     return last?.outcome
   }
 

@@ -5,6 +5,7 @@
  */
 import type { Report } from '@settee/durable/internal/core'
 import { readRecord, writeRecord, type FinalStatus, type OperationKind } from './entries.ts'
+import type { StoredProgress } from './progress.ts'
 
 export interface OpenOperation {
   /** Ends with `!undo` for a compensation. */
@@ -28,6 +29,8 @@ export interface Summary {
   readonly awaitedEvents: readonly string[]
   /** The value of `flow.setStatus`, for `decodeValue`. */
   readonly customStatus?: string | undefined
+  /** Of the running steps, and of those in `open`. */
+  readonly progress?: readonly StoredProgress[]
   /** The key of a pivot step that may have taken effect. */
   readonly pivot?: string | undefined
   /** A cancellation was accepted. */

@@ -1,6 +1,6 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
 import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
-import { checkOptionNames, numberOption, type Random } from '@settee/kit/internal'
+import { checkOptionNames, durationRange, numberOption, type Random } from '@settee/kit/internal'
 import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
@@ -11,7 +11,15 @@ import { attachRestart, readRunSettings } from '../run-settings.ts'
 import { encodeEvent, encodeStart } from '../values.ts'
 import type { Draft, StepCode, WaitCode } from './request.ts'
 
-const stepOptionNames = { compensate: 1, kind: 1, limit: 1, key: 1, ...attemptOptionNames }
+const stepOptionNames = {
+  compensate: 1,
+  kind: 1,
+  limit: 1,
+  key: 1,
+  silenceMs: 1,
+  ifInterrupted: 1,
+  ...attemptOptionNames,
+}
 const startOptionNames = {
   child: { id: true, timeoutMs: true },
   start: { id: true, timeoutMs: true, ifEnded: true },
@@ -44,6 +52,10 @@ export function draftStep(
     throw badOption(`step "${name}" and its compensation must be functions`)
   if (kind !== undefined && (kind !== 'pivot' || compensate !== undefined))
     throw badOption(`step "${name}" can have either compensate or kind: 'pivot'`)
+  const { silenceMs, ifInterrupted } = options
+  if (silenceMs !== undefined) numberOption('silenceMs', silenceMs, 0, durationRange, badOption)
+  if (ifInterrupted !== undefined && ifInterrupted !== 'retry' && ifInterrupted !== 'fail')
+    throw badOption(`ifInterrupted of step "${name}" must be "retry" or "fail"`)
   return {
     label: name,
     begin: {
@@ -56,6 +68,8 @@ export function draftStep(
       run,
       compensate,
       limit: readLimit(name, options),
+      silenceMs,
+      ifInterrupted,
       ...readStepOptions(options, random, badOption),
     },
   }

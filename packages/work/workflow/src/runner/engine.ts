@@ -1,6 +1,11 @@
 /** The decisions of a workflow, for the run loop: it records what has arrived, and lets the function run. */
 import { encodeProblem, type Problem } from '@settee/durable/internal/core'
-import { awaitNewCode, HistoryStore, largeLength } from '@settee/durable/internal/runner'
+import {
+  awaitNewCode,
+  emptyBatch,
+  HistoryStore,
+  largeLength,
+} from '@settee/durable/internal/runner'
 import type {
   Calls,
   CheckpointSource,
@@ -12,6 +17,7 @@ import { attachReport, endedProblem, never } from '@settee/scheduler/internal/du
 import { maxSummaryLength, type LongCheckpoint } from '@settee/scheduler/internal/long-history'
 import { writeRecord, type Entry } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
+import { listProgress } from '../core/progress.ts'
 import { findUnread, findUnusedEvents, resultOf } from '../core/reports.ts'
 import { encodeResult, encodeSummary } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
@@ -61,7 +67,10 @@ export class WorkflowEngine implements Engine, CheckpointSource {
     const { running } = this.#instance
     if (this.#claims?.hasNews === true) return true
     return (
-      this.#steps.arrivals.length > 0 || running.size === 0 || wakeAt <= this.#channel.confirmedAt
+      this.#steps.arrivals.length > 0 ||
+      this.#steps.isProgressDue ||
+      running.size === 0 ||
+      wakeAt <= this.#channel.confirmedAt
     )
   }
 
@@ -80,6 +89,7 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   async decide(): Promise<NextAction> {
     const instance = this.#instance
     const { arrivals } = this.#steps
+    if (this.#steps.isProgressDue) await this.#saveProgress()
     while (arrivals.length > 0) {
       const arrival = arrivals.shift()!
       if ((arrival.entry.value?.length ?? 0) > smallLength) await this.#recordValue(arrival)
@@ -103,12 +113,31 @@ export class WorkflowEngine implements Engine, CheckpointSource {
 
   summarize(): string | undefined {
     const summary = this.#instance.summarize()
-    return summary && encodeSummary(summary, maxSummaryLength)
+    const { history, running } = this.#instance
+    if (summary === undefined || !history.features.includes('progress'))
+      return summary && encodeSummary(summary, maxSummaryLength)
+    const progress = listProgress(history, [...running, ...summary.open.map(({ key }) => key)])
+    return encodeSummary(
+      { ...summary, progress },
+      maxSummaryLength + JSON.stringify(progress).length,
+    )
   }
 
   onSaved(): void {
     this.#instance.onSaved()
     for (const notify of this.#afterSave.splice(0)) notify()
+  }
+
+  /** Every checkpoint has the progress, so this one needs no entry. */
+  async #saveProgress(): Promise<void> {
+    const instance = this.#instance
+    this.#steps.onProgressSaving()
+    if (!instance.history.features.includes('progress')) {
+      const { refusal } = await this.#channel.readSummary()
+      if (refusal !== '') return this.#steps.refuseProgress(refusal)
+      instance.useFeature('progress')
+    }
+    await (instance.unsaved.isEmpty ? this.store.append(emptyBatch) : this.store.save())
   }
 
   #record({ entry, onSaved }: Arrival): void {

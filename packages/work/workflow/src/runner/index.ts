@@ -9,6 +9,7 @@ import { defaultLimits, type Limits } from '../core/limits.ts'
 import { WorkflowEngine } from './engine.ts'
 import { InstanceCache } from './instance-cache.ts'
 import { Instance, type InstanceOptions } from './instance.ts'
+import { restoreProgress } from './interruptions.ts'
 import { StepCalls } from './step-calls.ts'
 
 export interface RunnerOptions
@@ -50,6 +51,8 @@ export function createRunner(runnerOptions: RunnerOptions): (attempt: Attempt) =
       attempt.checkpoint = suspendUnreadable(channel, error)
       return
     }
+    if (instance.history.features.includes('progress'))
+      await restoreProgress(instance.history, channel)
     instance.release = datedRelease
     const steps = new StepCalls(options, channel, datedRelease)
     attempt.checkpoint = await runEngine(

@@ -30,6 +30,7 @@ import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
 import { combineFindings, Findings, type Finding } from './findings.ts'
 import { needsPreparation, prepareStarts } from './prepare-starts.ts'
+import { describeInterruption } from './interruptions.ts'
 import { Replay } from './replay.ts'
 import type { Identity, Request, StepCode } from './request.ts'
 import { StepKeys } from './step-keys.ts'
@@ -79,6 +80,7 @@ export class Instance implements Host {
   readonly running = new Set<string>()
   readonly unsaved = new Unsaved()
   readonly retryPolicy = retryPolicy
+  readonly describeInterruption = describeInterruption
   driver!: Driver
   release: Release | undefined
   calls: Call[] = []
@@ -234,7 +236,14 @@ export class Instance implements Host {
     const code = this.#findCode(operation, key)
     const recordsCode = !isUndo && operation.begin.hasCompensation === true
     if (this.#keys.needsEntry(key)) this.add({ is: 'headerKeys' })
-    this.add({ is: 'attempt', key, ...(recordsCode && { code: this.#options.code }) })
+    const failsIfInterrupted = !isUndo && code!.ifInterrupted === 'fail'
+    if (failsIfInterrupted) this.useFeature('interruptions')
+    this.add({
+      is: 'attempt',
+      key,
+      ...(failsIfInterrupted && { failsIfInterrupted }),
+      ...(recordsCode && { code: this.#options.code }),
+    })
     this.running.add(key)
     this.calls.push({ key, operation, code: code!, stepKey: this.#keys.keyOf(operation) })
   }

@@ -9,6 +9,8 @@ import type { Place } from './scope-runs.ts'
 export interface StepCode extends StepSettings {
   readonly name: string
   readonly limit?: LimitUse | undefined
+  readonly silenceMs: number | undefined
+  readonly ifInterrupted: 'retry' | 'fail' | undefined
   readonly run: (step: Step<unknown>) => unknown
   readonly compensate: ((step: Step<unknown>, result: unknown) => unknown) | undefined
 }

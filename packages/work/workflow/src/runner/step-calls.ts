@@ -3,6 +3,7 @@ import {
   classifyFailure,
   decideUnrecorded,
   holdBadResult,
+  unwrapRetryAfter,
   withProcessStart,
 } from '@settee/durable/internal/core'
 import type { CallResult, Release, StepEnding, UndoneStep } from '@settee/durable/internal/core'
@@ -19,11 +20,13 @@ import { Queue } from '@settee/kit/internal'
 import type { InternalWorkflow } from '../client/workflow-types.ts'
 import type { EntryData } from '../core/entries.ts'
 import { hasSucceeded } from '../core/operation.ts'
+import { discardedProgress, findProgress } from '../core/progress.ts'
 import { workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue, encodeError, encodeValue } from '../values.ts'
 import { describeThrown } from './execution.ts'
 import type { Call } from './instance.ts'
+import { describeInterruption } from './interruptions.ts'
 
 /** An entry that a step has caused. */
 export interface Arrival {
@@ -36,12 +39,17 @@ export interface Arrival {
 type Environment = StepEnvironment & { readonly workflow: InternalWorkflow }
 
 const maxNoteBytes = 4 * 2 ** 20
+const maxProgressBytes = 1024
+/** The reports of all steps of a workflow share one save in this time. */
+const progressIntervalMs = 1000
 
 const errors: StepErrors = {
-  timeout: ({ key, timeoutMs }) =>
+  timeout: ({ key, timeoutMs }, { dueMs, silentAtMs = Infinity }) =>
     workflowError(
       'SETTEE_WORKFLOW_TIMEOUT',
-      `step "${key}" exceeded its time limit of ${timeoutMs} ms`,
+      silentAtMs < dueMs
+        ? `step "${key}" has not reported within its silenceMs`
+        : `step "${key}" exceeded its time limit of ${timeoutMs} ms`,
     ),
   conflict: (message) => workflowError('SETTEE_WORKFLOW_CONFLICT', message),
 }
@@ -54,12 +62,19 @@ export class StepCalls {
   readonly #release: Release
   /** The running steps, without the compensations. */
   readonly #cancellable = new Map<RunningStep, Call>()
+  #nextSaveMs: number | undefined
+  #shutdownReason: Error | undefined
 
   constructor(environment: Environment, channel: AttemptChannel, release: Release) {
     this.running = new RunningSteps(environment, channel.attempt, errors)
     this.#environment = environment
     this.#channel = channel
     this.#release = release
+  }
+
+  get isProgressDue(): boolean {
+    const { saveAtMs } = this.running
+    return saveAtMs !== undefined && saveAtMs <= this.#channel.clock.monotonic()
   }
 
   start(call: Call): void {
@@ -78,12 +93,14 @@ export class StepCalls {
         decideUnrecorded(readUndoneStep(call, hasCommitted), this.#release),
       describeUnrecorded: () => messageCatalog.format('workflow.unrecorded', { key }),
       returnsBarrierResult: true,
+      progress: isUndo ? undefined : decodeValue(findProgress(operation)),
+      onReport: isUndo ? undefined : this.#report,
       notes: this.#notesOf(call),
       spanName: isUndo ? `compensate ${code.name}` : code.name,
       call: (step) =>
         isUndo
           ? code.compensate!(step, hasSucceeded(outcome) ? decodeValue(outcome!.value) : undefined)
-          : code.run(step),
+          : this.#run(step, call),
       onEnd: (step, result) => this.#end(step, call, result),
     })
     if (!isUndo) this.#cancellable.set(started, call)
@@ -93,6 +110,46 @@ export class StepCalls {
   abortCancelled(createReason: (operation: Call['operation']) => Error): void {
     for (const [step, { operation }] of this.#cancellable)
       if (operation.isCancelled && !step.signal.aborted) step.abort(createReason(operation))
+  }
+
+  onProgressSaving(): void {
+    this.running.saveAtMs = undefined
+    this.#nextSaveMs = this.#channel.clock.monotonic() + progressIntervalMs
+  }
+
+  /** Stops the steps that have reported with an incident, except those that must not run again. */
+  refuseProgress(reason: string): void {
+    const message = `step.report() needs 0.4.0 on every node, but ${reason}`
+    for (const [step, { operation, code }] of this.#cancellable) {
+      if (operation.attempts.at(-1)!.progress === undefined) continue
+      if (code.ifInterrupted === 'fail') step.log(message)
+      else this.running.fail(step, workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message))
+    }
+  }
+
+  /** The function may report before `running.start` has returned. */
+  #run(step: RunningStep, call: Call): unknown {
+    this.#cancellable.set(step, call)
+    return call.code.run(step)
+  }
+
+  /** A late report does not throw, because it may come from a timer or a stream's listener. */
+  readonly #report = (step: RunningStep, value: unknown): void => {
+    const call = this.#cancellable.get(step)
+    const { attempt, clock, wake } = this.#channel
+    if (call === undefined || attempt.stopReason !== undefined) return
+    const { key, operation, code } = call
+    const text = encodeProgress(key, value)
+    if (code.silenceMs !== undefined) {
+      if (step.silentAtMs === undefined) wake()
+      step.silentAtMs = clock.monotonic() + code.silenceMs
+    }
+    if (text === undefined || text === findProgress(operation)) return
+    operation.attempts.at(-1)!.progress = text
+    if (this.#shutdownReason !== undefined || this.running.saveAtMs !== undefined) return
+    attempt.handOver ??= (reason) => this.running.interrupt((this.#shutdownReason = reason))
+    this.running.saveAtMs = this.#nextSaveMs ?? clock.monotonic()
+    wake()
   }
 
   #notesOf({ key, operation }: Call): StepNotes {
@@ -136,6 +193,11 @@ export class StepCalls {
       return { is: 'outcome', key, ...ending, value }
     }
     const { error } = outcome
+    if (error !== undefined && error === this.#shutdownReason) {
+      const attempts = isUndo ? operation.undoAttempts : operation.attempts
+      const { is, progress, value, ...ending } = describeInterruption(attempts.at(-1)!)
+      return { is, key, ...step.amend(ending), progress, value }
+    }
     if (isUndo) return this.#describeFailure(step, call, error, { status: 'unknown' })
     const { workflow, stepDefaults } = this.#environment
     const policy = code.policyWith(workflow.stepDefaults, stepDefaults)
@@ -145,7 +207,7 @@ export class StepCalls {
 
   #describeFailure(
     step: RunningStep,
-    { key }: Call,
+    { key, operation }: Call,
     error: unknown,
     ending: StepEnding,
   ): EntryData {
@@ -154,13 +216,27 @@ export class StepCalls {
     // The code gets only the error of the last attempt.
     const isLast = amended.retryMs === undefined && !key.endsWith(undoSuffix)
     const stored = withProcessStart(amended, this.#release.startedAt)
-    return { is: 'outcome', key, ...stored, value: isLast ? encodeError(error) : undefined }
+    const value = isLast ? encodeError(unwrapRetryAfter(error)) : undefined
+    const reported = key === operation.key ? operation.attempts.at(-1)!.progress : undefined
+    // A loop that passes one barrier twice would take the first item's record for the next item's.
+    const mustRestart = reported !== undefined && amended.cause === 'SETTEE_TX_BAD_OPTION'
+    const progress = mustRestart ? discardedProgress : reported
+    return { is: 'outcome', key, ...stored, progress, value }
   }
 
   #push(arrival: Arrival): void {
     this.arrivals.push(arrival)
     this.#channel.wake()
   }
+}
+
+function encodeProgress(key: string, value: unknown): string | undefined {
+  const text = encodeValue(value, 'the progress of a step')
+  if (text === undefined || Buffer.byteLength(text) <= maxProgressBytes) return text
+  throw workflowError(
+    'SETTEE_WORKFLOW_TOO_LARGE',
+    `the progress of step "${key}" exceeds the limit of 1 KiB; report a position, not the data`,
+  )
 }
 
 function earlierOutcomesOf({ key, operation }: Call): StepEnding[] {
