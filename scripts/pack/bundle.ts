@@ -22,7 +22,7 @@ const merged = /^[^/]+\/dist\/(?!site\/|demo\/).*\.js$/
 
 /** What every process loads, then every application, one with a database, and one with PostgreSQL. */
 const chunks = {
-  base: ['kit/dist/internal.js', 'wire/dist/internal.js'],
+  base: ['kit/', 'wire/'],
   application: ['settee/dist/index.js'],
   database: [
     'drivers/dist/internal.js',
@@ -65,6 +65,7 @@ const targets = new Map(
     // Inside the package `settee`, whose manifest resolves `#demo`.
     chunkFolder: 'settee/chunks',
     chunks,
+    startModules: [targets.get('@settee/at/postgres')!],
     copiedPackages,
   })
   const others = files.filter(([path]) => !merged.test(path))

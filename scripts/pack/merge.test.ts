@@ -71,6 +71,22 @@ test('a chunk leaves out what an index only re-exports, but keeps its side effec
   assert.equal([...files.values()].join().match(/NEAR|FAR|EFFECT/g)!.length, 3)
 })
 
+test('a chunk of a folder has only the modules that the other chunks use', async () => {
+  const sources = {
+    'app.js': `import { near } from './kit/index.js'; export const run = () => near() + 'APP'`,
+    'kit/index.js': `export * from './near.js'\nexport * from './far.js'`,
+    'kit/near.js': `export function near() { return 'NEAR' }`,
+    'kit/far.js': `export const far = Promise.resolve('FAR')`,
+  }
+  const files = await mergeModules(new Map(Object.entries(sources)), {
+    entries: ['app.js', 'kit/index.js'],
+    chunkFolder: 'chunks',
+    chunks: { base: ['kit/'], main: ['app.js'] },
+    copiedPackages: [],
+  })
+  assert.deepEqual(files.get('chunks/base.js')!.match(/NEAR|FAR|APP/g), ['NEAR'])
+})
+
 test('a use of import.meta that merging would change is refused', () => {
   for (const code of ['import.meta.main', `import.meta.resolve('./b.js')`, 'f(import.meta)'])
     assert.throws(() => pinImportMeta('a.js', code), /a\.js uses import\.meta.*merged file/)

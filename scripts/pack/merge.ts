@@ -7,7 +7,7 @@ import { posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown, type InputOptions, type Plugin } from 'rolldown'
 import { pinImportMeta, readImports, rootMark } from './module-text.ts'
-import { trimIndexes } from './trim-indexes.ts'
+import { findUsedModules, trimIndexes } from './trim-indexes.ts'
 
 export interface MergeOptions {
   /** The modules that other code imports by their paths. */
@@ -16,9 +16,12 @@ export interface MergeOptions {
   readonly chunkFolder: string
   /**
    * The modules under each name become one file, with all that they import statically and that no
-   * earlier file has. Other modules share a file if the same entries need them.
+   * earlier file has. Other modules share a file if the same entries need them. A folder, with
+   * a final slash, stands for those of its modules that the listed modules use.
    */
   readonly chunks: Readonly<Record<string, readonly string[]>>
+  /** Modules outside those files that a start loads too, so that their imports are also trimmed. */
+  readonly startModules?: readonly string[]
   /** Third-party packages of one file each, whose used parts are merged too. */
   readonly copiedPackages: readonly string[]
 }
@@ -32,9 +35,12 @@ export interface MergeOptions {
  */
 export async function mergeModules(
   modules: ReadonlyMap<string, string>,
-  { entries, chunkFolder, chunks, copiedPackages }: MergeOptions,
+  { entries, chunkFolder, chunks, startModules = [], copiedPackages }: MergeOptions,
 ): Promise<Map<string, string>> {
-  const missing = Object.values(chunks).flatMap((paths) => paths.filter((one) => !modules.has(one)))
+  const roots = [...Object.values(chunks).flat(), ...startModules].filter(
+    (one) => !one.endsWith('/'),
+  )
+  const missing = roots.filter((path) => !modules.has(path))
   if (missing.length > 0) throw new Error(`a chunk names ${missing[0]}, which is not built`)
   const imports = new Map([...modules].map(([path, code]) => [path, readImports(path, code)]))
   const imported = new Set([...imports.values()].flatMap(({ paths }) => paths))
@@ -53,8 +59,13 @@ export async function mergeModules(
     load(path) {
       const code = modules.get(path)
       // The code of a program stays in its own file, where it may read the query of its URL.
-      const mustPin = imported.has(path) && imports.get(path)!.readsMeta
-      return mustPin ? pinImportMeta(path, code!) : code
+      if (code === undefined || !imported.has(path)) return code
+      const { readsMeta, onlyDeclares } = imports.get(path)!
+      // The bundler would take any call in a constant's value for a side effect.
+      return {
+        code: readsMeta ? pinImportMeta(path, code) : code,
+        ...(onlyDeclares && { moduleSideEffects: false }),
+      }
     },
   }
   const options: InputOptions = {
@@ -65,14 +76,15 @@ export async function mergeModules(
     experimental: { attachDebugInfo: 'none' },
     plugins: [plugin],
   }
+  const used = await findUsedModules(roots, options)
   await using build = await rolldown({
     ...options,
     input: Object.fromEntries(kept.map((path) => [path, path])),
-    plugins: [await trimIndexes(modules, Object.values(chunks).flat(), options), plugin],
+    plugins: [trimIndexes(modules, used), plugin],
   })
   const groups = Object.entries(chunks).map(([name, paths], index, { length }) => ({
     name,
-    test: (path: string) => paths.includes(path),
+    test: (path: string) => used.has(path) && paths.some((one) => path.startsWith(one)),
     priority: length - index,
   }))
   const { output } = await build.generate({

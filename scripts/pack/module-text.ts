@@ -6,13 +6,16 @@ export interface Imports {
   /** The modules that it imports by relative paths, statically or with `import()`. */
   readonly paths: readonly string[]
   readonly readsMeta: boolean
+  /** Whether it has no statement, bare import or re-export at its top level. */
+  readonly onlyDeclares: boolean
 }
 
 /** Stands for the path from a merged file to the root of the bundle, which is known only later. */
 export const rootMark = '__BUNDLE_ROOT__/'
 
 export function readImports(path: string, code: string): Imports {
-  const { staticImports, staticExports, dynamicImports, importMetas } = parseSync(path, code).module
+  const { module, program } = parseSync(path, code)
+  const { staticImports, staticExports, dynamicImports, importMetas } = module
   const requests = [
     ...staticImports,
     ...staticExports.flatMap(({ entries }) => entries),
@@ -22,7 +25,12 @@ export function readImports(path: string, code: string): Imports {
     .map(({ moduleRequest: at }) => (at === null ? '' : code.slice(at.start + 1, at.end - 1)))
     .filter((specifier) => /^\.\.?\//.test(specifier))
     .map((specifier) => posix.join(posix.dirname(path), specifier))
-  return { paths, readsMeta: importMetas.length > 0 }
+  const onlyDeclares = program.body.every((node) => {
+    if (node.type === 'ImportDeclaration') return node.specifiers.length > 0
+    if (node.type === 'ExportNamedDeclaration') return node.declaration !== null
+    return /^(Variable|Function|Class)Declaration$/.test(node.type)
+  })
+  return { paths, readsMeta: importMetas.length > 0, onlyDeclares }
 }
 
 /**

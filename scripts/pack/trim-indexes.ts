@@ -10,16 +10,14 @@ const reExport = /^export (?:\*|\{[^}]*\}) from ['"](.*)['"];?$/gm
 const passesOn = /^export [*{]/m
 
 /**
- * Returns a plugin that must come before those of `options`.
+ * Returns a plugin that must come before all others.
  * @param modules the code by path.
- * @param roots the modules whose imports are trimmed, with all that they use.
+ * @param used the modules whose imports are trimmed, from {@link findUsedModules}.
  */
-export async function trimIndexes(
+export function trimIndexes(
   modules: ReadonlyMap<string, string>,
-  roots: readonly string[],
-  options: InputOptions,
-): Promise<Plugin> {
-  const used = await findUsedModules(roots, options)
+  used: ReadonlySet<string>,
+): Plugin {
   const indexes = new Set(modules.keys().filter((path) => isIndex(modules.get(path)!)))
   const resolve = (importer: string, specifier: string): string =>
     posix.join(posix.dirname(importer), specifier)
@@ -51,7 +49,7 @@ function isIndex(code: string): boolean {
 }
 
 /** Returns the modules that have side effects, or that any export of a returned module refers to. */
-async function findUsedModules(
+export async function findUsedModules(
   roots: readonly string[],
   options: InputOptions,
 ): Promise<ReadonlySet<string>> {

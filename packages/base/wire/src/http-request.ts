@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import type { Clock } from '@settee/kit/internal'
-import { httpModuleFor } from './outgoing-http.ts'
+import { httpModuleFor } from './http-agents.ts'
 import { readBody, readBodyStart } from './read-body.ts'
 
 /** A URL, or the parts of a plain HTTP address whose path must not be normalized. */

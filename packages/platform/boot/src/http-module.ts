@@ -6,7 +6,6 @@ import { checkOptionNames, hostSetting } from '@settee/kit/internal'
 import type { Compat } from './http/compat-option.ts'
 import { badOption } from './errors.ts'
 import type { HttpServer, HttpServerOptions } from './http/http-server.ts'
-import { openStaticSite, type StaticSite } from './http/static-site.ts'
 import { defineModule, type Module } from './module.ts'
 
 /** The options of {@link http}. */
@@ -86,13 +85,20 @@ export function http(options: HttpModuleOptions): Module {
         textAt: (path) =>
           ctx.modules.find(({ instance }) => instance.texts?.[path])?.instance.texts?.[path],
         compat,
-        site: compat?.findSiteDir(ctx.settings.values, siteDir).then(openSite) ?? openSite(siteDir),
       }
+      const foundSiteDir = compat?.findSiteDir(ctx.settings.values, siteDir)
       let server: HttpServer | undefined
       return {
         async start() {
           // Most applications have no HTTP port, and do not load the server.
-          server = (await import('./http/http-server.ts')).createHttpServer(serverOptions)
+          const [{ createHttpServer }, { openStaticSite }] = await Promise.all([
+            import('./http/http-server.ts'),
+            import('./http/static-site.ts'),
+          ])
+          const openSite = (dir: string | undefined) =>
+            dir === undefined ? undefined : openStaticSite(dir)
+          const site = foundSiteDir?.then(openSite) ?? openSite(siteDir)
+          server = createHttpServer({ ...serverOptions, site })
           await server.start()
         },
         stop: async () => server?.stop(),
@@ -105,8 +111,4 @@ export function http(options: HttpModuleOptions): Module {
     },
   })
   return compat === undefined ? definition : { ...definition, compat }
-}
-
-function openSite(dir: string | undefined): StaticSite | undefined {
-  return dir === undefined ? undefined : openStaticSite(dir)
 }

@@ -4,20 +4,20 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { nodeFiles } from '@settee/journal/internal/in-memory'
+import { nodeDirs } from '@settee/journal/internal/in-memory'
 
 /** Replaces the file at `path`, and creates its folder. Only the owner can read the file. */
 export async function writeWhole(path: string, text: string): Promise<void> {
   const temporaryPath = `${path}.${randomUUID()}`
-  await nodeFiles.makeDir(dirname(dirname(path)))
+  await nodeDirs.makeDir(dirname(dirname(path)))
   // This call only sets the permissions of a new folder. Its error is ignored, because the next
   // call reports why the folder cannot be created.
   await mkdir(dirname(path), 0o700).catch(() => {})
-  await nodeFiles.makeDir(dirname(path))
+  await nodeDirs.makeDir(dirname(path))
   try {
     await writeFile(temporaryPath, text, { mode: 0o600, flush: true })
     await rename(temporaryPath, path)
-    await nodeFiles.syncDir(dirname(path))
+    await nodeDirs.syncDir(dirname(path))
   } finally {
     await rm(temporaryPath, { force: true })
   }

@@ -25,7 +25,8 @@ import {
   maxSpaceForRecord,
   type FileJournalOptions,
 } from './file-journal-options.ts'
-import { isOutOfDescriptors, isNoSpace, writeFully } from './files.ts'
+import { isOutOfDescriptors, isNoSpace } from './file-errors.ts'
+import { writeFully } from './files.ts'
 import type { AppendOptions, Journal, JournalOwner, JournalState, JournalStats } from './journal.ts'
 import { soleLeader } from './journal-group.ts'
 import { migrateInPlace } from './legacy/in-place.ts'

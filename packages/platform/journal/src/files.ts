@@ -8,9 +8,9 @@
  * (measured). On other systems, `sync` calls fdatasync.
  */
 import fs from 'node:fs'
-import { dirname, resolve } from 'node:path'
 import { lockDir } from './dir-lock.ts'
 import { countDiskCall, DiskCallCounter } from './disk-calls.ts'
+import { nodeDirs } from './durable-dirs.ts'
 
 export interface JournalFile {
   readonly sizeBytes: number
@@ -50,65 +50,9 @@ const maxTransferBytes = 2 ** 30
 /** How often the link count of a file in use is read, even if its name in /proc is unchanged. */
 const linkCountPeriodMs = 1000
 
-/** Creates a directory and its ancestors so that they survive a power loss. */
-async function makeDir(dir: string): Promise<void> {
-  const fullPath = resolve(dir)
-  await makeMissing(fullPath)
-  // Sync all ancestors, even those that already existed, because a process that was just killed may
-  // have created them without syncing.
-  for (let at = fullPath; dirname(at) !== at; at = dirname(at)) await syncAncestor(dirname(at))
-}
-
-/**
- * Avoids Node's `recursive`, which loops forever if a parent exists but nothing can be created in
- * it, as in /proc.
- */
-async function makeMissing(dir: string): Promise<void> {
-  try {
-    await makeIfMissing(dir)
-  } catch (error) {
-    const parent = dirname(dir)
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || parent === dir) throw error
-    await makeMissing(parent)
-    await makeIfMissing(dir)
-  }
-}
-
-async function makeIfMissing(dir: string): Promise<void> {
-  try {
-    await fs.promises.mkdir(dir)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  }
-}
-
-async function syncAncestor(dir: string): Promise<void> {
-  try {
-    await syncDir(dir)
-  } catch (error) {
-    // An ancestor may belong to another user and be unreadable.
-    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
-  }
-}
-
-async function syncDir(dir: string): Promise<void> {
-  // Windows cannot open a directory. No flush is needed there, because NTFS journals changes to
-  // directory entries.
-  if (process.platform === 'win32') return
-  const handle = await fs.promises.open(dir, 'r')
-  try {
-    await handle.sync()
-  } catch (error) {
-    // Some file systems cannot flush a directory: squashfs, autofs, shared folders.
-    if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
-  } finally {
-    await handle.close()
-  }
-}
-
 /** The real file system. Its calls are counted, so that a `DiskWatch` finds those that hang. */
 export const nodeFiles: JournalFiles = {
-  makeDir: (dir) => countDiskCall(dir, makeDir(dir)),
+  makeDir: (dir) => nodeDirs.makeDir(dir),
   lockDir,
   list: (dir) => countDiskCall(dir, fs.promises.readdir(dir)),
   create: (path) => countDiskCall(path, openNodeFile(path, O_RDWR | O_CREAT | O_TRUNC, false)),
@@ -116,7 +60,7 @@ export const nodeFiles: JournalFiles = {
     countDiskCall(path, openNodeFile(path, O_RDWR | (usesDsync ? O_DSYNC : 0), usesDsync)),
   rename: (from, to) => countDiskCall(to, fs.promises.rename(from, to)),
   remove: (path) => countDiskCall(path, fs.promises.rm(path, { force: true })),
-  syncDir: (dir) => countDiskCall(dir, syncDir(dir)),
+  syncDir: (dir) => nodeDirs.syncDir(dir),
 }
 
 function openNodeFile(path: string, flags: number, isDurable: boolean): Promise<JournalFile> {
@@ -266,22 +210,4 @@ export async function readFully(file: JournalFile, into: Uint8Array, at: number)
     count += readCount
   }
   return count
-}
-
-/**
- * Whether a file system error means that the disk, the quota or the file size limit is exhausted.
- */
-export function isNoSpace(error: unknown): boolean {
-  return hasCode(error, ['ENOSPC', 'EDQUOT', 'EFBIG'])
-}
-
-/** Whether an error means that this process, or the machine, has too many open files. */
-export function isOutOfDescriptors(error: unknown): boolean {
-  return hasCode(error, ['EMFILE', 'ENFILE'])
-}
-
-function hasCode(error: unknown, codes: readonly unknown[]): boolean {
-  return (
-    typeof error === 'object' && error !== null && 'code' in error && codes.includes(error.code)
-  )
 }

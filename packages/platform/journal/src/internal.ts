@@ -6,14 +6,7 @@ export { refuseUnreadable } from './unreadable.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'
 export type { FileJournalOptions } from './file-journal-options.ts'
-export {
-  isNoSpace,
-  nodeFiles,
-  readFully,
-  writeFully,
-  type JournalFile,
-  type JournalFiles,
-} from './files.ts'
+export { nodeFiles, readFully, writeFully, type JournalFile, type JournalFiles } from './files.ts'
 export { checkStreamName, type JournalGroup } from './journal-group.ts'
 export type {
   AppendOptions,
@@ -58,3 +51,4 @@ export {
   type RecordPlace,
   type RetainingJournal,
 } from './retaining-journal.ts'
+export { isNoSpace } from './file-errors.ts'

@@ -1,7 +1,7 @@
 /** The error for a journal directory that cannot be opened, with the cause and the remedy. */
 import { isSetteeError, messageOf } from '@settee/kit/internal'
 import { journalError } from './errors.ts'
-import { isNoSpace } from './files.ts'
+import { isNoSpace } from './file-errors.ts'
 
 const permissionRemedy =
   'give this user the right to read and write it, or choose another directory'

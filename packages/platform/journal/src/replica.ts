@@ -29,7 +29,7 @@ import {
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { badOption, journalError } from './errors.ts'
 import { refuseUnreadable } from './unreadable.ts'
-import { isNoSpace } from './files.ts'
+import { isNoSpace } from './file-errors.ts'
 import type {
   AppendOptions,
   ConvertLegacyLog,

@@ -3,7 +3,8 @@
  */
 import { backoffMs, type Clock, type Random, type Timer } from '@settee/kit/internal'
 import { journalError } from './errors.ts'
-import { isOutOfDescriptors, isNoSpace, type JournalFiles } from './files.ts'
+import { isOutOfDescriptors, isNoSpace } from './file-errors.ts'
+import type { JournalFiles } from './files.ts'
 import type { SegmentHeader } from './segment-header.ts'
 import { createSegment, type Segment } from './segment.ts'
 

@@ -6,7 +6,7 @@ import type { Direction } from '@settee/kit/internal'
 import type { ReportResponse, Report } from '../server/report.ts'
 import { addCounts, emptyCounts, type SecondCounts } from './figures.ts'
 import { maxNameLength } from './limit.ts'
-import { QuotaPool } from './quotas.ts'
+import { QuotaPool } from './quota-pool.ts'
 import { fullReportEveryMs } from './reporter.ts'
 
 export const retainedSeconds = 120

@@ -10,18 +10,19 @@ import type { OrchestrateOptions, StepDefaults } from '@settee/durable/internal'
 import { badOption } from '@settee/durable/internal/core'
 import { checkOptionNames, hash53 } from '@settee/kit/internal'
 import { schedule, type Handler } from '@settee/scheduler/internal'
-import { configOf, HandledRun, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
+import { configOf, linkOf, workerHolderOf } from '@settee/scheduler/internal/durable'
 import type { Flow } from '../core/graph.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
+import type { handleRun } from './handler.ts'
 import { limitListens } from './listen-link.ts'
-import type { RunnerOptions, runSaga } from './saga-engine.ts'
+import type { RunnerOptions } from './saga-engine.ts'
 
 /** Only a process that runs sagas loads the engine. */
-let loadedRunner: typeof runSaga | undefined
+let loadedRunner: typeof handleRun | undefined
 
-async function loadRunner(): Promise<typeof runSaga> {
-  return (loadedRunner = (await import('./saga-engine.ts')).runSaga)
+async function loadRunner(): Promise<typeof handleRun> {
+  return (loadedRunner = (await import('./handler.ts')).handleRun)
 }
 
 /**
@@ -81,7 +82,7 @@ export function orchestrate(
         throw badOption(`"${graph.name}" is a saga and cannot be started as a job`)
       // A module that is added to a running worker may get a saga before it has started.
       const runner = loadedRunner ?? (await loadRunner())
-      return runner(runnerOptions, HandledRun.attemptOf(run), run.payload[0])
+      return runner(runnerOptions, run, run.payload[0])
     }
   }
   const job = schedule<unknown>(
