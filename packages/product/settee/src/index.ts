@@ -122,6 +122,8 @@ export {
   defineWorkflow,
   workflowEvent,
   workflowQuery,
+  workflowRequest,
+  type WorkflowRequest,
   workflows,
   type Flow,
   type Workflow,

@@ -17,6 +17,20 @@ export const statusLabels = {
   'status.skipped': 'Skipped',
 } as const
 
+/** Events, requests and actions, by what has become of them. */
+export const signalLabels = {
+  'entry.heard.event': 'Event "{name}" consumed',
+  'entry.pending.event': 'Event "{name}" arrived and has not been consumed',
+  'entry.heard': 'Action by {name} applied: {action}',
+  'entry.refused': 'Action by {name} refused: {action}',
+  'entry.pending': 'Action by {name} is waiting for a worker: {action}',
+  'entry.refused.event': 'Event "{name}" not used',
+  'entry.pending.request': 'Request "{name}" has not reached a handler',
+  'entry.heard.request': 'Request "{name}" has reached its handler, and has no answer',
+  'entry.answered.request': 'Request "{name}" answered',
+  'entry.refused.request': 'Request "{name}" refused or failed',
+} as const
+
 /** The entries of the saga log, by their kind. */
 export const entryLabels = {
   'entry.start': 'Started',
@@ -33,10 +47,4 @@ export const entryLabels = {
   'entry.finish.compensated': 'Ended after compensation',
   'entry.finish.failed': 'Failed, with nothing to compensate',
   'entry.unreadable': 'This entry cannot be read',
-  'entry.heard.event': 'Event "{name}" consumed',
-  'entry.pending.event': 'Event "{name}" arrived and has not been consumed',
-  'entry.heard': 'Action by {name} applied: {action}',
-  'entry.refused': 'Action by {name} refused: {action}',
-  'entry.pending': 'Action by {name} is waiting for a worker: {action}',
-  'entry.refused.event': 'Event "{name}" not used',
 } as const

@@ -1,5 +1,6 @@
 /** The messages that the pages of sagas and of workflows share. */
 import { extendMessages, type Messages } from '@settee/console/internal/messages'
+import { signalLabels } from '../src/labels.ts'
 import { durableMessages } from './messages.ts'
 
 /** The shared pages also show these messages, which each kind words for itself. */
@@ -9,6 +10,7 @@ export type KindMessages = Messages<KindKey | keyof typeof durablePageMessages.e
 export const durablePageMessages = extendMessages(
   durableMessages,
   {
+    ...signalLabels,
     definitions: 'Definitions',
     definition: 'Definition',
     app: 'Application',
@@ -61,6 +63,16 @@ export const durablePageMessages = extendMessages(
     result: 'Result, as JSON',
   },
   {
+    'entry.heard.event': '已消费事件“{name}”',
+    'entry.pending.event': '事件“{name}”已到达，尚未消费',
+    'entry.heard': '已执行 {name} 的操作：{action}',
+    'entry.refused': '已拒绝 {name} 的操作：{action}',
+    'entry.pending': '{name} 的操作正在等待执行器：{action}',
+    'entry.refused.event': '未使用事件“{name}”',
+    'entry.pending.request': '请求“{name}”尚未交给处理函数',
+    'entry.heard.request': '请求“{name}”已交给处理函数，尚无应答',
+    'entry.answered.request': '请求“{name}”已应答',
+    'entry.refused.request': '请求“{name}”被拒绝或失败',
     definitions: '定义',
     definition: '定义',
     app: '应用',

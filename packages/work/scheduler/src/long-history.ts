@@ -11,6 +11,8 @@ export * from './protocol/long-history.ts'
 export { reusingPrefix, stagedRef } from './protocol/marked-text.ts'
 export { addRunHead, readRunFacts } from './protocol/runs.ts'
 export type { RunApi, RunEntry, RunFacts, RunHead } from './protocol/runs.ts'
+export { keyOfRequest, requestKeyLength } from './protocol/requests.ts'
+export type { RequestCall, RequestState } from './protocol/requests.ts'
 export { LongLink, type LongHistoryApi }
 
 /** Uses the application's connection to the scheduler. */

@@ -115,12 +115,13 @@ export type StepView = ShownBy<typeof StepView>
 /** An unread or refused event, or an action that an operator or application has requested. */
 const SignalView = v.object({
   at: number,
-  /** `heard`, `pending` or `refused`, a dot, and `event` or the name of the action. */
+  /** `heard`, `pending`, `refused` or `answered`, a dot, and `event`, `request` or an action. */
   kind: string,
   step: string,
   /** The name of the event, or who requested the action. */
   name: string,
   why: string,
+  answer: v.optional(ValueView),
   value: v.optional(ValueView),
 })
 export type SignalView = ShownBy<typeof SignalView>
@@ -292,7 +293,10 @@ export const workflowApi = defineContract('settee.Workflow', {
     summary: 'Print a whole input or result of a workflow.',
     request: v.object({
       ...ofRun,
-      source: text('input, result, error, status, step:STEP, progress:STEP or signal:INDEX.', 2000),
+      source: text(
+        'input, result, error, status, answer:INDEX, step:STEP, progress:STEP or signal:INDEX.',
+        2000,
+      ),
     }),
     response: v.object({
       /** JSON. After a leading `~`, it has tags such as `$bigint` and `$date`. Secrets are masked. */

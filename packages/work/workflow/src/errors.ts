@@ -38,6 +38,10 @@ export const workflowErrors = {
     retryable: false,
     summary: "The request is not possible in the workflow's current state. Nothing was changed.",
   },
+  SETTEE_WORKFLOW_ANSWER_GONE: {
+    retryable: false,
+    summary: 'A repeated request did not run again, and its answer is no longer stored.',
+  },
   SETTEE_WORKFLOW_NONDETERMINISTIC: {
     retryable: false,
     summary: 'In a test, a workflow used the clock, random numbers or a timer outside a step.',

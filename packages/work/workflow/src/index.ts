@@ -5,11 +5,12 @@ export type {
   WorkflowPage,
   WorkflowProgress,
   WorkflowRunOptions,
+  WorkflowRequestOptions,
   Workflows,
   WorkflowStartOptions,
   WorkflowStatus,
 } from './client/client-types.ts'
-export { defineWorkflow, workflowEvent } from './client/define.ts'
+export { defineWorkflow, workflowEvent, workflowRequest } from './client/define.ts'
 export type {
   ChildOptions,
   Flow,
@@ -23,6 +24,7 @@ export type {
   WorkflowOptions,
   WorkflowSchedule,
 } from './client/workflow-types.ts'
+export type { WorkflowRequest } from './client/request-types.ts'
 export { workflows } from './client/workflows.ts'
 export { workflowErrors, type WorkflowErrorCode } from './errors.ts'
 export { daprWorkflow } from './external/define.ts'

@@ -21,6 +21,15 @@ export const messageCatalog = defineMessageCatalog({
   'workflow.overdue': {
     text: 'it has exceeded its time limit, but the pivot "{key}" cannot be undone; help it to end, or dismiss this to lift the limit',
   },
+  'workflow.noHandler': {
+    text: 'request "{name}" has no handler; deploy code that handles it, or dismiss it',
+  },
+  'workflow.idleHandler': {
+    text: 'the handler of request "{name}" waits for something that may never come; it must await only `flow`, and no condition after the function has ended',
+  },
+  'workflow.answeredSince': {
+    text: 'a request has been answered since then, and a retry cannot take that answer back',
+  },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },
   'workflow.compensationOpen': { text: 'the compensation of step "{key}" has not ended' },

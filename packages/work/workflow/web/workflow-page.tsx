@@ -98,10 +98,11 @@ function Signals({ detail }: DetailProps): ReactNode {
   const now = useServerNow()
   return (
     <div role="status">
-      {detail.signals.map(({ at, kind, step, name, why, value }, index) => {
+      {detail.signals.map(({ at, kind, step, name, why, value, answer }, index) => {
         const [disposition, order = ''] = kind.split('.')
         const action = `${t.orElse(order, `action.${order}`)} ${stepLabel(t, step)}`.trim()
-        const key = order === 'event' ? `entry.${kind}` : `entry.${disposition}`
+        const key =
+          order === 'event' || order === 'request' ? `entry.${kind}` : `entry.${disposition}`
         return (
           <div key={`${at} ${index}`}>
             {t.orElse(kind, key, { name, action })}{' '}
@@ -109,6 +110,12 @@ function Signals({ detail }: DetailProps): ReactNode {
               {format.time(at, now)} {t.text(why)}
             </span>
             {value && <Value detail={detail} value={value} />}
+            {answer && (
+              <>
+                {' '}
+                → <Value detail={detail} value={answer} />
+              </>
+            )}
           </div>
         )
       })}

@@ -6,7 +6,7 @@ import { explainNotFound, RecordReader, RecordWriter } from '@settee/boot/intern
 import type { ArchivePage } from '@settee/boot/internal/archive'
 import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { findAnswer, type Firing } from '@settee/scheduler/internal/module'
 import { parseFullName } from '../protocol/full-name.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import type { Kind } from '../server/kind.ts'
@@ -21,6 +21,8 @@ import { callAll, defineService, listOwners, ownPartitionOf, type Identity } fro
 export interface RunFilter {
   readonly startedAt?: number | undefined
   readonly generation?: number | undefined
+  /** The key of a request that the history must have. */
+  readonly request?: string | undefined
   /** The id of the firing. */
   readonly run?: number | undefined
   readonly runNumber?: number | undefined
@@ -88,6 +90,7 @@ function isSelected({ monitor }: Instances, firing: Firing, filter: RunFilter): 
   const { id, scheduledAt, memory } = firing
   if (filter.runNumber !== undefined && filter.runNumber !== runNumberOf(monitor, firing))
     return false
+  if (filter.request !== undefined && findAnswer(firing, filter.request) === undefined) return false
   const { startedAt = scheduledAt, run = id, generation = memory!.generation } = filter
   return startedAt === scheduledAt && run === id && generation === memory!.generation
 }

@@ -7,7 +7,7 @@ import { oneLine } from '@settee/kit/internal'
 import { defaultListLimit, type Diagnosis, type VersionView, type WaitView } from '../api.ts'
 import { stepKeyOf } from '../core/step-key.ts'
 import { undoSuffix } from '../core/step-key.ts'
-import { entryLabels } from '../labels.ts'
+import { entryLabels, signalLabels } from '../labels.ts'
 import type { Kind } from '../server/kind.ts'
 
 type Noun = Kind['name']
@@ -150,12 +150,12 @@ export function describeEntry({
     step: describeStep(step),
     action: step === '' ? action : `${action} (${describeStep(step)})`,
   }
+  const labels = { ...entryLabels, ...signalLabels }
   // All operator actions share the label of their group.
-  const text = formatLabel(
-    entryLabels,
-    'entry',
-    `entry.${kind}` in entryLabels ? kind : group,
-  ).replaceAll(/\{(\w+)\}/g, (_placeholder, field: string) => values[field]!)
+  const text = formatLabel(labels, 'entry', `entry.${kind}` in labels ? kind : group).replaceAll(
+    /\{(\w+)\}/g,
+    (_placeholder, field: string) => values[field]!,
+  )
   return group === 'end' && name !== '' ? `${text}; next: ${name}` : text
 }
 

@@ -170,6 +170,9 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
   readonly outcome: LongHistoryApi['outcome'] = (job, id) =>
     this.#call(({ scheduler }) => scheduler.longHistories.outcome(job, id), true)
 
+  readonly request: LongHistoryApi['request'] = (call) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.requests.request(call), call.waits)
+
   readonly stage: LongHistoryApi['stage'] = (...args) =>
     this.#call(({ scheduler }) => scheduler.longHistories.staging.stage(...args))
 

@@ -13,6 +13,7 @@ import { stagedRef } from '../protocol/marked-text.ts'
 import { permitExchanges } from '../protocol/permits.ts'
 import type { ClaimRequest, ClaimResponse, PermitApi } from '../protocol/permits.ts'
 import { readRunHead, runFeature, type RunApi, type RunReceipt } from '../protocol/runs.ts'
+import type { RequestCall, RequestState } from '../protocol/requests.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
 import type { JobCaller } from './job-caller.ts'
 
@@ -106,6 +107,12 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
 
   awaitOffer(token: number): Promise<boolean> {
     return this.#caller.poll(permitExchanges.awaitOffer, { token }, watchWaitMs)
+  }
+
+  request(call: RequestCall): Promise<RequestState> {
+    if (!call.waits) return this.#caller.bulk(longExchanges.request, call, call.text.length)
+    this.#caller.eagerStarts?.flush()
+    return this.#caller.poll(longExchanges.request, call, watchWaitMs)
   }
 
   async stage(job: string, id: string, text: string, isTemporary = false): Promise<void> {

@@ -67,6 +67,7 @@ function addEntries(state: State, firing: LongFiring, newEntries: readonly strin
     entriesLength: entriesLength + lengthOfEntries(newEntries),
     sizeBytes: sizeBytes + sizeOfEntries(newEntries),
   })
+  state.notify('onEntries', firing, newEntries)
 }
 
 function storeProgress(state: State, firing: LongFiring, content: Content<'append'>): void {

@@ -21,6 +21,7 @@ import { takeLateReplies } from './partitions/late-replies.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { reportUnusedEvents } from './report-sources.ts'
 import { decideRun, noteRun } from './run-numbers.ts'
+import { restoreRequestIds } from './request-ids.ts'
 import { consumeText, resolveText, takeStaged } from './staging.ts'
 import type { Firing, State } from './state.ts'
 
@@ -209,6 +210,7 @@ export function reopen(state: State, content: Content<'reopen'>): number {
     ...(isLong(ended) && { inputHash: ended.memory.inputHash, replyTag: ended.memory.replyTag }),
   })
   if (isLong(ended)) ended.memory.replyTag = ''
+  else restoreRequestIds(firing)
   collectReplies(state, firing)
   for (const text of takeLateReplies(state, callName(job, key))) addSignal(state, firing, text)
   addSignalId(firing.memory, content.signalId)

@@ -204,6 +204,8 @@ export interface StateListener {
   onRun?(run: ShardRun): void
   /** A durable firing has a new signal. */
   onSignal?(firing: Firing): void
+  /** A long history has new entries. */
+  onEntries?(firing: Firing, entries: readonly string[]): void
   /** An evicted firing has a delivery. Without an id, all of the job's were cancelled. */
   onStub?(job: Job, id?: number): void
   /** The outbox has a new message to the firing with this `callName`. */

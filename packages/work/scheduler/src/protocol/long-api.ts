@@ -2,6 +2,7 @@
 import type { SignalCall } from './durable.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint, LongReceipt } from './long-history.ts'
 import type { StoredSummary } from './long-history.ts'
+import type { RequestCall, RequestState } from './requests.ts'
 import type { Call, EnqueueVerdict } from './worker-api.ts'
 
 export interface LongHistoryApi {
@@ -38,6 +39,8 @@ export interface LongHistoryApi {
    * The text stays until such a call is accepted, or until `unstage`.
    */
   stage(job: string, stageId: string, text: string): Promise<void>
+  /** Stores a request unless its key is known, and returns its state. Throws like a signal. */
+  request(call: RequestCall): Promise<RequestState>
   /** Removes a staged text. A later `stage` with this id throws SETTEE_JOB_CONFLICT. */
   unstage(job: string, stageId: string): Promise<void>
 }

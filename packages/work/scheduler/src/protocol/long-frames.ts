@@ -4,6 +4,7 @@ import { flag, oneOf, optional, struct, text, uint } from '@settee/kit/internal/
 import { callFields } from './frames.ts'
 import { historyPage, longCheckpoint, longSignals, longText } from './long-fields.ts'
 import { permitExchanges } from './permits.ts'
+import { requestStatuses } from './requests.ts'
 import { enqueueVerdicts, type Call } from './worker-api.ts'
 
 const firing = { job: text, id: text }
@@ -38,5 +39,10 @@ export const longExchanges = {
     'summary',
     struct({ token: uint }),
     optional(struct({ summary: longText, refusal: text })),
+  ),
+  request: exchange(
+    'request',
+    struct({ ...firing, key: text, text: longText, waits: flag, mayStart: flag }),
+    struct({ status: oneOf(requestStatuses), text: longText }),
   ),
 }

@@ -32,7 +32,7 @@ export interface ListenerHandlers {
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly longHistories: Pick<
     LongHistories,
-    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections' | 'runs'
+    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections' | 'runs' | 'requests'
   >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
@@ -141,6 +141,7 @@ export function createAnswerer(
     listen: ({ token, seen }) => long.attempts.listen(worker, token, seen, false),
     summary: async ({ token }) => long.attempts.readSummary(worker, token),
     outcome: (request) => long.outcome(allow(request).job, request.id),
+    request: (call) => long.requests.request(allow(call)),
     stage: (request) =>
       long.staging.stage(allow(request).job, request.id, request.text, request.isTemporary),
     claim: (request) => scheduler.permits.steps.claim(worker, request, rights),

@@ -29,6 +29,7 @@ import { checkLongText, LongAdmission, type AdmissionDependencies } from './long
 import { LongAttempts, type AttemptDependencies } from './long-attempts.ts'
 import { checkLongJob } from './long-effects.ts'
 import { LongRuns } from './long-runs.ts'
+import { LongRequests } from './long-requests.ts'
 import { LongStaging } from './long-staging.ts'
 import type { Claim } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
@@ -56,6 +57,7 @@ export class LongHistories {
   readonly staging: LongStaging
   readonly inspections: Inspections
   readonly runs: LongRuns
+  readonly requests: LongRequests
   readonly admission: LongAdmission
   readonly #scheduler: Dependencies
   /** By `callName`, which all generations share. */
@@ -67,6 +69,7 @@ export class LongHistories {
     this.admission = new LongAdmission(scheduler)
     this.staging = new LongStaging(scheduler, this.admission)
     this.runs = new LongRuns(scheduler, this)
+    this.requests = new LongRequests(scheduler, (call) => this.signal(call))
     this.attempts = new LongAttempts(scheduler, this.admission, this.staging)
   }
 
@@ -221,12 +224,14 @@ export class LongHistories {
   /** Resolves the pending `outcome` requests, if the work of this firing has ended. */
   notify(firing: Firing): void {
     if (!isLong(firing) || firing.memory.isContinued) return
-    if (!isInProgress(this.#scheduler.state, firing))
-      this.#outcomes.resolve(callName(firing.job.name, firing.key), outcomeOf(firing))
+    if (isInProgress(this.#scheduler.state, firing)) return
+    this.requests.onEnd(firing)
+    this.#outcomes.resolve(callName(firing.job.name, firing.key), outcomeOf(firing))
   }
 
   sweep(nowMs: number): void {
     this.#outcomes.sweep(nowMs)
+    this.requests.sweep(nowMs)
     this.attempts.sweep(nowMs)
     this.staging.sweep()
     this.inspections.sweep(nowMs)

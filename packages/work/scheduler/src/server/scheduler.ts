@@ -489,6 +489,7 @@ export class Scheduler {
       this.#measures.countRun(run)
     },
     onSignal: (firing) => this.longHistories.attempts.notify(firing),
+    onEntries: (firing, entries) => this.longHistories.requests.onEntries(firing, entries),
     onStub: (job, id) => this.eviction.noteStub(job, id),
   }
 

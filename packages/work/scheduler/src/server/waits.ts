@@ -8,6 +8,10 @@ interface Wait<Value> extends PromiseWithResolvers<Value | undefined> {
 export class Waits<Key, Value = never> {
   readonly #waits = new Map<Key, Wait<Value>>()
 
+  get isEmpty(): boolean {
+    return this.#waits.size === 0
+  }
+
   /** Resolves with the value of {@link resolve}, or with undefined after the wait. */
   wait(key: Key, nowMs: number): Promise<Value | undefined> {
     if (!this.#waits.has(key))

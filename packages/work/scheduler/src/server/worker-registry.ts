@@ -47,6 +47,7 @@ interface Dependencies extends Omit<SchedulerCore, 'limits' | 'now' | 'isWarming
   readonly longHistories: {
     readonly attempts: Pick<LongAttempts, 'loadCarried' | 'conclude'>
     readonly inspections: Pick<Inspections, 'onTicket' | 'sweep'>
+    readonly requests: { hasCallers(firing: Firing): boolean }
     isWatched(firing: Firing): boolean
   }
 }
@@ -302,6 +303,7 @@ export class WorkerRegistry {
     if (outcomes.length > maxLingeringOutcomes) return false
     return !outcomes.some(({ token, checkpoint }) => {
       const firing = runs?.get(token)?.firing
+      if (firing !== undefined && longHistories.requests.hasCallers(firing)) return true
       if (firing === undefined || checkpoint?.wakeAt !== 0) return false
       return isLong(firing) ? longHistories.isWatched(firing) : durables.isWatched(firing)
     })

@@ -7,6 +7,7 @@ import type { Attempts, SignalView, StepView } from '../api.ts'
 import { viewOfOperation } from '../core/operation-views.ts'
 import type { AttemptView, OperationView } from '../core/operation-views.ts'
 import type { Recording } from './recording.ts'
+import { requestViewsOf } from './request-views.ts'
 import { findRetryRefusals } from './retry-rules.ts'
 import { valueViewOf } from './stored-values.ts'
 
@@ -77,6 +78,7 @@ export function signalViewsOf(firing: Firing, recording: Recording): SignalView[
   const views: SignalView[] = []
   for (let i = recording.signals.length - 1; i >= 0 && views.length < maxSignals; i--) {
     const { at, event, order, key = '', by = '' } = recording.signals[i]!
+    if (recording.signals[i]!.request !== undefined) continue
     const isConsumed = order === undefined && processed.has(i) && !refusals.has(i)
     if ((event ?? order) === undefined || isConsumed) continue
     const disposition = refusals.has(i) ? 'refused' : processed.has(i) ? 'heard' : 'pending'
@@ -89,5 +91,7 @@ export function signalViewsOf(firing: Firing, recording: Recording): SignalView[
       value: order === 'cancel' ? undefined : valueViewOf(firing, recording, `signal:${i}`),
     })
   }
-  return views.toReversed()
+  return [...views.toReversed(), ...requestViewsOf(firing, recording)].sort(
+    (one, other) => one.at - other.at,
+  )
 }

@@ -31,6 +31,7 @@ export function findValue(
   if (source.startsWith('step:')) return findStepValue(recording, name)
   if (source.startsWith('signal:')) return findSignalValue(recording, Number(name))
   if (source.startsWith('progress:')) return findStepProgress(recording, name, summary)
+  if (source.startsWith('answer:')) return findAnswerValue(recording, Number(name))
   if (source === 'status') return fromText(readSummary(summary)?.customStatus)
   if (source === 'input' && payload !== '' && payload !== '[]' && !isErased(firing))
     return { length: payload.length, decode: () => (decodeValue(payload) as unknown[])[0] }
@@ -62,6 +63,12 @@ function findStepProgress(
 function findSignalValue(recording: Recording, index: number): StoredValue | undefined {
   const { value, length = 0 } = recording.signals[index] ?? {}
   return value === undefined ? undefined : { length, decode: () => value }
+}
+
+function findAnswerValue({ history }: Recording, index: number): StoredValue | undefined {
+  const { status, value } = history.requests?.answers.get(index) ?? {}
+  if (status !== 'succeeded' || value === undefined) return undefined
+  return { length: value.length, decode: () => (decodeValue(value) as unknown[])[0] }
 }
 
 function fromText(text: string | undefined): StoredValue | undefined {

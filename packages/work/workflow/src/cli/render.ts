@@ -55,7 +55,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
   const { parent, generation, pivot, traceId, endedAt } = detail
   const signals = detail.signals.map(
     (one) =>
-      `  ${formatInstant(one.at)}  ${oneLine(`${describeEntry(one)}${one.why && `: ${one.why}`}`)}`,
+      `  ${formatInstant(one.at)}  ${oneLine(`${describeEntry(one)}${one.why && `: ${one.why}`}${one.answer ? `: ${describeValue(one.answer)}` : ''}`)}`,
   )
   return paragraphs(
     renderWorkflows([detail]),

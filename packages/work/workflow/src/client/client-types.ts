@@ -4,6 +4,7 @@ import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
 import type { Stored } from '@settee/kit/internal'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
+import type { WorkflowRequest } from './request-types.ts'
 import type { Workflow } from './workflow-types.ts'
 
 /**
@@ -49,6 +50,20 @@ export interface Workflows {
         ? { readonly input?: NoInfer<Input> }
         : { readonly input: NoInfer<Input> }),
   ) => Promise<{ readonly hasStarted: boolean; readonly run?: number }>
+  /**
+   * Sends a request, and waits without a time limit for the answer of its handler. It is refused
+   * inside `tx.run`.
+   * @throws a copy of the handler's error; the errors of `signal` if no handler has run;
+   *   SETTEE_WORKFLOW_FAILED if the workflow has ended without an answer; SETTEE_WORKFLOW_ANSWER_GONE.
+   */
+  readonly request: <Input, Value, Answer>(
+    workflow: Workflow<Input>,
+    id: string,
+    request: WorkflowRequest<Value, Answer>,
+    ...rest: undefined extends Value
+      ? [value?: NoInfer<Value>, options?: WorkflowRequestOptions<NoInfer<Input>>]
+      : [value: NoInfer<Value>, options?: WorkflowRequestOptions<NoInfer<Input>>]
+  ) => Promise<Stored<Answer>>
   /**
    * Asks the workflow to clean up and to compensate its steps. The call can be repeated. `pending`
    * means that the request is stored, but no worker has decided on it yet. `reason` can have up to
@@ -126,6 +141,17 @@ export interface WorkflowStartOptions extends EnqueueOptions, WorkflowRunOptions
 export interface StartedWorkflow extends Enqueued {
   /** With `ifEnded`: the run that the call has started or found, from 1. */
   readonly run?: number
+}
+
+/** Options of {@link Workflows.request}. */
+export interface WorkflowRequestOptions<Input = void> {
+  /** A request with the same name and id gets the first answer, and runs no handler. */
+  readonly requestId?: string | undefined
+  /** Starts the workflow if its id is new. The start and the request are stored together. */
+  readonly orStart?: WorkflowRunOptions &
+    (undefined extends Input ? { readonly input?: Input } : { readonly input: Input })
+  /** Aborts the wait, not the request. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** Where a running workflow is. */

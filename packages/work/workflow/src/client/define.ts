@@ -1,10 +1,11 @@
-/** `defineWorkflow` and `workflowEvent`. */
+/** Defines workflows, and the messages that they take. */
 import { isFromContext } from '@settee/boot/internal'
 import { checkStepDefaults, findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, type Stored } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import type { Flow } from './flow-types.ts'
 import { orchestrateWorkflow } from './orchestrate.ts'
+import type { WorkflowRequest } from './request-types.ts'
 import type { InternalWorkflow, Workflow, WorkflowOptions } from './workflow-types.ts'
 
 /**
@@ -33,14 +34,11 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
   const { using: factory, schema, stepDefaults } = options
   checkStepDefaults(stepDefaults, badOption)
   const version = String(options.version ?? 1)
-  const problem = findDefinitionProblem('a workflow', name, version)
-  if (problem !== undefined) throw badOption(problem)
+  checkDefinition('a workflow', name, schema, version)
   if (typeof run !== 'function')
     throw badOption(`write defineWorkflow('${name}', async (flow, input) => { … })`)
   if (factory !== undefined && !isFromContext(factory))
     throw badOption('using must be the result of fromContext()')
-  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-    throw badOption('schema must be a Standard Schema, such as one of Valibot or Zod')
   const workflow: InternalWorkflow<Input, Result> = {
     name,
     version,
@@ -58,3 +56,28 @@ export function defineWorkflow<Input = void, Result = void, Uses = undefined>(
  * `workflowEvent<{ by: string }>('approved')`. It is the same function as `sagaEvent`.
  */
 export const workflowEvent: typeof sagaEvent = sagaEvent
+
+/**
+ * Defines a request that a workflow answers with `flow.handle`, and the types of its value and its
+ * answer: `workflowRequest<Item, Cart>('add-item')`. A `schema` validates the value.
+ */
+export function workflowRequest<Value = void, Answer = void>(
+  name: string,
+  options: Pick<WorkflowRequest<Value>, 'schema'> = {},
+): WorkflowRequest<Value, Answer> {
+  checkOptionNames('workflowRequest()', options, { schema: true }, badOption)
+  checkDefinition('a request', name, options.schema)
+  return { kind: 'request', name, ...options }
+}
+
+function checkDefinition(
+  subject: string,
+  name: string,
+  schema: WorkflowOptions['schema'],
+  version?: string,
+): void {
+  const problem = findDefinitionProblem(subject, name, version)
+  if (problem !== undefined) throw badOption(problem)
+  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+    throw badOption('schema must be a Standard Schema, such as one of Valibot or Zod')
+}

@@ -3,6 +3,7 @@ import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
 import type { LogFields, Stored } from '@settee/kit/internal'
 import type { WorkflowQuery } from '../queries/define.ts'
 import type { Limit } from '@settee/scheduler/internal/long-history'
+import type { WorkflowRequest } from './request-types.ts'
 import type { Workflow } from './workflow-types.ts'
 
 /** One attempt of a workflow's step. */
@@ -142,6 +143,16 @@ export interface Flow<Uses = undefined> {
     branches: Branches,
   ) => Promise<Winner<Branches>>
   /**
+   * Answers a request from now on. Handlers run one at a time, in the order of arrival; one with
+   * `isConcurrent` neither waits for others nor holds them up. A handler follows the rule of the
+   * workflow's function: it can use `flow`, and throw `refuse(…)`.
+   */
+  readonly handle: <Value, Answer>(
+    request: WorkflowRequest<Value, Answer>,
+    handler: (value: Value) => NoInfer<Answer> | Promise<NoInfer<Answer>>,
+    options?: { readonly isConcurrent?: boolean },
+  ) => void
+  /**
    * Starts a child workflow exactly once, and resolves with its result. The child is cancelled if
    * this workflow is cancelled, or ends before it.
    * @throws SETTEE_WORKFLOW_FAILED, or SETTEE_WORKFLOW_CONFLICT if the id is taken.
@@ -183,7 +194,8 @@ export interface Flow<Uses = undefined> {
    * cancellation carry over. The steps so far are never compensated. `version` moves the workflow
    * to another version. `isParsed` says whether `input` is an output of the schema, so that the
    * schema must not convert it again; Settee asks for it if it cannot tell.
-   * Write `return flow.continueAsNew(input)`.
+   * Write `return flow.continueAsNew(input)`. If handlers of requests can change the input, pass a
+   * function that returns it, which is called when the running handlers have ended.
    */
   readonly continueAsNew: (
     input?: unknown,

@@ -32,12 +32,15 @@ import type {
   WorkflowListOptions,
   WorkflowPage,
   WorkflowProgress,
+  WorkflowRequestOptions,
   WorkflowRunOptions,
   Workflows,
   WorkflowStartOptions,
   WorkflowStatus,
 } from './client-types.ts'
 import { RunStart } from './run-start.ts'
+import { RequestClient, type RequestTarget } from './request-client.ts'
+import type { WorkflowRequest } from './request-types.ts'
 import { StagedValues, type StagedValue } from './staged-values.ts'
 import { readStartOptions, runOptionNames } from './start-options.ts'
 import type { InternalWorkflow, Workflow } from './workflow-types.ts'
@@ -75,12 +78,14 @@ export class WorkflowClient {
   readonly #queries: QueryClient
   readonly #stagedValues: StagedValues
   readonly #client: DurableClient
+  readonly #requests: RequestClient
   readonly #starts = new Map<string, true>()
 
   constructor(ctx: AppContext) {
     this.#queries = new QueryClient(ctx)
     this.#link = longHistoryOf(ctx)
     this.#jobs = jobClientOf(ctx)
+    this.#requests = new RequestClient(ctx, workflowKind)
     const { shorten, release } = (this.#stagedValues = new StagedValues(
       this.#link,
       this.#jobs.signals,
@@ -132,6 +137,20 @@ export class WorkflowClient {
     if (currentContext().xid !== undefined)
       await this.signal(workflow, id, event, value, { signalId })
     return { hasStarted: !isDuplicate, ...(run !== undefined && { run }) }
+  }
+
+  async request(
+    workflow: Workflow,
+    id: string,
+    request: WorkflowRequest<unknown, unknown>,
+    value: unknown,
+    options: WorkflowRequestOptions<unknown> = {},
+  ): Promise<unknown> {
+    const start: RequestTarget['start'] = (signal) => {
+      const { input, ...runOptions } = options.orStart!
+      return this.#start(workflow, input, { ...runOptions, id }, { mayExist: true, signal })
+    }
+    return this.#requests.request({ ...definitionOf(workflow), id, start }, request, value, options)
   }
 
   async cancel(

@@ -39,6 +39,7 @@ export function workflows(ctx: AppContext): Workflows {
       start: bind('start', 'a start of'),
       signal: bind('signal', 'a signal to'),
       signalWithStart: bind('signalWithStart', 'a signal to'),
+      request: bind('request'),
       cancel: bind('cancel', 'a cancellation of'),
       result: bind('result'),
       status: bind('status'),

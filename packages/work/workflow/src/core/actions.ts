@@ -88,6 +88,7 @@ export class Actions {
   #dismiss(index: number): string | undefined {
     const { host } = this.#agenda
     const { invalid } = this.#mailbox
+    if (invalid.size === 0 && this.#agenda.requests?.dismiss() === true) return undefined
     if (invalid.size === 0 && host.history.isOverdue) host.add({ is: 'overdue', isLifted: true })
     else if (invalid.size === 0) {
       const dismissed = host.listUnread().map(({ key }) => key)

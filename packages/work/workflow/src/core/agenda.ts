@@ -44,8 +44,20 @@ export interface Host {
   findLimit(operation: Operation, key: string): LimitUse | undefined
   /** The outcome of an attempt whose process has died. */
   describeInterruption(attempt: RecordedAttempt): EntryData
+  createRequestPort(): RequestPort
   hasCompensation(operation: Operation): boolean
   encode(value: unknown): string | undefined
+}
+
+/** Takes the requests among the signals. Only a workflow that has had one needs it. */
+export interface RequestPort {
+  add(index: number): void
+  /** Delivers or refuses at most one request. Returns false if there was nothing to do. */
+  decide(): boolean | Promise<void>
+  /** Refuses the requests that have no handler. Returns false if there are none. */
+  dismiss(): boolean
+  /** Returns the problem to report from `at` on, if a request makes no progress until then. */
+  findStall(): { readonly at: number; readonly problem: Problem } | undefined
 }
 
 const maxInspectedProblems = 100
@@ -62,6 +74,7 @@ export class Agenda {
   firedUntil = 0
   /** After a retry: the only operation that may end next. */
   nextToEnd: Operation | undefined
+  requests: RequestPort | undefined
 
   constructor(host: Host) {
     this.host = host

@@ -9,7 +9,7 @@
 import type { Problem } from '@settee/durable/internal/core'
 import { messageCatalog } from '../message-catalog.ts'
 import { Actions } from './actions.ts'
-import { Agenda, type Host } from './agenda.ts'
+import { Agenda, type Host, type RequestPort } from './agenda.ts'
 import { findDeadline, passDeadline } from './deadline.ts'
 import type { Entry, FinalStatus } from './entries.ts'
 import type { ExpectedEnd } from './kept-outcomes.ts'
@@ -44,6 +44,7 @@ export class Decider {
     this.#actions = new Actions(this.#agenda, this.steps, this.mailbox)
     this.#nextSignal = host.history.firstUnprocessed
     this.#pivotCount = host.history.pivots.size
+    this.#agenda.requests = host.history.requests && host.createRequestPort()
     for (const operation of host.history.open) this.#adopt(operation)
   }
 
@@ -53,6 +54,10 @@ export class Decider {
     const { key } = blockingChild
     const message = messageCatalog.format('workflow.childPivot', { key })
     return { key: close!.key ?? key, kind: 'step', sentence: message }
+  }
+
+  get stalledRequest(): ReturnType<RequestPort['findStall']> {
+    return this.#agenda.requests?.findStall()
   }
 
   /** When to decide again, unless a step ends or a signal arrives earlier. */
@@ -97,7 +102,7 @@ export class Decider {
    * there was nothing to decide. For a match, the caller validates the event and ends the wait.
    * @param confirmedAt all signals that were sent before this time are known.
    */
-  decide(confirmedAt: number): boolean | Match {
+  decide(confirmedAt: number): boolean | Match | Promise<void> {
     // These follow from the code's last turn, so they precede any further outcome.
     if (this.scopes?.decide() === true || this.#endCondition()) return true
     if (this.#host.history.expectedEnds !== undefined && this.#repeatEnd()) return true
@@ -109,6 +114,8 @@ export class Decider {
     const match =
       this.#host.isBlocked || this.#agenda.nextToEnd ? undefined : this.mailbox.findMatch()
     if (match !== undefined) return match
+    const delivery = this.#agenda.nextToEnd === undefined && this.#agenda.requests?.decide()
+    if (delivery) return delivery
     if (this.#beginCompensation()) return true
     this.#dropStaleTimers()
     const signalAt = this.#host.signals[this.#nextSignal]?.at
@@ -195,6 +202,9 @@ export class Decider {
       this.#replies.set(effectKey, index)
       const operation = history.operations.get(effectKey.replace(/~\d+$/, ''))
       if (operation !== undefined) this.#agenda.changed.push(operation)
+    } else if (signal.request !== undefined) {
+      this.#agenda.requests ??= this.#host.createRequestPort()
+      this.#agenda.requests.add(index)
     } else if (signal.event !== undefined) this.mailbox.addEvent(signal.event, index)
     else if (signal.order !== undefined) this.#actions.apply(signal, index)
     else this.#host.add({ is: 'processed', signal: index, refusal: 'the signal cannot be read' })

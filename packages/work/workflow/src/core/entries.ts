@@ -11,6 +11,7 @@ import { refuseNewerMarker, refuseNewerVersion, refuseUnknownKind } from '@sette
 import type { RunEntry } from '@settee/scheduler/internal/long-history'
 import { externalEntryKind, type externalMark } from '../external/format.ts'
 import type { ExternalEntry, ExternalRetryEntry } from '../external/format.ts'
+import type { AnswerEntry, RequestEntry } from './request-entries.ts'
 
 export const historyFormat = 1
 
@@ -161,6 +162,8 @@ export type EntryData = { readonly value?: string | undefined } &
     | End
     | { readonly is: 'patch'; readonly name: string }
     | Cancel
+    | RequestEntry
+    | AnswerEntry
     /** These branches of the scope `key` have lost or timed out. */
     | { readonly is: 'abort'; readonly key: string; readonly branches: readonly string[] }
     /** The scope `key` begins to compensate its branches, except for the winner. */
@@ -196,6 +199,8 @@ export interface Signal {
   /** The length of the stored text. */
   readonly length: number
   readonly event?: string
+  /** The key of a request. */
+  readonly request?: string
   /** The event raises no incident if it stays unread. */
   readonly mayBeUnused?: boolean
   /**
@@ -236,6 +241,8 @@ type LaterKind =
   | 'overdue'
   | 'nextRun'
   | 'queue'
+  | 'request'
+  | 'answer'
 
 // prettier-ignore
 export const entryKinds: Record<Exclude<Entry['is'], ExternalEntry['is'] | LaterKind>, true> = {
@@ -248,6 +255,8 @@ const readableKinds = {
   [externalEntryKind]: true,
   abort: true,
   undo: true,
+  request: true,
+  answer: true,
   daprRetry: true,
   headerKeys: true,
   feature: true,

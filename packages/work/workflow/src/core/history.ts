@@ -4,10 +4,11 @@ import { externalEntryKind, externalMark } from '../external/format.ts'
 import { readEntry, type Entry, type EntryData, type EntryOf, type Feature } from './entries.ts'
 import { ExpectedEnds, findKeptOutcome, findTurningPoint, isRepeated } from './kept-outcomes.ts'
 import { isPassive, Operation } from './operation.ts'
+import { RequestLog } from './request-entries.ts'
 import { ScopeTree } from './scope-tree.ts'
 
 export type ScriptEntry = EntryOf<
-  'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'abort' | 'close'
+  'start' | 'begin' | 'patch' | 'end' | 'cancel' | 'abort' | 'request' | 'close'
 >
 
 const noFeatures: readonly Feature[] = []
@@ -33,6 +34,7 @@ export class History {
   readonly dismissed = new Set<string>()
   features: readonly Feature[] = noFeatures
   scopes: ScopeTree | undefined
+  requests: RequestLog | undefined
   expectedEnds: ExpectedEnds | undefined
   cancellation: EntryOf<'cancel'> | undefined
   close: EntryOf<'close'> | undefined
@@ -104,6 +106,9 @@ export class History {
       case 'start':
       case 'patch':
         return this.#addToScript(entry)
+      case 'request':
+      case 'answer':
+        return this.#addToRequests(entry)
       case 'begin':
         return this.#begin(entry)
       case 'attempt':
@@ -180,9 +185,20 @@ export class History {
     this.newestRefusal = { signal, message: refusal.slice(0, 300) }
   }
 
+  #addToRequests(entry: EntryOf<'request' | 'answer'>): void {
+    this.requests ??= new RequestLog()
+    if (entry.is === 'request') this.#addToScript(entry)
+    else this.requests.add(entry, this.script.length)
+  }
+
   #addToScript(entry: ScriptEntry): void {
     if (this.close !== undefined) return
-    if (entry.is === 'end' || entry.is === 'cancel' || entry.is === 'abort')
+    if (
+      entry.is === 'end' ||
+      entry.is === 'cancel' ||
+      entry.is === 'abort' ||
+      entry.is === 'request'
+    )
       this.#turn = this.script.length
     this.script.push(entry)
   }
@@ -267,7 +283,8 @@ export class History {
     const failed = this.operations.get(failedKey ?? '')
     if (failedKey === undefined) this.kept.clear()
     this.#expectAgain(position, failedKey === undefined ? 0 : findTurningPoint(this.script, failed))
-    this.script.length = position
+    for (const entry of this.script.splice(position))
+      if (entry.is === 'request') this.processed.delete(entry.signal)
     this.cancellation = this.script.find((entry) => entry.is === 'cancel')
     this.close = undefined
     this.finish = undefined

@@ -16,7 +16,7 @@ export function findRetryPoints(history: History): Map<string, string> {
         operation.position <= believedUntil
           ? messageCatalog.format('workflow.earlierUndone', { key: undone!.key })
           : ''
-      points.set(operation.key, generalRefusal ?? refusal)
+      points.set(operation.key, generalRefusal ?? findAnswerRefusal(history, operation) ?? refusal)
     }
     const isChildUndone = operation.isChildCancelled && operation.end?.hasPivot !== true
     if (operation.undoAttempts.length === 0 && !isChildUndone) continue
@@ -39,6 +39,11 @@ function findEndOfBelief({ scopes }: History, operation: Operation): number {
 function isRepeatable(history: History, { begin, end, outcome }: Operation): boolean {
   if (begin.kind === 'step') return (end ?? outcome) !== undefined
   return end?.hasPivot === true ? history.blockingChild !== undefined : end?.status === 'failed'
+}
+
+function findAnswerRefusal({ requests }: History, { position }: Operation): string | undefined {
+  const isAnswered = position < (requests?.answeredUntil ?? 0)
+  return isAnswered ? messageCatalog.format('workflow.answeredSince') : undefined
 }
 
 function findGeneralRefusal(history: History): string | undefined {

@@ -16,7 +16,7 @@ import type { Steps } from './steps.ts'
 export interface BranchEnding {
   readonly name: string
   readonly hasFailed: boolean
-  /** An abort has stopped or refused one of its operations. */
+  /** An abort has stopped or refused one of its operations, or it is a handler that has failed. */
   readonly isInterrupted: boolean
 }
 
@@ -77,10 +77,9 @@ export class Scopes {
     const isStopped = isCancelled || host.history.close !== undefined
     if (!isStopped) {
       if (endings.length === 0 && !this.#isDue(scope)) return
+      const leader = endings[0]?.isInterrupted === false ? endings[0].name : undefined
       const losers = branches
-        .filter(
-          ({ name, abortPosition }) => name !== endings[0]?.name && abortPosition === undefined,
-        )
+        .filter(({ name, abortPosition }) => name !== leader && abortPosition === undefined)
         .filter((one) => !this.#hasPivot(one))
       if (losers.length > 0)
         return host.add({ is: 'abort', key, branches: losers.map((one) => one.name) })

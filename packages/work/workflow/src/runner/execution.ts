@@ -13,7 +13,7 @@ import {
   isSetteeError,
   type RequestContext,
 } from '@settee/kit/internal'
-import type { EntryOf } from '../core/entries.ts'
+import type { EntryOf, Signal } from '../core/entries.ts'
 import type { Limits } from '../core/limits.ts'
 import { isPassive } from '../core/operation.ts'
 import { badOption, workflowError } from '../errors.ts'
@@ -21,6 +21,7 @@ import { Conditions } from './conditions.ts'
 import type { QueryHandlers } from '../queries/handlers.ts'
 import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
+import { RequestHandlers } from './request-handlers.ts'
 import type { Draft, Request, StepCode } from './request.ts'
 import {
   currentPlace,
@@ -76,6 +77,7 @@ export class Execution {
   requests: Request[] = []
   newPatches: string[] = []
   ending: FunctionEnding | undefined
+  handlers: RequestHandlers | undefined
   cancellation: EntryOf<'cancel'> | undefined
   /** Whether the history already has this turn. */
   isReplaying = false
@@ -101,6 +103,8 @@ export class Execution {
   readonly #rejections: RejectionTracker
   readonly #warn: (error: unknown) => void
   #conditions: Conditions | undefined
+  /** The function has ended, but handlers of requests may still be running. */
+  #heldEnding: { readonly build: () => FunctionEnding; readonly isUrgent: boolean } | undefined
   #operationCount = 0
   #isInTurn = false
   #limitError: Error | undefined
@@ -128,7 +132,14 @@ export class Execution {
 
   get isHalfFull(): boolean {
     const { maxOperations, maxLength } = this.#limits
-    return 2 * this.#operationCount >= maxOperations || 2 * this.receivedLength >= maxLength
+    // A running handler may still change the next input, so a moment without one is preferred.
+    const share = this.handlers?.isBusy === true ? 0.75 : 0.5
+    return this.#operationCount >= share * maxOperations || this.receivedLength >= share * maxLength
+  }
+
+  /** The margin is for the operations of the last request that is accepted. */
+  get isFull(): boolean {
+    return this.#operationCount >= 0.99 * this.#limits.maxOperations
   }
 
   /** Calls `begin`, and waits until the code has nothing left to do. */
@@ -145,10 +156,12 @@ export class Execution {
       this.#isInTurn = false
       endTracking()
     }
+    if (this.handlers !== undefined) this.#releaseEnding(this.handlers)
     this.#judgeRejections()
     if (this.#conditions !== undefined) this.#checkConditions(this.#conditions)
     if (this.#refusalRounds > refusalRounds) this.#refusingTurns++
-    if (this.ending === undefined && !this.#isWaiting()) this.#endAsBug(foreignAwaitMessage)
+    if (this.ending === undefined && !this.#isWaiting() && this.handlers?.isListening !== true)
+      this.#endAsBug(foreignAwaitMessage)
   }
 
   /** The function keeps the trace and the baggage, but no transaction and no unit of work. */
@@ -167,14 +180,37 @@ export class Execution {
   }
 
   cleanUp<Result>(run: () => Result): Result {
-    const place = currentPlace()
+    const place = currentPlace() ?? this.handlers?.enterScope()
     const shielded = place && (() => runAt({ ...place, isShielded: true }, run))
     return this.#inScope(currentContext(), true, shielded ?? run)
   }
 
   end(ending: FunctionEnding): void {
-    if (this.#isInTurn) this.ending ??= ending
-    else this.#endAsBug(foreignAwaitMessage)
+    if (!this.#isInTurn) return this.#endAsBug(foreignAwaitMessage)
+    if (this.handlers === undefined || ending.how === 'bug') this.ending ??= ending
+    else this.endAfterHandlers(() => ending, ending.how === 'failed')
+  }
+
+  /** @param isFailure a handler may be waiting for the function, so a failure waits only for this turn. */
+  endAfterHandlers(build: () => FunctionEnding, isFailure = false): void {
+    if (this.handlers === undefined) return this.end(build())
+    this.handlers.close()
+    this.#heldEnding ??= { build, isUrgent: isFailure && this.cancellation === undefined }
+  }
+
+  handle(...registration: Parameters<RequestHandlers['register']>): void {
+    if (this.admit('handle'))
+      (this.handlers ??= new RequestHandlers(this)).register(...registration)
+  }
+
+  /** Returns false if the code cannot take the request. */
+  deliverRequest(entry: EntryOf<'request'>, signal: Signal): boolean {
+    this.#operationCount++
+    return this.ending === undefined && this.handlers?.deliver(entry, signal) === true
+  }
+
+  isExpected(error: unknown): boolean {
+    return this.#judgeError(error).how === 'failed'
   }
 
   /**
@@ -194,7 +230,7 @@ export class Execution {
 
   request(draft: Draft): Promise<unknown> {
     const isCleanUp = (currentContext() as ScopedContext)[scopeKey]?.isCleanUp === true
-    const place = this.scopes && currentPlace()
+    const place = (this.scopes && currentPlace()) ?? this.handlers?.enterScope()
     const aborted = findAborted(place, draft.begin)
     if (aborted !== undefined) return this.#refuseAborted(aborted, draft)
     const refusal = this.#findRefusal(draft, isCleanUp)
@@ -207,6 +243,7 @@ export class Execution {
     this.#operationCount++
     this.open.set(key, request)
     this.requests.push(request)
+    this.handlers?.onBegin(key, draft)
     if (draft.step?.compensate !== undefined) this.compensable.set(key, draft.step)
     if (draft.condition) (this.#conditions ??= new Conditions()).add(key, draft.condition)
     if (draft.scope)
@@ -282,6 +319,18 @@ export class Execution {
       const message = 'a promise that the function does not await was rejected'
       this.ending = { how: 'bug', error: new Error(message, { cause }) }
     }
+  }
+
+  #releaseEnding(handlers: RequestHandlers): void {
+    const held = this.#heldEnding
+    try {
+      if (held !== undefined && (held.isUrgent || !handlers.isBusy)) this.ending ??= held.build()
+    } catch (error) {
+      this.ending = { how: 'bug', error }
+    }
+    // A function that waits only for its handlers has no operation that could reject.
+    if (this.cancellation !== undefined && !this.#isWaiting())
+      this.ending ??= { how: 'failed', error: cancelledError(this.cancellation) }
   }
 
   /** Code that exceeds a limit has a mistake, which must undo nothing. */
@@ -380,6 +429,8 @@ export class Execution {
   }
 
   #endAsBug(message: string): void {
+    // The workflow may have been suspended, in the belief that the code was waiting for a request.
+    if (this.handlers !== undefined && this.ending === undefined) this.#warn(badOption(message))
     this.ending ??= { how: 'bug', error: badOption(message) }
   }
 }

@@ -84,6 +84,7 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
         input,
         isParsed,
       ),
+    handle: (definition, run, how) => execution.handle(definition, run as never, how),
     patched: (name) => isPatched(execution, name),
     cleanUp: (run) => (execution.admit('cleanUp') ? execution.cleanUp(run) : never()),
     setStatus: (value) => setStatus(execution, value),
@@ -136,7 +137,12 @@ function continueAsNew(
       throw badOption('call flow.continueAsNew() after flow.within() or flow.first(), not inside')
     if (execution.cancellation !== undefined)
       return execution.refuse(cancelledError(execution.cancellation))
-    execution.end({ how: 'continued', job: jobNameOf(next), payload: encodeInput(input), isParsed })
+    if (execution.handlers?.isInHandler === true)
+      throw badOption("call flow.continueAsNew() in the workflow's function, and not in a handler")
+    execution.endAfterHandlers(() => {
+      const payload = encodeInput(typeof input === 'function' ? input() : input)
+      return { how: 'continued', job: jobNameOf(next), payload, isParsed }
+    })
     return never()
   })
 }

@@ -17,9 +17,10 @@ export class InstanceCache {
   }
 
   put(firingId: number, instance: Instance): void {
-    const { entryCount, finish } = instance.history
-    if (entryCount < this.#minEntries || finish !== undefined || instance.fault !== undefined)
-      return
+    const { entryCount, finish, requests } = instance.history
+    // A workflow that has had a request is likely to get the next one soon.
+    const isCheap = entryCount < this.#minEntries && requests === undefined
+    if (isCheap || finish !== undefined || instance.fault !== undefined) return
     this.#take(firingId)
     for (const oldest of this.#instances.keys()) {
       const hasRoom = this.#totalLength + lengthOf(instance) <= maxTotalLength

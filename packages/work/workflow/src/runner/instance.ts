@@ -20,6 +20,7 @@ import type { Limits } from '../core/limits.ts'
 import type { Match } from '../core/mailbox.ts'
 import { runMarkOf, tagPrefixOf, type Operation } from '../core/operation.ts'
 import { findInvalidEvents, summarize } from '../core/reports.ts'
+import { buildAnswer } from '../core/request-entries.ts'
 import type { BranchEnding } from '../core/scopes.ts'
 import type { Steps } from '../core/steps.ts'
 import type { Summary } from '../core/summary.ts'
@@ -32,6 +33,7 @@ import { combineFindings, Findings, type Finding } from './findings.ts'
 import { needsPreparation, prepareStarts } from './prepare-starts.ts'
 import { describeInterruption } from './interruptions.ts'
 import { Replay } from './replay.ts'
+import { RequestDispatch } from './request-dispatch.ts'
 import type { Identity, Request, StepCode } from './request.ts'
 import { StepKeys } from './step-keys.ts'
 import { validate, validateInput } from './validation.ts'
@@ -126,6 +128,8 @@ export class Instance implements Host {
 
   get problem(): Problem | undefined {
     const problem = this.fault ?? this.#decider.problem ?? findInvalidEvents(this.#decider)
+    const stall = this.#decider.stalledRequest
+    if (stall !== undefined && stall.at <= this.driver.confirmedAt) return problem ?? stall.problem
     return (
       problem ??
       findOverdueProblem(this.history) ??
@@ -136,7 +140,12 @@ export class Instance implements Host {
   get wakeAt(): number {
     if (this.#replay.mismatch !== undefined) return Infinity
     const reportAt = this.#reportAt > this.driver.confirmedAt ? this.#reportAt : Infinity
-    return Math.min(this.#decider.wakeAt, reportAt)
+    const stallAt = this.#decider.stalledRequest?.at ?? 0
+    return Math.min(
+      this.#decider.wakeAt,
+      reportAt,
+      stallAt > this.driver.confirmedAt ? stallAt : Infinity,
+    )
   }
 
   /** Whether there is more to do at once, after a save or in another process. */
@@ -208,7 +217,8 @@ export class Instance implements Host {
       if (this.#replay.mismatch !== undefined) return
       if (this.isBlocked) this.#record([])
       const decision = this.#decider.decide(this.driver.confirmedAt)
-      if (typeof decision === 'object') await this.#consume(decision)
+      if (decision instanceof Promise) await decision
+      else if (typeof decision === 'object') await this.#consume(decision)
       else if (!decision && (!this.#isReplayDue() || (await this.#replaysEqually()))) break
     }
     if (mayCall) this.#decider.steps.startReady(this.#options.limits.maxRunningSteps)
@@ -281,6 +291,10 @@ export class Instance implements Host {
 
   buildReport(): Report | undefined {
     return new Findings(this.history, this.signals, this.#replay.execution).buildReport()
+  }
+
+  createRequestPort(): RequestDispatch {
+    return new RequestDispatch(this, this.#replay.execution, this.#options.limits)
   }
 
   hasCompensation({ key }: Operation): boolean {
@@ -404,6 +418,9 @@ export class Instance implements Host {
       return
     }
     for (const name of execution.newPatches.splice(0)) this.add({ is: 'patch', name })
+    if (execution.handlers !== undefined && !isForced)
+      for (const answer of execution.handlers.answers.splice(0))
+        this.add(buildAnswer(this.signals, answer))
     for (const request of requests) {
       if (request.draft.feature !== undefined) this.useFeature(request.draft.feature)
       const begin = beginOf(request, history, identity, this.driver.entryTime)

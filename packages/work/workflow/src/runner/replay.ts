@@ -7,6 +7,7 @@ import type { Problem } from '@settee/durable/internal/core'
 import type { EntryOf, Signal } from '../core/entries.ts'
 import type { History, ScriptEntry } from '../core/history.ts'
 import type { Limits } from '../core/limits.ts'
+import { nameOfRequest } from '../core/request-entries.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue } from '../values.ts'
 import { describeThrown, Execution } from './execution.ts'
@@ -23,7 +24,7 @@ export interface ReplayOptions extends FlowOptions {
   readonly warn: (error: unknown) => void
 }
 
-type Input = EntryOf<'start' | 'end' | 'cancel' | 'abort'>
+type Input = EntryOf<'start' | 'end' | 'cancel' | 'request' | 'abort'>
 
 /** A long replay lets heartbeats and other work through after this many turns. */
 const turnsPerPause = 500
@@ -62,6 +63,7 @@ export class Replay {
       else await this.#runTurn(entry)
       if (++this.#turnCount % turnsPerPause === 0) await setImmediate()
     }
+    this.#compareAnswers(isSilent)
     return this.#unrecorded
   }
 
@@ -80,11 +82,12 @@ export class Replay {
 
   async #runTurn(input: Input): Promise<void> {
     const { execution } = this
-    const { script } = this.#options.history
+    const { script, requests } = this.#options.history
     const begins: EntryOf<'begin'>[] = []
     if (input.is === 'abort') execution.scopes!.abort(input, this.#position - 1)
     execution.isAfterAbort = input.is === 'end' && input.status === 'cancelled'
-    execution.isReplaying = this.#position < script.length
+    execution.isReplaying =
+      this.#position < script.length || this.#position === requests?.answeredUntil
     execution.now = Math.max(execution.now, input.at)
     for (let next = script[this.#position]; isOutput(next); next = script[++this.#position]) {
       if (next.is === 'begin') begins.push(next)
@@ -104,8 +107,11 @@ export class Replay {
       const [value] = decodeValue(input.value ?? payload) as [never]
       execution.start(() => workflow.run(flow, value))
     }
+    if (input.is === 'request' && !execution.deliverRequest(input, signals[input.signal]!))
+      this.#setRequestMismatch('request', input.signal, 'has no handler for it')
     if (input.is !== 'end') return
     const request = execution.take(input.key)!
+    execution.handlers?.onEnd(input)
     const operation = history.operations.get(input.key)!
     if (operation.begin.kind === 'scope') {
       if (!deliverScopeEnd(execution, history, request))
@@ -131,6 +137,20 @@ export class Replay {
     else if (requests.size > 0 && begins.at(-1)!.hasNext !== true) this.#setMismatch(undefined)
   }
 
+  #compareAnswers(isComplete: boolean): void {
+    const { requests } = this.#options.history
+    if (requests === undefined || this.mismatch !== undefined) return
+    const signal = this.execution.handlers?.findContradiction(requests, isComplete)
+    if (signal !== undefined) this.#setRequestMismatch('an answer to', signal, 'decides otherwise')
+  }
+
+  #setRequestMismatch(subject: string, signal: number, action: string): void {
+    const { ending } = this.execution
+    const name = nameOfRequest(this.#options.signals[signal]!)
+    const failure = ending?.how === 'bug' ? `fails: ${describeThrown(ending.error)}` : undefined
+    this.#setDifference('', `${subject} "${name}"`, failure ?? action)
+  }
+
   #setMismatch(recordedKey: string | undefined, omission = 'does not begin it'): void {
     const { ending } = this.execution
     const requestedKey = this.#unrecorded[0]?.key
@@ -139,9 +159,14 @@ export class Replay {
     else if (ending !== undefined && 'error' in ending)
       action = `fails: ${describeThrown(ending.error)}`
     const recorded = recordedKey === undefined ? 'no new operation' : `"${recordedKey}"`
+    this.#setDifference(recordedKey ?? requestedKey!, recorded, action)
+  }
+
+  #setDifference(key: string, recorded: string, action: string): void {
+    if (this.mismatch !== undefined) return
     this.#difference = `the history has ${recorded} where the code ${action}`
     this.mismatch = {
-      key: recordedKey ?? requestedKey!,
+      key,
       kind: 'mismatch',
       sentence: messageCatalog.format('workflow.mismatch', { error: this.#difference }),
     }

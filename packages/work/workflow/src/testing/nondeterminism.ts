@@ -68,9 +68,11 @@ export class NondeterminismCheck {
   }
 }
 
-/** Only `cleanUp` runs a part of the function. The others may call a logger or a tracer. */
+/** These run a part of the function. The others may call a logger or a tracer. */
+const watchedMethods = new Set(['cleanUp', 'within', 'first', 'handle'])
+
 function exemptMethods(flow: object): void {
   for (const [key, method] of Object.entries(flow))
-    if (typeof method === 'function' && key !== 'cleanUp')
+    if (typeof method === 'function' && !watchedMethods.has(key))
       Reflect.set(flow, key, exempt(method as Callable))
 }

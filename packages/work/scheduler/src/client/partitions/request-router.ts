@@ -22,6 +22,7 @@ const byId = new Set([
   'post',
   'watch',
   'outcome',
+  'request',
   'prepareRun',
   'runOutcome',
 ])

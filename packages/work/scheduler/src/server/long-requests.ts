@@ -1,0 +1,125 @@
+/** Stores requests, and holds their callers until the answers are durable; see protocol/requests.ts. */
+import { callName } from '../core/call-ids.ts'
+import { hasSignal } from '../core/history.ts'
+import { isInProgress, isTerminated } from '../core/long-signals.ts'
+import { findAnswer, hasLostRequestIds } from '../core/request-ids.ts'
+import type { Firing } from '../core/state.ts'
+import { badOption } from '../errors.ts'
+import type { SignalCall } from '../protocol/durable.ts'
+import { keyOfAnswer, keyOfRequest } from '../protocol/requests.ts'
+import type { RequestCall, RequestState } from '../protocol/requests.ts'
+import type { Eviction } from './eviction/eviction.ts'
+import { checkLongJob } from './long-effects.ts'
+import { requireFeature, type ClusterNodes } from './new-features.ts'
+import type { SchedulerCore } from './scheduler-core.ts'
+import { Waits } from './waits.ts'
+
+interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'steadyMs'> {
+  readonly eviction: Pick<Eviction, 'recall'>
+}
+
+const pending: RequestState = { status: 'pending', text: '' }
+const gone: RequestState = { status: 'gone', text: '' }
+
+export class LongRequests {
+  /** Returns the newest ended firing that has the request. The module of the archive sets it. */
+  findArchived: ((call: RequestCall) => Promise<Firing | undefined>) | undefined
+  readonly #scheduler: Dependencies
+  readonly #store: (signal: SignalCall) => Promise<boolean>
+  /** By `callName`, which all generations share, and by key. */
+  readonly #callers = new Map<string, Waits<string, RequestState>>()
+
+  /** @param store resolves with false if the signal is a duplicate. */
+  constructor(scheduler: Dependencies, store: (signal: SignalCall) => Promise<boolean>) {
+    this.#scheduler = scheduler
+    this.#store = store
+  }
+
+  /** Throws like a signal if the request is new and cannot be stored. */
+  async request(call: RequestCall): Promise<RequestState> {
+    const { job, id, key, text } = call
+    checkLongJob(job)
+    if (text === '') return this.#find(call)
+    if (keyOfRequest(text) !== key) throw badOption('a request must begin with its key')
+    const { state, eviction } = this.#scheduler
+    const recalling = eviction.recall(job, id, 0)
+    if (recalling !== undefined) await recalling
+    const name = callName(job, id)
+    const firing = state.durables.get(name)
+    if (firing !== undefined && hasSignal(firing, key)) return this.#find(call)
+    const mayBeArchived = firing
+      ? hasLostRequestIds(firing)
+      : !call.mayStart || state.recentCalls.find(name) !== undefined
+    const archived = mayBeArchived ? await this.#searchArchive(call) : undefined
+    if (archived !== undefined) return archived
+    requireFeature(this.#scheduler, 'a request to a workflow')
+    // The wait begins first, so that it cannot miss the answer.
+    const answering = this.#wait(name, call)
+    if (!(await this.#store({ job, id, signalId: key, text }))) return this.#find(call)
+    return (await answering) ?? pending
+  }
+
+  hasCallers(firing: Firing): boolean {
+    return this.#callersOf(firing) !== undefined
+  }
+
+  onEntries(firing: Firing, entries: readonly string[]): void {
+    const callers = this.#callersOf(firing)
+    if (callers === undefined) return
+    for (const text of entries) {
+      const key = keyOfAnswer(text)
+      if (key !== undefined) callers.resolve(key, { status: 'answered', text })
+    }
+    if (callers.isEmpty) this.#callers.delete(callName(firing.job.name, firing.key))
+  }
+
+  /** The remaining callers ask again, and learn of the end. */
+  onEnd(firing: Firing): void {
+    this.#callersOf(firing)?.sweep(Infinity)
+  }
+
+  sweep(nowMs: number): void {
+    for (const [name, callers] of this.#callers) {
+      callers.sweep(nowMs)
+      if (callers.isEmpty) this.#callers.delete(name)
+    }
+  }
+
+  async #find(call: RequestCall): Promise<RequestState> {
+    const { state, eviction } = this.#scheduler
+    const { job, id, key } = call
+    await eviction.recall(job, id)
+    const name = callName(job, id)
+    const firing = state.durables.get(name)
+    const answer = firing && findAnswer(firing, key)
+    if (answer === undefined) return (await this.#searchArchive(call)) ?? gone
+    if (answer !== '' || !isInProgress(state, firing!)) return stateOf(firing!, answer)
+    return (await this.#wait(name, call)) ?? pending
+  }
+
+  async #searchArchive(call: RequestCall): Promise<RequestState | undefined> {
+    const firing = await this.findArchived?.(call)
+    if (firing === undefined) return undefined
+    // The same request, or an operator's retry, may have arrived during the search.
+    const { state } = this.#scheduler
+    if (state.firings.get(firing.id) === firing && isInProgress(state, firing)) return pending
+    return stateOf(firing, findAnswer(firing, call.key)!)
+  }
+
+  #wait(name: string, { key, waits }: RequestCall): Promise<RequestState | undefined> | undefined {
+    if (!waits) return undefined
+    if (!this.#callers.has(name)) this.#callers.set(name, new Waits())
+    return this.#callers.get(name)!.wait(key, this.#scheduler.steadyMs)
+  }
+
+  #callersOf({ job, key }: Firing): Waits<string, RequestState> | undefined {
+    return this.#callers.size === 0 ? undefined : this.#callers.get(callName(job.name, key))
+  }
+}
+
+function stateOf(firing: Firing, answer: string): RequestState {
+  const { isContinued, result = '' } = firing.memory!
+  if (answer !== '') return { status: 'answered', text: answer }
+  if (isContinued === true) return gone
+  return { status: 'unanswered', text: isTerminated(firing) ? '' : result }
+}

@@ -1,0 +1,18 @@
+/** Finds the request of an earlier generation, or of a workflow that has left the scheduler's memory. */
+import { findInstance } from '@settee/durable/internal/admin'
+import { splitName, type Instances } from '@settee/durable/internal/server'
+import { isSetteeError } from '@settee/kit/internal'
+import type { RequestCall } from '@settee/scheduler/internal/long-history'
+import type { Firing } from '@settee/scheduler/internal/module'
+
+export async function findArchivedRequest(
+  instances: Instances,
+  { job, id, key }: RequestCall,
+): Promise<Firing | undefined> {
+  try {
+    return await findInstance(instances, splitName({ name: job }).name, id, { request: key })
+  } catch (error) {
+    if (isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) return undefined
+    throw error
+  }
+}
