@@ -12,9 +12,12 @@ import { encodeError } from '../../src/values.ts'
 export const nothing = (): void => {}
 
 export type Body = (flow: Flow, input: never) => Promise<unknown>
-type Options = WorkflowOptions<never> & { payload?: string; generation?: number }
+type Options = WorkflowOptions<never> & { payload?: string; generation?: number; run?: object }
 
-export async function drive(body: Body, { payload = '[]', generation = 0, ...rest }: Options = {}) {
+export async function drive(
+  body: Body,
+  { payload = '[]', generation = 0, run, ...rest }: Options = {},
+) {
   const workflow = defineWorkflow('order', body, rest) as InternalWorkflow
   const options = {
     workflow,
@@ -41,6 +44,7 @@ export async function drive(body: Body, { payload = '[]', generation = 0, ...res
     instance.signals.push({ at: driver.confirmedAt, length: 1, ...signal })
     return advance()
   }
+  if (run) await instance.load([JSON.stringify({ is: 'run', number: 1, signalCount: 0, ...run })])
   await advance()
   return {
     instance,
