@@ -47,9 +47,8 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
       })
       instances.monitor.scheduler.longHistories.inspections.serve = async (...request) =>
         (queries ??= await import('./queries/serve.ts')).serveClientQuery(instances, ...request)
-      let runs: typeof import('./admin/runs.ts') | undefined
       instances.monitor.scheduler.longHistories.runs.findArchived = async (job, id) =>
-        (runs ??= await import('./admin/runs.ts')).findLatestFacts(instances, job, id)
+        (await import('./admin/runs.ts')).findLatestFacts(instances, job, id)
       instances.monitor.scheduler.longHistories.requests.findArchived = async (call) =>
         (await import('./admin/archived-requests.ts')).findArchivedRequest(instances, call)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)

@@ -131,8 +131,6 @@ export class History {
       case 'processed':
         return this.#applyProcessed(entry)
       case 'rewind':
-        // The limit would otherwise cancel the operator's retry at once.
-        if (entry.at >= (this.deadlineAt ?? Infinity)) this.#liftDeadline()
         return this.#rewind(entry)
       case 'close':
         return this.#close(entry)
@@ -143,15 +141,14 @@ export class History {
       case 'headerKeys':
       case externalEntryKind:
         return undefined
-      case 'finish':
-        return (this.finish = entry)
       default:
         return this.#applyToRun(entry)
     }
   }
 
-  #applyToRun(entry: EntryOf<'run' | 'overdue' | 'nextRun'>): void {
-    if (entry.is === 'run') [this.run, this.deadlineAt] = [entry, entry.deadlineAt]
+  #applyToRun(entry: EntryOf<'run' | 'overdue' | 'nextRun' | 'finish'>): void {
+    if (entry.is === 'finish') this.finish = entry
+    else if (entry.is === 'run') [this.run, this.deadlineAt] = [entry, entry.deadlineAt]
     else if (entry.is === 'nextRun') for (const index of entry.signals) this.processed.add(index)
     else if (entry.isLifted) this.#liftDeadline()
     else this.isOverdue = true
@@ -279,6 +276,8 @@ export class History {
 
   /** An earlier operation that ended after `position` is open again, and keeps its attempts. */
   #rewind({ key, failedKey, at }: EntryOf<'rewind'>): void {
+    // The limit would otherwise cancel the operator's retry at once.
+    if (at >= (this.deadlineAt ?? Infinity)) this.#liftDeadline()
     const { position } = this.operations.get(key)!
     const failed = this.operations.get(failedKey ?? '')
     if (failedKey === undefined) this.kept.clear()
