@@ -18,7 +18,12 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await measureWaiting(report, options)
     return report.rows()
   }
-  const words = casesOf(options, [...usualCases, 'waiting', ...systemNames], usualCases)
+  if (options.cases?.includes('search')) {
+    // `--against` runs the other cases with releases that have no attributes.
+    await (await import('./workflow/search.ts')).measureSearch(report, options)
+    return report.rows()
+  }
+  const words = casesOf(options, [...usualCases, 'waiting', 'search', ...systemNames], usualCases)
   const named = (all: readonly string[]): string[] => all.filter((one) => words.includes(one))
   const cases = words.every((one) => systemNames.includes(one)) ? usualCases : named(usualCases)
 

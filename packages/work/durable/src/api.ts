@@ -41,6 +41,28 @@ export const cursorField = v.optional(
   ),
 )
 
+/** What a list can filter by. `errorCode` is that of the failure, or of what holds the work up. */
+export const searchViewFields = {
+  attributes: v.optional(v.record(string, string)),
+  errorCode: v.optional(string),
+}
+
+const maxAttributesLength = 8192
+const filled = (summary: string, maxLength: number) =>
+  v.optional(v.pipe(text(summary, maxLength), v.nonEmpty('must not be empty'), v.title('Strict')))
+
+export const attributesField = filled(
+  'Attributes, as NAME=VALUE,NAME=VALUE or in JSON.',
+  maxAttributesLength,
+)
+export const searchFields = {
+  attributes: filled(
+    'Only those with all these attributes, as NAME=VALUE,NAME=VALUE or in JSON.',
+    maxAttributesLength,
+  ),
+  errorCode: filled('Only those that have failed with this error code, or are held up by it.', 100),
+}
+
 export const defaultListLimit = 50
 
 /** The reports about ended runs that have one cause, and so are one incident. */

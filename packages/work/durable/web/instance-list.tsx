@@ -39,19 +39,20 @@ interface ListProps<Row> extends PageProps {
 }
 
 export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode {
-  const { kind, fields, limit, extraFilter } = props
+  const { kind, fields, limit } = props
   const { t } = useMessages(kind.messages)
   const columns = useColumns(props)
-  const { [kind.name]: name = '', text, app, before } = fields
+  const { [kind.name]: name = '', app, before } = fields
   const groups = kind.groups.flatMap((one) => (one === 'open' ? [one, 'waiting'] : one))
   const only = groups.find((one) => one === fields['only'])
   const range = timeRangeOf(fields)
   const page = listPageOf(kind, name)
-  const extra = extraFilter && { [extraFilter.field]: fields[extraFilter.field] }
-  const selection = { [kind.name]: name, only, text, app, ...extra }
+  const searches = useSearches(props)
+  const texts = Object.fromEntries(searches.map(({ field }) => [field, fields[field] || undefined]))
+  const selection = { [kind.name]: name, only, app, ...texts }
   const filter = { ...selection, ...timeRangeFields(range) }
   // The counts are kept for each version, so they would not match a list that is narrowed further.
-  const isNarrowed = Object.values({ text, ...extra, ...timeRangeFields(range) }).some(Boolean)
+  const isNarrowed = Object.values({ ...texts, ...timeRangeFields(range) }).some(Boolean)
   const countOf = useCounts(kind, name, app)
   const links = [undefined, ...groups].map((group) => ({
     to: linkTo(page, { ...filter, only: group }),
@@ -62,7 +63,6 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
   }))
   const request: ListFilter = { ...selection, ...sinceAndUntilOf(range) }
   const query = useAnswer(kind.api as SharedApi, 'list', { ...request, before, limit }, true)
-  const searches = [{ field: 'text', label: t('search') }, ...(extraFilter ? [extraFilter] : [])]
   return (
     <>
       <div className="toolbar">
@@ -104,6 +104,19 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
       </Found>
     </>
   )
+}
+
+function useSearches<Row>({
+  kind,
+  extraFilter,
+}: ListProps<Row>): Record<'field' | 'label', string>[] {
+  const { t } = useMessages(kind.messages)
+  return [
+    { field: 'text', label: t('search') },
+    ...(extraFilter ? [extraFilter] : []),
+    { field: 'attributes', label: t('search.attributes') },
+    { field: 'errorCode', label: t('errorCode') },
+  ]
 }
 
 /** Returns a function that counts a group. An earlier release does not count the waiting ones. */

@@ -2,12 +2,15 @@
 import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import {
+  attributesField,
   cursorField,
   defaultListLimit,
   diagnosisFields,
   reportListFields,
   reportSelectionFields,
   ReportView,
+  searchFields,
+  searchViewFields,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -81,6 +84,7 @@ export const SagaView = v.object({
   endedAt: instant,
   /** Present if the saga was read from the archive. */
   isArchived: v.optional(boolean),
+  ...searchViewFields,
   /**
    * Up to ten steps at which the saga is waiting. The kind `person` means that the step is waiting
    * for an operator.
@@ -191,6 +195,7 @@ export const sagaApi = defineContract('settee.Saga', {
       app: v.optional(text('List only the sagas that this application orchestrates.')),
       id: v.optional(text('List only the sagas with this id.')),
       text: v.optional(text('Part of an id.')),
+      ...searchFields,
       ...timeRangeFields,
       limit: countUpTo(500, defaultListLimit),
       before: cursorField,
@@ -233,7 +238,7 @@ export const sagaApi = defineContract('settee.Saga', {
   start: method({
     http: 'POST /sagas/:saga/:id/start',
     summary: 'Start a saga once per id, by default in the highest version that has workers.',
-    request: v.strictObject({ ...ofSaga, input: json('As JSON.') }),
+    request: v.strictObject({ ...ofSaga, input: json('As JSON.'), attributes: attributesField }),
     response: v.object({ isNew: boolean, version: string, workerCount: number }),
   }),
   signal: method({

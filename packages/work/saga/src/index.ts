@@ -2,7 +2,7 @@ export { defineSaga } from './client/define.ts'
 export { refuse, retryAfter, sagaEvent } from '@settee/durable/internal'
 export type { OrchestrateOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
 export type { Stored } from '@settee/kit/internal'
-export type { Saga, SagaOptions, StepOptions, Steps } from './client/define.ts'
+export type { Saga, SagaOptions, SagaStep, StepOptions, Steps } from './client/define.ts'
 export { orchestrate } from './client/orchestrate.ts'
 export { sagas } from './client/sagas.ts'
 export type {
@@ -10,8 +10,9 @@ export type {
   SagaListOptions,
   SagaPage,
   Sagas,
+  SagaStartOptions,
   SagaStatus,
 } from './client/client-types.ts'
-export type { SagaProgress } from '@settee/durable/internal/client'
+export type { AttributeValues, SagaProgress } from '@settee/durable/internal/client'
 export { checkSaga, type Finding } from './core/check.ts'
 export { sagaErrors, type SagaErrorCode } from './errors.ts'

@@ -22,6 +22,7 @@ import {
   StatusLabel,
   stepLabel,
   toneOf,
+  useSearchFacts,
   Waits,
 } from '@settee/durable/internal/web'
 import { Button } from 'antd'
@@ -87,6 +88,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   const { status, endedAt, traceId, input } = detail
+  const searchFacts = useSearchFacts('saga', detail)
   const saga = `${detail.saga}@${detail.version}`
   const notices = [
     t.text(detail.why),
@@ -129,6 +131,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
               {saga}
             </a>,
           ],
+          ...searchFacts,
           [t('startedAt'), format.time(detail.startedAt, now)],
           [t('endedAt'), endedAt && format.time(endedAt, now)],
           [

@@ -2,12 +2,15 @@
 import { countUpTo, requestFields, type ShownBy } from '@settee/boot/internal/api'
 import { ArchiveStatus, erasureFields, timeRangeFields } from '@settee/boot/internal/archive-api'
 import {
+  attributesField,
   cursorField,
   defaultListLimit,
   diagnosisFields,
   reportListFields,
   reportSelectionFields,
   ReportView,
+  searchFields,
+  searchViewFields,
   versionFields,
   waitFields,
 } from '@settee/durable/internal/api'
@@ -49,6 +52,7 @@ const WorkflowView = v.object({
   endedAt: instant,
   /** Present if the workflow was read from the archive. */
   isArchived: v.optional(boolean),
+  ...searchViewFields,
   stepCount: number,
   /** The oldest ten open operations. For the kind `child`, `event` is the child's id. */
   waits: v.array(
@@ -246,6 +250,7 @@ const filterFields = {
   awaits: v.optional(text('Only the workflows that are waiting for this event.')),
   app: v.optional(text('Only the workflows that this application orchestrates.')),
   text: v.optional(text('Part of an id.')),
+  ...searchFields,
   ...timeRangeFields,
   before: cursorField,
 }
@@ -334,7 +339,11 @@ export const workflowApi = defineContract('settee.Workflow', {
     http: 'POST /workflows/:workflow/:id/start',
     summary: 'Start a workflow once per id, by default in the highest version that has workers.',
     maxBodyBytes,
-    request: v.strictObject({ ...ofWorkflow, input: json('As JSON.') }),
+    request: v.strictObject({
+      ...ofWorkflow,
+      input: json('As JSON.'),
+      attributes: attributesField,
+    }),
     response: v.object({ isNew: boolean, version: string, workerCount: number }),
   }),
   signal: method({

@@ -1,3 +1,4 @@
+export type { AttributeValues } from '@settee/durable/internal/client'
 export type {
   ListedWorkflow,
   StartedWorkflow,

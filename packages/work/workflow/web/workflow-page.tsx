@@ -9,6 +9,7 @@ import {
   stepLabel,
   titleOf,
   toneOf,
+  useSearchFacts,
   Waits,
 } from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
@@ -128,6 +129,7 @@ function RunFacts({ detail }: DetailProps): ReactNode {
   const now = useServerNow()
   const { endedAt, traceId, parent, generation, runNumber, deadlineAt } = detail
   const workflow = titleOf(detail)
+  const searchFacts = useSearchFacts('workflow', detail)
   const hasNext = detail.status === 'continued'
   const linkToGeneration = (offset: number) =>
     linkToWorkflow(detail, { runNumber, generation: generation + offset })
@@ -162,6 +164,7 @@ function RunFacts({ detail }: DetailProps): ReactNode {
         [t('parent'), parentLink ?? null],
         [t('runNumber'), runs || null],
         [t('generation'), generation > 0 || hasNext ? generations : null],
+        ...searchFacts,
         [t('startedAt'), format.time(detail.startedAt, now)],
         [t('deadlineAt'), deadlineAt === undefined ? null : format.time(deadlineAt, now)],
         [t('endedAt'), endedAt && format.time(endedAt, now)],

@@ -252,6 +252,7 @@ export class Archive<Item> implements ReplicaObserver {
     const table = this.#table
     await Promise.all([
       this.#store.close(),
+      this.#search.attributes.close(),
       this.#waitAtMost(maxFlushMs, this.#writeFiles()),
       table && this.#options.table!.isLeading() && this.#waitAtMost(maxTableCloseMs, table.flush()),
     ])
@@ -264,7 +265,9 @@ export class Archive<Item> implements ReplicaObserver {
     const page = await (this.#table?.search(query) ?? this.#searchFiles(query))
     // The stored copies are rewritten a little later than the command is applied.
     const [{ codec }, erasures] = [this.#options, this.#erasures()]
-    return { ...page, items: page.items.map((item) => applyErasures(codec, erasures, item)) }
+    const items = page.items.map((item) => applyErasures(codec, erasures, item))
+    // A record must not be found by an attribute that was erased.
+    return { ...page, items: query.attributes ? items.filter(query.matches) : items }
   }
 
   async status(): Promise<ArchiveStatus> {
@@ -348,6 +351,7 @@ export class Archive<Item> implements ReplicaObserver {
       const block = this.#blockFor(endedAt)
       const head = block.head!
       codec.write(item, block.writer!)
+      this.#search.attributes.add(block, item)
       block.isDirty = true
       head.count++
       // A block that ends in the middle of a command has not reached that command's index.

@@ -9,6 +9,8 @@
  * the CPU time that the coordinator spends on it.
  */
 
+export type Attributes = Readonly<Record<string, string>>
+
 export interface ErasureCodec<Item> {
   /** Records with the same subject are erased together. */
   subjectOf(item: Item): string
@@ -37,6 +39,8 @@ export interface RecordCodec<Item> {
   endedAtOf(item: Item): number
   /** What `columns.key` of a query is compared with. With it, such searches skip most files. */
   readonly keyOf?: (item: Item) => string
+  /** What `attributes` of a query is compared with. A name has at most 64 characters. */
+  readonly attributesOf?: (item: Item) => Attributes | undefined
   /** Without it, the records cannot be erased. */
   readonly erasure?: ErasureCodec<Item>
 }

@@ -4,10 +4,11 @@
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '@settee/kit/internal'
+import { AttributeHashes } from './attribute-hashes.ts'
 import { decompressSection, type BlockHead } from './block-file.ts'
 import type { Block, BlockStore } from './block-store.ts'
 import { KeyIndex } from './key-index.ts'
-import { RecordReader, type RecordCodec } from './record-codec.ts'
+import { RecordReader, type Attributes, type RecordCodec } from './record-codec.ts'
 import type { RecordColumns } from './table/layout.ts'
 
 /** A position in a list; see {@link RecordCodec.orderOf}. */
@@ -34,6 +35,10 @@ export interface ArchiveQuery<Item> {
    * application. An empty text says nothing.
    */
   readonly columns?: { readonly [Name in keyof RecordColumns | 'part']?: string | undefined }
+  /** Hint: every match has all these attributes. It must not be empty. */
+  readonly attributes?: Attributes | undefined
+  /** Hint for a table: no match has `TableLayout.usualStatus`. */
+  readonly isUnusual?: boolean | undefined
   /** The caller reads no further page, so the search may end without `next` when this one is full. */
   readonly isOnlyPage?: boolean | undefined
   /** The result may lack what lists do not show; see `TableLayout.abridge`. */
@@ -70,19 +75,21 @@ const recordsPerTurn = 500
 const maxRememberedSearches = 32
 
 export class ArchiveSearch<Item> {
+  readonly attributes: AttributeHashes<Item>
   readonly #options: SearchOptions<Item>
   readonly #keys = new KeyIndex()
   readonly #missesByTexts = new Map<string, WeakSet<Block>>()
 
   constructor(options: SearchOptions<Item>) {
     this.#options = options
+    this.attributes = new AttributeHashes(options.store, options.codec)
   }
 
   async run(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
     const { store, codec, clock, maxSearchMs } = this.#options
     const { limit, before, live = [] } = query
     const endMs = clock.monotonic() + maxSearchMs
-    const candidates = store.blocks
+    const candidates = (query.attributes ? this.attributes.select(query.attributes) : store.blocks)
       .filter(({ head }) => head !== undefined && mayMatch(head, query))
       .sort((one, other) => other.head!.maxOrder - one.head!.maxOrder)
     const visited = store.blocks.filter(({ head }) => head === undefined)

@@ -15,6 +15,7 @@ import { workflows } from '@settee/workflow'
 import type { WorkflowDetail } from '@settee/workflow/internal/api'
 import { createControlPlane } from '../../src/index.ts'
 import { countdown, createFolder, purchase, refund, review, startWorker } from './archive.ts'
+import { testAttributesInDatabase } from './attributes.ts'
 import { call, listenerAddressOf, quiet, startPair } from './nodes.ts'
 
 export interface TestDatabase {
@@ -42,6 +43,7 @@ const toText = (rows: unknown[][]): string => rows.map((row) => row.join(' ')).j
 export function testArchiveInDatabase(database: TestDatabase): void {
   testSharedArchive(database)
   testOtherSources(database)
+  testAttributesInDatabase(database)
 }
 
 function testSharedArchive(database: TestDatabase): void {
@@ -204,7 +206,7 @@ async function checkViews(
   sql: (text: string) => Promise<string>,
 ): Promise<void> {
   const rows = [...manual.matchAll(/^- `(settee_\w+)` has one row for each [^:]+:(.*)$/gm)]
-  assert.ok(rows.length === 5)
+  assert.ok(rows.length === 9)
   for (const [, view, text] of rows) {
     const columns = Array.from(
       text!.replaceAll(/\(.*?\)/g, '').matchAll(/`(\w+)`/g),

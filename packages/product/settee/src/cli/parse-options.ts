@@ -29,9 +29,24 @@ export function parseOptions(schema: ConfigSchema, argv: readonly string[]): Par
     env,
     otherKeys,
   })
+  checkStrictFlags(schema, argv.slice(0, flagsEnd), config)
   // With --offline a command contacts no control plane, so nothing goes into the change log.
   if (isChange && config['by'] === '' && config['offline'] !== true) {
     throw usageError('the change log needs your name; give it with --by NAME')
   }
   return { options: config, positional: [...positional, ...argv.slice(flagsEnd + 1)] }
+}
+
+/** An empty flag counts as absent, and a repeated one replaces the first. Both would widen a filter. */
+function checkStrictFlags(
+  schema: ConfigSchema,
+  argv: readonly string[],
+  config: Config<ConfigSchema>,
+): void {
+  for (const [key, setting] of Object.entries(schema)) {
+    if (!('isStrict' in setting)) continue
+    const { length } = argv.filter((one) => one === `--${key}` || one.startsWith(`--${key}=`))
+    if (length > 1 || (length === 1 && config[key] === ''))
+      throw usageError(`give --${key} once, with a value. ${setting.summary}`)
+  }
 }

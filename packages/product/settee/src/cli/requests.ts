@@ -64,10 +64,11 @@ export function describeRequest(
 
 function describeField(
   field: string,
-  { description = '', enum: choices, default: defaultValue }: JsonSchema,
-): Setting {
+  { title, description = '', enum: choices, default: defaultValue }: JsonSchema,
+): Setting & { readonly isStrict?: true } {
   const choice = choices === undefined ? '' : `One of ${choices.join(', ')}.`
   const summary = `${description} ${choice}`.trim()
+  if (title === 'Strict') return { type: 'string', default: '', summary, isStrict: true }
   if (defaultValue === false) return { type: 'boolean', default: false, summary }
   return typeof defaultValue === 'number'
     ? { type: field.endsWith('Ms') ? 'durationMs' : 'integer', default: defaultValue, summary }

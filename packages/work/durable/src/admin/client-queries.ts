@@ -3,8 +3,10 @@
  * passed a query with an `id` to the partition of that id.
  */
 import { isSetteeError } from '@settee/kit/internal'
+import { readAttributes } from '@settee/scheduler/internal/long-history'
 import { hasSignal, isOver, type Firing } from '@settee/scheduler/internal/module'
 import * as v from 'valibot'
+import { readAttributeFilter } from '../protocol/attributes.ts'
 import { cursorPattern, maxListLimit, type Requests, type Responses } from '../protocol/queries.ts'
 import type { Instances, Service } from '../server/attach-kind.ts'
 import { splitName } from '../server/kind.ts'
@@ -14,6 +16,7 @@ import { joinPages, listOwnPage, type OwnPage } from './list-pages.ts'
 import { hasEnded } from './list.ts'
 import { requireLive } from './lookup.ts'
 import type { Row } from './open-rows.ts'
+import { findErrorCode, requireSearchSupport } from './search.ts'
 import { callAll, callPartition, defineService } from './services.ts'
 
 export type CancelDecision = Responses['cancel']
@@ -51,7 +54,9 @@ const requestSchema = v.pipe(
   v.variant('kind', [
     v.object({ kind: v.literal('status'), id, run: v.optional(v.number()) }),
     v.object({
-      kind: v.literal('list'),
+      kind: v.picklist(['list', 'search']),
+      attributes: v.optional(v.unknown()),
+      errorCode: v.optional(v.string()),
       status: v.optional(v.string()),
       event: v.optional(v.string()),
       limit: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(maxListLimit)),
@@ -69,7 +74,7 @@ const requestSchema = v.pipe(
   ]),
 )
 
-type ListRequest = Requests['list'] & { readonly name: string }
+type ListRequest = Requests['search'] & { readonly name: string }
 type KeepRequest = Requests['keep'] & { readonly name: string }
 
 export interface ClientQueries {
@@ -97,7 +102,10 @@ export function defineClientQueries(
     // An empty name would list the firings of every name.
     if (!success || name === '') throw misunderstood(monitor)
     const answers = answersOf(instances)
-    if (request.kind === 'list') return list(instances, answers, service, { ...request, name })
+    if ('limit' in request) {
+      const attributes = readAttributeFilter(request.attributes, () => misunderstood(monitor))
+      return list(instances, answers, service, { ...request, name, attributes })
+    }
     if (request.kind === 'status') {
       const { run } = request
       const status = await answers.status(name, request.id, run)
@@ -180,6 +188,7 @@ async function list(
   request: ListRequest,
 ): Promise<object> {
   const { status, event, limit } = request
+  requireSearchSupport(instances.monitor, request)
   if (status !== undefined && !Object.hasOwn(answers.groupsByStatus, status))
     throw misunderstood(instances.monitor)
   if (event !== undefined && (status ?? 'running') !== 'running') return { items: [] }
@@ -190,7 +199,7 @@ async function list(
 function listOwn(
   instances: Instances,
   answers: ClientAnswers,
-  { name, status, event, limit, cursor }: ListRequest,
+  { name, status, event, limit, cursor, attributes, errorCode }: ListRequest,
 ): Promise<OwnPage<object>> {
   const only = event === undefined ? status && answers.groupsByStatus[status] : 'open'
   const accepts = (row: Row) =>
@@ -200,9 +209,13 @@ function listOwn(
   // A workflow that has continued as new is listed once, with its newest generation.
   const acceptsEnded = (firing: Firing): boolean =>
     instances.monitor.kind.outcomeOf(firing).status !== 'continued'
-  const query = { name, only, limit, accepts, acceptsEnded }
+  const query = { name, only, limit, accepts, acceptsEnded, attributes, errorCode }
   return listOwnPage(instances, query, cursor, async (row) => {
-    const details = await answers.detailsOf(row)
+    const details = {
+      ...(await answers.detailsOf(row)),
+      attributes: readAttributes(row.trace),
+      errorCode: errorCode ?? (await findErrorCode(instances.monitor, row)),
+    }
     const { version } = splitName(row.job)
     const startedAt = row.scheduledAt
     return { id: row.key, version, status: answers.statusOf(row), startedAt, ...details }

@@ -18,6 +18,7 @@ export {
 } from './queries.ts'
 export type { ListRequest } from './queries.ts'
 export { dismissReports, dismissReportsOf, listReports, withdrawMovedReport } from './reports.ts'
+export { parseStartHeaders, searchViewOf } from './search.ts'
 export { callAll, callOwner, callPartition, defineService, isStartUnsent } from './services.ts'
 export type { Identity } from './services.ts'
 export { sharedServices } from './shared-services.ts'

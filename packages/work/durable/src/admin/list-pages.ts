@@ -49,7 +49,8 @@ export function joinPages<Item>(
 ): { readonly count: number; readonly items: Item[]; readonly next: string | null } {
   const { entries, next } = mergePages(pages, limit)
   const archivedCount = entries.filter((one) => one.isArchived).length
-  const count = pages.reduce((sum, { liveCount }) => sum + liveCount, archivedCount)
+  const counted = pages.reduce((sum, { liveCount }) => sum + liveCount, archivedCount)
+  const count = Math.max(counted, entries.length)
   return { count, items: entries.map(({ item }) => item).filter((one) => one !== undefined), next }
 }
 

@@ -4,6 +4,7 @@
  * and the archive.
  */
 import type { ArchiveCursor, ArchivePage, TimeRange } from '@settee/boot/internal/archive'
+import { matchesAttributes } from '@settee/scheduler/internal/long-history'
 import {
   parseJobName,
   endedFiringsOf,
@@ -11,13 +12,15 @@ import {
   type Job,
 } from '@settee/scheduler/internal/module'
 import { matchesName, parseFullName } from '../protocol/full-name.ts'
+import type { Searchable } from '../protocol/queries.ts'
 import type { Instances } from '../server/attach-kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import { findLive } from './lookup.ts'
 import type { Part } from './merge-pages.ts'
 import { rowOf, scanOpen, type Row } from './open-rows.ts'
+import { findErrorCode } from './search.ts'
 
-export interface ListQuery extends Partial<TimeRange> {
+export interface ListQuery extends Partial<TimeRange>, Searchable {
   /** `NAME`, `NAME@VERSION`, or empty for all. */
   readonly name: string
   /** `stuck`, `open`, `waiting`, or a status of the kind's `outcomeOf`. */
@@ -48,8 +51,8 @@ export interface ListPage {
   /** The part of each item. */
   readonly parts: readonly Part[]
   /**
-   * The number of matches that are not archived, on all pages. For a filter by a part of the id or
-   * by time, only the oldest open ones are counted.
+   * The number of matches that are not archived, on all pages. For a filter by a part of the id, by
+   * time or by attributes, only the oldest open ones are counted, and for one by error code, none.
    */
   readonly liveCount: number
   /**
@@ -138,15 +141,16 @@ async function countUnended(
   query: ListQuery,
   { stuck, stuckIds, jobs, indexed }: Selection,
 ): Promise<number> {
-  const { text, startedAt, until = Infinity } = query
+  const { text, startedAt, attributes, until = Infinity } = query
+  if (query.errorCode !== undefined) return 0
   const { scheduler } = monitor
-  if (jobs.length > 0 && !text && startedAt === undefined && until === Infinity) {
+  if (jobs.length > 0 && !text && !attributes && startedAt === undefined && until === Infinity) {
     if (query.only === 'waiting') return countWaiting(monitor, jobs, stuck)
     return jobs.reduce((sum, job) => sum + scheduler.openWork.count(job), 0)
   }
   let count = [...stuck, ...indexed].filter((one) => matchesUnended(rowOf(one), query)).length
   let scannedCount = 0
-  for await (const row of scanOpen(scheduler, jobs, 0, maxCountedRows)) {
+  for await (const row of scanOpen(scheduler, jobs, 0, maxCountedRows, attributes)) {
     if (!stuckIds.has(row.id) && matchesUnended(row, query)) count++
     if (++scannedCount === maxCountedRows) break
   }
@@ -164,7 +168,7 @@ async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, 
   for await (const row of listUnended(monitor, query, from, cursor)) {
     if (position !== cursor && clock.monotonic() >= untilMs)
       return { items, position, hasMore: true }
-    if (matchesUnended(row, query) && ((await query.accepts?.(row)) ?? true)) {
+    if (matchesUnended(row, query) && (await isAccepted(monitor, row, query))) {
       if (items.length === query.limit) return { items, position, hasMore: true }
       items.push(row)
     }
@@ -173,14 +177,32 @@ async function findUnended(monitor: Monitor, query: ListQuery, from: Selection, 
   return { items, position, hasMore: false }
 }
 
+async function isAccepted(
+  monitor: Monitor,
+  row: Row,
+  { errorCode, accepts }: ListQuery,
+): Promise<boolean> {
+  if (errorCode !== undefined && (await findErrorCode(monitor, row)) !== errorCode) return false
+  return accepts?.(row) ?? true
+}
+
 /** Whether a scan can pass any number of firings without a match. Otherwise `limit` ends it. */
-function isSearch({ only, text, accepts, startedAt, until = Infinity }: ListQuery): boolean {
-  return only === 'waiting' || until < Infinity || Boolean(text || accepts || startedAt)
+function isSearch({
+  only,
+  text,
+  accepts,
+  startedAt,
+  errorCode,
+  until = Infinity,
+}: ListQuery): boolean {
+  return (
+    only === 'waiting' || until < Infinity || Boolean(text || accepts || startedAt || errorCode)
+  )
 }
 
 async function* listUnended(
   { scheduler }: Monitor,
-  { limit }: ListQuery,
+  { limit, attributes }: ListQuery,
   { stuck, stuckIds, jobs, indexed }: Selection,
   cursor: string,
 ): AsyncGenerator<Row> {
@@ -194,7 +216,7 @@ async function* listUnended(
   if (part === 'stuck') yield* followers(stuck, Number(lastId))
   const after = part === 'stuck' ? 0 : Number(lastId)
   yield* followers(indexed, after)
-  for await (const row of scanOpen(scheduler, jobs, after, limit + 1))
+  for await (const row of scanOpen(scheduler, jobs, after, limit + 1, attributes))
     if (!stuckIds.has(row.id)) yield row
 }
 
@@ -215,13 +237,28 @@ export function findEnded(
   before?: ArchiveCursor,
 ): Promise<ArchivePage<Firing>> {
   const { kind } = monitor
-  const { name, only, app = '', id = '', text = '', limit, since, until } = query
+  const {
+    name,
+    only,
+    app = '',
+    id = '',
+    text = '',
+    limit,
+    since,
+    until,
+    attributes,
+    errorCode,
+  } = query
+  const values = Object.values(attributes ?? {}).map((value) => JSON.stringify(value))
+  const hints = [only ? kind.archiveHintOf(only) : '', errorCode ?? '', ...values]
   const isAfterCursor = (one: Firing): boolean =>
     before === undefined || (one.endedAt - before.order || one.id - before.id) < 0
   return archive.search({
     matches: (one) => matchesEnded(monitor, one, query),
     live: history.filter(isAfterCursor).slice(0, limit + 1),
-    texts: [id, text, name && `${kind.name}:${name}`, app, only ? kind.archiveHintOf(only) : ''],
+    texts: [id, text, name && `${kind.name}:${name}`, app, ...hints],
+    attributes,
+    isUnusual: errorCode !== undefined,
     columns: {
       name: parseFullName(name).name,
       key: id,
@@ -238,9 +275,10 @@ export function findEnded(
   })
 }
 
-function matches({ job, key, scheduledAt }: Row | Firing, query: ListQuery): boolean {
+function matches({ job, key, scheduledAt, trace }: Row | Firing, query: ListQuery): boolean {
   const { app, id, text, startedAt = scheduledAt, until = Infinity } = query
   if (scheduledAt >= until || scheduledAt !== startedAt) return false
+  if (query.attributes && !matchesAttributes(trace, query.attributes)) return false
   return (!app || job.policy.app === app) && (!id || key === id) && (!text || key.includes(text))
 }
 
@@ -254,6 +292,7 @@ function matchesEnded({ kind }: Monitor, firing: Firing, query: ListQuery): bool
   if (firing.endedAt < since || !matches(firing, query)) return false
   if (!matchesName(name, parseJobName(firing.job.name))) return false
   if (acceptsEnded?.(firing) === false) return false
+  if (query.errorCode && kind.errorCodeOf(rowOf(firing)) !== query.errorCode) return false
   return only === undefined || kind.outcomeOf(firing).status === only
 }
 

@@ -1,6 +1,7 @@
 /** Reads the open firings of several jobs in the order of their ids, without their histories. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { MinHeap } from '@settee/kit/internal'
+import type { Attributes } from '@settee/scheduler/internal/long-history'
 import { toOpenItem } from '@settee/scheduler/internal/module'
 import type { Firing, Job, OpenItem, Scheduler } from '@settee/scheduler/internal/module'
 
@@ -29,11 +30,12 @@ export async function* scanOpen(
   jobs: readonly Job[],
   afterId: number,
   expectedCount: number,
+  attributes?: Attributes,
 ): AsyncGenerator<Row> {
   const sources = new MinHeap<Source>()
   async function addPage(job: Job, after: number, wanted: number): Promise<void> {
     const limit = Math.min(wanted, maxPageLength)
-    const items = await openWork.page(job, { after, limit })
+    const items = await openWork.page(job, { after, limit, attributes })
     if (items.length > 0) sources.push(items[0]!.id, { job, items, limit, index: 0 })
   }
   const busyJobs = jobs.filter((job) => openWork.count(job) > 0)

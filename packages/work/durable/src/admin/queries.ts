@@ -13,9 +13,11 @@ import { joinArchiveStatuses, joinPages, listOwnPage } from './list-pages.ts'
 import type { Describe, OwnPage } from './list-pages.ts'
 import { findEnded, type ListQuery } from './list.ts'
 import { findLive } from './lookup.ts'
+import { parseAttributes, requireSearchSupport } from './search.ts'
 import { callAll, defineService, listOwners } from './services.ts'
 
-export interface ListRequest extends Omit<ListQuery, 'since' | 'until'> {
+export interface ListRequest extends Omit<ListQuery, 'since' | 'until' | 'attributes'> {
+  readonly attributes?: string | undefined
   readonly since?: string | undefined
   readonly until?: string | undefined
   readonly before?: string | undefined
@@ -34,7 +36,9 @@ export async function listOwnForOperator<Item>(
   request: ListRequest,
   describe: Describe<Item>,
 ): Promise<OperatorPage<Item>> {
-  const query = { ...request, ...parseTimeRange(request, instances.monitor.scheduler.now) }
+  const { kind, scheduler } = instances.monitor
+  const attributes = parseAttributes(kind, request.attributes)
+  const query = { ...request, attributes, ...parseTimeRange(request, scheduler.now) }
   const page = await listOwnPage(instances, query, request.before, describe)
   return { ...page, archive: await instances.archive.status() }
 }
@@ -46,6 +50,7 @@ export async function listForOperator<Request extends ListRequest, Item>(
   request: Request,
 ) {
   const { name, id, limit } = request
+  requireSearchSupport(instances.monitor, request)
   if (name !== '' && instances.monitor.jobs(name).length === 0) {
     const absences = await callAll(instances, explainAbsenceService, name)
     if (absences.every(Boolean)) throw bootError('SETTEE_HTTP_NOT_FOUND', absences[0]!)

@@ -3,6 +3,7 @@ export { importSource } from './import-source.ts'
 export {
   describeEntry,
   describeOutcome,
+  describeSearchable,
   describeStep,
   describeWait,
   describeWorkers,

@@ -3,11 +3,12 @@ import type { ArchiveStatus } from '@settee/boot/internal/archive-api'
 import { describeOmitted, formatArchiveStatus, formatInstant } from '@settee/boot/internal/cli'
 import { formatLabel, formatPairs, paragraphs } from '@settee/boot/internal/cli'
 import { quoteArgument, quoteName, renderTable, section } from '@settee/boot/internal/cli'
-import { oneLine } from '@settee/kit/internal'
+import { oneLine, printable } from '@settee/kit/internal'
 import { defaultListLimit, type Diagnosis, type VersionView, type WaitView } from '../api.ts'
 import { stepKeyOf } from '../core/step-key.ts'
 import { undoSuffix } from '../core/step-key.ts'
 import { entryLabels, signalLabels } from '../labels.ts'
+import type { Searchable } from '../protocol/queries.ts'
 import type { Kind } from '../server/kind.ts'
 
 type Noun = Kind['name']
@@ -108,6 +109,17 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
   return oneLine(
     `The ${subject} has been waiting for ${waitTarget} since ${formatInstant(since)}${end}.`,
   )
+}
+
+/** Fields for `renderFields`. The attributes have the form that `--attributes` accepts. */
+export function describeSearchable({
+  attributes,
+  errorCode,
+}: Searchable): Record<string, string | undefined> {
+  return {
+    attributes: attributes && printable(JSON.stringify(attributes)),
+    'error code': errorCode,
+  }
 }
 
 export function renderFailure({ failure }: Diagnosis): string | false {

@@ -5,19 +5,38 @@ import {
   checkOptionNames,
   checkQuietly,
   currentContext,
+  isSetteeError,
   longestTimerMs,
   numberOption,
   type SetteeError,
 } from '@settee/kit/internal'
 import { checkId, watchWaitMs } from '@settee/scheduler/internal/durable'
+import { checkCall, longHistoryOf, withAttributes } from '@settee/scheduler/internal/long-history'
 import { buildCancellation } from '../core/cancellation.ts'
+import { isErrorCode } from '../core/error-origin.ts'
 import type { SagaEvent } from '../definition/event.ts'
 import { stepMessages } from '../message-catalog.ts'
-import { cursorPattern, maxListLimit, type Refusal, type Responses } from '../protocol/queries.ts'
+import { readAttributeFilter, readStartAttributes } from '../protocol/attributes.ts'
+import type { AttributeFilter, AttributeValues } from '../protocol/attributes.ts'
+import {
+  cursorPattern,
+  maxListLimit,
+  type Refusal,
+  type Requests,
+  type Responses,
+} from '../protocol/queries.ts'
 import { unlessAborted, withDeadline } from './deadline.ts'
-import { badInput, conflictError, type Definition, type DurableKind } from './durable-kind.ts'
+import {
+  badInput,
+  conflictError,
+  hasCause,
+  type Definition,
+  type DurableKind,
+} from './durable-kind.ts'
 import { DurableLink, type Poll, type SignalCall } from './durable-link.ts'
 import { Outbox, type Branches, type Delivery } from './outbox.ts'
+
+type Call = Parameters<typeof checkCall>[0]
 
 export interface SignalOptions {
   readonly signalId?: string | undefined
@@ -27,13 +46,24 @@ export interface ListOptions {
   readonly status?: string | undefined
   /** Lists only those that are waiting for this event now. */
   readonly awaitedEvent?: { readonly name: string } | undefined
+  /** Lists only those that have all these attributes, with exactly these values. */
+  readonly attributes?: AttributeFilter | undefined
+  /** Lists only those that have failed with this error code, or are held up by it. */
+  readonly errorCode?: string | undefined
   /** From 1 to 1,000. Default 100. */
   readonly limit?: number | undefined
   /** The `next` of the previous page. */
   readonly cursor?: string | undefined
 }
 
-const listOptionNames = { status: true, awaitedEvent: true, limit: true, cursor: true }
+const listOptionNames = {
+  status: true,
+  awaitedEvent: true,
+  attributes: true,
+  errorCode: true,
+  limit: true,
+  cursor: true,
+}
 const waitRange = { min: 0, max: longestTimerMs, unit: 'ms' }
 const cancelWaitMs = 5000
 const maxReasonLength = 200
@@ -44,6 +74,7 @@ export class DurableClient {
   readonly #kind: DurableKind
   readonly #outbox: Outbox
   readonly #starts: ReadonlyMap<string, true>
+  #storesAttributes = false
 
   /** @param starts has `XID NAME ID` of the instances that recent transactions have started. */
   constructor(
@@ -61,8 +92,30 @@ export class DurableClient {
 
   readonly badOption = (message: string): SetteeError => this.#kind.error('BAD_OPTION', message)
 
+  readonly #badInput = (message: string): SetteeError => badInput(this.#kind, message)
+
   confirm(delivery: Delivery): Promise<void> {
     return this.#outbox.confirm(delivery)
+  }
+
+  /**
+   * Adds attributes to a start. It first asks the control plane, because one of 0.3.0 would ignore
+   * them, and because a start can no longer be refused after its transaction has committed.
+   */
+  async addAttributes(call: Call, given: AttributeValues | undefined): Promise<Call> {
+    const attributes = readStartAttributes(given, this.#badInput)
+    if (attributes === undefined) return call
+    const trace = withAttributes(call.trace, attributes)
+    checkCall({ ...call, payload: '', trace })
+    try {
+      if (!this.#storesAttributes)
+        await longHistoryOf(this.#ctx).setAttributes({ token: 0, previous: 0, headers: '' })
+    } catch (cause) {
+      if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
+      throw this.#kind.error('UNSUPPORTED', cause.message, { cause })
+    }
+    this.#storesAttributes = true
+    return { ...call, trace }
   }
 
   /** Validates and encodes an event. */
@@ -166,7 +219,29 @@ export class DurableClient {
     if (!Number.isInteger(limit) || limit < 1 || limit > maxListLimit)
       throw badInput(kind, `limit must be a whole number from 1 to ${maxListLimit}`)
     const request = { status, event: awaitedEvent?.name, limit, cursor }
-    return (await this.link.query('list()', job, 'list', request)) as Responses<Status>['list']
+    return (await this.#search(job, request, options)) as Responses<Status>['list']
+  }
+
+  async #search(
+    job: string,
+    request: Requests['list'],
+    options: ListOptions,
+  ): Promise<Responses['list']> {
+    const { errorCode } = options
+    const attributes = readAttributeFilter(options.attributes, this.#badInput)
+    if (errorCode !== undefined && !isErrorCode(errorCode))
+      throw this.#badInput('errorCode must be 1 to 100 letters, digits or _ . : -')
+    if ((attributes ?? errorCode) === undefined)
+      return this.link.query('list()', job, 'list', request)
+    try {
+      return await this.link.query('list()', job, 'search', { ...request, attributes, errorCode })
+    } catch (cause) {
+      // The options are valid, so the control plane does not know this query.
+      if (!hasCause(cause, this.#kind, 'BAD_OPTION')) throw cause
+      const message =
+        'a list by attributes or errorCode needs 0.4.0 on every node of the control plane'
+      throw this.#kind.error('UNSUPPORTED', message, { cause })
+    }
   }
 
   /** Without an event, the call is a cancellation. */

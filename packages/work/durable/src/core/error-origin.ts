@@ -6,15 +6,16 @@ const maxStackLength = 1500
 const maxStacksPerStep = 10
 const causePattern = /^[\w.:-]{1,100}$/
 
+export function isErrorCode(value: unknown): value is string {
+  return typeof value === 'string' && causePattern.test(value)
+}
+
 /** Returns the first `code` among the error and its causes, or else its name. Never throws. */
 export function causeOf(thrown: unknown): string {
   try {
     const errors = causesOf(thrown) as readonly { code?: unknown; name?: unknown }[]
     const candidates = [...errors.map(({ code }) => code), errors[0]?.name]
-    return (
-      candidates.find((one): one is string => typeof one === 'string' && causePattern.test(one)) ??
-      'Error'
-    )
+    return candidates.find(isErrorCode) ?? 'Error'
   } catch {
     return 'Error'
   }

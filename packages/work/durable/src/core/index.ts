@@ -1,7 +1,7 @@
 /** The pure rules and the errors that the engines share. */
 export { badOption, maxErrorLength, stepErrors } from '../errors.ts'
 export { buildCancellation, isCancellation } from './cancellation.ts'
-export { causeOf, stackOf } from './error-origin.ts'
+export { causeOf, isErrorCode, stackOf } from './error-origin.ts'
 export { mayHaveFix, withProcessStart } from './newer-process.ts'
 export { encodeProblem, problemWithFormat, type Problem, type Report } from './problem.ts'
 export { unwrapRetryAfter } from './retry-after.ts'

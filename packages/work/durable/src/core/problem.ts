@@ -24,6 +24,8 @@ export interface Problem {
   readonly events?: readonly number[]
   /** Has no ids or counters, so that it is equal for all problems with one cause. */
   readonly cause?: string | undefined
+  /** The code of the error, if `cause` does not end with it. */
+  readonly errorCode?: string
   readonly stack?: string | undefined
   /** A process that starts later may solve the problem. */
   readonly awaitsNewCode?: true

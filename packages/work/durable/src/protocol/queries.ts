@@ -24,7 +24,15 @@ export interface SagaProgress {
   readonly awaitedEvents?: readonly string[]
 }
 
-interface ListedInstance<Status> extends SagaProgress {
+/** What a list can filter by. */
+export interface Searchable {
+  /** Absent if there are none. */
+  readonly attributes?: Readonly<Record<string, string>> | undefined
+  /** The `code`, or else the name, of the error that it has failed with or is held up by. */
+  readonly errorCode?: string | undefined
+}
+
+interface ListedInstance<Status> extends SagaProgress, Searchable {
   readonly id: string
   readonly version: string
   readonly status: Status
@@ -41,6 +49,8 @@ export interface Requests {
     readonly limit: number
     readonly cursor?: string | undefined
   }
+  /** A list with the filters that release 0.3.0 would ignore. */
+  readonly search: Requests['list'] & Searchable
   /** Asks what a signal or a cancellation would do now, and stores nothing. */
   readonly check: { readonly id: string; readonly signalId: string; readonly isCancel: boolean }
   /** Stores a cancellation unless one is stored, and reports what has become of it. */
@@ -56,6 +66,7 @@ export interface Responses<Status = string> {
     readonly items: readonly ListedInstance<Status>[]
     readonly next?: string
   }
+  readonly search: Responses<Status>['list']
   readonly check: { readonly refusal?: Refusal; readonly isDuplicate?: true }
   /** `queued` means that no worker runs the saga, and the next one cancels it before any step. */
   readonly cancel:

@@ -10,9 +10,10 @@ import {
 import type { Attempt, Checkpoint } from '@settee/scheduler/internal/durable'
 import type { LongHistoryApi } from '@settee/scheduler/internal/long-history'
 import type { Release } from '../core/unrecorded.ts'
+import { AttributeWriter } from './attribute-writer.ts'
 
 export interface ChannelSources {
-  readonly link: Pick<LongHistoryApi, 'listen'>
+  readonly link: Pick<LongHistoryApi, 'listen' | 'setAttributes'>
   readonly clock: Clock
   readonly random: Random
 }
@@ -43,6 +44,7 @@ export class AttemptChannel {
   #requestSentMs: number
   #lastEntryTime = 0
   #isListening = false
+  #attributes: AttributeWriter | undefined
   #endWait: (() => void) | undefined
 
   /** @param startAt the control plane's time in the message that started the attempt. */
@@ -82,6 +84,17 @@ export class AttemptChannel {
   /** Whether the attempt runs ahead of its enqueue, so that it must {@link propose} before it saves. */
   get isAhead(): boolean {
     return this.attempt.eager?.isAssigned === false
+  }
+
+  get attributes(): AttributeWriter {
+    return (this.#attributes ??= new AttributeWriter(this.attempt.start.trace, async (update) => {
+      // An empty checkpoint turns an eager start into an ordinary one, whose attempt has a token.
+      if (this.isAhead)
+        await this.propose({ from: 0, entries: [], seen: 0, wakeAt: 0, trouble: '' })
+      await this.request(async (token) =>
+        (await this.link.setAttributes({ ...update, token })) ? {} : undefined,
+      )
+    }))
   }
 
   /** Call this before the first request. */

@@ -6,7 +6,10 @@ import { AttemptChannel, type ChannelSources } from './attempt-channel.ts'
 import { wasStuckAt } from './back-off.ts'
 
 export interface ChannelOptions extends ChannelSources {
-  readonly link: Pick<LongHistoryApi, 'append' | 'read' | 'listen' | 'readSummary'>
+  readonly link: Pick<
+    LongHistoryApi,
+    'append' | 'read' | 'listen' | 'readSummary' | 'setAttributes'
+  >
 }
 
 export interface Tail {

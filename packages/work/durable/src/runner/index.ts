@@ -1,4 +1,6 @@
 /** The run loop and the calling of steps. Only a process that runs an engine loads this. */
+export { readAttributeChanges, readStartAttributes } from '../protocol/attributes.ts'
+export type { AttributeChanges } from '../protocol/attributes.ts'
 export { RunningStep } from '../steps/running-step.ts'
 export { RunningSteps, type StepEnvironment, type StepErrors } from '../steps/running-steps.ts'
 export type { StepNotes } from '../steps/step-attempt.ts'

@@ -3,6 +3,7 @@
  * is a saga's outline, so it can be shown after its version has been removed.
  */
 import type { RecordCodec, RecordReader, RecordWriter } from '@settee/boot/internal/archive'
+import { keepAttributes, readAttributes } from '@settee/scheduler/internal/long-history'
 import { makeEndedFiring, type Firing } from '@settee/scheduler/internal/module'
 
 const [idSlot, timeSlot] = [0, 1]
@@ -29,6 +30,7 @@ export function createCodec(extension?: CodecExtension): RecordCodec<Firing> {
       return firing
     },
     orderOf: ({ endedAt }) => endedAt,
+    attributesOf: ({ trace }) => readAttributes(trace),
     idOf: ({ id }) => id,
     startedAtOf: ({ scheduledAt }) => scheduledAt,
     endedAtOf: ({ endedAt }) => endedAt,
@@ -50,7 +52,7 @@ function writeFiring(
   writer.text(firing.key)
   writer.sharedText(firing.phase)
   writer.text(firing.payload)
-  writer.text(firing.runs[0]?.attempts.at(-1)?.traceId ?? '')
+  writer.text(joinTrace(firing))
   writer.number(entries.length)
   for (const entry of entries) writer.text(entry)
   writer.number(signals.length)
@@ -70,8 +72,22 @@ function readFiring(reader: RecordReader): Firing {
     key: reader.text(),
     phase: reader.text() as Firing['phase'],
     payload: reader.text(),
-    traceId: reader.text(),
+    ...splitTrace(reader.text()),
     entries: reader.list(() => reader.text()),
     signals: reader.list(() => ({ at: reader.offset(endedAt)!, text: reader.text() })),
   })
+}
+
+/** The attributes follow the trace id on a line of their own, so other records keep their format. */
+function joinTrace({ runs, trace }: Firing): string {
+  const traceId = runs[0]?.attempts.at(-1)?.traceId ?? ''
+  const headers = keepAttributes(trace)
+  return headers === '' && !traceId.includes('\n') ? traceId : `${traceId}\n${headers}`
+}
+
+function splitTrace(text: string): Record<'traceId' | 'trace', string> {
+  const at = text.lastIndexOf('\n')
+  return at < 0
+    ? { traceId: text, trace: '' }
+    : { traceId: text.slice(0, at), trace: text.slice(at + 1) }
 }

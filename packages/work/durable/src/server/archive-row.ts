@@ -23,6 +23,25 @@ export const firingColumns: TableLayout<Firing>['views'][string] = {
   erased_at: 'erasedAt',
 }
 
+const identityColumns = {
+  name: 'name',
+  id: 'key',
+  run_id: 'id',
+  status: 'status',
+  ended_at: 'endedAt',
+} as const
+
+/** @param fact the position of the error code among the facts of a row. */
+export function defineSearchViews(kind: string, fact: number): TableLayout<Firing>['views'] {
+  return {
+    [`settee_${kind}_errors`]: {
+      ...identityColumns,
+      error_code: { fact, type: 'text', isRequired: true },
+    },
+    [`settee_${kind}_attributes`]: { ...identityColumns, attribute: 'attribute', value: 'value' },
+  }
+}
+
 export function describeFiring(firing: Firing, { status, why }: Record<'status' | 'why', string>) {
   const { name, version } = splitName(firing.job)
   const traceId = firing.runs[0]?.attempts.at(-1)?.traceId
@@ -30,10 +49,15 @@ export function describeFiring(firing: Firing, { status, why }: Record<'status' 
   return { name, key: firing.key, application: firing.job.policy.app, status, facts }
 }
 
-export function sizeOfFiring({ payload, memory }: Firing): number {
+export function sizeOfFiring({ payload, trace, memory }: Firing): number {
   const { entriesLength, signalsLength, result = '', rows } = memory!
   return (
-    2000 + (rows?.payloadLength ?? payload.length) + entriesLength + signalsLength + result.length
+    2000 +
+    trace.length +
+    (rows?.payloadLength ?? payload.length) +
+    entriesLength +
+    signalsLength +
+    result.length
   )
 }
 

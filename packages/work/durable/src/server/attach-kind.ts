@@ -79,7 +79,7 @@ export function attachKind(
   ]
   const hooks: Hooks = {
     incidents: shareIncidents(scheduler, kind.name, listOwnIncidents, createCombiners(kind)),
-    recordOf: ({ input: _input, value: _value, result: _result, ...rest }) =>
+    recordOf: ({ input: _input, value: _value, result: _result, attributes: _values, ...rest }) =>
       rest['dryRun'] === true ? null : rest,
     leaderPorts: [],
     async start() {

@@ -1,6 +1,7 @@
 /** The part of a control plane's module that loads at its start. */
 export { createCodec } from './archive-codec.ts'
 export {
+  defineSearchViews,
   describeFiring,
   erasedText,
   firingColumns,

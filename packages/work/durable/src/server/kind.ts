@@ -5,6 +5,7 @@ import {
   parseJobName,
   type Firing,
   type Job,
+  type OpenItem,
   type Remains,
 } from '@settee/scheduler/internal/module'
 
@@ -22,6 +23,8 @@ export interface Kind {
   readonly metrics: KindMetrics
   /** Returns the status and reason of a firing that has ended. */
   outcomeOf(firing: Firing): { readonly status: string; readonly why: string }
+  /** Returns the code of the error that the work has failed with, or is held up by. */
+  errorCodeOf(item: Pick<OpenItem, 'summary' | 'firing'>): string | undefined
   /** Returns a text that the archived records with this status contain, or an empty one. */
   archiveHintOf(status: string): string
   /** All kinds that `incidentKindOf` can return. */

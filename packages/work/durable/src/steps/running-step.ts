@@ -16,6 +16,7 @@ import type { CallResult, StepEnding } from '../core/step-ending.ts'
 import { withAskedPause } from '../core/step-failure.ts'
 import type { Step } from '../definition/step.ts'
 import { badOption, stepError } from '../errors.ts'
+import { readAttributeChanges, type AttributeValues } from '../protocol/attributes.ts'
 import type { StepAttempt } from './step-attempt.ts'
 import { StepTransactions } from './step-transactions.ts'
 import { decodeResult, encodeResult } from './stored-result.ts'
@@ -34,6 +35,8 @@ export class RunningStep implements Step<unknown> {
   silentAtMs: number | undefined
   readonly returnsBarrierResult: boolean
   committedTransactions: readonly string[] | undefined
+  /** The calls of `setAttributes`. The runner awaits them before it records the outcome. */
+  attributeWrites: Promise<void>[] | undefined
   readonly #options: StepAttempt
   #transactions: StepTransactions | undefined
   /** Set when the attempt has ended. */
@@ -108,6 +111,20 @@ export class RunningStep implements Step<unknown> {
     return (value) => {
       if (onReport === undefined) throw badOption('only the step of a workflow can report progress')
       onReport(this as never, value)
+    }
+  }
+
+  get setAttributes(): (changes: AttributeValues) => Promise<void> {
+    return (changes) => {
+      const { owner, key } = this.#options
+      if (owner === undefined)
+        throw badOption("call flow.setAttributes() in the workflow's function")
+      if (this.#ending !== undefined)
+        throw stepError('SETTEE_SAGA_CONFLICT', `this attempt of step "${key}" has ended`)
+      const write = owner.attributes.store(readAttributeChanges(changes, badOption))
+      this.attributeWrites ??= []
+      this.attributeWrites.push(write)
+      return write
     }
   }
 

@@ -3,6 +3,7 @@ import type { Clock } from '@settee/kit/internal'
 import type { Attempt } from '@settee/scheduler/internal/durable'
 import type { StepEnding } from '../core/step-ending.ts'
 import type { UnrecordedDecision } from '../core/unrecorded.ts'
+import type { AttributeWriter } from '../runner/attribute-writer.ts'
 
 /**
  * What the attempts of a step store for later attempts. Notes belong to the step's idempotency key,
@@ -46,6 +47,8 @@ export interface StepAttempt {
   /** Tells the operator what to do after `ask`. */
   readonly describeUnrecorded: () => string
   readonly notes: StepNotes
+  /** Set if the step may change the attributes, as in a saga. */
+  readonly owner?: { readonly attributes: AttributeWriter }
   /** Whether `once(step, work)` returns the result of `work`, as in a step of a workflow. */
   readonly returnsBarrierResult?: boolean
   /** What an earlier attempt has reported. This one may then skip some of that attempt's work. */

@@ -2,6 +2,7 @@
 import { readValue, writeValue } from '@settee/bolt/internal'
 import type { TableLayout } from '@settee/boot/internal/archive'
 import {
+  defineSearchViews,
   describeFiring,
   erasedText,
   firingColumns,
@@ -9,6 +10,7 @@ import {
   sizeOfFiring,
 } from '@settee/durable/internal/server'
 import { isErased, type Firing, type Remains } from '@settee/scheduler/internal/module'
+import { errorCodeOf } from './error-code.ts'
 import { readEntry } from './log-views.ts'
 import { outcomeOf } from './outcome.ts'
 
@@ -29,6 +31,7 @@ export const sagaLayout: TableLayout<Firing> = {
       error: { child: 3, type: 'text' },
       ended_at: { child: 4, type: 'time' },
     },
+    ...defineSearchViews('saga', 3),
   },
   rowOf(firing) {
     const outcome = outcomeOf(firing)
@@ -38,8 +41,10 @@ export const sagaLayout: TableLayout<Firing> = {
       .filter((entry) => entry?.is === 'end')
     const readResults = () =>
       Object.fromEntries(endings.flatMap(({ writes }) => Object.entries(writes ?? {})))
+    const row = describeFiring(firing, outcome)
     return {
-      ...describeFiring(firing, outcome),
+      ...row,
+      facts: [...row.facts, errorCodeOf({ firing }) ?? null],
       children: endings.map(({ key, status, error, at }, i) => [
         i + 1,
         key,

@@ -17,6 +17,7 @@ import {
   hasEnded,
   listReports,
   parseJsonOption,
+  parseStartHeaders,
   requireLive,
   routeById,
 } from '@settee/durable/internal/admin'
@@ -56,10 +57,10 @@ const handlersById = routeById(createHandlersById)
 /** Returns whether the id is new. */
 const startService = defineService(
   'start',
-  async ({ monitor }, call: Record<'job' | 'id' | 'payload', string>) => {
+  async ({ monitor }, call: Record<'job' | 'id' | 'payload', string> & { trace?: string }) => {
     const { scheduler } = monitor
     const { lastFiringId } = scheduler.state
-    const id = await scheduler.enqueue({ ...call, trace: '', at: 0, delayMs: 0, priority: 0 })
+    const id = await scheduler.enqueue({ trace: '', ...call, at: 0, delayMs: 0, priority: 0 })
     return id > lastFiringId
   },
 )
@@ -84,12 +85,17 @@ export function createHandlers(instances: Instances): Handlers {
   return {
     ...queryHandlers(instances),
     ...handlersById.route(instances),
-    async start({ saga, id, input }, { describe }) {
+    async start({ saga, id, input, attributes }, { describe }) {
       const problem = findNewIdProblem(id)
       if (problem !== undefined) throw badOption(problem)
       const { job, workerCount } = await findVersion(instances, saga)
       const payload = writeValue(input === '' ? [] : [parseJsonOption(sagaKind, 'input', input)])!
-      const call = { job: job.name, id, payload }
+      const call = {
+        job: job.name,
+        id,
+        payload,
+        trace: parseStartHeaders(instances.monitor, attributes),
+      }
       const isNew = await callOwner(instances, { name: saga, id }, startService, call)
       describe({
         message: isNew

@@ -5,6 +5,7 @@ import { sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { sagaMetrics } from '../metrics.ts'
 import { remainsOfSaga, sagaLayout } from './archive-layout.ts'
+import { errorCodeOf } from './error-code.ts'
 import { outcomeOf } from './outcome.ts'
 
 export const sagaKind: Kind = {
@@ -16,6 +17,7 @@ export const sagaKind: Kind = {
   outcomes: ['succeeded', 'compensated', 'failed', 'abandoned', 'unreadable'],
   metrics: sagaMetrics,
   outcomeOf,
+  errorCodeOf,
   // The verdict is part of the last log entry. An abandoned saga has none, but it is cancelled.
   archiveHintOf: (status) => (status === 'abandoned' ? 'cancelled' : `"verdict":"${status}"`),
   incidentKinds: ['dead', 'unhandledEvent', 'troubled'],

@@ -1,5 +1,5 @@
 /** Builds the API view of one saga: its status and what it waits for. */
-import { hasEnded, logViewOf, traceIdOf } from '@settee/durable/internal/admin'
+import { hasEnded, logViewOf, rowOf, searchViewOf, traceIdOf } from '@settee/durable/internal/admin'
 import {
   hasUnhandledEvents,
   isReported,
@@ -18,6 +18,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { createOffer, findAvailableActions } from './actions.ts'
 import { definitionOf } from './definition.ts'
 import { failureViewOf } from './failure.ts'
+import { sagaKind } from './kind.ts'
 import { entryViewsOf, inputOf, readEntry, signalViewOf } from './log-views.ts'
 import { outcomeOf } from './outcome.ts'
 
@@ -28,7 +29,7 @@ const maxPendingSignals = 50
 
 export function viewOf(firing: Firing): SagaView {
   const view = summarize(firing)
-  return { ...view, standing: view.status }
+  return { ...view, ...searchViewOf(sagaKind, rowOf(firing)), standing: view.status }
 }
 
 function summarize(firing: Firing): Omit<SagaView, 'standing'> {

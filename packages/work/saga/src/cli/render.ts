@@ -11,6 +11,7 @@ import { lineWidth, renderFields, renderTable } from '@settee/boot/internal/cli'
 import {
   describeEntry,
   describeOutcome,
+  describeSearchable,
   describeStep,
   describeWait,
   describeWorkers,
@@ -93,7 +94,7 @@ export function renderSaga(detail: SagaDetail): string {
     renderSagas([detail]),
     detail.waits.map(describeWait).join('\n'),
     ...describeWorkers('saga', saga, detail),
-    renderFields({ input, trace: oneLine(traceId) }),
+    renderFields({ ...describeSearchable(detail), input, trace: oneLine(traceId) }),
     renderEntries([...detail.entries, ...detail.pending]),
     renderFailure(detail),
     renderLog(detail),

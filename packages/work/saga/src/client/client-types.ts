@@ -1,6 +1,11 @@
 /** The public types of the saga client. */
 import type { SagaEvent } from '@settee/durable/internal'
-import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
+import type {
+  AttributeValues,
+  ListOptions,
+  SagaProgress,
+  Searchable,
+} from '@settee/durable/internal/client'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import type { Saga } from './define.ts'
 
@@ -17,7 +22,7 @@ export interface Sagas {
   readonly start: <Input>(
     saga: Saga<Input>,
     input: NoInfer<Input>,
-    options?: EnqueueOptions,
+    options?: SagaStartOptions,
   ) => Promise<Enqueued>
   /**
    * Sends an event, and resolves when it is durable. The event is kept until the saga waits for it.
@@ -75,6 +80,12 @@ export interface Sagas {
   readonly list: (saga: Saga, options?: SagaListOptions) => Promise<SagaPage>
 }
 
+/** Options of {@link Sagas.start}. */
+export interface SagaStartOptions extends EnqueueOptions {
+  /** Values by which `list`, the commands and the console find it, from its start on. */
+  readonly attributes?: AttributeValues | undefined
+}
+
 /** Options of {@link Sagas.list}. */
 export interface SagaListOptions extends ListOptions {
   readonly status?: SagaStatus<unknown>['status'] | undefined
@@ -88,7 +99,7 @@ export interface SagaPage {
 }
 
 /** A saga in a {@link SagaPage}. */
-export interface ListedSaga extends SagaProgress {
+export interface ListedSaga extends SagaProgress, Searchable {
   readonly id: string
   readonly version: string
   /** `unreadable` means that the saga has ended and the control plane cannot read its log. */

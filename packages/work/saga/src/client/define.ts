@@ -13,6 +13,7 @@ import {
   usesDefaultPolicy,
 } from '@settee/durable/internal'
 import type { AttemptOptions, SagaEvent, Step, StepDefaults } from '@settee/durable/internal'
+import type { AttributeValues } from '@settee/durable/internal/client'
 import { badOption, classifyByPolicy, maxErrorLength } from '@settee/durable/internal/core'
 import { checkOptionNames, describeError, numberOption, type Stored } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
@@ -42,20 +43,29 @@ export interface SagaOptions {
   readonly stepDefaults?: StepDefaults
 }
 
+/** One attempt of a saga's step or compensation. */
+export interface SagaStep<Uses = undefined> extends Step<Uses> {
+  /**
+   * Adds, changes or, with undefined, removes attributes of the saga, and resolves when they are
+   * durable. They stay if the attempt fails.
+   */
+  readonly setAttributes: (changes: AttributeValues) => Promise<void>
+}
+
 /** Options of {@link Steps.step}. */
 export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
   /**
    * Does the work. Its result is stored (up to about 60 kB), and later steps get a copy; see
    * {@link Stored}.
    */
-  readonly run: (seen: Seen, step: Step<Uses>) => Result
+  readonly run: (seen: Seen, step: SagaStep<Uses>) => Result
   /**
    * Undoes the step, and is retried until it succeeds. It is also called if the step's outcome is
    * unknown. In that case, `result` is undefined.
    */
   readonly compensate?: (
     seen: Seen & { readonly result: Stored<Result> | undefined },
-    step: Step<Uses>,
+    step: SagaStep<Uses>,
   ) => unknown
   /**
    * Required for a step without `compensate`. A `pivot` step may fail, but once it has taken

@@ -12,6 +12,7 @@ let listenCount = 0
 
 export function limitListens(loadLink: () => Promise<Link>): Link {
   return {
+    setAttributes: async (update) => (await loadLink()).setAttributes(update),
     async listen(token, seen) {
       if (listenCount >= maxListens) return undefined
       listenCount++

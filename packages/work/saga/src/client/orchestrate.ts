@@ -67,7 +67,7 @@ export function orchestrate(
       uses: usesOf(ctx),
       stepDefaults,
       api: linkOf(ctx),
-      // Only a saga with a slow step loads this.
+      // Only a saga with a slow step or with attributes loads this.
       link: limitListens(async () =>
         (await import('@settee/scheduler/internal/long-history')).longHistoryOf(ctx),
       ),

@@ -1,4 +1,4 @@
-/** The functions of `Sagas` other than `start`; client-types.ts describes them. */
+/** The functions of `Sagas`; client-types.ts describes them. */
 import { writeValue } from '@settee/bolt/internal'
 import type { AppContext } from '@settee/boot/internal'
 import type { SagaEvent } from '@settee/durable/internal'
@@ -12,11 +12,26 @@ import type {
   SignalOptions,
 } from '@settee/durable/internal/client'
 import { isSetteeError } from '@settee/kit/internal'
-import { checkPayload, linkOf, watchWaitMs } from '@settee/scheduler/internal/durable'
+import type { Enqueued } from '@settee/scheduler/internal'
+import {
+  checkPayload,
+  jobClientOf,
+  linkOf,
+  watchWaitMs,
+  type EnqueueTransport,
+} from '@settee/scheduler/internal/durable'
+import { encodePayload } from '@settee/scheduler/internal/long-history'
 import type { Graph, Variables } from '../core/graph.ts'
 import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
-import type { ListedSaga, SagaListOptions, SagaPage, Sagas, SagaStatus } from './client-types.ts'
+import type {
+  ListedSaga,
+  SagaListOptions,
+  SagaPage,
+  Sagas,
+  SagaStartOptions,
+  SagaStatus,
+} from './client-types.ts'
 import type { Saga } from './define.ts'
 import { readEntries } from './read-entries.ts'
 
@@ -45,6 +60,21 @@ export class SagaClient {
 
   confirm(delivery: Delivery): Promise<void> {
     return this.#client.confirm(delivery)
+  }
+
+  /** sagas.ts sends a start without attributes itself. */
+  async start(
+    job: { name: string },
+    input: unknown,
+    { attributes, ...options }: SagaStartOptions,
+  ): Promise<Enqueued> {
+    const payload = encodePayload('a payload', input)
+    checkPayload(job.name, payload)
+    const transport: EnqueueTransport = {
+      prepare: (call) => this.#client.addAttributes({ ...call, payload }, attributes),
+      send: (call) => linkOf(this.#ctx).enqueue(call),
+    }
+    return jobClientOf(this.#ctx).enqueueWith(transport, job, undefined, options)
   }
 
   async signal(

@@ -119,6 +119,8 @@ class SagaEngine implements Engine {
   /** The events that a schema has yet to validate, by their index among the signals. */
   readonly #uncheckedEvents = new Map<number, Wait>()
   readonly #runningKeys = new Set<string>()
+  /** The steps that have ended, and whose attributes may not be durable yet. */
+  #unrecorded: [RunningStep, Call, CallResult][] | undefined
   #starting: readonly Call[] = []
   /** The number of entries that the last decision knew. */
   #decidedCount = 0
@@ -145,7 +147,9 @@ class SagaEngine implements Engine {
 
   get hasWork(): boolean {
     return (
-      this.#sagaLog.entries.length > this.#decidedCount || this.wakeAt <= this.#channel.confirmedAt
+      this.#unrecorded !== undefined ||
+      this.#sagaLog.entries.length > this.#decidedCount ||
+      this.wakeAt <= this.#channel.confirmedAt
     )
   }
 
@@ -154,6 +158,7 @@ class SagaEngine implements Engine {
     const { graph, isDraining, release } = this.#options
     const [input, code, startedAt] = [this.#input, release?.code, this.#release?.startedAt]
     const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
+    if (this.#unrecorded !== undefined) await this.#awaitAttributes()
     if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
     const { entryTime: now, confirmedAt } = this.#channel
     const { calls, wakeAt, problem, isFinished } = isDraining()
@@ -246,6 +251,7 @@ class SagaEngine implements Engine {
         add: (note) => this.#addNote(key, note),
         roomBytes: () => this.store.notes.roomBytes(this.store.savedLength),
       },
+      owner: this.#channel,
       spanName: action.name,
       call: (step) => action.run(deepCopy(variables), step as never),
       onEnd: (step, result) => this.#endStep(step, call, result),
@@ -258,7 +264,23 @@ class SagaEngine implements Engine {
     return this.store.notes.add(key, note, this.#channel.entryTime)
   }
 
+  /** The wait is outside the step, so that an outage of the control plane cannot time the step out. */
+  async #awaitAttributes(): Promise<void> {
+    for (const [step, call, result] of this.#unrecorded!) {
+      const writes = await Promise.allSettled(step.attributeWrites!.splice(0))
+      const failure = writes.find((one) => one.status === 'rejected')
+      if (failure && this.#channel.attempt.stopReason) throw this.#channel.attempt.stopReason
+      this.#endStep(step, call, failure && 'result' in result ? { error: failure.reason } : result)
+    }
+    this.#unrecorded = undefined
+  }
+
   #endStep(step: RunningStep, call: Call, result: CallResult): void {
+    if (step.attributeWrites?.length) {
+      this.#unrecorded ??= []
+      this.#unrecorded.push([step, call, result])
+      return this.#channel.wake()
+    }
     const { key } = call
     const ending = this.#classifyOutcome(step, call, result)
     if (ending.error !== undefined)

@@ -2,6 +2,7 @@
 import { checkContext, type AppContext } from '@settee/boot/internal'
 import type { Delivery } from '@settee/durable/internal/client'
 import { currentContext, remember, trackWork } from '@settee/kit/internal'
+import type { Enqueued } from '@settee/scheduler/internal'
 import { findNewIdProblem, jobClientOf } from '@settee/scheduler/internal/durable'
 import { sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
@@ -31,7 +32,7 @@ export function sagas(ctx: AppContext): Sagas {
     const loading: Promise<SagaClient> = import('./saga-client.ts').then(
       ({ SagaClient }) => (client = new SagaClient(ctx, signals.join, starts)),
     )
-    const call = (name: Exclude<keyof Sagas, 'start'>, args: unknown[]): never => {
+    const call = (name: keyof Sagas, args: unknown[]): never => {
       const run = (loaded: SagaClient) =>
         Reflect.apply(loaded[name], loaded, args) as Promise<never>
       return (client ? run(client) : loading.then(run)) as never
@@ -43,7 +44,11 @@ export function sagas(ctx: AppContext): Sagas {
           return Promise.reject(sagaError('SETTEE_SAGA_BAD_OPTION', problem, { status: 400 }))
         const { xid } = currentContext()
         const job = { name: jobNameOf(graph) }
-        const started = jobs.enqueue(job, input === undefined ? [] : [input], options)
+        const payload = input === undefined ? [] : [input]
+        const started =
+          options && Object.hasOwn(options, 'attributes')
+            ? trackWork<Enqueued>('a start of a saga', call('start', [job, payload, options]))
+            : jobs.enqueue(job, payload, options)
         if (xid === undefined) return started
         return started.then((result) => {
           remember(starts, maxTrackedStarts, `${xid} ${graph.name} ${result.id}`, true)

@@ -167,6 +167,9 @@ export class SimulatedLink implements Omit<Link, 'watch' | 'check'>, LongHistory
       scheduler.longHistories.attempts.readSummary(this.#id, token),
     )
 
+  readonly setAttributes: LongHistoryApi['setAttributes'] = (update) =>
+    this.#call(({ scheduler }) => scheduler.longHistories.setAttributes(this.#id, update))
+
   readonly outcome: LongHistoryApi['outcome'] = (job, id) =>
     this.#call(({ scheduler }) => scheduler.longHistories.outcome(job, id), true)
 

@@ -133,7 +133,7 @@ export interface EnqueueTransport {
   /** Validates the call, and encodes its payload. */
   readonly prepare: (call: Call, payload: unknown) => Promise<Call>
   readonly send: (call: Call) => Promise<EnqueueVerdict>
-  readonly join: (call: Call, options: JoinOptions) => Promise<unknown>
+  readonly join?: (call: Call, options: JoinOptions) => Promise<unknown>
 }
 
 interface JobClient {
@@ -246,7 +246,7 @@ function defineEnqueueBranch(
   })
   const registerBranch = (signals.join = createCarriedJoin(host, name))
   // The branch stores the payload as base64, because JSON nested in JSON can double in size.
-  const joinPlain: EnqueueTransport['join'] = (call, options) =>
+  const joinPlain = (call: Call, options: JoinOptions): Promise<unknown> =>
     registerBranch({ ...call, payload: Buffer.from(call.payload).toString('base64') }, options)
   /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
   const contentHashes = new Map<string, number>()

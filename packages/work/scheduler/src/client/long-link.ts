@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { isUnknownRequest } from '@settee/bolt/internal'
 import { messageOf } from '@settee/kit/internal'
 import { jobError } from '../errors.ts'
+import type { AttributeUpdate } from '../protocol/attributes.ts'
 import { watchWaitMs, type SignalCall } from '../protocol/durable.ts'
 import type { LongHistoryApi } from '../protocol/long-api.ts'
 import { maxEncodedBytes, measureBytes } from '../protocol/long-fields.ts'
@@ -92,6 +93,14 @@ export class LongLink implements LongHistoryApi, PermitApi, RunApi {
       if (!isUnknownRequest(error)) throw error
       return { summary: '', refusal: 'the control plane is older' }
     }
+  }
+
+  setAttributes(update: AttributeUpdate): Promise<boolean> {
+    return this.#caller.call(longExchanges.setAttributes, update).catch((cause: unknown) => {
+      if (!isUnknownRequest(cause)) throw cause
+      const message = 'attributes need a control plane of 0.4.0 or later'
+      throw jobError('SETTEE_JOB_REFUSED', message, { cause })
+    })
   }
 
   async outcome(job: string, id: string): Promise<FiringOutcome | undefined> {

@@ -20,6 +20,7 @@ import {
   makeRuns,
   updateHistory,
   addOpenFiring,
+  replaceAttributes,
   stopRun,
 } from './firings.ts'
 import { removeEndedOfJob, addToEnded } from './ended-lists.ts'
@@ -264,6 +265,8 @@ const commandHandlers: { readonly [K in Kind]: (state: State, content: Content<K
   launch: (state, content) => longResults.indexOf(launchOrRestart(state, content)),
   post: (state, content) => longResults.indexOf(post(state, content)),
   append: (state, content) => append(state, findLeasedRun(state, content), content),
+  setAttributes: (state, content) =>
+    replaceAttributes(state, findLeasedRun(state, content)?.firing, content),
   stage,
   unstage,
   reopen,

@@ -27,6 +27,7 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
     priority: 9,
   })
   siblings.apply('dismiss', { family: 'a@', key: 'k', group: 'g' })
+  siblings.apply('setAttributes', { run: 1, token: 2, previous: 3, headers: 'h' })
   const last = new Map<string, ReturnType<typeof read>>(
     [siblings, liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
       .flatMap(({ records }) => records)

@@ -116,6 +116,7 @@ const fields = {
   dismiss: dismissFields,
   claim: claimFields,
   prepareRun: prepareRunFields,
+  setAttributes: struct({ ...attempt, previous: uint, headers: text }),
 }
 
 export type Kind = keyof typeof fields

@@ -14,6 +14,8 @@ export interface EndedFiring
   readonly job: Record<'name' | 'app' | 'payload', string>
   /** The trace of the last attempt. */
   readonly traceId: string
+  /** Headers with the attributes. */
+  readonly trace?: string
 }
 
 /** The firing belongs to a job of its own, which has the id 0 and no workers. */
@@ -22,7 +24,11 @@ export function makeEndedFiring(ended: EndedFiring): Firing {
   const job = makeJob(0, ended.job.name)
   job.policy = { ...job.policy, app: ended.job.app }
   job.payload = ended.job.payload
-  const firing = makeFiring(id, job, 'call', scheduledAt, { key, payload })
+  const firing = makeFiring(id, job, 'call', scheduledAt, {
+    key,
+    payload,
+    trace: ended.trace ?? '',
+  })
   const run = makeRun(0, firing, 0, 1, '')
   run.attempts = [
     { token: 0, worker: '', startedAt: endedAt, endedAt, ending: 'succeeded', reason: '', traceId },

@@ -3,6 +3,7 @@
  * not displace those of a nightly job. Beyond 1,000 jobs, the jobs that are not declared in code
  * share one list.
  */
+import { keepAttributes } from '../protocol/attributes.ts'
 import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { hasLongHistory } from '../protocol/job-name.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
@@ -45,7 +46,7 @@ export function addToEnded(state: State, firing: Firing): void {
   }
   if (firing.memory === undefined) firing.payload = toEndedPayload(firing.payload)
   if (firing.results.length > 0) firing.results = []
-  firing.trace = ''
+  firing.trace = firing.memory === undefined ? '' : keepAttributes(firing.trace)
   for (const run of runs) run.result = ''
   entries.push(firing)
   if (hasOwnList && firing.memory !== undefined) return trimBySize(state, entries)
@@ -64,7 +65,7 @@ export function toEndedPayload(payload: string): string {
 const listSizes = new WeakMap<Firing[], number>()
 
 function sizeOf(firing: Firing): number {
-  const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing)
+  const size = durableOverhead + payloadLengthOf(firing) + lengthOf(firing) + firing.trace.length
   if (!isLong(firing)) return size
   const { summary, result, signalIds } = firing.memory
   const resultLength = Math.min(result.length, maxSmallResultLength)

@@ -59,7 +59,7 @@ export function copyErased(firing: Firing, { entries, signals, summary, result }
   }
   // An evicted history's rows are removed once no firing refers to them.
   delete memory.rows
-  const copy: Firing = { ...firing, payload: erasedPayload, memory }
+  const copy: Firing = { ...firing, payload: erasedPayload, trace: '', memory }
   // Without its trouble, work that had ended before it was dismissed would look terminated.
   if (isLong(firing) && isOver(firing)) copy.stop = ''
   copy.runs = firing.runs.map((run) => ({

@@ -1,6 +1,9 @@
 /** The state transitions of a firing and its runs. The diagram is in state.ts. */
 import { hash53, MinHeap } from '@settee/kit/internal'
+import { keepAttributes, readAttributes, withAttributes } from '../protocol/attributes.ts'
+import type { AttributeUpdate } from '../protocol/attributes.ts'
 import { maxShards } from '../protocol/worker-api.ts'
+import { indexAttributes } from './attributes.ts'
 import { payloadLengthOf } from './eviction/stored-rows.ts'
 import { addToEnded } from './ended-lists.ts'
 import { retireLong } from './long-ended.ts'
@@ -59,6 +62,7 @@ export function addOpenFiring(state: State, firing: Firing): Firing {
   state.firings.set(firing.id, firing)
   backlog.firings.add(firing)
   indexDurable(state, firing)
+  indexAttributes(state, firing, 'add')
   adjustSize(state, firing, 1)
   adjustBacklogCounts(firing, 1)
   return firing
@@ -205,6 +209,23 @@ export function updateHistory<One extends Firing>(
   adjustSize(state, firing, 1)
 }
 
+/** Returns 0 unless the open durable firing has the new attributes afterwards. */
+export function replaceAttributes(
+  state: State,
+  firing: Firing | undefined,
+  { previous, headers }: AttributeUpdate,
+): number {
+  if (firing?.memory === undefined) return 0
+  const current = keepAttributes(firing.trace)
+  if (hash53(current) !== previous) return Number(current === headers)
+  adjustSize(state, firing, -1)
+  indexAttributes(state, firing, 'remove')
+  firing.trace = withAttributes(firing.trace, readAttributes(headers))
+  indexAttributes(state, firing, 'add')
+  adjustSize(state, firing, 1)
+  return 1
+}
+
 function fireFollowUp(state: State, previous: Firing, job: Job): void {
   const key = `${previous.job.name}/${keyOf(previous)}`
   const followUp = makeFiring(++state.lastFiringId, job, 'step', previous.scheduledAt, {
@@ -229,6 +250,7 @@ export function removeOpenFiring(state: State, firing: Firing): void {
 function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   setPhase(firing, phase)
   removeOpenFiring(state, firing)
+  indexAttributes(state, firing, 'remove')
   if (isLong(firing)) retireLong(state, firing)
   else addToEnded(state, firing)
   if (firing.memory !== undefined) state.notify('onDurableEnded', firing)

@@ -85,7 +85,8 @@ export class Forecast {
 
   /** Returns whether the command may wait for the flush of a later one. */
   add(record: PendingRecord, { kind, content }: Command): boolean {
-    if (kind === 'start' || kind === 'timeout' || kind === 'claim') return false
+    if (kind === 'start' || kind === 'timeout' || kind === 'claim' || kind === 'setAttributes')
+      return false
     if (this.isCertain) {
       if (kind === 'end') {
         const run = this.#findQuietEnd(record, content as Content<'end'>)

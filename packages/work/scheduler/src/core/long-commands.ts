@@ -45,7 +45,7 @@ export const longCommandFields = {
   /** Adds texts after the first `from` ones. A `from` of 0 starts again. */
   stage: struct({ stageKey: text, from: uint, items: longSignals, expiresAt: uint }),
   unstage: struct({ stageKey: text }),
-  /** The staged texts are the payload, the entries and the signals of the firing `previousId`. */
+  /** The staged texts are the payload, the entries, the signals and any attributes of the firing `previousId`. */
   reopen: struct({
     job: text, key: text, previousId: uint, generation: uint, parent: parentField, summary: longText,
     stageKey: text, entryCount: uint, signalCount: uint, signalId: text, text: longText,

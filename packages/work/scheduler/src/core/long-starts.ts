@@ -1,5 +1,6 @@
 /** Creates firings with a long history: by `launch`, as children, as generations and by `reopen`. */
 import { hash53 } from '@settee/kit/internal'
+import { keepAttributes } from '../protocol/attributes.ts'
 import { lengthOfEntries } from '../protocol/durable.ts'
 import { familyOf } from '../protocol/job-name.ts'
 import { type Effect } from '../protocol/long-history.ts'
@@ -189,7 +190,9 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   const current = state.durables.get(callName(job, key))
   if (current !== undefined && current.id !== previousId)
     return hasSignal(current, content.signalId) ? current.id : 0
-  if (items.length !== 1 + entryCount + signalCount) return 0
+  const end = 1 + entryCount + signalCount
+  const trace = keepAttributes(items[end]?.text ?? '')
+  if (items.length !== end + Number(trace !== '')) return 0
   if (current !== undefined && state.firings.has(current.id)) {
     if (!isOver(current) || current.phase === 'active') return 0
     cancelAll(state, [current], 'cancelled')
@@ -198,13 +201,13 @@ export function reopen(state: State, content: Content<'reopen'>): number {
   if (ended !== undefined) dropFromEnded(state, ended)
   state.reports.withdraw({ family: familyOf(job), key, firing: previousId })
   const payload = items[0]!.text
-  const origin = { job, cause: 'person', key, payload, trace: '', at: 0, priority: 0 } as const
+  const origin = { job, cause: 'person', key, payload, trace, at: 0, priority: 0 } as const
   const firing = addLong(state, origin, {
     generation,
     parent,
     summary,
     entries: items.slice(1, 1 + entryCount).map(({ text }) => text),
-    signals: items.slice(1 + entryCount),
+    signals: items.slice(1 + entryCount, end),
     seen: signalCount,
     signalIds: ended?.memory!.signalIds.slice(-keptSignalIds) ?? [],
     ...(isLong(ended) && { inputHash: ended.memory.inputHash, replyTag: ended.memory.replyTag }),

@@ -2,6 +2,7 @@
 import { refuseUnknownKind } from '@settee/kit/internal'
 import { list, text } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
+import { attributeSection } from './attributes.ts'
 import { claimSection } from './permits/transitions.ts'
 import type { State } from './state.ts'
 
@@ -13,6 +14,7 @@ export interface SnapshotSection {
 
 /** The names are stored. @format */
 const sections: Readonly<Record<string, SnapshotSection>> = {
+  attributes: attributeSection,
   claims: claimSection,
   runs: {
     isUsed: (state) => state.hasRuns === true,

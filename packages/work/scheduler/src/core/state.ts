@@ -11,6 +11,7 @@ import { Leases, InternalRecentIds, type MinHeap, type Task } from '@settee/kit/
 import type { StoredSignal } from '../protocol/durable.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import { outcomeKinds } from '../protocol/worker-api.ts'
+import type { AttributeIndex } from './attribute-index.ts'
 import type { RowRef, StubOf } from './eviction/stub-page.ts'
 import { Stubs } from './eviction/stubs.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
@@ -144,6 +145,7 @@ export interface Firing {
   readonly priority: number
   payload: string
   results: readonly string[]
+  /** The headers as JSON. An ended firing keeps only its attributes; see protocol/attributes.ts. */
   trace: string
   phase: FiringPhase
   stop: (typeof stops)[number]
@@ -271,6 +273,8 @@ export class State {
   partition?: PartitionState
   /** Set once a start may have a head, which release 0.3.0 would misread; see protocol/runs.ts. */
   hasRuns?: true
+  /** Undefined until the first attribute is stored. */
+  attributeIndex?: AttributeIndex
   lastJobId = 0
   lastFiringId = 0
   lastRunId = 0

@@ -1,4 +1,5 @@
 /** The requests for firings with a long history; see long-history.ts. */
+import type { AttributeUpdate } from './attributes.ts'
 import type { SignalCall } from './durable.ts'
 import type { FiringOutcome, HistoryPage, LongCheckpoint, LongReceipt } from './long-history.ts'
 import type { StoredSummary } from './long-history.ts'
@@ -32,6 +33,11 @@ export interface LongHistoryApi {
   listen(token: number, seen: number): Promise<LongReceipt | undefined>
   /** Returns the summary of the last checkpoint that had one. Undefined if the run was lost. */
   readSummary(token: number): Promise<StoredSummary | undefined>
+  /**
+   * Also serves the attempt of a saga. Resolves with false if the run was lost. Throws
+   * SETTEE_JOB_REFUSED if a node is of release 0.3.0 or older.
+   */
+  setAttributes(update: AttributeUpdate): Promise<boolean>
   /** Like `watch`, but returns only the result, and follows the firing across `continue`. */
   outcome(job: string, id: string): Promise<FiringOutcome | undefined>
   /**

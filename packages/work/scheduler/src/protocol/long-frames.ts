@@ -45,4 +45,9 @@ export const longExchanges = {
     struct({ ...firing, key: text, text: longText, waits: flag, mayStart: flag }),
     struct({ status: oneOf(requestStatuses), text: longText }),
   ),
+  setAttributes: exchange(
+    'setAttributes',
+    struct({ token: uint, previous: uint, headers: text }),
+    flag,
+  ),
 }

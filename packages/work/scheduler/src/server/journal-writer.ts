@@ -283,8 +283,11 @@ function estimateSize({ kind, content }: Command): number {
   const {
     payload = '',
     trace = '',
+    headers = '',
     text = '',
     worker = '',
-  } = content as Partial<Content<'call'> & Content<'start'> & Content<'end'>>
-  return 128 + payload.length + trace.length + text.length + worker.length
+  } = content as Partial<
+    Content<'call'> & Content<'setAttributes'> & Content<'start'> & Content<'end'>
+  >
+  return 128 + payload.length + trace.length + headers.length + text.length + worker.length
 }

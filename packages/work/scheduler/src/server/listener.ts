@@ -32,7 +32,14 @@ export interface ListenerHandlers {
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch' | 'query'>
   readonly longHistories: Pick<
     LongHistories,
-    'launch' | 'outcome' | 'attempts' | 'staging' | 'inspections' | 'runs' | 'requests'
+    | 'launch'
+    | 'outcome'
+    | 'attempts'
+    | 'staging'
+    | 'inspections'
+    | 'runs'
+    | 'requests'
+    | 'setAttributes'
   >
   readonly eagerStarts: Pick<EagerStarts, 'apiOf'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
@@ -140,6 +147,7 @@ export function createAnswerer(
       long.attempts.read(worker, token, entryIndex, signalIndex),
     listen: ({ token, seen }) => long.attempts.listen(worker, token, seen, false),
     summary: async ({ token }) => long.attempts.readSummary(worker, token),
+    setAttributes: (update) => long.setAttributes(worker, update),
     outcome: (request) => long.outcome(allow(request).job, request.id),
     request: (call) => long.requests.request(allow(call)),
     stage: (request) =>

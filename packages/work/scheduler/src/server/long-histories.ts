@@ -13,6 +13,7 @@ import { findLatestRun } from '../core/run-numbers.ts'
 import { resolveText } from '../core/staging.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption, jobError, movedError } from '../errors.ts'
+import { hasAttributes, keepAttributes, type AttributeUpdate } from '../protocol/attributes.ts'
 import { checkCall, checkId } from '../protocol/call.ts'
 import { maxEntryBytes, type SignalCall } from '../protocol/durable.ts'
 import { hasLongHistory, parseJobName } from '../protocol/job-name.ts'
@@ -22,6 +23,7 @@ import { isStaged, parseMark, replyPrefix } from '../protocol/marked-text.ts'
 import { createRefusal } from '../protocol/refusals.ts'
 import { isRestart, readRunFacts, readRunHead } from '../protocol/runs.ts'
 import type { Call, EnqueueVerdict } from '../protocol/worker-api.ts'
+import { requireAttributeSupport, updateAttributes } from './attribute-updates.ts'
 import { ignoreLostHistory } from './eviction/failures.ts'
 import type { ImmediateStarts } from './immediate-starts.ts'
 import { Inspections } from './inspections.ts'
@@ -103,6 +105,7 @@ export class LongHistories {
   ): Promise<EnqueueVerdict> {
     const { state, immediateStarts, now } = this.#scheduler
     const { job, id: key, payload, trace, delayMs, priority } = call
+    if (hasAttributes(trace)) requireAttributeSupport(this.#scheduler)
     checkLongText(`the payload of job "${job}"`, payload)
     const content = signal && this.#toContent(signal, false)
     const sizeBytes = Buffer.byteLength(payload) + Buffer.byteLength(signal?.text ?? '')
@@ -179,6 +182,10 @@ export class LongHistories {
     return isInProgress(state, firing) ? this.#outcomes.wait(name, steadyMs) : outcomeOf(firing)
   }
 
+  setAttributes(worker: string, update: AttributeUpdate): Promise<boolean> {
+    return updateAttributes(this.#scheduler, worker, update)
+  }
+
   /** See `Durables.reopen`. */
   async reopen(ended: Firing, signal: Signal, replies: readonly string[]): Promise<Firing> {
     const { state, writer, durables, now } = this.#scheduler
@@ -196,6 +203,8 @@ export class LongHistories {
       throw refuse('the id has a later run')
     const signals = stored.concat(replies.map((text) => ({ at: now, text })))
     const items = [payload, ...entries].map((text) => ({ at: 0, text })).concat(signals)
+    const headers = keepAttributes(ended.trace)
+    if (headers !== '') items.push({ at: 0, text: headers })
     const cost = { sizeBytes: measureBytes(items), startCount: 0 }
     const shortage = this.admission.findStartShortage(job.name, cost)
     if (shortage !== '') throw jobError('SETTEE_JOB_FULL', shortage)

@@ -1,6 +1,8 @@
 /** Counts and lists the open firings of a job, both resident and evicted ones. */
+import { findByAttributes } from '../core/attributes.ts'
 import { dueAtOf } from '../core/history.ts'
 import type { Firing, FiringPhase, Job, State, Stub } from '../core/state.ts'
+import type { Attributes } from '../protocol/attributes.ts'
 import type { Eviction } from './eviction/eviction.ts'
 
 export interface OpenItem {
@@ -12,6 +14,8 @@ export interface OpenItem {
   readonly wakeAt: number
   readonly phase: FiringPhase
   readonly summary: string
+  /** The headers, which have the attributes. */
+  readonly trace: string
   /** @format */
   readonly trouble: string
   /** Set if the firing is resident. Read its history only with `Durables.readHistory`. */
@@ -22,6 +26,8 @@ export interface PageQuery {
   /** Only firings with a greater id are listed. Default 0. */
   readonly after?: number | undefined
   readonly limit: number
+  /** Lists only the firings that the index has for these. It must not be empty. */
+  readonly attributes?: Attributes | undefined
 }
 
 interface Dependencies {
@@ -51,16 +57,22 @@ export class OpenWork {
    * Returns open firings by rising id. It reads the head rows of the evicted ones, and throws
    * SETTEE_JOB_BUSY if the table cannot be read.
    */
-  async page(job: Job, { after = 0, limit }: PageQuery): Promise<OpenItem[]> {
+  async page(job: Job, { after = 0, limit, attributes }: PageQuery): Promise<OpenItem[]> {
+    const first = attributes
+      ? findByAttributes(this.#scheduler.state, job, attributes, after).take(limit).toArray()
+      : this.#list(job, after, limit)
+    const read = await Promise.all(first.map((one) => this.#read(one)))
+    const items = read.filter((item) => item !== undefined)
+    const haveAllEnded = items.length === 0 && first.length > 0
+    return haveAllEnded ? this.page(job, { after: first.at(-1)!.id, limit, attributes }) : items
+  }
+
+  #list(job: Job, after: number, limit: number): (Firing | Stub)[] {
     const stubs = this.#scheduler.state.stubs.tables.get(job)?.list(after, limit) ?? []
     const lastId = stubs.length === limit ? (stubs.at(-1)?.id ?? 0) : Infinity
     const firings = job.backlog?.firings.values().filter(({ id }) => id > after && id < lastId)
     const found = [...stubs, ...(firings ?? [])].sort((one, other) => one.id - other.id)
-    const first = found.slice(0, limit)
-    const read = await Promise.all(first.map((one) => this.#read(one)))
-    const items = read.filter((item) => item !== undefined)
-    const haveAllEnded = items.length === 0 && first.length > 0
-    return haveAllEnded ? this.page(job, { after: first.at(-1)!.id, limit }) : items
+    return found.slice(0, limit)
   }
 
   /** Returns undefined if the firing has ended in the meantime. */
@@ -74,12 +86,13 @@ export class OpenWork {
       return item
     }
     if (state.stubs.get(job, id) === undefined) return undefined
-    return { id, key: '', scheduledAt: 0, wakeAt, phase: 'deferred', summary: '', trouble: '' }
+    const texts = { key: '', summary: '', trace: '', trouble: '' }
+    return { id, scheduledAt: 0, wakeAt, phase: 'deferred', ...texts }
   }
 }
 
 export function toOpenItem(firing: Firing): OpenItem {
-  const { id, key, scheduledAt, phase } = firing
+  const { id, key, scheduledAt, phase, trace } = firing
   const texts = { summary: firing.memory?.summary ?? '', trouble: firing.memory?.trouble ?? '' }
-  return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, ...texts, firing }
+  return { id, key, scheduledAt, wakeAt: dueAtOf(firing), phase, trace, ...texts, firing }
 }

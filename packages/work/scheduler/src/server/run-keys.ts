@@ -6,6 +6,7 @@
  */
 import { policy as policies, type Content } from '../core/commands.ts'
 import { keyOf, type Firing } from '../core/state.ts'
+import { readHeaders } from '../protocol/attributes.ts'
 import { escapeJobName, fitsHeader, toHeaderKey } from '../protocol/header-keys.ts'
 import { parseJobName } from '../protocol/job-name.ts'
 import type { Call, Profile, Start } from '../protocol/worker-api.ts'
@@ -59,13 +60,4 @@ function needsMark(job: string, text: string, nodes: NodeReleases): boolean {
 
 function isOrdinary(job: string): boolean {
   return parseJobName(job).kind === 'job'
-}
-
-/** As in a worker, an unreadable trace counts as empty. */
-export function readHeaders(trace: string): object {
-  try {
-    return { ...(JSON.parse(trace || '{}') as object) }
-  } catch {
-    return {}
-  }
 }

@@ -1,6 +1,7 @@
 /** An ended workflow as a row of the archive's table, the SQL view of those rows, and its erased form. */
 import type { TableLayout } from '@settee/boot/internal/archive'
 import {
+  defineSearchViews,
   describeFiring,
   erasedText,
   firingColumns,
@@ -10,8 +11,9 @@ import {
 } from '@settee/durable/internal/server'
 import { readRunFacts, type Firing, type Remains } from '@settee/scheduler/internal/module'
 import { decodeResult, encodeResult, type Summary, type WorkflowResult } from '../core/summary.ts'
-import { decodeValue } from '../values.ts'
+import { decodeValue, encodeError } from '../values.ts'
 import { wholeWorkflowCodec } from './archive-codec.ts'
+import { errorCodeOf } from './error-code.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 
 /** The names and meanings of the view's columns are documented, and must not change. */
@@ -26,6 +28,7 @@ export const workflowLayout: TableLayout<Firing> = {
       parent_name: { fact: 5, type: 'text' },
       parent_id: { fact: 6, type: 'text' },
     },
+    ...defineSearchViews('workflow', 7),
   },
   rowOf(firing) {
     const { generation = 0, summary, parent } = firing.memory!
@@ -42,6 +45,7 @@ export const workflowLayout: TableLayout<Firing> = {
         Number.isSafeInteger(stepCount) ? stepCount! : null,
         parentName,
         parent?.id ?? null,
+        errorCodeOf({ firing, summary: '' }) ?? null,
       ],
       children: [],
       input: formatForView(() => (decodeValue(firing.payload) as unknown[])[0]),
@@ -52,7 +56,9 @@ export const workflowLayout: TableLayout<Firing> = {
   write: (firing, writer) => wholeWorkflowCodec.write(firing, writer),
   abridge(firing) {
     const result = readResult(firing)
-    const withoutValue = result === undefined ? '' : encodeResult({ ...result, value: undefined })
+    const code = errorCodeOf({ firing, summary: '' })
+    const value = code && encodeError(Object.assign(new Error(code), { code }))
+    const withoutValue = result === undefined ? '' : encodeResult({ ...result, value })
     const memory = {
       ...firing.memory!,
       entries: keepRunEntry(firing),

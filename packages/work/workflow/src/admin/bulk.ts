@@ -118,7 +118,8 @@ async function selectTargets(
   request: BulkRequest,
 ): Promise<{ readonly targets: readonly Target[]; readonly next: string | null }> {
   const { workflow, ids, only, awaits, app, text, since, until, before, limit } = request
-  const filter = { only, awaits, app, text, since, until, before }
+  const { attributes, errorCode } = request
+  const filter = { only, awaits, app, text, attributes, errorCode, since, until, before }
   if (ids !== undefined) {
     if (Object.values(filter).some(Boolean)) throw badOption('give either ids or a filter')
     const paths = new Set(workflow === '' ? ids : ids.map((id) => `${workflow}/${id}`))

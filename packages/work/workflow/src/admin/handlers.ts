@@ -10,6 +10,7 @@ import {
   findVersion,
   listReports,
   parseJsonOption,
+  parseStartHeaders,
   routeById,
   rowOf,
 } from '@settee/durable/internal/admin'
@@ -37,8 +38,8 @@ const handlersById = routeById(createHandlersById)
 /** Returns whether the id is new. */
 const startService = defineService(
   'start',
-  async ({ monitor }, fields: Record<'job' | 'id' | 'payload', string>) => {
-    const call = { ...fields, trace: '', at: 0, delayMs: 0, priority: 0 }
+  async ({ monitor }, fields: Record<'job' | 'id' | 'payload', string> & { trace?: string }) => {
+    const call = { trace: '', ...fields, at: 0, delayMs: 0, priority: 0 }
     return (await monitor.scheduler.longHistories.launch(call)) === 'stored'
   },
 )
@@ -137,14 +138,19 @@ function describeTermination({ childCount }: { readonly childCount: number }): s
 
 async function start(
   instances: Instances,
-  { workflow, id, input }: Parameters<Handlers['start']>[0],
+  { workflow, id, input, attributes }: Parameters<Handlers['start']>[0],
   { describe }: ApiCall,
 ) {
   const problem = findNewIdProblem(id)
   if (problem !== undefined) throw badOption(problem)
   const { job, workerCount } = await findVersion(instances, workflow)
   const payload = encodeInput(parseJsonOption(workflowKind, 'input', input))
-  const call = { job: job.name, id, payload }
+  const call = {
+    job: job.name,
+    id,
+    payload,
+    trace: parseStartHeaders(instances.monitor, attributes),
+  }
   const isNew = await callOwner(instances, { name: workflow, id }, startService, call)
   describe({
     message: isNew

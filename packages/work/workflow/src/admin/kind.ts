@@ -6,6 +6,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { workflowMetrics } from '../metrics.ts'
 import { workflowCodec } from './archive-codec.ts'
 import { remainsOfWorkflow, workflowLayout } from './archive-layout.ts'
+import { errorCodeOf } from './error-code.ts'
 import { outcomeOf, readSummary } from './outcome.ts'
 
 export const workflowKind: Kind = {
@@ -17,6 +18,7 @@ export const workflowKind: Kind = {
   outcomes: [...endings, 'continued', 'unreadable'],
   metrics: workflowMetrics,
   outcomeOf,
+  errorCodeOf,
   // The status is part of the result. A terminated workflow has none, but its firing is cancelled.
   archiveHintOf: (status) => (status === 'terminated' ? 'cancelled' : `"status":"${status}"`),
   // prettier-ignore

@@ -1,10 +1,18 @@
 /** Builds the API view of a workflow from its summary: its status and what it waits for. */
-import { hasEnded, isArchived, isOpen, isRunning, type Row } from '@settee/durable/internal/admin'
+import {
+  hasEnded,
+  isArchived,
+  isOpen,
+  isRunning,
+  searchViewOf,
+  type Row,
+} from '@settee/durable/internal/admin'
 import { problemOf, splitName, unreadable } from '@settee/durable/internal/server'
 import { isOver } from '@settee/scheduler/internal/module'
 import type { WorkflowView } from '../api.ts'
 import type { OpenOperation, Summary } from '../core/summary.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import { workflowKind } from './kind.ts'
 import { explainOutcome, outcomeOf, readSummary } from './outcome.ts'
 
 type Wait = WorkflowView['waits'][number]
@@ -21,6 +29,7 @@ export function viewOf(row: Row): WorkflowView {
     startedAt: row.scheduledAt,
     endedAt: null,
     ...(isArchived(row) && { isArchived: true }),
+    ...searchViewOf(workflowKind, row),
     stepCount: summary?.stepCount ?? 0,
     waits: [],
     awaitedEvents: [],

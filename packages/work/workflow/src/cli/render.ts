@@ -6,6 +6,7 @@ import { quoteArgument, renderFields, renderTable, section } from '@settee/boot/
 import {
   describeEntry,
   describeOutcome,
+  describeSearchable,
   describeStep,
   describeWait,
   describeWorkers,
@@ -74,6 +75,7 @@ export function renderWorkflow(detail: WorkflowDetail): string {
       ...describeRun(detail),
       generation:
         generation > 0 && `${generation}; for the one before, add --generation ${generation - 1}`,
+      ...describeSearchable(detail),
       input: describeValue(detail.input),
       status: describeValue(detail.customStatus),
       result: describeValue(detail.result),

@@ -1,6 +1,11 @@
 /** The public types of the workflow client. */
 import type { SagaEvent } from '@settee/durable/internal'
-import type { ListOptions, SagaProgress } from '@settee/durable/internal/client'
+import type {
+  AttributeValues,
+  ListOptions,
+  SagaProgress,
+  Searchable,
+} from '@settee/durable/internal/client'
 import type { Stored } from '@settee/kit/internal'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
 import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
@@ -132,6 +137,8 @@ export interface WorkflowRunOptions {
    * cause. After a pivot, it raises an incident instead.
    */
   readonly timeoutMs?: number
+  /** Values by which `list`, the commands and the console find it, from its start on. */
+  readonly attributes?: AttributeValues | undefined
 }
 
 /** Options of {@link Workflows.start}. */
@@ -193,7 +200,7 @@ export interface WorkflowPage {
 }
 
 /** A workflow in a {@link WorkflowPage}. */
-export interface ListedWorkflow extends WorkflowProgress {
+export interface ListedWorkflow extends WorkflowProgress, Searchable {
   readonly id: string
   readonly version: string
   /** `unreadable` means that the workflow has ended and the control plane cannot read its result. */

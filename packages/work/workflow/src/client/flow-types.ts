@@ -1,5 +1,6 @@
 /** The public types of `flow`, the first argument of a workflow's function. */
 import type { AttemptOptions, SagaEvent, Step } from '@settee/durable/internal'
+import type { AttributeValues } from '@settee/durable/internal/client'
 import type { LogFields, Stored } from '@settee/kit/internal'
 import type { WorkflowQuery } from '../queries/define.ts'
 import type { Limit } from '@settee/scheduler/internal/long-history'
@@ -55,6 +56,8 @@ export interface FlowStepOptions<Result = unknown, Uses = undefined> extends Att
 export interface ChildOptions {
   /** Default: derived from the parent's id, and identical in every replay. */
   readonly id?: string
+  /** Values by which `list`, the commands and the console find it, from its start on. */
+  readonly attributes?: AttributeValues | undefined
   /** The time limit of the new workflow; see `WorkflowRunOptions`. */
   readonly timeoutMs?: number
 }
@@ -174,7 +177,7 @@ export interface Flow<Uses = undefined> {
     id: string,
     event: SagaEvent<Value>,
     value: NoInfer<Value>,
-    options: Omit<FlowStartOptions, 'id'> &
+    options: Omit<FlowStartOptions, 'id' | 'attributes'> &
       (undefined extends Input
         ? { readonly input?: NoInfer<Input> }
         : { readonly input: NoInfer<Input> }),
@@ -222,6 +225,11 @@ export interface Flow<Uses = undefined> {
     query: WorkflowQuery<Value, Answer>,
     handler: (value: Value) => NoInfer<Answer>,
   ) => void
+  /**
+   * Adds, changes or, with undefined, removes attributes. They are stored before the next operation
+   * begins. The call is not part of the history, so adding it needs no patch.
+   */
+  readonly setAttributes: (changes: AttributeValues) => void
   /** The control plane's time at the last recorded outcome. */
   readonly now: () => Date
   /** Like `Math.random`, but identical in every replay. Not for secrets. */

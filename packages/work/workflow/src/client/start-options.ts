@@ -24,6 +24,7 @@ export const runOptionNames: OptionNames<WorkflowRunOptions> = {
   ifEnded: true,
   requestId: true,
   timeoutMs: true,
+  attributes: true,
 }
 const optionNames: OptionNames<WorkflowStartOptions> = {
   id: true,
@@ -38,9 +39,16 @@ export function readStartOptions(job: string, options: WorkflowStartOptions = {}
   const problem = findNewIdProblem(options.id)
   if (problem !== undefined)
     throw workflowError('SETTEE_WORKFLOW_BAD_OPTION', problem, { status: 400 })
-  if (!('ifEnded' in options || 'timeoutMs' in options || 'requestId' in options))
+  if (
+    !(
+      'ifEnded' in options ||
+      'timeoutMs' in options ||
+      'requestId' in options ||
+      'attributes' in options
+    )
+  )
     return { enqueue: options }
-  const { ifEnded, requestId, timeoutMs: _, ...enqueue } = options
+  const { ifEnded, requestId, timeoutMs: _, attributes: _attributes, ...enqueue } = options
   if (ifEnded !== undefined && currentContext().xid !== undefined)
     throw badOption('ifEnded is not possible inside tx.run; enqueue a job that starts the workflow')
   if (requestId !== undefined && ifEnded === undefined)

@@ -231,8 +231,12 @@ export class WorkflowClient {
     const settings = readStartOptions(job, options)
     const runStart = settings.run && new RunStart(this.#link, settings.run, settings.requestId)
     const transport: EnqueueTransport = {
-      prepare: async (call) => {
+      prepare: async (plain) => {
         const payload = encodeStart(workflow, await checkInput(workflow, input))
+        const call =
+          options?.attributes === undefined
+            ? plain
+            : await this.#client.addAttributes(plain, options.attributes)
         return { ...call, payload: runStart ? await runStart.prepare(call, payload) : payload }
       },
       send: async (call) => {

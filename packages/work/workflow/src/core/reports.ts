@@ -62,6 +62,7 @@ function describe(operation: Operation, isCompensating: boolean): OpenOperation 
     since: attempts[0]?.begin?.at ?? at,
     until: outcome?.retryMs === undefined ? undefined : outcome.at + outcome.retryMs,
     attempts: attempts.length,
+    errorCode: (outcome ?? attempts.at(-2)?.outcome)?.cause,
   }
 }
 

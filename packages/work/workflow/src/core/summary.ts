@@ -17,6 +17,8 @@ export interface OpenOperation {
   /** The name of the limit for whose permit a step is waiting. */
   readonly limit?: string | undefined
   readonly attempts?: number | undefined
+  /** The `cause` of the last attempt that has ended, if it failed. */
+  readonly errorCode?: string | undefined
   readonly events?: readonly string[] | undefined
   readonly target?: { readonly job: string; readonly id: string } | undefined
 }

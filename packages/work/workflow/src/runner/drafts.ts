@@ -1,5 +1,6 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
 import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
+import { readStartAttributes } from '@settee/durable/internal/runner'
 import { checkOptionNames, durationRange, numberOption, type Random } from '@settee/kit/internal'
 import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
@@ -21,8 +22,8 @@ const stepOptionNames = {
   ...attemptOptionNames,
 }
 const startOptionNames = {
-  child: { id: true, timeoutMs: true },
-  start: { id: true, timeoutMs: true, ifEnded: true },
+  child: { id: true, attributes: true, timeoutMs: true },
+  start: { id: true, attributes: true, timeoutMs: true, ifEnded: true },
   signalWithStart: { input: true, timeoutMs: true, ifEnded: true },
 }
 const namePattern = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u
@@ -195,7 +196,8 @@ export function draftStart(
 ): Draft {
   checkOptionNames<object>(`flow.${kind}()`, options, startOptionNames[kind], badOption)
   const id = options.id === undefined ? undefined : checkId(options.id)
-  const message = { job: jobOf(workflow), id, text: encodeStart(workflow, input) }
+  const attributes = readStartAttributes(options.attributes, badOption)
+  const message = { job: jobOf(workflow), id, attributes, text: encodeStart(workflow, input) }
   const draft = { label: `${kind}(${workflow.name})`, begin: { kind }, message }
   const start = readRunSettings(message.job, options)
   return start ? { ...draft, feature: 'runs', message: { ...message, start } } : draft
@@ -219,7 +221,7 @@ export function draftSignalWithStart(
   id: string,
   event: SagaEvent<unknown>,
   value: unknown,
-  options: Omit<FlowStartOptions, 'id'> & { readonly input?: unknown } = {},
+  options: Omit<FlowStartOptions, 'id' | 'attributes'> & { readonly input?: unknown } = {},
 ): Draft {
   checkOptionNames('flow.signalWithStart()', options, startOptionNames.signalWithStart, badOption)
   const draft = draftSignal(workflow, id, event, value)

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { describeDataType } from '@settee/durable/internal'
 import { buildCancellation } from '@settee/durable/internal/core'
-import { addRunHead, type Effect } from '@settee/scheduler/internal/long-history'
+import { addRunHead, withAttributes, type Effect } from '@settee/scheduler/internal/long-history'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
@@ -76,7 +76,8 @@ export function effectOfBegin(
     return { kind, tag, ...target!, signalId, text, isAction: false }
   }
   const isDetached = kind === 'start'
-  return { kind: 'start', tag, ...target!, payload: text, trace: sender.trace, isDetached }
+  const trace = message.attributes ? withAttributes(sender.trace, message.attributes) : sender.trace
+  return { kind: 'start', tag, ...target!, payload: text, trace, isDetached }
 }
 
 function addHead({ text, start }: Message, requestId: string): string {

@@ -71,5 +71,10 @@ function pastPivot(
     key: pivot!,
     error: describeThrown(error),
   })
-  return { key: key ?? (isStep ? last.key : ''), kind: 'step', sentence: message }
+  return {
+    key: key ?? (isStep ? last.key : ''),
+    kind: 'step',
+    sentence: message,
+    errorCode: causeOf(error),
+  }
 }

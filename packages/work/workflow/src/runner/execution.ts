@@ -3,7 +3,7 @@
  * outcomes is a turn. The function is never interrupted: its promises stay pending, and it is dropped.
  */
 import type { Problem } from '@settee/durable/internal/core'
-import { drainMicrotasks } from '@settee/durable/internal/runner'
+import { drainMicrotasks, type AttributeChanges } from '@settee/durable/internal/runner'
 import {
   callWithContext,
   currentContext,
@@ -92,6 +92,8 @@ export class Execution {
   isAfterAbort = false
   metCondition: string | undefined
   customStatus: string | undefined
+  /** What `flow.setAttributes` has changed, until that is stored. */
+  attributeChanges: AttributeChanges | undefined
   /** Set if this run serves a query. */
   queries: QueryHandlers | undefined
   /** Called when the code waits again for an operation that may have been dormant. */

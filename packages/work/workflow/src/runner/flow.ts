@@ -8,6 +8,7 @@ import { badOption } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { addQueryHandler } from '../queries/handlers.ts'
 import { encodeInput, encodeValue } from '../values.ts'
+import { setAttributes } from './attributes.ts'
 import * as drafts from './drafts.ts'
 import type { Execution } from './execution.ts'
 import type { Draft, Identity, WaitCode } from './request.ts'
@@ -48,6 +49,10 @@ class FlowProperties {
 
   get shouldContinueAsNew(): boolean {
     return this.#execution.isHalfFull
+  }
+
+  get setAttributes(): Flow['setAttributes'] {
+    return (changes) => setAttributes(this.#execution, changes)
   }
 }
 

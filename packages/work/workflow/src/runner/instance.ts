@@ -26,6 +26,7 @@ import type { Steps } from '../core/steps.ts'
 import type { Summary } from '../core/summary.ts'
 import { badOption } from '../errors.ts'
 import { encodeValue, readSignal } from '../values.ts'
+import { storeAttributes, usesAttributes, type AttributeSink } from './attributes.ts'
 import { completeContinuation } from './continuation.ts'
 import { beginOf, effectOfBegin, effectOfCancel } from './effects.ts'
 import { closeWithError, judgeEnding } from './endings.ts'
@@ -50,7 +51,7 @@ export interface InstanceOptions {
 }
 
 /** The attempt that is advancing an instance. */
-export interface Driver {
+export interface Driver extends AttributeSink {
   wasStuckAt?(entryCount: number): boolean
   readonly entryTime: number
   readonly confirmedAt: number
@@ -392,6 +393,7 @@ export class Instance implements Host {
     const requests = await this.#replay.catchUp(isSilent)
     const { execution, mismatch } = this.#replay
     if (mismatch !== undefined || this.history.close !== undefined) return
+    if (usesAttributes(execution, requests)) await storeAttributes(this.driver, execution, requests)
     const { ending } = execution
     const { workflow, runs } = this.#options
     if (ending?.how === 'continued')

@@ -1,5 +1,6 @@
 /** An operation as the workflow's code has requested it. */
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
+import type { Attributes } from '@settee/scheduler/internal/long-history'
 import type { Begin, Feature } from '../core/entries.ts'
 import type { LimitUse } from '../core/limited-steps.ts'
 import type { RunSettings } from '../run-settings.ts'
@@ -35,6 +36,8 @@ export interface Message {
   readonly text: string
   /** For a start that needs a head. With `payload`, it precedes the signal. */
   readonly start?: RunSettings & { readonly payload?: string }
+  /** Those of the new workflow. */
+  readonly attributes?: Attributes | undefined
 }
 
 export interface Draft {

@@ -51,6 +51,7 @@ export class FileImport<Item> {
         all.map((one) => [`${codec.orderOf(one)},${codec.idOf(one)},${codec.endedAtOf(one)}`, one]),
       )
       const items = [...byKey.values()].filter((item) => codec.endedAtOf(item) >= cutoff)
+      await store.attributes.prepare(items)
       do {
         await store.change(async (query, head) => {
           await store.add(query, head, items.splice(0, recordsPerTransaction))

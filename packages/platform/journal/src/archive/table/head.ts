@@ -25,6 +25,8 @@ export interface Head {
   lag: number
   /** The time of the latest erasure. */
   erasedAt: number
+  /** Set once the table of attributes has had a row. Until then, it need not exist. */
+  hasAttributes?: true
   /** Oldest first, without overlaps. */
   gaps: Period[]
 }

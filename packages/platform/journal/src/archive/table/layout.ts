@@ -27,7 +27,10 @@ export type ValueType = 'text' | 'integer' | 'time'
 export type ViewColumn =
   | keyof RecordColumns
   | ('order' | 'id' | 'startedAt' | 'endedAt' | 'erasedAt' | 'input' | 'result')
-  | { readonly fact: number; readonly type: ValueType }
+  /** A view with these has a row for each attribute. */
+  | ('attribute' | 'value')
+  /** With `isRequired`, the view omits the records that lack the fact. */
+  | { readonly fact: number; readonly type: ValueType; readonly isRequired?: true }
   | { readonly child: number; readonly type: ValueType }
 
 export interface TableLayout<Item> {

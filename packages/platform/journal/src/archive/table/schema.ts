@@ -3,6 +3,7 @@
  *
  *     settee_archive        one row for each archive, which every writer locks; see head.ts
  *     settee_archive_NAME   one row for each record
+ *     …_NAME_attribute      one row for each attribute of a record
  *     settee_archive_part   the pieces of large records; see record-pieces.ts
  *     settee_archive_note   erasures, and the files that were imported
  */
@@ -25,6 +26,7 @@ export interface ServerTraits {
 
 const maxValueBytes = 8 * 2 ** 20
 const number = 'BIGINT NOT NULL'
+export const recordKey = 'cluster, ord, item_id, ended_ms'
 const archiveKey = 'cluster VARCHAR(40) NOT NULL, archive VARCHAR(40) NOT NULL'
 /**
  * With utf8mb4_bin, a text would equal the same text with trailing spaces. Only MySQL executes the
@@ -71,6 +73,26 @@ export function defineRecordSchema(name: string, layout: Layout): TableSchema {
   }
 }
 
+/** Only records with attributes need it, so others are written without the right to create it. */
+export function defineAttributeSchema(name: string): TableSchema {
+  const table = `settee_archive_${name}_attribute`
+  const keys = '(attribute, value, cluster, ord, item_id)'
+  return {
+    name: `attributes of ${name}`,
+    version: 1,
+    define(dialect) {
+      const text = (length: number): string =>
+        `${dialect === 'mysql' ? `VARCHAR(${length})` : 'TEXT COLLATE "C"'} NOT NULL`
+      const create = `CREATE TABLE ${table} (ord ${number}, item_id ${number}, ended_ms ${number},
+        cluster ${text(40)}, attribute ${text(64)}, value ${text(maxColumnLength)},
+        PRIMARY KEY (${recordKey}, attribute)`
+      if (dialect === 'mysql')
+        return { [table]: [`${create}, INDEX by_value ${keys}) ${mysqlOptions}`] }
+      return { [table]: [`${create})`, `CREATE INDEX ${table}_by_value ON ${table} ${keys}`] }
+    },
+  }
+}
+
 /** The views have a schema of their own, because records are written even without them. */
 export function defineViewSchema(name: string, { views, isPartitioned }: Layout): TableSchema {
   return {
@@ -80,14 +102,16 @@ export function defineViewSchema(name: string, { views, isPartitioned }: Layout)
     define(dialect) {
       const select = dialect === 'mysql' ? defineMysqlView : definePostgresView
       const cluster = isPartitioned ? selectClusterOfPartition(dialect) : 'r.cluster'
-      return Object.fromEntries(
+      const definitions = Object.fromEntries(
         Object.entries(views).map(([view, columns]) => [
           view,
           [
-            `CREATE ${dialect === 'mysql' && hasChildren(columns) ? mariadbReadOnly : ''} VIEW ${view} AS ${select(`settee_archive_${name}`, cluster, columns)}`,
+            `CREATE ${dialect === 'mysql' && (hasChildren(columns) || hasAttributes(columns)) ? mariadbReadOnly : ''} VIEW ${view} AS ${select(`settee_archive_${name}`, cluster, columns)}`,
           ],
         ]),
       )
+      if (!Object.values(views).some(hasAttributes)) return definitions
+      return { ...defineAttributeSchema(name).define(dialect), ...definitions }
     },
   }
 }
@@ -156,6 +180,8 @@ function selectColumn(dialect: Dialect, column: Extract<ViewColumn, string>): st
     order: 'r.ord',
     id: 'r.item_id',
     key: 'r.item_key',
+    attribute: 'a.attribute',
+    value: 'a.value',
     startedAt: toTime(dialect, 'r.started_ms'),
     endedAt: 'r.ended_at',
     erasedAt: toTime(dialect, 'r.erased_ms'),
@@ -174,20 +200,32 @@ function hasChildren(view: View): boolean {
   return Object.values(view).some((column) => typeof column === 'object' && 'child' in column)
 }
 
+function hasAttributes(view: View): boolean {
+  return Object.values(view).includes('attribute')
+}
+
+function selectRecords(table: string, view: View): string {
+  return hasAttributes(view)
+    ? `${table} r JOIN ${table}_attribute a USING (${recordKey})`
+    : `${table} r`
+}
+
 /** PostgreSQL refuses to write through a view that has more than one source. */
 function definePostgresView(table: string, cluster: string, view: View): string {
   const convert = (text: string, type: ValueType): string =>
     type === 'time'
       ? toTime('postgres', text)
       : `(${text})::${{ text: 'text', integer: 'bigint' }[type]}`
-  let sources = `${table} r CROSS JOIN LATERAL (SELECT r.detail::jsonb AS detail) d`
+  let filter = ''
+  let sources = `${selectRecords(table, view)} CROSS JOIN LATERAL (SELECT r.detail::jsonb AS detail) d`
   const columns = Object.entries(view).map(([name, column]) => {
     if (typeof column === 'string') return `${selectColumn('postgres', column)} AS ${name}`
     const text = 'fact' in column ? `d.detail -> 0 ->> ${column.fact}` : `c ->> ${column.child}`
+    if ('isRequired' in column) filter = ` WHERE ${text} IS NOT NULL`
     return `${convert(text, column.type)} AS ${name}`
   })
   if (hasChildren(view)) sources += ' CROSS JOIN LATERAL jsonb_array_elements(d.detail -> 1) c'
-  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${sources}`
+  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${sources}${filter}`
 }
 
 /**
@@ -196,6 +234,7 @@ function definePostgresView(table: string, cluster: string, view: View): string 
  */
 function defineMysqlView(table: string, cluster: string, view: View): string {
   const children: string[] = []
+  let filter = ''
   const columns = Object.entries(view).map(([name, column]) => {
     if (typeof column === 'string') return `${selectColumn('mysql', column)} AS ${name}`
     const isNumber = column.type === 'integer' || column.type === 'time'
@@ -203,6 +242,7 @@ function defineMysqlView(table: string, cluster: string, view: View): string {
     if ('fact' in column) {
       const json = `JSON_EXTRACT(r.detail, '$[0][${column.fact}]')`
       value = `IF(JSON_TYPE(${json}) = 'NULL', NULL, JSON_UNQUOTE(${json}))`
+      if (column.isRequired) filter = ` AND JSON_TYPE(${json}) <> 'NULL'`
       if (isNumber) value = `CAST(${value} AS SIGNED)`
     } else {
       const type = isNumber ? 'BIGINT' : 'LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin'
@@ -214,6 +254,6 @@ function defineMysqlView(table: string, cluster: string, view: View): string {
     children.length === 0
       ? ''
       : `, JSON_TABLE(r.detail, '$[1][*]' COLUMNS (${children.join(', ')})) c`
-  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${table} r ${childTable}
-    WHERE EXISTS (SELECT 1 FROM ${table})`
+  return `SELECT ${cluster}, ${columns.join(', ')} FROM ${selectRecords(table, view)} ${childTable}
+    WHERE EXISTS (SELECT 1 FROM ${table})${filter}`
 }

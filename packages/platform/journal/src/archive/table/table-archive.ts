@@ -262,6 +262,7 @@ export class TableArchive<Item> {
       const completing = complete?.(item)
       items.push(completing === undefined ? item : await completing)
     }
+    await store.attributes.prepare(items)
     await store.change(async (query, head) => {
       head.gaps = gapsWith(head, loss)
       await store.add(query, head, items)

@@ -53,7 +53,9 @@ async function searchIndex<Item>(
   const { codec, database } = store.options
   const { limit, matches, isAbridged } = query
   const endMs = clock.monotonic() + maxSearchMs
-  const plan = await createPlan(store, query)
+  const isAbsent =
+    query.attributes && !(store.head.hasAttributes ?? (await store.readHead()).hasAttributes)
+  const plan = isAbsent ? undefined : await createPlan(store, query)
   const found: Item[] = []
   let unreadable: string | undefined
   let position = query.before
@@ -93,6 +95,15 @@ async function createPlan<Item>(store: TableStore<Item>, query: ArchiveQuery<Ite
   const conditionsByIndex: Record<string, Condition[]> = {
     PRIMARY: order === undefined ? [] : [['ord = ?', order]],
     by_key: equals('item_key', key),
+    by_value:
+      query.attributes && !key
+        ? [
+            [
+              'attribute = ? AND value = ?',
+              ...(await store.attributes.findRarest(query.attributes)),
+            ],
+          ]
+        : [],
     by_status:
       !status || isUsual
         ? []
@@ -104,6 +115,7 @@ async function createPlan<Item>(store: TableStore<Item>, query: ArchiveQuery<Ite
   const indexed: Condition[] = [['cluster = ?', database.cluster], ...chosen]
   const filters = [...choices.flatMap(([, list]) => list), ...equals('application', application)]
   if (isUsual) filters.push(...equals('status', status))
+  if (query.isUnusual) filters.push(['status <> ?', layout.usualStatus])
   if (part) filters.push(containsPart(part, toText))
   if (since > 0 || until < Infinity) {
     const { lead, lag } = await store.readHead()
@@ -116,6 +128,7 @@ async function createPlan<Item>(store: TableStore<Item>, query: ArchiveQuery<Ite
       Math.ceil(Math.min(until, 2 ** 53)),
     ])
   }
+  if (index === 'by_value') return { from: store.attributes.source, indexed, filters }
   const hint = database.dialect === 'mysql' ? `FORCE INDEX (${index})` : ''
   return { from: `${store.rows.table} ${hint}`, indexed, filters }
 }
@@ -132,9 +145,11 @@ function containsPart(part: string, toText: (text: string) => string): Condition
 /** Returns the next rows after a position, and where to continue; `next` is undefined at the end. */
 async function selectCandidates<Item>(
   { store, maxScannedRows }: TableSearchOptions<Item>,
-  { from, indexed, filters }: Plan,
+  plan: Plan | undefined,
   position: ArchiveCursor | undefined,
 ) {
+  if (plan === undefined) return { rows: [], next: undefined }
+  const { from, indexed, filters } = plan
   const select = (columns: string, conditions: readonly Condition[], limit: string) =>
     store.options.database.query(
       `SELECT ${columns} FROM ${from} WHERE ${conditions.map(([text]) => text).join(' AND ')}

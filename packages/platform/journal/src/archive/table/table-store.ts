@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import type { Erasure } from '../erasure.ts'
+import { AttributeRows } from './attribute-rows.ts'
 import { createHead, decodeHead, type Head } from './head.ts'
 import type { Query, Row, SqlValue } from './database.ts'
 import { placeholders } from './insert-batch.ts'
@@ -42,6 +43,7 @@ export async function openTableStore<Item>(options: TableOptions<Item>): Promise
 export class TableStore<Item> {
   readonly options: TableOptions<Item>
   readonly rows: RecordRows<Item>
+  readonly attributes: AttributeRows<Item>
   /** As it was last read or written. */
   head: Head = createHead()
   readonly #key: readonly string[]
@@ -49,6 +51,7 @@ export class TableStore<Item> {
   constructor(options: TableOptions<Item>, rows: RecordRows<Item>) {
     this.options = options
     this.rows = rows
+    this.attributes = new AttributeRows(options, rows)
     this.#key = [options.database.cluster, options.name]
   }
 
@@ -80,6 +83,7 @@ export class TableStore<Item> {
       await this.#omitStored(query, head, items),
     )
     head.sizeBytes += await this.rows.insert(query, records)
+    await this.attributes.insert(query, head, records)
     head.count += records.length
     for (const { item } of records) {
       const [order, endedAt] = [codec.orderOf(item), codec.endedAtOf(item)]
@@ -111,6 +115,7 @@ export class TableStore<Item> {
         const range = [cluster, head.oldestAt, lastAt]
         const rows = await query(`${select} AND ended_at <= ${time}`, range)
         for (const row of rows) await this.rows.deleteParts(query, row)
+        await this.attributes.deleteOldest(query, head, rows, lastAt)
         const inRange = `cluster = ? AND ended_at >= ${time} AND ended_at <= ${time}`
         await query(`DELETE FROM ${table} WHERE ${inRange}`, range)
         head.count -= rows.length
@@ -149,6 +154,7 @@ export class TableStore<Item> {
       for (const row of rows) {
         const stored = await this.rows.read(query, row)
         await this.rows.delete(query, row)
+        await this.attributes.delete(query, head, row)
         head.sizeBytes -= Number(row['size_bytes'])
         // What remains of an unreadable record may be users' data, so all of it is deleted.
         if (typeof stored === 'string') head.count--

@@ -27,7 +27,16 @@ const byId = new Set([
   'runOutcome',
 ])
 for (const name of Object.keys(inspectionExchanges)) byId.add(name)
-const byToken = new Set(['save', 'append', 'read', 'listen', 'claim', 'awaitOffer', 'summary'])
+const byToken = new Set([
+  'save',
+  'append',
+  'read',
+  'listen',
+  'claim',
+  'awaitOffer',
+  'summary',
+  'setAttributes',
+])
 
 /** Returns the firing that a request is about, if it names one by its id. */
 export function firingOfRequest(name: string, request: unknown): FiringName | undefined {

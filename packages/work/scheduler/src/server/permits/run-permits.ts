@@ -2,8 +2,8 @@
 import { priorityOf } from '../../core/lanes.ts'
 import type { RunAdmission } from '../../core/planner.ts'
 import type { ShardRun } from '../../core/state.ts'
+import { readHeaders } from '../../protocol/attributes.ts'
 import { limitKeyHeader, maxLimitKeyLength } from '../../protocol/limit.ts'
-import { readHeaders } from '../run-keys.ts'
 import type { Claim, Claimant, ClaimTable } from './claim-table.ts'
 import type { PermitHost } from './ports.ts'
 
@@ -59,7 +59,7 @@ export class RunPermits implements RunAdmission {
         host.wake()
       },
     }
-    const header = (readHeaders(trace) as Record<string, unknown>)[limitKeyHeader]
+    const header = readHeaders(trace)[limitKeyHeader]
     const key = typeof header === 'string' ? header.slice(0, maxLimitKeyLength) : ''
     const claim = this.#table.add(claimant, { limit: job.policy.limit!, key }, host.now)
     this.#claims.set(run, claim)

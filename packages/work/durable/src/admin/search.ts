@@ -1,0 +1,78 @@
+/** Reads attributes and error codes from the requests of operators, and shows them. */
+import { hideSecretsOf } from '@settee/kit/internal'
+import {
+  readAttributes,
+  withAttributes,
+  type Attributes,
+} from '@settee/scheduler/internal/long-history'
+import { readAttributeFilter } from '../protocol/attributes.ts'
+import type { Searchable } from '../protocol/queries.ts'
+import type { Kind } from '../server/kind.ts'
+import type { Monitor } from '../server/monitor.ts'
+import { withHistory } from './lookup.ts'
+import type { Row } from './open-rows.ts'
+import { parseJsonOption } from './parse-json.ts'
+
+/** Reads `NAME=VALUE,NAME=VALUE`, or an object in JSON. */
+export function parseAttributes(kind: Kind, text: string | undefined): Attributes | undefined {
+  if (text === undefined) return undefined
+  const given = text.startsWith('{')
+    ? parseJsonOption(kind, 'list of attributes', text)
+    : parsePairs(kind, text)
+  const attributes = readAttributeFilter(given, (message) => kind.badOption(message))
+  // A filter that a script has left empty must not select everything.
+  if (attributes === undefined) throw kind.badOption('give at least one attribute')
+  return attributes
+}
+
+function parsePairs(kind: Kind, text: string): object {
+  const pairs = text.split(',').map((pair) => {
+    const at = pair.indexOf('=')
+    if (at > 0) return [pair.slice(0, at).trim(), pair.slice(at + 1)] as const
+    throw kind.badOption(
+      'write attributes as NAME=VALUE,NAME=VALUE, or in JSON if a value has a comma',
+    )
+  })
+  if (new Map(pairs).size < pairs.length) throw kind.badOption('an attribute is given twice')
+  return Object.fromEntries(pairs)
+}
+
+/** Returns the headers for a start by an operator. */
+export function parseStartHeaders(monitor: Monitor, attributes: string | undefined): string {
+  const node = attributes && monitor.scheduler.findEarlierNode(4)
+  if (node) throw monitor.kind.badOption(`attributes need 0.4.0 on every node, but ${node}`)
+  return withAttributes('', parseAttributes(monitor.kind, attributes))
+}
+
+/** A node of 0.3.0 that leads a partition would ignore the filter, and list all its work. */
+export function requireSearchSupport(
+  { kind, scheduler }: Monitor,
+  { attributes, errorCode }: Partial<Record<keyof Searchable, unknown>>,
+): void {
+  if ((attributes ?? errorCode) === undefined || scheduler.peers === undefined) return
+  const node = scheduler.findEarlierNode(4)
+  if (node !== undefined)
+    throw kind.badOption(
+      `a filter by attributes or error code needs 0.4.0 on every node, but ${node}`,
+    )
+}
+
+/** Work without a summary has the code only in its history, which may be evicted. */
+export async function findErrorCode(monitor: Monitor, row: Row): Promise<string | undefined> {
+  const firing = row.summary === '' ? await withHistory(monitor, row) : undefined
+  return monitor.kind.errorCodeOf(firing ? { ...row, firing } : row)
+}
+
+/** For operators, so secrets are masked. */
+export function searchViewOf(
+  kind: Kind,
+  row: Row,
+): { attributes?: Attributes; errorCode?: string } {
+  const errorCode = kind.errorCodeOf(row)
+  const entries = Object.entries(readAttributes(row.trace) ?? {})
+  const masked = entries.map(([name, value]) => [name, hideSecretsOf(name, value)] as const)
+  return {
+    ...(masked.length > 0 && { attributes: Object.fromEntries(masked) }),
+    ...(errorCode !== undefined && { errorCode }),
+  }
+}
