@@ -105,10 +105,10 @@ for (const [stream, record] of [
 }
 
 test('the version byte of the snapshot of the scheduler', async () => {
-  const refusal = await refusalOfStream('job', 'snapshot', Buffer.of(4))
+  const refusal = await refusalOfStream('job', 'snapshot', Buffer.of(5))
   assert.match(
     refusal,
-    /it has format version 5, and this release reads up to version 4; run the newer/,
+    /it has format version 6, and this release reads up to version 5; run the newer/,
   )
 })
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { SetteeError } from '@settee/kit'
 import { until } from '@settee/test-support/until'
+import { callCommand } from '../test/support/call-command.ts'
 import { createLatch, fail, id, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { defineLimit, defineWorkflow, jobs, refuse, schedule, workflowEvent } from './index.ts'
 import { createApp, orchestrate, workflows } from './index.ts'
@@ -256,4 +257,50 @@ it('a claim that has failed is repeated', async (t) => {
   await fixture.start(t, workflow)
   assert.equal(await fixture.result(workflow), 1)
   await untilFree()
+})
+
+it('a retry from an earlier step gives up the claim of a later one', async (t) => {
+  const limit = defineLimit('rewound', { concurrency: 1 })
+  const release = await occupy(t, limit)
+  let count = 0
+  const workflow = defineWorkflow('rewound', async (flow) => {
+    if ((await flow.step('count', () => ++count)) === 1) await flow.step('call', () => 1, { limit })
+    await flow.sleep(3_600_000)
+  })
+  await fixture.start(t, workflow)
+  await untilQueued(workflow, limit)
+  assert.equal(await fixture.act(workflow, { order: 'retry', key: 'count#1' }), undefined)
+  await fixture.suspendedAt(workflow, 'sleep()#1')
+  assert.equal(queueOf(limit)!.waitingCount, 0)
+  release()
+  await untilFree()
+})
+
+it('operators see the queue of a limit, and why a step waits', async (t) => {
+  const limit = defineLimit('seen', { concurrency: 1 })
+  const release = await occupy(t, limit)
+  const workflow = defineWorkflow('seen', (flow) =>
+    flow.step('call', () => 1, { limit, key: 'ada' }),
+  )
+  await fixture.start(t, workflow)
+  await untilQueued(workflow, limit)
+  const url = fixture.test.urlOf('http', fixture.test.controlPlane)
+  const settee = async (line: string) => (await callCommand(url, line)).render()
+  assert.match(await settee('job limits'), /seen +1 of 1 +1 .*ada/)
+  assert.match(await settee(`workflow show seen ${id}`), /a permit of the limit .?seen/)
+  const metrics = await fetch(`${url}/metrics`)
+  assert.match(await metrics.text(), /^settee_job_limit_waiting\{.*limit="seen".*\} 1$/m)
+  release()
+  await untilFree()
+})
+
+it('an invalid key is an incident, and undoes nothing', async (t) => {
+  const [limit, compensate] = [defineLimit('invalid', { perKey: 1 }), t.mock.fn()]
+  const workflow = defineWorkflow('invalid', async (flow) => {
+    await flow.step('first', () => 1, { compensate })
+    await flow.step('call', () => 1, { limit, key: 7 as never })
+  })
+  await fixture.start(t, workflow)
+  assert.equal((await fixture.problemOf(workflow)).kind, 'bug')
+  assert.equal(compensate.mock.callCount(), 0)
 })

@@ -21,7 +21,7 @@ export type VersionView = ShownBy<v.ObjectSchema<typeof versionFields, undefined
 /** What the waits of sagas and of workflows share. */
 export const waitFields = { step: string, event: string, since: number, until: instant }
 export type WaitView = ShownBy<v.ObjectSchema<typeof waitFields, undefined>> & {
-  readonly kind: 'call' | 'retry' | 'sleep' | 'event' | 'person' | 'child' | 'condition'
+  readonly kind: 'call' | 'retry' | 'sleep' | 'event' | 'person' | 'child' | 'condition' | 'limit'
 }
 
 /** What helps to find the cause of a failure. The responses of earlier releases lack it. */

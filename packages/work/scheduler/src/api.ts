@@ -222,6 +222,23 @@ export const WorkerView = v.object({
 })
 export type WorkerView = ShownBy<typeof WorkerView>
 
+const limitLoad = { usedCount: number, waitingCount: number }
+const maximum = v.nullable(number)
+
+export const LimitView = v.object({
+  name: string,
+  concurrency: maximum,
+  perKey: maximum,
+  perSecond: maximum,
+  ...limitLoad,
+  /** The five keys with the longest queues. */
+  keys: v.array(v.object({ key: string, ...limitLoad })),
+})
+export type LimitView = ShownBy<typeof LimitView>
+
+export const LimitList = v.object({ count: number, items: v.array(LimitView), missingPartitions })
+export type LimitList = ShownBy<typeof LimitList>
+
 const Times = v.object({ timeZone: string, times: numbers })
 
 /** The result of an edit: the changes, without the text of payloads, and the next ten times. */
@@ -380,6 +397,12 @@ export const jobApi = defineContract('settee.Job', {
       limit: countUpTo(500, 200),
     }),
     response: v.object({ count: number, items: v.array(WorkerView), missingPartitions }),
+  }),
+  limits: method({
+    http: 'GET /limits',
+    summary: 'List the limits that steps and jobs are using, the longest queue first.',
+    request: v.object({ limit: countUpTo(500, 50) }),
+    response: LimitList,
   }),
   add: method({
     http: 'POST /jobs/:job/add',

@@ -13,7 +13,7 @@ import { formatTimes, type jobApi } from './api.ts'
 import { followLog, renderLog } from './cli/log.ts'
 import { importCommand } from './cli/import-jobs.ts'
 import { renderEdited, renderFiring, renderFirings, renderJob } from './cli/render.ts'
-import { renderJobs, renderTimes, renderWorkers } from './cli/render.ts'
+import { renderJobs, renderLimits, renderTimes, renderWorkers } from './cli/render.ts'
 
 type Cli = ModuleCli<typeof jobApi.methods>
 
@@ -36,6 +36,7 @@ const methods: NonNullable<Cli['methods']> = {
     run: (context, runDefault) => (context.options['follow'] ? followLog(context) : runDefault()),
   },
   workers: { render: renderWorkers },
+  limits: { render: renderLimits },
   add: { render: renderEdited },
   edit: { render: renderEdited },
   reset: { render: renderEdited },

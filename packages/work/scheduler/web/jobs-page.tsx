@@ -19,6 +19,7 @@ import type { ReactNode } from 'react'
 import type { JobList } from '../src/api.ts'
 import { statuses } from '../src/statuses.ts'
 import { jobLink, jobs } from './api.ts'
+import { LimitsPanel } from './limits-panel.tsx'
 import { MissingPartitions } from './missing-partitions.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Workers } from './components.tsx'
@@ -61,6 +62,7 @@ export function JobsPage({ fields }: PageProps): ReactNode {
           )
         }
       </Loaded>
+      <LimitsPanel />
       {query.data?.workerCount || query.data?.count ? <Workers /> : null}
     </>
   )

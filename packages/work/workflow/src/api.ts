@@ -54,11 +54,20 @@ const WorkflowView = v.object({
   isArchived: v.optional(boolean),
   ...searchViewFields,
   stepCount: number,
-  /** The oldest ten open operations. For the kind `child`, `event` is the child's id. */
+  /** The oldest ten open operations. `event` can also be the id of a child, or the name of a limit. */
   waits: v.array(
     v.object({
       ...waitFields,
-      kind: v.picklist(['call', 'retry', 'sleep', 'event', 'child', 'person', 'condition']),
+      kind: v.picklist([
+        'call',
+        'retry',
+        'sleep',
+        'event',
+        'child',
+        'person',
+        'condition',
+        'limit',
+      ]),
     }),
   ),
   awaitedEvents: strings,

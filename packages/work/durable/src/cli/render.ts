@@ -97,6 +97,7 @@ export function describeWait({ step, kind, event, since, until }: WaitView): str
     call: 'its result',
     retry: 'its next attempt',
     sleep: 'its timer',
+    limit: `a permit of the limit ${quoteName(event)}`,
     condition: 'its condition',
     child: `the child ${quoteName(event)}`,
     person: 'an operator',

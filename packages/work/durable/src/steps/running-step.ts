@@ -180,11 +180,12 @@ export class RunningStep implements Step<unknown> {
 export async function runAttempt(
   step: RunningStep,
   tracer: Tracer,
-  spanName: string,
+  { spanName, limitName }: Pick<StepAttempt, 'spanName' | 'limitName'>,
   run: () => unknown,
 ): Promise<CallResult> {
   const context = currentContext()
   const span = tracer.open('internal', spanName, context.span)
+  if (limitName !== undefined) span?.set('limit.name', limitName)
   try {
     const stepContext = { ...context, ...(span && { span }), [currentWork]: step }
     const preparing = step.prepare()

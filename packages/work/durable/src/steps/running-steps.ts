@@ -58,7 +58,7 @@ export class RunningSteps implements Calls {
     const notes: StepNotes = { ...call.notes, add: (note) => this.#addNote(step, call, note) }
     const step = new RunningStep({ ...call, id: run.start.key, uses, clock, run, notes, scope })
     this.#running.set(step, call)
-    void runAttempt(step, tracer, call.spanName, () => call.call(step)).then((result) =>
+    void runAttempt(step, tracer, call, () => call.call(step)).then((result) =>
       this.#end(step, result),
     )
     return step

@@ -28,6 +28,8 @@ export interface StepAttempt {
   readonly key: string
   /** The name of the step or compensation, without the counters of its key. */
   readonly spanName: string
+  /** The limit whose permit the attempt has. */
+  readonly limitName?: string | undefined
   /** The same object for all runs of one definition in this application. */
   readonly scope: object
   readonly idempotencyKey: string

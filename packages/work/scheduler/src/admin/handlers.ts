@@ -10,6 +10,7 @@ import { isSaga, managerOf } from '../protocol/job-name.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { timetableOf } from '../time/timetable.ts'
 import { checkPayloadParses, calendarEditHandlers, jobEditHandlers } from './editing.ts'
+import { listLimits } from './limit-views.ts'
 import { firingOf, otherQueries, firingQueries, jobQueries, type Handlers } from './queries.ts'
 import { timelineOf } from './timeline.ts'
 import { Views } from './views.ts'
@@ -29,6 +30,7 @@ export function createHandlers(scheduler: Scheduler, monitor: JobMonitor): Handl
     ...calendarEditHandlers(scheduler),
     ...jobActions(scheduler),
     ...firingActions(scheduler, monitor),
+    limits: ({ limit }) => listLimits(scheduler.permits.owner!, limit),
     timeline: (key) => timelineOf(scheduler, new Views(scheduler, monitor), key),
   }
 }

@@ -9,7 +9,7 @@ import {
   renderTable,
 } from '@settee/boot/internal/cli'
 import { several, type ResponseOf } from '@settee/kit/internal'
-import { statusLabels, formatTimes } from '../api.ts'
+import { statusLabels, formatTimes, type LimitList } from '../api.ts'
 import type { Edited, FiringDetail, FiringView, jobApi, JobDetail, JobList } from '../api.ts'
 import type { JobView } from '../api.ts'
 
@@ -145,6 +145,26 @@ export function renderWorkers({
     empty: 'No workers.',
   })
   return paragraphs(table, describeOmitted(count - items.length, '--app'))
+}
+
+export function renderLimits({ count, items }: LimitList): string {
+  const table = renderTable(items, {
+    columns: {
+      limit: (one) => one.name,
+      used: ({ usedCount, concurrency }) =>
+        `${usedCount}${concurrency ? ` of ${concurrency}` : ''}`,
+      waiting: (one) => one.waitingCount,
+      'per key': (one) => one.perKey ?? '',
+      'per second': (one) => String(one.perSecond ?? ''),
+      'waiting by key': ({ keys }) =>
+        keys.map((one) => `${quoteName(one.key)} ${one.waitingCount}`).join(', '),
+    },
+    empty: 'No limit is in use.',
+  })
+  return paragraphs(
+    table,
+    count > items.length && `${count - items.length} more not shown. Raise --limit.`,
+  )
 }
 
 function describeSchedule({ whenKind, when, timeZone }: JobView): string {

@@ -51,6 +51,7 @@ async function openListener(
     longHistories: undefined as never,
     managedJobs: undefined as never,
     eagerStarts: undefined as never,
+    permits: undefined as never,
     workerApiOf: (worker) => ({
       join: noting([worker]),
       poll: noting(assignments),

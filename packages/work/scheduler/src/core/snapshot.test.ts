@@ -35,5 +35,5 @@ it('a snapshot is encoded as in stored files, and restores the whole state', () 
 })
 
 it('a snapshot from a newer release is refused', () => {
-  assert.throws(() => restore(`03${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
+  assert.throws(() => restore(`05${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })

@@ -83,6 +83,7 @@ function waitOf(
   if (kind === 'scope') return { ...wait, kind: 'call', until: null }
   if (kind === 'sleep' || kind === 'condition') return { ...wait, kind }
   if (kind === 'child') return { ...wait, kind, event: target?.id ?? '' }
+  if (operation.limit !== undefined) return { ...wait, kind: 'limit', event: operation.limit }
   if (until !== null) return { ...wait, kind: 'retry' }
   return { ...wait, kind: step === blockedKey ? 'person' : isSuspended ? 'retry' : 'call' }
 }

@@ -1,7 +1,13 @@
 /** Checks the arguments of `flow`'s methods, and describes the operations that they request. */
 import { attemptOptionNames, readStepOptions, type SagaEvent } from '@settee/durable/internal'
 import { readStartAttributes } from '@settee/durable/internal/runner'
-import { checkOptionNames, durationRange, numberOption, type Random } from '@settee/kit/internal'
+import {
+  checkOptionNames,
+  durationRange,
+  messageOf,
+  numberOption,
+  type Random,
+} from '@settee/kit/internal'
 import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
@@ -80,9 +86,13 @@ function readLimit(
   name: string,
   { limit, key }: FlowStepOptions<unknown, unknown>,
 ): StepCode['limit'] {
-  if (limit !== undefined) return { limit: checkLimit(limit), key: checkLimitKey(key ?? '') }
-  if (key !== undefined) throw badOption(`the key of step "${name}" needs a limit`)
-  return undefined
+  if (limit === undefined && key === undefined) return undefined
+  if (limit === undefined) throw badOption(`the key of step "${name}" needs a limit`)
+  try {
+    return { limit: checkLimit(limit), key: checkLimitKey(key ?? '') }
+  } catch (error) {
+    throw badOption(`step "${name}": ${messageOf(error)}`)
+  }
 }
 
 export function draftSleep(durationMs: number): Draft {

@@ -96,6 +96,7 @@ export class StepCalls {
       progress: isUndo ? undefined : decodeValue(findProgress(operation)),
       onReport: isUndo ? undefined : this.#report,
       notes: this.#notesOf(call),
+      limitName: code.limit?.limit.name,
       spanName: isUndo ? `compensate ${code.name}` : code.name,
       call: (step) =>
         isUndo

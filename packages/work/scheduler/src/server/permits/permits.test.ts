@@ -1,0 +1,185 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { TestCluster } from '../../../test/support/server/cluster.ts'
+import { LongCluster } from '../../../test/support/server/long.ts'
+import { findId, PartitionedCluster } from '../../../test/support/server/partitioned.ts'
+import { listLimits } from '../../admin/limit-views.ts'
+import { delayCauseOf } from '../../admin/status.ts'
+import { renderLimits } from '../../cli/render.ts'
+import { allRights, type JobRights } from '../../core/roster.ts'
+import { never } from '../../protocol/durable.ts'
+import { defineLimit } from '../../protocol/limit.ts'
+import { checkDeclaration } from '../job-access.ts'
+
+const limit = defineLimit('bank', { concurrency: 1 })
+const claims = [{ tag: 'pay', limit, key: 'ada' }]
+const viewOf = ({ scheduler }: TestCluster) => listLimits(scheduler.permits.owner!, 10)
+
+async function claim(long: LongCluster, id: string, more: object = {}, rights = allRights) {
+  const request = { token: long.tokenOf(id), sequence: 1, claims, ...more }
+  return long.scheduler.permits.steps.claim('ann', request, rights)
+}
+
+/** The workflow `holder` has the permit, and `waiter` is suspended in the queue. */
+async function startQueue(limits: Parameters<typeof LongCluster.start>[0] = {}) {
+  const long = await LongCluster.start(limits)
+  for (const id of ['holder', 'waiter']) {
+    await long.launch(id)
+    assert.deepEqual((await claim(long, id))!.granted, id === 'holder' ? ['pay'] : [])
+  }
+  await long.end('waiter', { wakeAt: never })
+  return long
+}
+
+/** A handler whose runs last until the test calls their function in `ends`. */
+function createRuns() {
+  const ends: (() => void)[] = []
+  return { ends, handler: () => new Promise<void>((resolve) => void ends.push(resolve)) }
+}
+
+it('a permit and the claim of an evicted workflow survive a restart and a snapshot', async () => {
+  const long = await startQueue({ evictAfterMs: 500, maxEvicted: 10 })
+  await long.cluster.pass(2000)
+  await long.checkRecovery()
+  assert.equal(long.scheduler.state.stubs.size, 1)
+  assert.match(renderLimits(viewOf(long.cluster)), /bank +1 of 1 +1 .*ada/)
+  await long.end('holder')
+  await long.cluster.pass(250)
+  assert.deepEqual((await claim(long, 'waiter'))!.granted, ['pay'])
+  await long.end('waiter')
+  assert.deepEqual([long.scheduler.permits.size, long.scheduler.state.claims.size], [0, 0])
+})
+
+it('a permit ends when its worker is declared dead, and not before', async () => {
+  const { cluster } = await startQueue({ silenceMs: 3000 })
+  const { ends, handler } = createRuns()
+  await cluster.addWorker('bob', { mail: [{ limit }, handler] })
+  await cluster.call('mail')
+  cluster.cut.add('ann')
+  await cluster.pass(2000)
+  assert.equal(ends.length, 0)
+  // The workflow that is next in the queue has no worker now, and is overtaken.
+  await cluster.pass(2500)
+  assert.equal(ends.length, 1)
+})
+
+it('a termination ends a claim at once, and a permit with its attempt', async () => {
+  const long = await startQueue()
+  for (const id of ['waiter', 'holder']) await long.terminate(id)
+  assert.equal(long.scheduler.permits.size, 1)
+  await long.end('holder')
+  assert.deepEqual([long.scheduler.permits.size, long.scheduler.state.claims.size], [0, 0])
+})
+
+it('a new generation inherits no permit', async () => {
+  const long = await startQueue()
+  await long.end('holder', {
+    effects: [{ kind: 'continue', job: 'workflow:order@1', payload: '[]', unread: [] }],
+  })
+  assert.deepEqual((await claim(long, 'holder'))!.granted, [])
+  assert.deepEqual((await claim(long, 'waiter'))!.granted, ['pay'])
+})
+
+it('an offer that a running workflow does not take goes to the next', async () => {
+  const long = await startQueue()
+  await long.end('holder')
+  await long.launch('third')
+  assert.deepEqual((await claim(long, 'third'))!.granted, [])
+  await long.cluster.pass(5500)
+  assert.deepEqual((await claim(long, 'third'))!.granted, ['pay'])
+  assert.deepEqual((await claim(long, 'waiter'))!.granted, [])
+})
+
+it('a delayed request does not end a later permit', async () => {
+  const long = await startQueue()
+  await assert.rejects(claim(long, 'holder', { sequence: 0, claims: [] }), {
+    code: 'SETTEE_JOB_CONFLICT',
+  })
+  assert.equal(long.scheduler.permits.size, 2)
+})
+
+it('a limit needs the right to run limit:NAME', async () => {
+  const rights: JobRights = (action, name) =>
+    action === 'run' && name === 'limit:bank' ? new Error('denied') : undefined
+  const long = await LongCluster.start()
+  await long.launch('a')
+  assert.deepEqual(await claim(long, 'a', {}, rights), {
+    granted: [],
+    refusal: { tag: 'pay', message: 'denied' },
+  })
+  const offer = { name: 'mail', concurrency: 1, options: JSON.stringify({ limit }), payload: '' }
+  assert.equal(checkDeclaration(rights, offer)?.message, 'denied')
+})
+
+it('a job whose workers are busy keeps no permit from another, and continues later', async () => {
+  const cluster = await TestCluster.start()
+  const [busy, other] = [createRuns(), createRuns()]
+  const options = { limit: { ...limit, concurrency: 3 } }
+  await cluster.addWorker('ann', { busy: [options, busy.handler] }, { concurrency: 1 })
+  await cluster.addWorker('bob', { other: [options, other.handler] })
+  for (const job of ['busy', 'busy', 'busy', 'busy', 'other', 'other']) await cluster.call(job)
+  await cluster.pass(1500)
+  assert.deepEqual([busy.ends.length, other.ends.length], [1, 1])
+  await cluster.pass(4000)
+  assert.equal(other.ends.length, 2)
+  busy.ends[0]!()
+  await cluster.pass(250)
+  assert.equal(busy.ends.length, 2)
+})
+
+it('a job says why it waits, and starts when a deployment removes its limit', async () => {
+  const cluster = await TestCluster.start()
+  const { ends, handler } = createRuns()
+  await cluster.addWorker('ann', { mail: [{ limit }, handler] })
+  for (const id of 'ab') await cluster.call('mail', { id })
+  await cluster.restart()
+  await cluster.pass(3000)
+  const firing = cluster.firingsOf('mail')[1]!
+  assert.deepEqual([ends.length, delayCauseOf(cluster.scheduler, firing.job, firing)], [1, 'limit'])
+  await cluster.addWorker('bob', { mail: [{}, handler] })
+  for (const end of ends) end()
+  await cluster.pass(0)
+  assert.deepEqual([ends.length, cluster.scheduler.permits.size], [2, 0])
+})
+
+it('the limit of a job is refused until the last node of 0.3.0 is upgraded', async () => {
+  const cluster = Object.assign(await TestCluster.start(), {
+    earlierNode: 'b runs 0.3.0' as string | undefined,
+  })
+  await cluster.addWorker('ann', { mail: [{ limit }, () => {}] })
+  await cluster.pass(1000)
+  assert.match(cluster.scheduler.catalog.refusals[0]!.message, /limit "bank" needs 0.4.0/)
+  cluster.earlierNode = undefined
+  await cluster.pass(1000)
+  assert.deepEqual(cluster.scheduler.catalog.jobOf('mail').policy.limit, limit)
+})
+
+it('a limit holds across partitions while they grow, restart and lose contact', async () => {
+  const all = new PartitionedCluster()
+  const { ends, handler } = createRuns()
+  const addWorker = (index: number) =>
+    all.clusters[index]!.addWorker('ann', { mail: [{ limit }, handler] })
+  await all.grow(2)
+  for (const index of [0, 1]) await addWorker(index)
+  await all.pass(1000)
+  await all.clusters[1]!.call('mail', { id: findId('mail', [1]) })
+  await all.clusters[0]!.call('mail', { id: findId('mail', [0]) })
+  await all.grow(3)
+  await addWorker(2)
+  await all.pass(1000)
+  await all.clusters[2]!.call('mail', { id: findId('mail', [1, 2], 'late') })
+  await all.restart(1)
+  await all.pass(3000)
+  all.refused.add('module')
+  await all.restart(0)
+  await all.pass(4000)
+  assert.deepEqual(viewOf(all.clusters[0]!).missingPartitions, [1, 2])
+  all.refused.clear()
+  for (const count of [1, 2, 3]) {
+    await all.pass(1500)
+    assert.equal(ends.length, count)
+    ends.at(-1)!()
+  }
+  await all.pass(1000)
+  assert.deepEqual(viewOf(all.clusters[0]!), { count: 0, items: [] })
+})
