@@ -304,3 +304,14 @@ it('an invalid key is an incident, and undoes nothing', async (t) => {
   assert.equal((await fixture.problemOf(workflow)).kind, 'bug')
   assert.equal(compensate.mock.callCount(), 0)
 })
+
+it('a workflow can begin more steps than it may queue', async (t) => {
+  const limit = defineLimit('wide', { concurrency: 30 })
+  const numbers = Array.from({ length: 250 }, (_, i) => i)
+  const workflow = defineWorkflow('wide', (flow) =>
+    Promise.all(numbers.map((i) => flow.step('call', () => i, { limit }))),
+  )
+  await fixture.start(t, workflow)
+  assert.deepEqual(await fixture.client.result(workflow, id), numbers)
+  await untilFree()
+})

@@ -225,7 +225,7 @@ export type WorkerView = ShownBy<typeof WorkerView>
 const limitLoad = { usedCount: number, waitingCount: number }
 const maximum = v.nullable(number)
 
-export const LimitView = v.object({
+const LimitView = v.object({
   name: string,
   concurrency: maximum,
   perKey: maximum,
@@ -236,7 +236,7 @@ export const LimitView = v.object({
 })
 export type LimitView = ShownBy<typeof LimitView>
 
-export const LimitList = v.object({ count: number, items: v.array(LimitView), missingPartitions })
+const LimitList = v.object({ count: number, items: v.array(LimitView), missingPartitions })
 export type LimitList = ShownBy<typeof LimitList>
 
 const Times = v.object({ timeZone: string, times: numbers })

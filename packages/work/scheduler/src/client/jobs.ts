@@ -169,12 +169,8 @@ function createJobClient(ctx: AppContext): JobClient {
   ) {
     const job = jobOf(jobOrName)
     const kind = managerOf(job.name)
-    checkOptionNames(
-      kind ? 'start()' : 'enqueue()',
-      options,
-      kind ? optionNames : jobOptionNames,
-      badOption,
-    )
+    if (kind) checkOptionNames('start()', options, optionNames, badOption)
+    else checkOptionNames('enqueue()', options, jobOptionNames, badOption)
     const { id = schedulerClient.caller.partitions?.pickId(job.name, generateId) ?? generateId() } =
       options
     const span = tracer.open('producer', `enqueue ${job.name}`, context.span)

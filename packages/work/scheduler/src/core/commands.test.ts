@@ -28,6 +28,8 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
   })
   siblings.apply('dismiss', { family: 'a@', key: 'k', group: 'g' })
   siblings.apply('setAttributes', { run: 1, token: 2, previous: 3, headers: 'h' })
+  const claims = [{ tag: 't', limit: { name: 'b', perKey: 1 }, key: 'k', isHeld: true }]
+  siblings.apply('claim', { job: 'a', firing: 2, token: 3, sequence: 4, statedAt: 5, claims })
   const last = new Map<string, ReturnType<typeof read>>(
     [siblings, liveErased(), liveEvicted(), liveLong(), liveResharded(), liveDurably(), liveFully()]
       .flatMap(({ records }) => records)

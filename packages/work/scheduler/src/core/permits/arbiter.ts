@@ -26,7 +26,7 @@ export interface ClaimReport {
 }
 
 /** What one leader of a partition has reported. */
-export class ClaimSession {
+class ClaimSession {
   readonly claims = new Map<number, QueuedClaim>()
   readonly sources = new Map<string, Source>()
   /** The offers that the partition has not been sent. */
