@@ -14,6 +14,8 @@ interface TrackedCall {
 
 export class BarrierCallTracker {
   readonly #calls: TrackedCall[] = []
+  /** By name, because a long step may name a call for each of its pages. */
+  #namedCalls: Map<string, TrackedCall[]> | undefined
 
   /** Whether one call has failed while another may have committed. */
   get isPartial(): boolean {
@@ -30,9 +32,12 @@ export class BarrierCallTracker {
     run: () => Promise<boolean>,
     name?: string,
   ): Promise<boolean> {
-    let call = this.#calls.find((one) => one.source === source && one.name === name)
-    if (call === undefined)
+    const candidates = name === undefined ? this.#calls : (this.#namedCalls?.get(name) ?? [])
+    let call = candidates.find((one) => one.source === source && one.name === name)
+    if (call === undefined) {
       this.#calls.push((call = { source, name, isTaken: false, last: undefined }))
+      if (name !== undefined) (this.#namedCalls ??= new Map()).set(name, [...candidates, call])
+    }
     return (call.last = runExclusively(callerName, call, run))
   }
 

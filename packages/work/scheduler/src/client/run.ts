@@ -123,6 +123,8 @@ export class Attempt {
   checkpoint: LongCheckpoint | undefined
   /** Replaces the first stop of a shutdown, so that the handler can still store a checkpoint. */
   handOver?: ((reason: SetteeError) => void) | undefined
+  /** Set by a decision run that leaves a step ready: the time of its next timer. */
+  nextDecisionAt?: number
   hasBegun = false
   /** Whether there are log lines or progress that the scheduler has not received. */
   hasNews = false

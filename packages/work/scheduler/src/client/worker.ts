@@ -91,6 +91,7 @@ export class Worker {
   readonly #handlerQueue: HandlerQueue<Attempt>
   /** By partition. */
   readonly #reporters = new Map<number, Reporter>()
+  #deciders: readonly string[] | undefined
   #lastPollMs = 0
   #phase: 'new' | 'running' | 'draining' | 'stopped' = 'new'
   /** Incrementing this ends the current polling loop. */
@@ -139,6 +140,7 @@ export class Worker {
     const maxWaitMs = Math.max(timeoutMs / 4, minWaitMs)
     const seconds = measureHandler(meter, offer.name)
     this.#handlersByName.set(offer.name, { offer, job, handle, seconds, maxWaitMs })
+    if ('isDecider' in handler) this.#deciders = [...(this.#deciders ?? []), offer.name]
     this.#hasNewHandlers = true
     if (this.#phase === 'running') this.#restartPolling()
   }
@@ -259,6 +261,7 @@ export class Worker {
       handlers: Array.from(this.#handlersByName.values(), ({ offer }) => offer),
       overlapsReports: true,
       readsEscapedNames: true,
+      ...(this.#deciders && { deciders: this.#deciders }),
     })
     for (const message of refusals) log.error(message)
     // A restarted scheduler has lost the progress of running attempts, so send the progress again.
@@ -357,7 +360,7 @@ export class Worker {
       // A handler that returns early because of the abort has not done its work.
       if (attempt.stopReason !== undefined) throw attempt.stopReason
       hasReturned = true
-      text = encodeResult(start, result)
+      text = attempt.nextDecisionAt?.toString() ?? encodeResult(start, result)
     } catch (thrown) {
       error = attempt.stopReason ?? thrown ?? 'the handler failed without a reason'
       kind = hasReturned ? 'hopeless' : classifyFailure(attempt, error)

@@ -13,8 +13,9 @@ import { assert, MinHeap } from '@settee/kit/internal'
 import { maxPartitions } from '../protocol/partition-map.ts'
 import { maxShards } from '../protocol/worker-api.ts'
 import type { Content } from './commands.ts'
+import { DecisionRuns } from './decision-runs.ts'
 import { adjustCount, candidatesOf, pickWorker, priorityOf, rankOf, takeFirst } from './lanes.ts'
-import type { JobLimiter, Lane, Ticket } from './lanes.ts'
+import { placeOf, type JobLimiter, type Lane, type Ticket } from './lanes.ts'
 import type { Policy } from './options.ts'
 import { waitsForTurn } from './partitions/ownership.ts'
 import { isUnstarted, pastShardCount } from './past-shards.ts'
@@ -41,6 +42,7 @@ const repollMs = 10
 
 export class Dispatcher {
   readonly stuckFirings: StuckFirings
+  readonly decisionRuns: DecisionRuns
   readonly #ports: Ports
   readonly #tickets = new Map<ShardRun, Ticket>()
   /** The tickets of runs that the state does not have yet, by token. */
@@ -63,6 +65,7 @@ export class Dispatcher {
   constructor(ports: Ports) {
     const { state, roster } = (this.#ports = ports)
     this.stuckFirings = new StuckFirings(ports)
+    this.decisionRuns = new DecisionRuns(ports, this.#startDecision)
     this.#lastToken = state.leases.lastToken
     this.#suspects.nowMs = state.steadyMs
     for (const run of state.leases.leased) {
@@ -96,6 +99,11 @@ export class Dispatcher {
   /** Starts every run that can start. */
   step(now: number, steadyMs = this.#ports.state.steadyMs): void {
     this.admitReady(now, steadyMs)
+    this.#startInLanes()
+    this.decisionRuns.step(now, steadyMs)
+  }
+
+  #startInLanes(): void {
     if (this.#servableLanes.size === 0) return this.#suspects.reserve([])
     const lanes = [...this.#servableLanes].sort(
       (one, other) => other.priority - one.priority || one.lastToken - other.lastToken,
@@ -330,6 +338,7 @@ export class Dispatcher {
   #addToLimiter(ticket: Ticket): void {
     const { job } = ticket.run.firing
     if (job.policy.concurrency === 0) return
+    if (ticket.member?.decisionTokens.has(ticket.token)) return
     ticket.limiter = this.#limiters.get(job) ?? {
       passedCount: 0,
       admitted: new Set(),
@@ -350,7 +359,7 @@ export class Dispatcher {
     ticket.lane = lane
     lane.count++
     const attempt = ticket.isolation === 'none' ? 0 : run.attempt
-    lane.tickets.push(attempt * attemptWeight + run.offset, ticket)
+    lane.tickets.push(attempt * attemptWeight + placeOf(run), ticket)
   }
 
   #laneOf({ run, policy, isolation }: Ticket): Lane {
@@ -429,6 +438,24 @@ export class Dispatcher {
     return true
   }
 
+  /** A suspect gets no decision run, because its end would reset the count of attempts. */
+  readonly #startDecision = (run: ShardRun, members: readonly Member[]): void => {
+    const waiting = this.#tickets.get(run)
+    const isWaiting = waiting?.phase === 'limited' || waiting?.phase === 'admitted'
+    if (!isWaiting || waiting.isolation !== 'none' || this.#isHeld(run)) return
+    const home = this.stuckFirings.findWorker(run.firing)
+    const member = members.find(
+      (one) => (home || one.id) === one.id && this.#suspects.admits(one, 'none'),
+    )
+    if (member === undefined) return
+    const token = this.#nextToken()
+    this.#free(waiting)
+    member.decisionTokens.add(token)
+    this.#assign(this.#makeTicket(run), member, token)
+    const { id: worker, silenceMs } = member
+    this.#ports.decide('start', { run: run.offset, token, worker, silenceMs })
+  }
+
   #isGroupFull({ group, groupConcurrency }: Policy): boolean {
     return (this.#groupRunCounts.get(group) ?? 0) >= groupConcurrency
   }
@@ -441,7 +468,7 @@ export class Dispatcher {
     if (ticket.policy.limit !== undefined) this.#ports.permits?.take(ticket.run)
     this.#suspects.add(member, ticket.run, ticket.isolation)
     member.runs.set(token, ticket.run)
-    this.#adjustCounts(ticket, 1)
+    if (!member.decisionTokens.has(token)) this.#adjustCounts(ticket, 1)
   }
 
   #adjustCounts({ member, policy: { handler, group } }: Ticket, sign: 1 | -1): void {
@@ -463,7 +490,7 @@ export class Dispatcher {
     if (phase === 'placed') {
       ticket.member!.runs.delete(ticket.token)
       if (ticket.isolation !== 'none') this.#suspects.remove(ticket.member!, run)
-      this.#adjustCounts(ticket, -1)
+      if (!ticket.member!.decisionTokens.delete(ticket.token)) this.#adjustCounts(ticket, -1)
     }
     if (limiter === undefined) return
     limiter.admitted.delete(ticket)

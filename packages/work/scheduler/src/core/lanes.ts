@@ -2,7 +2,7 @@
 import type { Isolation, MinHeap } from '@settee/kit/internal'
 import type { Policy } from './options.ts'
 import type { Member, SharedLoad } from './roster.ts'
-import type { Job, ShardRun } from './state.ts'
+import type { Firing, Job, ShardRun } from './state.ts'
 import type { Suspects } from './suspects.ts'
 
 /** A run that is being dispatched. Heaps may still contain stale tickets, whose phase is `over`. */
@@ -51,6 +51,9 @@ type Requirements = Pick<Lane, 'policy' | 'home' | 'isolation'>
 
 /** Greater than any run id, so that the priority outweighs the id in a run's rank. */
 const priorityWeight = 2 ** 48
+
+/** The workflows that need a slot after a decision run, with the times of their next timers. */
+export const slotWaits = new WeakMap<Firing, { readonly place: number; readonly dueAt: number }>()
 
 /**
  * A run that is bound to a worker can be assigned only to that worker. If that worker is
@@ -102,7 +105,7 @@ function hasRoom(member: Member, handler: string): boolean {
   )
   return (
     (counts.get(handler) ?? 0) < handlerLimit &&
-    runs.size < shareOf(profile!.concurrency, foreign?.total, foreign)
+    runs.size - member.decisionTokens.size < shareOf(profile!.concurrency, foreign?.total, foreign)
   )
 }
 
@@ -125,8 +128,13 @@ export function priorityOf({ firing }: ShardRun): number {
   return firing.priority || firing.job.policy.priority
 }
 
+/** The id of the run, or of the earlier run whose place in the queue it has. */
+export function placeOf({ firing, offset }: ShardRun): number {
+  return (firing.memory && slotWaits.get(firing)?.place) ?? offset
+}
+
 export function rankOf(run: ShardRun): number {
-  return run.offset - priorityOf(run) * priorityWeight
+  return placeOf(run) - priorityOf(run) * priorityWeight
 }
 
 export function adjustCount(counts: Map<string, number>, name: string, sign: 1 | -1): void {

@@ -39,6 +39,8 @@ export class Member {
   isConnected = false
   /** The worker's runs by token, from the decision to start them until the decision to end them. */
   readonly runs = new Map<number, ShardRun>()
+  /** Those of `runs` that take no slot; see decision-runs.ts. */
+  readonly decisionTokens = new Set<number>()
   /** The number of the worker's runs per handler. */
   readonly counts = new Map<string, number>()
   /** What the worker runs for other partitions, as of its last poll. */

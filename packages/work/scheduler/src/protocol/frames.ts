@@ -54,7 +54,7 @@ const clampedUint: Field<number> = {
 const tokens = list(uint, maxHeld)
 
 const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
-const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedNames'>>({
+const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedNames' | 'deciders'>>({
   app: text,
   zone: text,
   labels: list(struct({ name: text, value: text }), maxLabels),
@@ -62,24 +62,28 @@ const profileFields = struct<Omit<Profile, 'overlapsReports' | 'readsEscapedName
   concurrency: uint,
   handlers: list(offer, maxHandlers),
 })
+const handlerNames = list(text, maxHandlers)
 /** Release 0.2.0 neither sends nor reads the flags at the end, and 0.3.0 only the first. */
 export const profile: Field<Profile> = {
   write(writer, value) {
     profileFields.write(writer, value)
     if (value.overlapsReports) flag.write(writer, true)
     if (value.readsEscapedNames) flag.write(writer, true)
+    if (value.deciders) handlerNames.write(writer, value.deciders)
   },
   read(reader) {
     const fields = profileFields.read(reader)
     if ((reader as ByteReader).remaining === 0) return fields
     const overlapsReports = flag.read(reader)
     if ((reader as ByteReader).remaining === 0) return { ...fields, overlapsReports }
-    return { ...fields, overlapsReports, readsEscapedNames: flag.read(reader) }
+    const flags = { overlapsReports, readsEscapedNames: flag.read(reader) }
+    if ((reader as ByteReader).remaining === 0) return { ...fields, ...flags }
+    return { ...fields, ...flags, deciders: handlerNames.read(reader) }
   },
 }
 
 export const heldRuns = struct<HeldRuns>({ running: tokens, ending: tokens, isDraining: flag })
-const startFields = struct<Omit<Start, 'memory' | 'history'>>({
+const startFields = struct<Omit<Start, 'memory' | 'history' | 'isDecision'>>({
   token: uint,
   job: text,
   jobId: uint,
@@ -97,19 +101,22 @@ const startFields = struct<Omit<Start, 'memory' | 'history'>>({
 })
 /** The form of a start's history and of an outcome's checkpoint. Release 0.2.0 lacks `long`. */
 const form = oneOf(['none', 'short', 'long'])
+const startForm = oneOf(['none', 'short', 'long', 'decision'])
 const memory = struct({ at: uint, entries: list(text), signals: storedSignals })
 const longStart = struct({ payload: longText, history: historyPage })
 const start: Field<Start> = {
   write(writer, value) {
     const { history, payload } = value
     startFields.write(writer, history ? { ...value, payload: '' } : value)
-    form.write(writer, history ? 'long' : value.memory ? 'short' : 'none')
+    const longForm = value.isDecision ? 'decision' : 'long'
+    startForm.write(writer, history ? longForm : value.memory ? 'short' : 'none')
     if (history) longStart.write(writer, { payload, history })
     else if (value.memory) memory.write(writer, value.memory)
   },
   read(reader) {
     const fields = startFields.read(reader)
-    const kind = form.read(reader)
+    const kind = startForm.read(reader)
+    if (kind === 'decision') return { ...fields, ...longStart.read(reader), isDecision: true }
     if (kind === 'long') return Object.assign(fields, longStart.read(reader))
     return Object.assign(fields, { memory: kind === 'short' ? memory.read(reader) : undefined })
   },

@@ -57,6 +57,8 @@ export interface Profile {
   readonly overlapsReports?: boolean
   /** The worker decodes a name from `escapeJobName`, and takes tickets. Only with `overlapsReports`. */
   readonly readsEscapedNames?: boolean
+  /** The handlers that obey `isDecision`. Only with `readsEscapedNames`. */
+  readonly deciders?: readonly string[]
 }
 
 export interface Offer {
@@ -127,6 +129,11 @@ export interface Start {
   readonly memory?: HistorySnapshot | undefined
   /** Replaces `memory` if the firing has a long history. */
   readonly history?: HistoryPage | undefined
+  /**
+   * The attempt has no slot, and must call no step. If it leaves one ready, the text of its outcome
+   * is the time of its next timer.
+   */
+  readonly isDecision?: true
 }
 
 /** `lost` means that the run is no longer assigned to this worker. */
@@ -219,6 +226,8 @@ export type EnqueueVerdict = (typeof enqueueVerdicts)[number]
 export const stoppingReason = 'the run is stopped, for its application is stopping'
 export const anyHandler = '*'
 export const pollWaitMs = 1000
+/** Workflows that wait behind runs of this age get decision runs. */
+export const longRunMs = 1000
 /**
  * The response to a report with more outcomes is never delayed. The worker waits for it before its
  * next report, which keeps the batches large under load.

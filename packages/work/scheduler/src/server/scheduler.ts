@@ -220,6 +220,7 @@ export class Scheduler {
     this.dispatcher = new Dispatcher({
       ...ports,
       permits: this.permits.runs,
+      hasEarlierNode: () => this.findEarlierNode(4) !== undefined,
       isLoaded: (one) => this.eviction.isLoaded(one),
     })
     this.#steadyBaseMs = state.steadyMs - Math.floor(this.clock.monotonic())

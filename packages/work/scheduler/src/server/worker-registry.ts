@@ -191,6 +191,7 @@ export class WorkerRegistry {
           : undefined
         // The attempt may have ended during the wait.
         if (!runs!.has(token)) continue
+        this.#scheduler.dispatcher.decisionRuns.noteOutcome(run, member!, outcome)
         this.#end(run, {
           ...attempts.conclude(run, outcome, rights, carried),
           checkpoint: undefined,
@@ -246,7 +247,12 @@ export class WorkerRegistry {
       const member = this.#scheduler.roster.members.get(id)
       const poll = member && this.#polls.get(member)
       if (poll === undefined) continue
-      const assignments = computeAssignments(member!, poll, this.#scheduler)
+      const assignments = computeAssignments(
+        member!,
+        poll,
+        this.#scheduler,
+        this.#lastTokenBeforeRestart,
+      )
       if (assignments.starts.length > 0) member!.suppliedMs = this.#scheduler.steadyMs
       if (member!.tickets !== undefined) {
         this.#resolvePoll(member!, { ...assignments, tickets: [...member!.tickets] })
@@ -408,6 +414,7 @@ function computeAssignments(
   member: Member,
   { held }: Poll,
   { state: { at }, eviction }: Dependencies,
+  lastTokenBeforeRestart: number,
 ): Assignments {
   const starts: Start[] = []
   const stops: Stop[] = []
@@ -432,6 +439,7 @@ function computeAssignments(
       member.skippedTokens?.delete(run)
       member.sentToken = Math.max(member.sentToken, token)
       const start = addHistory(buildStart(run), run.firing, at)
+      markDecision(start, member, lastTokenBeforeRestart)
       starts[isFinalAttempt ? 'unshift' : 'push'](start)
       length +=
         start.key.length +
@@ -442,6 +450,16 @@ function computeAssignments(
     }
   }
   return { isUnknown: false, starts, stops }
+}
+
+/** The journal does not record which runs have a slot, so one from before a restart calls no step. */
+function markDecision(start: Start, member: Member, lastTokenBeforeRestart: number): void {
+  const { token, handler } = start
+  const isDecision =
+    token <= lastTokenBeforeRestart
+      ? member.profile?.deciders?.includes(handler)
+      : member.decisionTokens.has(token)
+  if (isDecision === true) Object.assign(start, { isDecision })
 }
 
 function addHistory(start: Start, firing: Firing, at: number): Start {

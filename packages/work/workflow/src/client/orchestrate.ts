@@ -32,7 +32,7 @@ export function orchestrateWorkflow<Input>(
       ({ createHandler }) => (handler = createHandler(ctx, workflow, uses)),
     )
     loading.set(ctx.settings, loaded)
-    return (run) => handler(run)
+    return Object.assign((run: Run<unknown>) => handler(run), { isDecider: true })
   }
   const job = schedule(jobNameOf(workflow), { ...jobLimits, ...jobOptions }, fromContext(create))
   const starter = timing === undefined ? undefined : scheduleStarts(workflow, timing)

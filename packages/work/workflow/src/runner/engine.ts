@@ -89,6 +89,8 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   async decide(): Promise<NextAction> {
     const instance = this.#instance
     const { arrivals } = this.#steps
+    if (this.#channel.attempt.start.isDecision && this.#channel.attempt.eager === undefined)
+      return this.#decideWithoutSlot()
     if (this.#steps.isProgressDue) await this.#saveProgress()
     while (arrivals.length > 0) {
       const arrival = arrivals.shift()!
@@ -126,6 +128,30 @@ export class WorkflowEngine implements Engine, CheckpointSource {
   onSaved(): void {
     this.#instance.onSaved()
     for (const notify of this.#afterSave.splice(0)) notify()
+  }
+
+  /** Handles timers and signals while other workflows hold the slots. It calls no step. */
+  async #decideWithoutSlot(): Promise<NextAction> {
+    const instance = this.#instance
+    const { history, signals } = instance
+    // An operator's retry calls its step at once.
+    if (findUnread(instance).some((index) => signals[index]!.order === 'retry')) {
+      await this.store.save()
+      return this.#awaitSlot(
+        { ...this.store.buildCheckpoint(emptyBatch), summary: undefined },
+        never,
+      )
+    }
+    await instance.advance(false)
+    const action = instance.needsSave ? 'save' : await this.#suspend()
+    const needsSlot = instance.hasWork || instance.steps.limited !== undefined
+    if (typeof action === 'string' || history.finish !== undefined || !needsSlot) return action
+    return this.#awaitSlot(action, Math.min(instance.wakeAt, never))
+  }
+
+  #awaitSlot(checkpoint: LongCheckpoint, nextDecisionAt: number): LongCheckpoint {
+    this.#channel.attempt.nextDecisionAt = nextDecisionAt
+    return { ...checkpoint, wakeAt: this.#channel.confirmedAt }
   }
 
   /** Every checkpoint has the progress, so this one needs no entry. */

@@ -44,7 +44,7 @@ export class WorkerMultiplexer {
   readonly #slots = new WorkerSlots()
   /** The stops that the worker has yet to get, by token. */
   readonly #stops = new Map<number, Stop>()
-  /** The tokens that the worker still lists, although their runs no longer take a slot. */
+  /** The tokens that the worker still lists, although their runs take no slot. */
   #endedTokens = new Set<number>()
   readonly #tickets: Ticket[] = []
   #shares: Share[] = []
@@ -244,6 +244,7 @@ export class WorkerMultiplexer {
     const { starts, returned } = this.#isDraining
       ? { starts: [], returned: [...waiting.keys()] }
       : this.#slots.take(this.#options.clock.monotonic())
+    for (const { token, isDecision } of starts) if (isDecision) this.#endedTokens.add(token)
     for (const token of returned) {
       waiting.delete(token)
       this.#stops.set(token, { token, why: 'lost' })

@@ -50,3 +50,16 @@ it('a run that must be alone waits for the running ones, and the waiting ones ar
   assert.deepEqual(take(0), { started: [2], returned: [] })
   assert.equal(slots.hasRoom('mail', 0), false)
 })
+
+it('a workflow that gets no slot within a second starts as a decision run, which takes none', () => {
+  const { slots, take } = createSlots(['pay'], ['pay'], ['mail'])
+  const profile = { app: 'shop', zone: '', labels: [], ageMs: 0, concurrency: 1, handlers: [] }
+  slots.setProfile({ ...profile, deciders: ['pay'] })
+  assert.deepEqual(take(999).started, [1])
+  const { starts } = slots.take(1000)
+  assert.deepEqual(
+    starts.map(({ token, isDecision }) => [token, isDecision]),
+    [[2, true]],
+  )
+  assert.deepEqual([[...slots.running.keys()], [...slots.waiting.keys()]], [[1], [3]])
+})

@@ -5,7 +5,13 @@
 import { maxDrainMs, mayRunTogether, type Isolation } from '@settee/kit/internal'
 import { adjustCount } from '../../core/lanes.ts'
 import { defaultPolicy, type JobOptions } from '../../core/options.ts'
-import { anyHandler, batchLength, type Profile, type Start } from '../../protocol/worker-api.ts'
+import {
+  anyHandler,
+  batchLength,
+  longRunMs,
+  type Profile,
+  type Start,
+} from '../../protocol/worker-api.ts'
 
 export interface Slot {
   /** Undefined for a run that the worker got in another way, until its partition has named it. */
@@ -35,9 +41,11 @@ export class WorkerSlots {
   /** By token, oldest first. */
   readonly waiting = new Map<number, WaitingRun>()
   #concurrency = 0
+  #deciders: readonly string[] = []
   #limits = new Map<string, HandlerLimits>()
 
-  setProfile({ concurrency, handlers }: Profile): void {
+  setProfile({ concurrency, handlers, deciders = [] }: Profile): void {
+    this.#deciders = deciders
     this.#concurrency = concurrency
     this.#limits = new Map(
       handlers.map((one) => [
@@ -65,7 +73,10 @@ export class WorkerSlots {
       const mayStart = lone === undefined ? this.#isCompatible(isolation, nowMs) : run === lone
       const size = lengthOf(start)
       if (length > 0 && length + size > batchLength) break
-      if (mayStart && this.#fits(start.handler, counts) && this.#isDue(run, nowMs)) {
+      if (start.isDecision || (mayStart && this.#needsDecision(run, counts, nowMs))) {
+        starts.push({ ...start, isDecision: true })
+        length += size
+      } else if (mayStart && this.#fits(start.handler, counts) && this.#isDue(run, nowMs)) {
         this.running.set(token, { handler: start.handler, isolation, sinceMs: nowMs })
         adjustCount(counts, start.handler, 1)
         starts.push(start)
@@ -76,6 +87,13 @@ export class WorkerSlots {
       this.waiting.delete(token)
     }
     return { starts, returned }
+  }
+
+  /** The run's partition does not see the long steps of the others, so the run goes on without a slot. */
+  #needsDecision(run: WaitingRun, counts: ReadonlyMap<string, number>, nowMs: number): boolean {
+    const { start, isolation, sinceMs } = run
+    if (isolation !== 'none' || nowMs - sinceMs < longRunMs) return false
+    return this.#deciders.includes(start.handler) && !this.#fits(start.handler, counts)
   }
 
   /** A run that may kill the worker waits until it is alone, so that it takes no other run along. */
