@@ -138,6 +138,72 @@ describe('requests', { timeout: 120_000 }, () => {
     })
   }
 
+  it('gives a request that races the end to the next run, if it may start one', async (t) => {
+    const latch = createLatch()
+    const sum = defineSum('raced', latch.run, true)
+    await fixture.deploy(t, [sum])
+    const orStart = { input: 10, ifEnded: 'restart' } as const
+    const restart = (amount: number) =>
+      fixture.client.request(sum, id, add, amount, { requestId: String(amount), orStart })
+    const first = restart(1)
+    await latch.entered
+    await proceed(sum)
+    const second = restart(2)
+    await hasSignals(sum, 3)
+    latch.release()
+    assert.deepEqual(
+      [await first, await second, await restart(1), await restart(3)],
+      [11, 12, 11, 15],
+    )
+  })
+
+  it('knows the ids of a run that only the archive has, also in the next run and after a retry', async (t) => {
+    const booked: number[] = []
+    const sum = defineWorkflow('archived', async (flow, ballast: string | undefined) => {
+      if (ballast !== undefined) return
+      flow.handle(add, (amount) => flow.step('book', () => booked.push(amount)))
+      await flow.waitFor(go)
+      await flow.step('last', nothing)
+      await flow.waitFor(go)
+    })
+    const restart = (amount: number) =>
+      fixture.client.request(sum, id, add, amount, {
+        requestId: String(amount),
+        orStart: { ifEnded: 'restart' },
+      })
+    async function endAndDisplace() {
+      await Promise.all([proceed(sum), proceed(sum)])
+      await fixture.result(sum)
+      const ended = await fixture.firingOf(sum)
+      while (await fixture.firingOf(sum).catch(nothing))
+        await fixture.client.result(sum, (await fixture.client.start(sum, 'x'.repeat(900_000))).id)
+      return ended
+    }
+    await fixture.deploy(t, [sum])
+    assert.equal(await restart(5), 1)
+    await endAndDisplace()
+    assert.deepEqual(
+      [await send(sum, 5, '5'), await restart(5), await restart(6), await restart(5)],
+      [1, 1, 2, 1],
+    )
+    const text = JSON.stringify({ order: 'retry', key: 'last#1', by: 'ada' })
+    await fixture.scheduler.durables.reopen(await endAndDisplace(), { signalId: 'retry', text })
+    assert.deepEqual([await restart(6), await restart(5), booked], [2, 1, [5, 6]])
+  })
+
+  it('advises continueAsNew between two handlers, so that a plain input loses nothing', async (t) => {
+    const workflow = defineWorkflow('rolling', async (flow, sum: number): Promise<void> => {
+      flow.handle(add, async (amount) => (sum += await flow.step('book', () => amount)))
+      await flow.waitUntil(() => flow.shouldContinueAsNew)
+      return flow.continueAsNew(sum)
+    })
+    await fixture.deploy(t, [orchestrateWith(workflow, () => ({ limits: { maxOperations: 40 } }))])
+    await fixture.client.start(workflow, 0, { id })
+    const counts = Array.from({ length: 20 }, (_, i) => i + 1)
+    assert.deepEqual(await Promise.all(counts.map(() => send(workflow, 1))), counts)
+    assert.equal((await fixture.firingOf(workflow)).memory!.generation, 2)
+  })
+
   it('keeps invalid requests out of the history, and checks again in the worker', async (t) => {
     const schema = v.pipe(
       v.number(),
@@ -345,7 +411,9 @@ describe('requests', { timeout: 120_000 }, () => {
     await assert.rejects(waiting, { name: 'AbortError' })
     await fixture.deploy(t, [sum])
     assert.equal(await fixture.advanceDuring(send(sum, 1)), 4)
-    const inTransaction = transactions(fixture.test.app.context).run('request', () => send(sum, 1))
+    const inTransaction = transactions(fixture.test.app.context).run({ name: 'buy' }, () =>
+      send(sum, 1),
+    )
     await assert.rejects(fixture.advanceDuring(inTransaction), {
       code: 'SETTEE_WORKFLOW_BAD_OPTION',
     })

@@ -49,8 +49,8 @@ export function defineWorkflowModule(loadExtension: () => Promise<WorkflowExtens
         (queries ??= await import('./queries/serve.ts')).serveClientQuery(instances, ...request)
       instances.monitor.scheduler.longHistories.runs.findArchived = async (job, id) =>
         (await import('./admin/runs.ts')).findLatestFacts(instances, job, id)
-      instances.monitor.scheduler.longHistories.requests.findArchived = async (call) =>
-        (await import('./admin/archived-requests.ts')).findArchivedRequest(instances, call)
+      instances.monitor.scheduler.longHistories.requests.findArchived = async (...search) =>
+        (await import('./admin/archived-requests.ts')).findArchivedRequest(instances, ...search)
       const serve = async () => (await import('./admin/handlers.ts')).createHandlers(instances)
       return { ...lazyHandlers(workflowApi, 'SETTEE_JOB_NOT_FOUND', serve), ...hooks }
     },

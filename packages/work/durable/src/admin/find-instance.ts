@@ -23,6 +23,8 @@ export interface RunFilter {
   readonly generation?: number | undefined
   /** The key of a request that the history must have. */
   readonly request?: string | undefined
+  /** The ids of firings to pass over. */
+  readonly excluded?: readonly number[] | undefined
   /** The id of the firing. */
   readonly run?: number | undefined
   readonly runNumber?: number | undefined
@@ -90,6 +92,7 @@ function isSelected({ monitor }: Instances, firing: Firing, filter: RunFilter): 
   const { id, scheduledAt, memory } = firing
   if (filter.runNumber !== undefined && filter.runNumber !== runNumberOf(monitor, firing))
     return false
+  if (filter.excluded?.includes(id) === true) return false
   if (filter.request !== undefined && findAnswer(firing, filter.request) === undefined) return false
   const { startedAt = scheduledAt, run = id, generation = memory!.generation } = filter
   return startedAt === scheduledAt && run === id && generation === memory!.generation

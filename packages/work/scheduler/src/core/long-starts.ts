@@ -22,7 +22,7 @@ import { takeLateReplies } from './partitions/late-replies.ts'
 import { mayCreate } from './partitions/ownership.ts'
 import { reportUnusedEvents } from './report-sources.ts'
 import { decideRun, noteRun } from './run-numbers.ts'
-import { restoreRequestIds } from './request-ids.ts'
+import { markIdsAsLost, restoreRequestIds } from './request-ids.ts'
 import { consumeText, resolveText, takeStaged } from './staging.ts'
 import type { Firing, State } from './state.ts'
 
@@ -52,6 +52,7 @@ export function openLong(
       entries: [writeRunEntry(run, signalCount, state.at)],
     },
   )
+  if (run.number > 1 && ended === undefined && fields.signalIds === undefined) markIdsAsLost(firing)
   if (run.requestHash !== undefined && fields.generation === undefined)
     noteRun(state, origin, run.number)
   return firing

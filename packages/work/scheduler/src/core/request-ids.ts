@@ -1,5 +1,6 @@
 /** Finds requests in a history; see protocol/requests.ts. */
 import { keyOfAnswer, keyOfRequest } from '../protocol/requests.ts'
+import { readRunFacts } from '../protocol/runs.ts'
 import { addSignalId, hasSignal } from './history.ts'
 import type { Firing } from './state.ts'
 
@@ -10,7 +11,7 @@ interface RequestIndex {
   readonly answers: Map<string, string>
 }
 
-/** A signal id that stands for those of earlier generations, and is forgotten when they would be. @format */
+/** A signal id that stands for those of earlier firings, and is forgotten when they would be. @format */
 const lostIdsMark = '\0lost'
 /** Only a history in which a request is looked up gets an index. */
 const indexes = new WeakMap<Firing, RequestIndex>()
@@ -35,14 +36,22 @@ export function findAnswer(firing: Firing, key: string): string | undefined {
   return index.answers.get(key)
 }
 
-/** For a firing that is reopened from the archive, which has no signal ids. */
-export function restoreRequestIds({ memory }: Firing): void {
-  const keys = memory!.signals.flatMap(({ text }) => keyOfRequest(text) ?? [])
-  if (memory!.generation! > 0) addSignalId(memory!, lostIdsMark)
-  for (const key of keys) addSignalId(memory!, key)
+export function listRequestKeys({ memory }: Firing): string[] {
+  return memory!.signals.flatMap(({ text }) => keyOfRequest(text) ?? [])
 }
 
-/** Whether only the archive can tell if an earlier generation has had a request. */
+/** For a firing that is reopened from the archive, which has no signal ids. */
+export function restoreRequestIds(firing: Firing): void {
+  const { memory } = firing
+  if (memory!.generation! > 0 || readRunFacts(memory!.entries) !== undefined) markIdsAsLost(firing)
+  for (const key of listRequestKeys(firing)) addSignalId(memory!, key)
+}
+
+export function markIdsAsLost({ memory }: Firing): void {
+  addSignalId(memory!, lostIdsMark)
+}
+
+/** Whether only the archive can tell if an earlier generation or run has had a request. */
 export function hasLostRequestIds(firing: Firing): boolean {
-  return firing.cause === 'person' && hasSignal(firing, lostIdsMark)
+  return hasSignal(firing, lostIdsMark)
 }

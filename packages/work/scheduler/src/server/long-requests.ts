@@ -1,8 +1,9 @@
 /** Stores requests, and holds their callers until the answers are durable; see protocol/requests.ts. */
 import { callName } from '../core/call-ids.ts'
 import { hasSignal } from '../core/history.ts'
+import { keptSignalIds } from '../core/long-history.ts'
 import { isInProgress, isTerminated } from '../core/long-signals.ts'
-import { findAnswer, hasLostRequestIds } from '../core/request-ids.ts'
+import { findAnswer, hasLostRequestIds, listRequestKeys } from '../core/request-ids.ts'
 import type { Firing } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import type { SignalCall } from '../protocol/durable.ts'
@@ -18,16 +19,24 @@ interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'stea
   readonly eviction: Pick<Eviction, 'recall'>
 }
 
+/** The firing must have this request, or must have none of these ids. */
+type ArchiveFilter = { readonly request: string } | { readonly excluded: readonly number[] }
+
+/** If the signal ids of earlier runs and generations have left memory, this many are read. */
+const maxRecoveredFirings = 10
 const pending: RequestState = { status: 'pending', text: '' }
 const gone: RequestState = { status: 'gone', text: '' }
 
 export class LongRequests {
-  /** Returns the newest ended firing that has the request. The module of the archive sets it. */
-  findArchived: ((call: RequestCall) => Promise<Firing | undefined>) | undefined
+  /** Returns the newest such firing, also from the archive. The module of workflows sets it. */
+  findArchived:
+    | ((call: RequestCall, filter: ArchiveFilter) => Promise<Firing | undefined>)
+    | undefined
   readonly #scheduler: Dependencies
   readonly #store: (signal: SignalCall) => Promise<boolean>
   /** By `callName`, which all generations share, and by key. */
   readonly #callers = new Map<string, Waits<string, RequestState>>()
+  readonly #recovered = new WeakMap<Firing, Promise<ReadonlySet<string>>>()
 
   /** @param store resolves with false if the signal is a duplicate. */
   constructor(scheduler: Dependencies, store: (signal: SignalCall) => Promise<boolean>) {
@@ -47,11 +56,12 @@ export class LongRequests {
     const name = callName(job, id)
     const firing = state.durables.get(name)
     if (firing !== undefined && hasSignal(firing, key)) return this.#find(call)
-    const mayBeArchived = firing
-      ? hasLostRequestIds(firing)
-      : !call.mayStart || state.recentCalls.find(name) !== undefined
-    const archived = mayBeArchived ? await this.#searchArchive(call) : undefined
-    if (archived !== undefined) return archived
+    if (firing === undefined && !call.mayStart) {
+      const archived = await this.#searchArchive(call)
+      if (archived !== undefined) return archived
+    } else if (firing ? hasLostRequestIds(firing) : state.recentCalls.find(name) !== undefined) {
+      if ((await this.#recoverKeys(call, firing)).has(key)) return this.#find(call)
+    }
     requireFeature(this.#scheduler, 'a request to a workflow')
     // The wait begins first, so that it cannot miss the answer.
     const answering = this.#wait(name, call)
@@ -97,8 +107,30 @@ export class LongRequests {
     return (await this.#wait(name, call)) ?? pending
   }
 
+  /** Reads the archive once for a firing, so that a new request needs no search. */
+  #recoverKeys(call: RequestCall, firing: Firing | undefined): Promise<ReadonlySet<string>> {
+    if (firing === undefined) return this.#readKeys(call, [])
+    if (!this.#recovered.has(firing)) {
+      const reading = this.#readKeys(call, [firing.id])
+      this.#recovered.set(firing, reading)
+      reading.catch(() => this.#recovered.delete(firing))
+    }
+    return this.#recovered.get(firing)!
+  }
+
+  async #readKeys(call: RequestCall, excluded: number[]): Promise<ReadonlySet<string>> {
+    const keys = new Set<string>()
+    for (let count = 0; count < maxRecoveredFirings && keys.size < keptSignalIds; count++) {
+      const firing = await this.findArchived?.(call, { excluded })
+      if (firing === undefined) break
+      excluded.push(firing.id)
+      for (const key of listRequestKeys(firing)) keys.add(key)
+    }
+    return keys
+  }
+
   async #searchArchive(call: RequestCall): Promise<RequestState | undefined> {
-    const firing = await this.findArchived?.(call)
+    const firing = await this.findArchived?.(call, { request: call.key })
     if (firing === undefined) return undefined
     // The same request, or an operator's retry, may have arrived during the search.
     const { state } = this.#scheduler

@@ -1,5 +1,6 @@
 /** The fields that the archive's record of a workflow has in addition to those of a saga. */
 import { createCodec } from '@settee/durable/internal/server'
+import { keyOfRequest } from '@settee/scheduler/internal/long-history'
 import { isTerminated, type Firing } from '@settee/scheduler/internal/module'
 
 /**
@@ -26,7 +27,7 @@ function createWorkflowCodec(omitsValues: typeof isTooLong) {
           text.length > maxKeptLength ? text.split('\n', 1)[0]! : text,
         ),
         signals: signals.map((one) =>
-          one.text.length > maxKeptLength ? { ...one, text: '' } : one,
+          one.text.length > maxKeptLength ? { ...one, text: abridgeSignal(one.text) } : one,
         ),
       }
     },
@@ -50,6 +51,12 @@ function createWorkflowCodec(omitsValues: typeof isTooLong) {
       Object.assign(firing.memory!, { summary, result, generation, parent, isContinued, isTrimmed })
     },
   })
+}
+
+/** A request keeps its key, so that it is still recognised when it is repeated. */
+function abridgeSignal(text: string): string {
+  const request = keyOfRequest(text)
+  return request === undefined ? '' : JSON.stringify({ request })
 }
 
 function endOf(firing: Firing): number {

@@ -7,10 +7,11 @@ import type { Firing } from '@settee/scheduler/internal/module'
 
 export async function findArchivedRequest(
   instances: Instances,
-  { job, id, key }: RequestCall,
+  { job, id }: RequestCall,
+  filter: Parameters<typeof findInstance>[3],
 ): Promise<Firing | undefined> {
   try {
-    return await findInstance(instances, splitName({ name: job }).name, id, { request: key })
+    return await findInstance(instances, splitName({ name: job }).name, id, filter)
   } catch (error) {
     if (isSetteeError(error, 'SETTEE_HTTP_NOT_FOUND')) return undefined
     throw error

@@ -21,6 +21,8 @@ import { runOptionNames } from './start-options.ts'
 
 export interface RequestTarget extends Definition {
   readonly id: string
+  /** Adds to the signal what the next run needs, if the current one ends without taking it. */
+  readonly addRestart: ((text: string) => Promise<string>) | undefined
   /** Stores the start of `orStart` together with the request. */
   readonly start: (signal: { readonly signalId: string; readonly text: string }) => Promise<unknown>
 }
@@ -58,7 +60,7 @@ export class RequestClient {
       0,
       requestKeyLength,
     )
-    const text = await this.#encode(request, key, value)
+    const text = await this.#encode(request, key, value, target)
     signal?.throwIfAborted()
     const span = this.#ctx.tracer.open('client', `request ${request.name}`, currentContext().span)
     span?.set('job.name', job)
@@ -100,11 +102,13 @@ export class RequestClient {
     { name, schema }: WorkflowRequest<unknown, unknown>,
     key: string,
     value: unknown,
+    { addRestart }: RequestTarget,
   ): Promise<string> {
     const subject = `the value of request "${name}"`
     const { problem } = schema ? await checkQuietly(schema, value, 'value') : {}
     if (problem !== undefined) throw badInput(this.#link.kind, `${subject} is invalid: ${problem}`)
-    const text = encodeValue({ request: key, event: requestEventPrefix + name, value }, subject)!
+    const plain = encodeValue({ request: key, event: requestEventPrefix + name, value }, subject)!
+    const text = addRestart ? await addRestart(plain) : plain
     if (keyOfRequest(text) === key) return text
     // It was compressed, which hides its key from the scheduler.
     const message = `${subject} has too many characters that JSON must escape; pass a reference`

@@ -25,6 +25,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { QueryClient } from '../queries/client.ts'
 import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
+import { attachRestart, readRunSettings } from '../run-settings.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
   ListedWorkflow,
@@ -146,11 +147,18 @@ export class WorkflowClient {
     value: unknown,
     options: WorkflowRequestOptions<unknown> = {},
   ): Promise<unknown> {
-    const start: RequestTarget['start'] = (signal) => {
-      const { input, ...runOptions } = options.orStart!
-      return this.#start(workflow, input, { ...runOptions, id }, { mayExist: true, signal })
+    const definition = definitionOf(workflow)
+    const { input, ...runOptions } = options.orStart ?? {}
+    const run = readRunSettings(definition.job, { ...runOptions, id })
+    const encode = async () => encodeStart(workflow, await checkInput(workflow, input))
+    const target: RequestTarget = {
+      ...definition,
+      id,
+      addRestart: run && (async (text) => attachRestart(text, definition.job, await encode(), run)),
+      start: (signal) =>
+        this.#start(workflow, input, { ...runOptions, id }, { mayExist: true, signal }),
     }
-    return this.#requests.request({ ...definitionOf(workflow), id, start }, request, value, options)
+    return this.#requests.request(target, request, value, options)
   }
 
   async cancel(

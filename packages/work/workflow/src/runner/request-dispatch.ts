@@ -42,6 +42,8 @@ export class RequestDispatch implements RequestPort {
     const index = this.#queue.findOldest((name) => isEnding || handlers?.canTake(name) === true)
     if (index === undefined) return false
     this.#queue.shift(nameOfRequest(signals[index]!))
+    // The next run gets it.
+    if (isEnding && signals[index]!.restart !== undefined) return true
     if (isEnding)
       this.#refuse(index, 'ended', `the workflow ${cancellation ? 'was cancelled' : 'has ended'}`)
     else if (this.#execution.isFull || unsaved.totalLength >= this.#limits.maxLength)

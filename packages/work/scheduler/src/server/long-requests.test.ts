@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { callOf, job, LongCluster } from '../../test/support/server/long.ts'
+import { findId, PartitionedCluster } from '../../test/support/server/partitioned.ts'
+import { jobError } from '../errors.ts'
+import { never } from '../protocol/durable.ts'
+import { createAnswerer } from './listener.ts'
+
+const key = 'k'.repeat(22)
+const call = { job, id: 'a', key, text: `{"request":"${key}"}`, waits: true, mayStart: false }
+const answered = { status: 'answered', text: `{"is":"answer","to":"${key}"}\n[1]` }
+
+async function start() {
+  const long = await LongCluster.start({ evictAfterMs: 500, maxEvicted: 1000 })
+  await long.launch('a')
+  await long.end('a', { entries: ['é'.repeat(20_000)], wakeAt: never })
+  return {
+    long,
+    send: (more = {}) => long.scheduler.longHistories.requests.request({ ...call, ...more }),
+  }
+}
+
+describe('a request', () => {
+  it('takes two flushes, and keeps its answer through eviction and a restart', async () => {
+    const { long, send } = await start()
+    const flushCount = await long.cluster.countFlushes(async () => {
+      const waiting = send()
+      await long.cluster.pass(0)
+      await long.end('a', { entries: [answered.text, 'é'.repeat(20_000)], wakeAt: never })
+      assert.deepEqual(await waiting, answered)
+    })
+    assert.equal(flushCount, 2)
+    await long.cluster.pass(1000)
+    await long.checkRecovery()
+    assert.equal(long.scheduler.state.stubs.size, 1)
+    assert.deepEqual(await send(), answered)
+    assert.deepEqual(long.signalsOf('a'), [call.text])
+  })
+
+  it('is not stored again when its answer is gone', async () => {
+    const { long, send } = await start()
+    await send({ waits: false })
+    await long.cluster.pass(0)
+    await long.end('a', {
+      entries: [answered.text],
+      effects: [{ kind: 'continue', job, payload: '[]', unread: [] }],
+    })
+    assert.equal((await send()).status, 'gone')
+    assert.deepEqual(long.signalsOf('a'), [])
+  })
+
+  it('is refused without the right, with a wrong key, and beside an earlier node', async () => {
+    const { long, send } = await start()
+    const denial = jobError('SETTEE_JOB_REFUSED', 'denied')
+    const stranger = createAnswerer(long.scheduler, 'bob', () => denial)
+    await assert.rejects(async () => stranger.request({ ...call, text: '' }), denial)
+    await assert.rejects(send({ key: 'other' }), { code: 'SETTEE_JOB_BAD_OPTION' })
+    long.cluster.earlierNode = 'node b has 0.3.0'
+    await assert.rejects(send(), { details: { cause: 'earlierNode' } })
+    assert.deepEqual(long.signalsOf('a'), [])
+  })
+
+  it('reaches the partition of its id once', async () => {
+    const cluster = new PartitionedCluster()
+    await cluster.grow(2)
+    await cluster.clusters[0]!.addWorker('ann', { [job]: [{}, () => {}] })
+    await cluster.pass(1000)
+    const id = findId(job, [1])
+    await cluster.ask('launch', { call: callOf(id) })
+    for (let i = 0; i < 2; i++)
+      assert.deepEqual(await cluster.ask('request', { ...call, id, waits: false }), {
+        status: 'pending',
+        text: '',
+      })
+    assert.equal(
+      cluster.clusters[1]!.scheduler.durables.firingOf(job, id).memory!.signals.length,
+      1,
+    )
+  })
+})
