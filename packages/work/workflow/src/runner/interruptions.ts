@@ -22,7 +22,7 @@ export function describeInterruption({ begin, progress }: RecordedAttempt): Outc
 
 /** Gives the attempts that have no outcome what they had reported. Call it before any decision. */
 export async function restoreProgress(history: History, channel: HistoryChannel): Promise<void> {
-  const interrupted = [...history.open.values().filter(hasOpenAttempt)]
+  const interrupted = history.open.values().filter(hasOpenAttempt).toArray()
   if (interrupted.length === 0) return
   const { summary, refusal } = await channel.readSummary()
   if (summary === '') channel.log('warn', `the newest progress cannot be read: ${refusal}`)
