@@ -3,14 +3,14 @@
  * costs in Settee's long workflows. The words select cases and systems. See bench/README.md.
  */
 import { casesOf, createReport, type BenchOptions, type Row } from '@settee/bench'
+import { compareSystems, requests, threeSteps } from './workflow/comparison.ts'
 import { measureLongWorkflows } from './workflow/long-workflows.ts'
 import { startSystem, systemNames } from './workflow/systems.ts'
-import { compareThreeSteps } from './workflow/three-steps.ts'
 import { measureWaiting } from './workflow/waiting/waiting.ts'
 
 const loads = ['32', '1']
 const longCases = ['steps', 'sleeps']
-const usualCases = [...loads, ...longCases]
+const usualCases = [...loads, 'request', ...longCases]
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('workflow', options)
@@ -34,7 +34,14 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     const systems = []
     // Every ratio refers to Settee, so it always runs.
     for (const name of new Set(['settee', ...chosen])) systems.push(await startSystem(stack, name))
-    await compareThreeSteps(report, systems, inFlights, options)
+    await compareSystems(threeSteps, report, systems, inFlights, options)
+  }
+  if (cases.includes('request')) {
+    await using stack = new AsyncDisposableStack()
+    const systems = [await startSystem(stack, 'settee')]
+    if (named(systemNames).length === 0 || words.includes('restate'))
+      systems.push(await startSystem(stack, 'restate'))
+    await compareSystems(requests, report, systems, loads.map(Number), options)
   }
   for (const name of longCases.filter((one) => cases.includes(one)))
     await measureLongWorkflows(report, name === 'sleeps', options)

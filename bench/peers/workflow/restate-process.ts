@@ -1,5 +1,5 @@
 /**
- * Restate's server, which flushes its log by default, and a workflow behind the SDK's HTTP/2
+ * Restate's server, which flushes its log by default, and two services behind the SDK's HTTP/2
  * endpoint. It runs in a network namespace, so all ports are free.
  */
 import { once } from 'node:events'
@@ -7,7 +7,8 @@ import { Agent, request, type IncomingMessage } from 'node:http'
 import { createServer } from 'node:http2'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { createEndpointHandler, workflow, type WorkflowContext } from '@restatedev/restate-sdk'
+import { createEndpointHandler, object, workflow } from '@restatedev/restate-sdk'
+import type { ObjectContext, WorkflowContext } from '@restatedev/restate-sdk'
 import { launchServer } from '@settee/bench/launch'
 import { isIsolated } from '@settee/interop/network'
 import { until } from '@settee/test-support/until'
@@ -41,8 +42,20 @@ const three = workflow({
     },
   },
 })
+const counter = object({
+  name: 'counter',
+  handlers: {
+    async add(ctx: ObjectContext, amount: number) {
+      const sum = ((await ctx.get<number>('sum')) ?? 0) + amount
+      ctx.set('sum', sum)
+      return sum
+    },
+  },
+})
 // The default logger writes two lines for each workflow.
-const endpoint = createServer(createEndpointHandler({ services: [three], logger: () => {} }))
+const endpoint = createServer(
+  createEndpointHandler({ services: [three, counter], logger: () => {} }),
+)
 await once(endpoint.listen(ports.service, '127.0.0.1'), 'listening')
 
 const agent = new Agent({ keepAlive: true })
@@ -66,5 +79,6 @@ await until(() => run(-1).catch(() => false), polling)
 serveApplication({
   version: `${versionOfPeer('@restatedev/restate-server')}, SDK ${versionOfPeer('@restatedev/restate-sdk')}`,
   serverPid,
+  addToCounter: (id, amount) => post(ports.ingress, `/counter/${id}/add`, amount),
   variants: [{ system: 'Restate', run }],
 })

@@ -17,6 +17,8 @@ export interface Application {
   readonly version: string
   readonly serverPid: number
   readonly variants: readonly Variant[]
+  /** Durably adds to a counter, which starts at 0, and returns the sum. */
+  readonly addToCounter?: (id: string, amount: number) => Promise<unknown>
   readonly countFlushes?: () => Promise<number>
   /** Further operations that the benchmark can measure once, by name. */
   readonly operations?: Readonly<Record<string, (...args: never[]) => Promise<unknown>>>
@@ -33,7 +35,9 @@ export const folder: string = process.argv[2]!
 /** Disposed of before the process ends. */
 export const stack: AsyncDisposableStack = new AsyncDisposableStack()
 
-let workflowCount = 0
+let operationCount = 0
+/** The counters without an open request, the least recently used first. */
+const idleCounters = Array.from({ length: 100 }, (_, i) => ({ id: `c${i}`, sum: 0 }))
 
 export function step(value: number): Promise<number> {
   return Promise.resolve(value + 1)
@@ -42,25 +46,45 @@ export function step(value: number): Promise<number> {
 export function serveApplication(application: Application): void {
   const { version, variants } = application
   reportReady({ version, systems: variants.map(({ system }) => system) } satisfies Ready, {
-    measure: (index: number, load: Load) => measureLoad(application, variants[index]!, load),
+    measure: (index: number, load: Load) =>
+      measureLoad(application, load, async (input) =>
+        assert.equal(await variants[index]!.run(input), input + 3),
+      ),
+    async measureRequests(_index: number, load: Load) {
+      if (idleCounters[0]!.sum === 0) await createCounters(application)
+      return measureLoad(application, load, () => sendRequest(application))
+    },
     measureOnce: (name: string, count: number, ...args: never[]) =>
       measureOnce(application, count, () => application.operations![name]!(...args)),
     stop: () => stack.disposeAsync(),
   })
 }
 
-async function measureLoad(application: Application, { run }: Variant, load: Load) {
-  const start = fromAsync(async () => {
-    const input = workflowCount++
-    assert.equal(await run(input), input + 3)
-  })
+/** A quick run would otherwise measure only the start of the counters, and the compiler. */
+async function createCounters(application: Application): Promise<void> {
+  for (let round = 0; round < 100; round++)
+    await Promise.all(Array.from({ length: 50 }, () => sendRequest(application)))
+}
+
+async function sendRequest({ addToCounter }: Application): Promise<void> {
+  const counter = idleCounters.shift()!
+  assert.equal(await addToCounter!(counter.id, 1), ++counter.sum)
+  idleCounters.push(counter)
+}
+
+async function measureLoad(
+  application: Application,
+  load: Load,
+  run: (index: number) => Promise<void>,
+) {
+  const start = fromAsync(() => run(operationCount++))
   const processes = [{ cpuUs: () => Promise.resolve(familyCpuUsOf(application.serverPid)) }]
-  const [countBefore, countPerOp] = [workflowCount, await startCounting(application)]
+  const [countBefore, countPerOp] = [operationCount, await startCounting(application)]
   const { opsPerCpuSecond: _, ...figures } = await measure(
     { ...load, start, processes },
     { quick: false },
   )
-  return { ...figures, ...(await countPerOp(workflowCount - countBefore)) }
+  return { ...figures, ...(await countPerOp(operationCount - countBefore)) }
 }
 
 /** @param count the number of operations that `work` performs. */

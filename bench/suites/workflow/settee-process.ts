@@ -1,7 +1,7 @@
 /** Settee's application, and the whole control plane with a data folder and default settings. */
 import assert from 'node:assert/strict'
 import { startProcess, versionOf } from '@settee/bench'
-import { createApp, defineWorkflow, orchestrate, workflows } from 'settee'
+import { createApp, defineWorkflow, orchestrate, workflowRequest, workflows } from 'settee'
 import { countJournalFlushes } from '../shop/counters.ts'
 import { folder, serveApplication, stack, step } from './application.ts'
 
@@ -26,13 +26,23 @@ const loop = defineWorkflow('loop', async (flow, { stepCount, sleeps }: Loop) =>
   return value
 })
 
+const add = workflowRequest<number, number>('add')
+const counter = defineWorkflow('counter', async (flow, sum: number): Promise<void> => {
+  flow.handle(add, (amount) => (sum += amount))
+  await flow.waitUntil(() => flow.shouldContinueAsNew)
+  return flow.continueAsNew(() => sum)
+})
+
 const serverModule = new URL('../transfers/server-process.ts', import.meta.url)
 const server = stack.adopt(await startProcess(serverModule, [folder]), (one) => one.stop())
 const url = server.ready as string
 const argv = [`--url=${url}`, '--log.level=warn', '--observe.traces=false']
-const app = createApp({ name: 'bench' }).use(orchestrate(three)).use(orchestrate(loop))
+const app = createApp({ name: 'bench' })
+  .use(orchestrate(three))
+  .use(orchestrate(loop))
+  .use(orchestrate(counter))
 const { context: ctx } = stack.adopt(await app.start({ argv }), (one) => one.stop())
-const { start, result } = workflows(ctx)
+const { start, result, request } = workflows(ctx)
 
 async function runLoops(workflowCount: number, input: Loop): Promise<void> {
   for (let i = 0; i < workflowCount; i++)
@@ -45,6 +55,7 @@ serveApplication({
   variants: [
     { system: 'settee', run: async (input) => result(three, (await start(three, input)).id) },
   ],
+  addToCounter: (id, amount) => request(counter, id, add, amount, { orStart: { input: 0 } }),
   countFlushes: () => countJournalFlushes(url),
   operations: { runLoops },
 })
