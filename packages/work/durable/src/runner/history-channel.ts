@@ -33,12 +33,13 @@ export class HistoryChannel extends AttemptChannel {
     return wasStuckAt(this, entryCount)
   }
 
-  /** For the start of the attempt, whose message may have brought the whole history. */
+  /** For the start of the attempt, whose message may have brought the history or its end. */
   load(entryIndex: number, signalIndex: number): Tail | Promise<Tail> {
     const { entries, entryCount, signals, signalCount } = this.attempt.start.history!
-    const hasEntries = entries.length === entryCount || entryIndex >= entryCount
-    if (hasEntries && (signals.length === signalCount || signalIndex >= signalCount))
-      return { entries: entries.slice(entryIndex), signals: signals.slice(signalIndex) }
+    const entryOffset = entryIndex - (entryCount - entries.length)
+    const signalOffset = signalIndex - (signalCount - signals.length)
+    if (entryOffset >= 0 && signalOffset >= 0)
+      return { entries: entries.slice(entryOffset), signals: signals.slice(signalOffset) }
     return this.#read(entryIndex, signalIndex)
   }
 

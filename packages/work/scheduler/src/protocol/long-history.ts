@@ -92,7 +92,7 @@ export interface LongReceipt extends Receipt {
   readonly signalCount: number
 }
 
-/** A part of a history. The start of an attempt has all of a short history, and none of a long one. */
+/** A part of a history. The start of an attempt has the newest entries and signals: all, some or none. */
 export interface HistoryPage extends LongReceipt {
   /** Changes with each generation, so it identifies a history that only ever grows. */
   readonly firingId: number

@@ -3,11 +3,14 @@ import { entryCountOf, signalCountOf, type LongFiring } from '../core/long-histo
 import { lengthOf } from '../core/history.ts'
 import type { History } from '../core/state.ts'
 import type { HistoryPage, LongReceipt } from '../protocol/long-history.ts'
+import { keyOfRequest } from '../protocol/requests.ts'
 
 /** The lengths are in characters, each of which takes up to 3 bytes. */
 const pageLength = 2 ** 19
 const receiptLength = 2 ** 16
 export const maxShortHistoryLength = 2 ** 15
+/** A longer history is not sent again with each request. */
+const maxRepeatedLength = 2 ** 11
 const itemOverhead = 16
 
 /** The space that is left in a page. */
@@ -47,8 +50,10 @@ export function takePage(texts: readonly string[], from: number): string[] {
   return new Budget(pageLength, true).take(texts, from, (text) => text)
 }
 
-/** Returns all of a short history, and none of a long one. */
+/** Returns all of a short history, and none of a long one. After a request, it returns the end. */
 export function buildFirstPage(firing: LongFiring, at: number): HistoryPage {
+  const tail = lengthOf(firing) > maxRepeatedLength ? buildTail(firing, at) : undefined
+  if (tail !== undefined) return tail
   const isShort = lengthOf(firing) <= maxShortHistoryLength
   return fillPage(firing, at, [0, 0], new Budget(isShort ? Infinity : 0, false))
 }
@@ -61,6 +66,16 @@ export function buildReceipt(
   takesAnySize: boolean,
 ): LongReceipt {
   return fillReceipt(memory, at, seen, new Budget(receiptLength, takesAnySize))
+}
+
+/** A worker keeps a workflow that takes requests, and needs only its last checkpoint and what is new. */
+function buildTail(firing: LongFiring, at: number): HistoryPage | undefined {
+  const { signals, seen, lastFrom } = firing.memory
+  if (keyOfRequest(signals.at(-1)?.text ?? '') === undefined) return undefined
+  const from = Math.max(lastFrom - 1, 0)
+  const page = fillPage(firing, at, [from, seen], new Budget(maxShortHistoryLength, false))
+  const hasEntries = from + page.entries.length === page.entryCount
+  return hasEntries && seen + page.signals.length === page.signalCount ? page : undefined
 }
 
 function fillPage(

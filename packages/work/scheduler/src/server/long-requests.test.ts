@@ -37,6 +37,18 @@ describe('a request', () => {
     assert.deepEqual(long.signalsOf('a'), [call.text])
   })
 
+  it('brings its worker only the end of the history', async () => {
+    const { long, send } = await start()
+    await long.signal('a', 'event')
+    await long.cluster.pass(0)
+    await long.append('a', { entries: ['b', 'c'] })
+    await long.end('a', { entries: ['d'], wakeAt: never })
+    await send({ waits: false })
+    await long.cluster.pass(0)
+    const { entries, signals } = long.attempts.get('a')!.start.history!
+    assert.deepEqual([entries, signals.map(({ text }) => text)], [['c', 'd'], [call.text]])
+  })
+
   it('is not stored again when its answer is gone', async () => {
     const { long, send } = await start()
     await send({ waits: false })
