@@ -122,9 +122,10 @@ it('an event without ifEnded stays with its run', async () => {
   await using test = await openWorkflows(orchestrate(slow))
   await test.signalWithStart(slow, 'ada', go, 'first', restart)
   await test.signal(slow, 'ada', go, 'plain')
-  await test.signalWithStart(slow, 'ada', go, 'second', restart)
+  await test.signalWithStart(slow, 'ada', go, 'second', { ...restart, attributes: { by: 'grace' } })
   await test.jump(5000)
   assert.equal(await test.result(slow, 'ada', { run: 2 }), 'second')
+  assert.equal((await test.list(slow, { attributes: { by: 'grace' } })).items.length, 1)
   assert.match((await test.incidents()).join(), /^unusedEvent/)
 })
 
@@ -265,7 +266,7 @@ it('a transaction takes timeoutMs, and invalid options are refused', async () =>
     { timeoutMs: '5' },
   ])
     await assert.rejects(test.start(takeOne, undefined, options as never), badOption)
-  await tx.run(async () => {
+  await tx.run({ name: 'start' }, async () => {
     await assert.rejects(test.start(takeOne, undefined, ada), badOption)
     await test.start(takeOne, undefined, { id: 'small', timeoutMs: 1000 })
     await test.start(takeOne, 'x'.repeat(40_000) as never, { id: 'staged', timeoutMs: 1000 })

@@ -41,6 +41,7 @@ export function attachRestart(
   job: string,
   payload: string,
   settings: RunSettings,
+  trace: string,
 ): string {
   const { mayRestart, timeoutMs } = settings
   if (!mayRestart) return text
@@ -48,6 +49,11 @@ export function attachRestart(
     const message = `with ifEnded, each event stores the input, which may then have only ${maxRestartBytes} bytes`
     throw workflowError('SETTEE_WORKFLOW_TOO_LARGE', message, { status: 413 })
   }
-  const restart: Signal['restart'] = { job, payload, ...(timeoutMs !== undefined && { timeoutMs }) }
+  const restart: Signal['restart'] = {
+    job,
+    payload,
+    trace,
+    ...(timeoutMs !== undefined && { timeoutMs }),
+  }
   return encodeValue({ ...(decodeValue(text) as object), restart }, 'the data of an event')!
 }

@@ -26,6 +26,12 @@ it('each kind of command is encoded and decoded as in stored journals', () => {
     at: 2000,
     priority: 9,
   })
+  siblings.apply('prepareRun', {
+    job: 'a@',
+    key: 'k',
+    wasUsed: true,
+    latest: { number: 2, requestHash: 7 },
+  })
   siblings.apply('dismiss', { family: 'a@', key: 'k', group: 'g' })
   siblings.apply('setAttributes', { run: 1, token: 2, previous: 3, headers: 'h' })
   const claims = [{ tag: 't', limit: { name: 'b', perKey: 1 }, key: 'k', isHeld: true }]
@@ -72,7 +78,7 @@ it('a replay without an observer gives the same state', () => {
 
 it('a command for a missing item or another version does nothing', () => {
   const { define, calendar: _calendar, call: _call, callSibling: _sibling, ...rest } = goldenRecords
-  const { launch: _launch, stage: _stage, unstage: _unstage, ...others } = rest
+  const { launch: _launch, stage: _stage, unstage: _unstage, prepareRun: _run, ...others } = rest
   const cases = [
     [new State(4), Object.values(others)],
     [liveFully().state, [define, others.move, others.fire]],

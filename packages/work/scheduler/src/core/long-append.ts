@@ -1,6 +1,6 @@
 /** Applies a checkpoint of a long history, with its effects. */
 import { marksEnd, lengthOfEntries, type StoredSignal } from '../protocol/durable.ts'
-import { readRunHead } from '../protocol/runs.ts'
+import { readRunHead, readRunTrace } from '../protocol/runs.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { endFiringIfDone, updateHistory } from './firings.ts'
@@ -152,7 +152,8 @@ function startNextRun(
   problem: string,
 ): void {
   const firing = run.firing as LongFiring
-  const { key, trace, priority, memory } = firing
+  const { key, priority, memory } = firing
+  const trace = readRunTrace(payload)
   const signals = carried.concat(signalsFrom(memory, carryFrom))
   updateHistory(state, firing, { seen: signalCountOf(memory), wakeAt: 0, trouble: problem })
   if (isOver(firing)) reportUnusedEvents(state, firing)

@@ -1,6 +1,12 @@
 /** Applies the starts that may follow an ended run of their id; see protocol/runs.ts. */
 import type { Effect, Reply } from '../protocol/long-history.ts'
-import { addRunHead, isRestart, readRunHead, removeRunHead } from '../protocol/runs.ts'
+import {
+  addRunHead,
+  isRestart,
+  readRunHead,
+  readRunTrace,
+  removeRunHead,
+} from '../protocol/runs.ts'
 import { callName } from './call-ids.ts'
 import type { Content } from './commands.ts'
 import { hasSignal } from './history.ts'
@@ -72,7 +78,8 @@ export function startForSignal(state: State, target: Address, text: string): str
   if (startsTarget(state, target, text)) {
     const { job, id: key } = target
     const payload = addRunHead(start, body.slice(0, payloadLength))
-    openLong(state, { job, cause: 'call', key, payload, trace: '', at: 0, priority: 0 }, {}, 1)
+    const trace = readRunTrace(text)
+    openLong(state, { job, cause: 'call', key, payload, trace, at: 0, priority: 0 }, {}, 1)
   }
   return body.slice(payloadLength)
 }

@@ -8,7 +8,7 @@
 import type { SignalCall } from './durable.ts'
 import type { FiringOutcome } from './long-history.ts'
 import { parseMark, runPrefix } from './marked-text.ts'
-import type { Call, EnqueueVerdict } from './worker-api.ts'
+import { maxTraceLength, type Call, type EnqueueVerdict } from './worker-api.ts'
 
 /** What all generations of a run share. @format */
 export interface RunFacts {
@@ -26,6 +26,8 @@ export interface RunHead extends Partial<RunFacts> {
   readonly after?: number
   /** In the effect `signal`: the length of the payload for a start, which precedes the signal. */
   readonly payloadLength?: number
+  /** In the effects that have no field for it: the length of the trace, which follows the head. */
+  readonly traceLength?: number
 }
 
 /** @format */
@@ -54,8 +56,9 @@ export interface RunApi {
 export const runFeature = 'a start with ifEnded, timeoutMs or flow.signalWithStart()'
 const entryPrefix = '{"is":"run",'
 
-export function addRunHead(head: RunHead, text: string): string {
-  return `${runPrefix}${JSON.stringify(head)}\n${text}`
+export function addRunHead(head: RunHead, text: string, trace?: string): string {
+  const line = JSON.stringify({ ...head, traceLength: trace?.length })
+  return `${runPrefix}${line}\n${trace ?? ''}${text}`
 }
 
 /** A client has written the text, so an invalid head counts as none. */
@@ -65,7 +68,13 @@ export function readRunHead(text = ''): RunHead | undefined {
 }
 
 export function removeRunHead(text: string): string {
-  return readRunHead(text) === undefined ? text : text.slice(text.indexOf('\n') + 1)
+  const head = readRunHead(text)
+  return head === undefined ? text : text.slice(text.indexOf('\n') + 1 + (head.traceLength ?? 0))
+}
+
+export function readRunTrace(text: string): string {
+  const [from, length] = [text.indexOf('\n') + 1, readRunHead(text)?.traceLength ?? 0]
+  return length > maxTraceLength ? '' : text.slice(from, from + length)
 }
 
 /** Whether a start with this payload may follow an ended run. */

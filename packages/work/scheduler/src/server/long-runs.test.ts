@@ -59,7 +59,7 @@ it('the end of a child replies to its parent, and starts the next run with the l
   await long.launch('parent')
   await long.append('parent', { effects: [startOf('a')] })
   for (const text of ['read', 'unread', 'unseen']) await long.signal('a', text)
-  const payload = restartOf(1, { after: 1 })
+  const payload = addRunHead({ requestHash: 1, after: 1 }, '[]', 'of the caller')
   await long.end('a', {
     seen: 2,
     result: 'one',
@@ -70,6 +70,7 @@ it('the end of a child replies to its parent, and starts the next run with the l
     [long.signalsOf('parent'), long.signalsOf('a')],
     [['a ended one'], ['unread', 'unseen']],
   )
+  assert.partialDeepStrictEqual(long.firingOf('a'), { payload: '[]', trace: 'of the caller' })
   const { entries, parent } = long.firingOf('a').memory!
   assert.deepEqual([readRunFacts(entries)!.number, parent], [2, undefined])
 })

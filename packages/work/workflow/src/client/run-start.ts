@@ -35,7 +35,8 @@ export class RunStart {
 
   async launch(...[call, signal]: Launch): ReturnType<LongHistoryApi['launch']> {
     if (signal !== undefined) this.#repeat = { signalId: signal.signalId }
-    const text = signal && attachRestart(signal.text, call.job, this.#payload, this.#settings)
+    const text =
+      signal && attachRestart(signal.text, call.job, this.#payload, this.#settings, call.trace)
     const { verdict, run } = await this.#link.launchRun(call, signal && { ...signal, text: text! })
     this.#run = run
     return verdict

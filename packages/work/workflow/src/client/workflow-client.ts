@@ -11,6 +11,7 @@ import type {
 import { checkOptionNames, checkQuietly, currentContext, remember } from '@settee/kit/internal'
 import {
   checkConfirmed,
+  encodeJobTrace,
   jobClientOf,
   type EnqueueTransport,
 } from '@settee/scheduler/internal/durable'
@@ -150,11 +151,25 @@ export class WorkflowClient {
     const definition = definitionOf(workflow)
     const { input, ...runOptions } = options.orStart ?? {}
     const run = readRunSettings(definition.job, { ...runOptions, id })
-    const encode = async () => encodeStart(workflow, await checkInput(workflow, input))
+    const addRestart = async (text: string): Promise<string> => {
+      const { job } = definition
+      const payload = encodeStart(workflow, await checkInput(workflow, input))
+      const call = {
+        job,
+        id,
+        payload,
+        trace: encodeJobTrace(currentContext()),
+        at: 0,
+        delayMs: 0,
+        priority: 0,
+      }
+      const { trace } = await this.#client.addAttributes(call, options.orStart?.attributes)
+      return attachRestart(text, job, payload, run!, trace)
+    }
     const target: RequestTarget = {
       ...definition,
       id,
-      addRestart: run && (async (text) => attachRestart(text, definition.job, await encode(), run)),
+      addRestart: run && addRestart,
       start: (signal) =>
         this.#start(workflow, input, { ...runOptions, id }, { mayExist: true, signal }),
     }

@@ -223,6 +223,8 @@ export interface Signal {
   readonly restart?: {
     readonly job: string
     readonly payload: string
+    /** The caller's headers, with the attributes of the start. */
+    readonly trace: string
     readonly timeoutMs?: number | undefined
   }
   /** Marks the cancellation of a child, which must not hit a later run of its id. */

@@ -8,7 +8,7 @@ import {
   numberOption,
   type Random,
 } from '@settee/kit/internal'
-import { checkLimit, checkLimitKey } from '@settee/scheduler/internal/long-history'
+import { checkLimit, checkLimitKey, maxTraceLength } from '@settee/scheduler/internal/long-history'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
 import { badOption, workflowError } from '../errors.ts'
@@ -244,7 +244,9 @@ export function draftSignalWithStart(
       'SETTEE_WORKFLOW_TOO_LARGE',
       'the input and the event together exceed 6 MiB',
     )
-  const message = { job, id, text: attachRestart(text, job, payload, start), start }
+  // The effect repeats this with the real trace, when it is too late to refuse the size.
+  attachRestart(text, job, payload, start, ' '.repeat(3 * maxTraceLength))
+  const message = { job, id, text, start }
   return { ...draft, feature: 'runs', message }
 }
 

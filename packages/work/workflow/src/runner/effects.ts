@@ -6,7 +6,7 @@ import { addRunHead, withAttributes, type Effect } from '@settee/scheduler/inter
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { History } from '../core/history.ts'
 import { roundAfter, tagPrefixOf, type Operation } from '../core/operation.ts'
-import { buildRunHead } from '../run-settings.ts'
+import { attachRestart, buildRunHead } from '../run-settings.ts'
 import { encodeValue } from '../values.ts'
 import type { Identity, Message, Request, WaitCode } from './request.ts'
 import { describePlace } from './scope-runs.ts'
@@ -70,7 +70,7 @@ export function effectOfBegin(
   const text =
     message.start === undefined
       ? message.text
-      : addHead(message, signalIdOf(operation, sender.history, sender.identity))
+      : addHead(message, signalIdOf(operation, sender.history, sender.identity), sender.trace)
   if (kind === 'signal') {
     const signalId = signalIdOf(operation, sender.history, sender.identity)
     return { kind, tag, ...target!, signalId, text, isAction: false }
@@ -80,10 +80,11 @@ export function effectOfBegin(
   return { kind: 'start', tag, ...target!, payload: text, trace, isDetached }
 }
 
-function addHead({ text, start }: Message, requestId: string): string {
+function addHead({ job, text, start }: Message, requestId: string, trace: string): string {
   const [head, payload] = [buildRunHead(start!, requestId), start!.payload]
   if (payload === undefined) return addRunHead(head, text)
-  return addRunHead({ ...head, payloadLength: payload.length }, payload + text)
+  const signal = attachRestart(text, job, payload, start!, trace)
+  return addRunHead({ ...head, payloadLength: payload.length }, payload + signal, trace)
 }
 
 export function effectOfCancel(child: Operation, history: History, identity: Identity): Effect {

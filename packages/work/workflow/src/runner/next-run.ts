@@ -19,9 +19,9 @@ export function addNextRun(host: Host, checkpoint: LongCheckpoint, at: number): 
     (index) => signals[index]!.restart !== undefined && !history.processed.has(index),
   )
   if (unread.length === 0 || !makesProgress(host, unread.at(-1)!)) return checkpoint
-  const { job, payload, timeoutMs } = signals[unread[0]!]!.restart!
+  const { job, payload, trace, timeoutMs } = signals[unread[0]!]!.restart!
   const head = buildRunHead({ mayRestart: true, timeoutMs }, history.start!.seed)
-  const next = addRunHead({ ...head, after: history.run?.number ?? 1 }, payload)
+  const next = addRunHead({ ...head, after: history.run?.number ?? 1 }, payload, trace)
   // Only this checkpoint may store the entry, so it bypasses the unsaved ones.
   const entry: Entry = { is: 'nextRun', signals: unread, at }
   history.add(entry)
