@@ -47,7 +47,7 @@ function defineSum(name: string, book: (amount: number) => unknown = nothing, en
   })
 }
 
-describe('requests', { timeout: 120_000 }, () => {
+function shareFixture() {
   const fixture = WorkflowFixture.share()
   function send(workflow: Workflow, amount: number, requestId?: string): Promise<number> {
     const answer = fixture.client.request(workflow, id, add, amount, { requestId })
@@ -61,6 +61,11 @@ describe('requests', { timeout: 120_000 }, () => {
     )
   const hasSignals = (workflow: Workflow, count: number) =>
     until(async () => (await fixture.historyOf(workflow)).signals.length >= count)
+  return { fixture, send, proceed, hasEntry, hasSignals }
+}
+
+describe('requests', () => {
+  const { fixture, send, proceed, hasEntry, hasSignals } = shareFixture()
 
   it('starts the workflow once, and runs handlers one at a time in their order', async (t) => {
     const sum = defineSum('ordered')
@@ -252,6 +257,10 @@ describe('requests', { timeout: 120_000 }, () => {
       result: undefined,
     })
   })
+})
+
+describe('requests under faults and limits', () => {
+  const { fixture, send, proceed, hasEntry, hasSignals } = shareFixture()
 
   const faults: Record<string, (flow: Flow) => unknown> = {
     bug: fail(new TypeError('oops')),
@@ -352,6 +361,27 @@ describe('requests', { timeout: 120_000 }, () => {
     assert.equal(await fixture.act(workflow, { order: 'retry', key: 'last#1' }), undefined)
     assert.deepEqual([await send(workflow, 1, 'a'), await read()], [1, 101])
   })
+
+  for (const hasEffect of [true, false]) {
+    it(`${hasEffect ? 'refuses a retry from before a handler with' : 'delivers again after a retry a request without'} an effect`, async (t) => {
+      const workflow = defineWorkflow(`cut-${hasEffect}`, async (flow) => {
+        flow.handle(add, async (amount) => {
+          if (hasEffect) await flow.step('book', nothing)
+          await flow.waitFor(go)
+          return amount
+        })
+        await flow.step('book', nothing)
+        await forever()
+      })
+      await fixture.start(t, workflow)
+      await hasEntry(workflow, 'end', 'book#1')
+      const answer = send(workflow, 4)
+      await hasEntry(workflow, 'begin', 'waitFor(go)#1')
+      const refusal = await fixture.act(workflow, { order: 'retry', key: 'book#1' })
+      await proceed(workflow)
+      assert.deepEqual([refusal !== undefined, await answer], [hasEffect, 4])
+    })
+  }
 
   it('stops code that would refuse what was accepted, and takes flow.patched for it', async (t) => {
     const define = (isStrict: (flow: Flow) => boolean) =>

@@ -28,7 +28,7 @@ export const messageCatalog = defineMessageCatalog({
     text: 'the handler of request "{name}" waits for something that may never come; it must await only `flow`, and no condition after the function has ended',
   },
   'workflow.answeredSince': {
-    text: 'a request has been answered since then, and a retry cannot take that answer back',
+    text: 'a request has been answered or has had an effect since then, and a retry cannot take that back',
   },
   'workflow.cancelling': { text: 'the workflow is being cancelled' },
   'workflow.continues': { text: 'the workflow continues as new' },

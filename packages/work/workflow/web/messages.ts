@@ -295,7 +295,7 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.noHandler': '请求“{name}”没有处理函数；请部署能处理它的代码，或忽略它',
   'workflow.idleHandler':
     '请求“{name}”的处理函数可能永远等不到结果；它只能等待 `flow`，且不能在工作流函数结束后等待条件',
-  'workflow.answeredSince': '此后已有请求得到应答，重试无法撤回该应答',
+  'workflow.answeredSince': '此后已有请求得到应答或产生效果，重试无法将其撤回',
   'workflow.cancelling': '工作流正在取消',
   'workflow.continues': '工作流已续接到下一代',
   'workflow.compensationOpen': '步骤“{key}”的补偿尚未结束',

@@ -96,19 +96,17 @@ export class History {
   }
 
   add(entry: Entry): void {
-    this.#apply(entry)
+    if (entry.is === 'request' || entry.is === 'answer') this.#addToRequests(entry)
+    else this.#apply(entry)
     this.entryCount++
     if ('signal' in entry && entry.signal !== undefined) this.processed.add(entry.signal)
   }
 
-  #apply(entry: Entry): unknown {
+  #apply(entry: Exclude<Entry, EntryOf<'request' | 'answer'>>): unknown {
     switch (entry.is) {
       case 'start':
       case 'patch':
         return this.#addToScript(entry)
-      case 'request':
-      case 'answer':
-        return this.#addToRequests(entry)
       case 'begin':
         return this.#begin(entry)
       case 'attempt':

@@ -34,6 +34,9 @@ export interface AnswerEntry {
  */
 export const requestEventPrefix = 'request '
 
+/** Begins the key of the scope around a handler's operations. */
+export const handlerScopePrefix = 'handle('
+
 export function nameOfRequest({ event = '' }: Signal): string {
   return String(event).slice(requestEventPrefix.length)
 }

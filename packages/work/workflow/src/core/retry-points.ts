@@ -2,10 +2,13 @@
 import { messageCatalog } from '../message-catalog.ts'
 import type { History } from './history.ts'
 import type { Operation } from './operation.ts'
+import { handlerScopePrefix } from './request-entries.ts'
 
 /** Maps the key of each operation that can be repeated to the reason why a retry from it is refused, or to ''. */
 export function findRetryPoints(history: History): Map<string, string> {
   const points = new Map<string, string>()
+  const handledUntil = findHandledUntil(history)
+  const handled = messageCatalog.format('workflow.answeredSince')
   const generalRefusal = findGeneralRefusal(history)
   /** The code believes in the effect of `undone` up to this position of the script. */
   let believedUntil = -1
@@ -16,7 +19,10 @@ export function findRetryPoints(history: History): Map<string, string> {
         operation.position <= believedUntil
           ? messageCatalog.format('workflow.earlierUndone', { key: undone!.key })
           : ''
-      points.set(operation.key, generalRefusal ?? findAnswerRefusal(history, operation) ?? refusal)
+      points.set(
+        operation.key,
+        generalRefusal ?? (operation.position < handledUntil ? handled : undefined) ?? refusal,
+      )
     }
     const isChildUndone = operation.isChildCancelled && operation.end?.hasPivot !== true
     if (operation.undoAttempts.length === 0 && !isChildUndone) continue
@@ -41,9 +47,20 @@ function isRepeatable(history: History, { begin, end, outcome }: Operation): boo
   return end?.hasPivot === true ? history.blockingChild !== undefined : end?.status === 'failed'
 }
 
-function findAnswerRefusal({ requests }: History, { position }: Operation): string | undefined {
-  const isAnswered = position < (requests?.answeredUntil ?? 0)
-  return isAnswered ? messageCatalog.format('workflow.answeredSince') : undefined
+/**
+ * Returns the position of the script up to which requests were answered or have had effects. A
+ * request that is cut off comes again at another moment, so its steps could take the keys of others.
+ */
+function findHandledUntil({ requests, operations, scopes }: History): number {
+  if (requests === undefined) return 0
+  let position = requests.answeredUntil
+  for (const operation of operations.values()) {
+    if (operation.begin.place === undefined || !operation.mayRemain) continue
+    const outermost = [...scopes!.branchesOf(operation)].at(-1)!.scope.operation
+    if (outermost.key.startsWith(handlerScopePrefix))
+      position = Math.max(position, outermost.position)
+  }
+  return position
 }
 
 function findGeneralRefusal(history: History): string | undefined {

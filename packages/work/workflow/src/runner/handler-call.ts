@@ -5,7 +5,7 @@
 import { writeResult } from '@settee/durable/internal/runner'
 import { callWithContext, currentContext, type RequestContext } from '@settee/kit/internal'
 import type { EntryOf } from '../core/entries.ts'
-import type { AnswerEntry } from '../core/request-entries.ts'
+import { handlerScopePrefix, type AnswerEntry } from '../core/request-entries.ts'
 import { encodeError, encodeValue } from '../values.ts'
 import { markAsRead } from './flow-promise.ts'
 import type { Draft } from './request.ts'
@@ -72,7 +72,7 @@ export class HandlerCall {
       new Promise<void>((end) => (this.#branch = { place: currentPlace()!, end }))
     const draft: Draft = {
       feature: 'scopes',
-      label: `handle(${this.#name})`,
+      label: `${handlerScopePrefix}${this.#name})`,
       begin: { kind: 'scope' },
       scope: { functions: [['', runBranch]], present: () => undefined },
     }
