@@ -6,13 +6,12 @@
 import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { BenchOptions, Report } from '@settee/bench'
-import { createApp } from '@settee/boot'
 import { withAttributes } from '@settee/scheduler/internal/long-history'
 import { schedulerOf, type Scheduler } from '@settee/scheduler/internal/module'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { defineWorkflow, workflows } from '@settee/workflow'
+import { createApp, defineWorkflow, workflows } from 'settee'
 import manifest from '../../package.json' with { type: 'json' }
 
 type Place = 'waiting' | 'archived'

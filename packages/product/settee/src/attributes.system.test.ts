@@ -178,3 +178,31 @@ it('beside a node of 0.3.0 a start is refused, and code waits with an incident t
   assert.equal(await test.find({ attributes: { event: 'fine' }, status: 'succeeded' }), 'a')
   assert.equal((await status(refund, 'a', { waitMs: 0 })).status, 'succeeded')
 })
+
+it('a control plane that knows no search refuses the filter, and does not list everything', async () => {
+  await using test = await open()
+  const { queryHandlers } = test.scheduler.durables
+  const answer = queryHandlers.get('workflow:')!
+  queryHandlers.set('workflow:', (job, text) => answer(job, text.replace('"search"', '"unknown"')))
+  await assert.rejects(test.find({ attributes: ada }), { code: 'SETTEE_WORKFLOW_UNSUPPORTED' })
+  assert.equal(await test.find({}), '')
+})
+
+it('too many attributes stop the workflow and undo nothing, and a new run has only its own', async () => {
+  let undoCount = 0
+  const greedy = defineWorkflow('greedy', async (flow) => {
+    await flow.step('hold', () => {}, { compensate: () => undoCount++ })
+    for (let i = 0; i < 16; i++) flow.setAttributes({ [`a${i}`]: i })
+  })
+  await using test = await open(orchestrate(greedy))
+  await test.start(greedy, undefined, { id: 'a' })
+  await test.advance(500)
+  await test.start(greedy, undefined, { id: 'a', ifEnded: 'restart', attributes: ada })
+  await test.advance(500)
+  const { status, why, attributes } = await test.show('greedy a')
+  assert.deepEqual([status, attributes, undoCount], ['troubled', ada, 0])
+  assert.match(why, /17 attributes/)
+  assert.equal(await test.find({ attributes: { a3: 3 }, status: 'succeeded' }, greedy), 'a')
+  await test.workflow('cancel greedy a')
+  assert.deepEqual([(await test.show('greedy a')).status, undoCount], ['cancelled', 1])
+})

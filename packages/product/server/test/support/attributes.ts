@@ -18,14 +18,18 @@ export const values = [
 const go = workflowEvent<void>('go')
 
 /** The first one fails, with a record that a table stores in parts. */
-export const invoice = defineWorkflow('invoice', async (flow) => {
-  await flow.waitFor(go)
-  flow.setAttributes({ stage: 'sent' })
-  if (flow.id !== '0') return
-  await flow.step('render', () => 'x'.repeat(70_000))
-  const error = Object.assign(new Error('declined'), { code: 'CARD_DECLINED' })
-  await flow.step('charge', () => Promise.reject(error), { refusesOn: [error.code] })
-})
+export const invoice = defineWorkflow(
+  'invoice',
+  async (flow) => {
+    await flow.waitFor(go)
+    flow.setAttributes({ stage: 'sent' })
+    if (flow.id !== '0') return
+    await flow.step('render', () => 'x'.repeat(70_000))
+    const error = Object.assign(new Error('declined'), { code: 'CARD_DECLINED' })
+    await flow.step('charge', () => Promise.reject(error), { refusesOn: [error.code] })
+  },
+  { stepDefaults: { retryForMs: Infinity } },
+)
 
 export async function startInvoices({ start }: Workflows): Promise<void> {
   for (const [i, value] of values.entries())

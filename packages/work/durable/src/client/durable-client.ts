@@ -29,7 +29,6 @@ import { unlessAborted, withDeadline } from './deadline.ts'
 import {
   badInput,
   conflictError,
-  hasCause,
   type Definition,
   type DurableKind,
 } from './durable-kind.ts'
@@ -237,9 +236,9 @@ export class DurableClient {
       return await this.link.query('list()', job, 'search', { ...request, attributes, errorCode })
     } catch (cause) {
       // The options are valid, so the control plane does not know this query.
-      if (!hasCause(cause, this.#kind, 'BAD_OPTION')) throw cause
+      if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
       const message =
-        'a list by attributes or errorCode needs 0.4.0 on every node of the control plane'
+        `a list by attributes or errorCode needs 0.4.0 on every node: ${cause.message}`
       throw this.#kind.error('UNSUPPORTED', message, { cause })
     }
   }

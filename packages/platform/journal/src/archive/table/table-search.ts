@@ -53,9 +53,7 @@ async function searchIndex<Item>(
   const { codec, database } = store.options
   const { limit, matches, isAbridged } = query
   const endMs = clock.monotonic() + maxSearchMs
-  const isAbsent =
-    query.attributes && !(store.head.hasAttributes ?? (await store.readHead()).hasAttributes)
-  const plan = isAbsent ? undefined : await createPlan(store, query)
+  const plan = (await mayHaveMatches(store, query)) ? await createPlan(store, query) : undefined
   const found: Item[] = []
   let unreadable: string | undefined
   let position = query.before
@@ -82,6 +80,15 @@ async function searchIndex<Item>(
   const next = items.length > limit ? { order: codec.orderOf(last), id: codec.idOf(last) } : stop
   const hasTimedOut = next !== undefined && items.length < limit
   return { items: items.slice(0, limit), next, hasTimedOut, unreadable }
+}
+
+/** Before the first attribute, their table may not exist. */
+async function mayHaveMatches<Item>(
+  store: TableStore<Item>,
+  query: ArchiveQuery<Item>,
+): Promise<boolean> {
+  if (query.attributes === undefined || store.head.hasAttributes) return true
+  return (await store.readHead()).hasAttributes === true
 }
 
 async function createPlan<Item>(store: TableStore<Item>, query: ArchiveQuery<Item>): Promise<Plan> {
