@@ -1,33 +1,24 @@
 /**
  * The case `search`: `list()` by one attribute, on a control plane with 10,000 workflows and on one
  * with 1,000,000, in turns. Each search has three matches, which are spread over the whole range.
- * No worker runs: the waiting workflows have a delayed start, and the archived ones were terminated.
  */
 import assert from 'node:assert/strict'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { BenchOptions, Report } from '@settee/bench'
-import { withAttributes } from '@settee/scheduler/internal/long-history'
-import { schedulerOf, type Scheduler } from '@settee/scheduler/internal/module'
 import { createControlPlane } from '@settee/server'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { createApp, defineWorkflow, workflows } from 'settee'
 import manifest from '../../package.json' with { type: 'json' }
-
-type Place = 'waiting' | 'archived'
+import { fill, type Place } from './search-fill.ts'
 
 const order = defineWorkflow('order', async () => {})
-const job = 'workflow:order@1'
-const payload = JSON.stringify(['x'.repeat(200)])
 const matchCount = 3
-const batchSize = 2000
-const maxResidentCount = 20_000
 const maxRatio = 3
 const row = { system: 'settee', version: manifest.version, ours: true }
 
 export async function measureSearch(report: Report, { quick }: BenchOptions): Promise<void> {
   const sizes = [10_000, quick ? 100_000 : 1_000_000]
-  const [warmUpCount, searchCount] = quick ? [10, 31] : [50, 101]
+  const [warmUpCount, searchCount] = quick ? [4, 11] : [20, 51]
   for (const place of ['waiting', 'archived'] as const) {
     await using stack = new AsyncDisposableStack()
     const planes = []
@@ -51,13 +42,10 @@ export async function measureSearch(report: Report, { quick }: BenchOptions): Pr
 
 /** Returns a function that searches for another customer in each round, and returns its time in ms. */
 async function prepare(stack: AsyncDisposableStack, place: Place, size: number) {
-  const settings = {
-    data: createTemporaryFolder(stack),
-    'job.evict-after': place === 'waiting' ? '1ms' : '1h',
-  }
+  const settings = { data: createTemporaryFolder(stack) }
   const plane = await startControlPlane(stack, createControlPlane(), { settings })
   const customerCount = Math.ceil(size / matchCount)
-  await fill(schedulerOf(plane.context), place, size, customerCount)
+  await fill(plane.context, place, size, customerCount)
   const app = await createApp({ name: 'bench' }).start({
     argv: ['--url', plane.url, '--log.level=error'],
   })
@@ -70,30 +58,5 @@ async function prepare(stack: AsyncDisposableStack, place: Place, size: number) 
     const tookMs = performance.now() - startMs
     assert.deepEqual([items.length, next], [matchCount, undefined])
     return tookMs
-  }
-}
-
-async function fill(
-  { longHistories, writer, state }: Scheduler,
-  place: Place,
-  size: number,
-  customerCount: number,
-): Promise<void> {
-  const launch = (i: number): Promise<unknown> => {
-    const trace = withAttributes('', { customer: `customer-${i % customerCount}` })
-    return longHistories.launch({
-      job,
-      id: `order-${i}`,
-      payload,
-      trace,
-      at: 0,
-      delayMs: 86_400_000,
-      priority: 0,
-    })
-  }
-  for (let first = 0; first < size; first += batchSize) {
-    await Promise.all(Array.from({ length: batchSize }, (_, i) => launch(first + i)))
-    if (place === 'archived') await writer.submit('cancel', { job, firing: 0, isDeadOnly: false })
-    while (state.firings.size > (first + batchSize < size ? maxResidentCount : 0)) await delay(10)
   }
 }

@@ -26,12 +26,7 @@ import {
   type Responses,
 } from '../protocol/queries.ts'
 import { unlessAborted, withDeadline } from './deadline.ts'
-import {
-  badInput,
-  conflictError,
-  type Definition,
-  type DurableKind,
-} from './durable-kind.ts'
+import { badInput, conflictError, type Definition, type DurableKind } from './durable-kind.ts'
 import { DurableLink, type Poll, type SignalCall } from './durable-link.ts'
 import { Outbox, type Branches, type Delivery } from './outbox.ts'
 
@@ -237,8 +232,7 @@ export class DurableClient {
     } catch (cause) {
       // The options are valid, so the control plane does not know this query.
       if (!isSetteeError(cause, 'SETTEE_JOB_REFUSED')) throw cause
-      const message =
-        `a list by attributes or errorCode needs 0.4.0 on every node: ${cause.message}`
+      const message = `a list by attributes or errorCode needs 0.4.0 on every node: ${cause.message}`
       throw this.#kind.error('UNSUPPORTED', message, { cause })
     }
   }
