@@ -7,7 +7,7 @@ import { createApp } from '@settee/boot'
 import { orchestrate, refuse, sagaEvent } from '@settee/saga'
 import { startControlPlane } from '@settee/test-support/control-plane'
 import { until } from '@settee/test-support/until'
-import { defineWorkflow, workflows } from '@settee/workflow/internal'
+import { defineWorkflow, workflowQuery, workflows } from '@settee/workflow/internal'
 import * as v from 'valibot'
 import { createControlPlane } from '../../src/index.ts'
 import { assertNoHorizontalScrolling, keepScreenshot } from '../support/browser.ts'
@@ -19,6 +19,7 @@ let isBankOpen = false
 const ship = defineWorkflow('ship', async (flow) => flow.step('label', () => 'L-7'))
 const order = defineWorkflow('order', async (flow, input: { rows?: number }) => {
   const rows = Array.from({ length: input.rows ?? 0 }, (_, n) => ({ n, note: markup }))
+  flow.answer(workflowQuery<number, string>('row'), (n) => `row ${n} of ${rows.length}`)
   await flow.step('load', () => rows)
   await flow.child(ship, undefined, { id: `${flow.id}-parcel` })
   await flow.step('hold', () => 5n, { compensate() {} })
@@ -67,6 +68,10 @@ test('an operator starts, inspects, signals and retries a workflow, and cancels 
   await step('load#1').locator('details summary').nth(1).click()
   await step('load#1').getByText(markup).waitFor()
   assert.equal(await page.locator('main img').count(), 0)
+  await page.getByRole('button', { name: 'List the queries' }).click()
+  await page.getByLabel('Value for the query').fill('7')
+  await page.getByRole('button', { name: 'Run the query' }).click()
+  await page.getByText('row 7 of 1100').waitFor()
   await keepScreenshot(page, 'workflow-waiting')
 
   await page.getByRole('link', { name: 'a-parcel' }).click()

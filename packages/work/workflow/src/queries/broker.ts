@@ -32,6 +32,8 @@ const catchUpMs = 5000
 const joinMs = 300
 const pause = { minMs: 1, maxMs: 50 }
 const maxOpen = 1000
+/** In characters. Longer histories are replayed one at a time. */
+const maxSmallLength = 2 ** 23
 /** Any worker, the newest and the oldest: during a deployment, these cover both releases. */
 const maxUnfitWorkers = 3
 
@@ -48,6 +50,7 @@ class QueryBroker {
   readonly #open = new QueryAdmission({ maxActive: maxOpen, maxOpen })
   /** A replay holds a whole history in memory, here and in its worker. */
   readonly #replays = new QueryAdmission({ maxActive: 8, maxOpen })
+  readonly #largeReplays = new QueryAdmission({ maxActive: 1, maxOpen })
   #askedCount = 0
 
   constructor(instances: Instances) {
@@ -108,7 +111,10 @@ class QueryBroker {
     }
     const history = await this.#scheduler.durables.readHistory(firing)
     const identity = { id: selector.id, generation: firing.memory!.generation! }
-    return this.#ask(query, firing, encodeInspection(question, { ...identity, ...history }))
+    const texts = encodeInspection(question, { ...identity, ...history })
+    const ask = () => this.#ask(query, firing, texts)
+    const isLarge = texts.reduce((sum, { length }) => sum + length, 0) > maxSmallLength
+    return isLarge ? this.#largeReplays.run(selector.workflow, ask) : ask()
   }
 
   async #find({ selector, subject }: OpenQuery): Promise<Firing> {
