@@ -14,7 +14,7 @@ import {
   WorkflowFixture,
 } from '../test/support/workflow-fixture.ts'
 import { defineWorkflow, orchestrate, refuse, transactions } from './index.ts'
-import { workflowEvent, workflowQuery, type Flow, type Workflow } from './index.ts'
+import { workflowEvent, workflowQuery, workflowRequest, type Flow, type Workflow } from './index.ts'
 
 const fixture = WorkflowFixture.share()
 const added = workflowEvent<string>('added', { mayBeUnused: true })
@@ -255,10 +255,33 @@ it('a history that exceeds a frame is read in pages, also from the archive', asy
   assert.deepEqual(await read(cart), ['a', 'b', 'c', 'return'])
 })
 
+it('a query sees the effect of a request, and can name a run', async (t) => {
+  const draw = workflowRequest<void, string>('draw')
+  const cart = defineCart('runs', (flow, items) =>
+    flow.handle(draw, async () => {
+      await flow.step('check', () => {})
+      return (items[0] = flow.uuid())
+    }),
+  )
+  await fixture.deploy(t, [cart])
+  const { start, request, query } = fixture.client
+  const results = []
+  for (const requestId of ['first', 'second']) {
+    await start(cart, undefined, { id, ifEnded: 'restart', requestId })
+    assert.deepEqual(await read(cart), [])
+    assert.deepEqual([await request(cart, id, draw, undefined)], await read(cart))
+    await add(cart, 'return')
+    results.push(await fixture.result(cart))
+  }
+  const readRun = (run: number) => query(cart, id, contents, undefined, { run })
+  assert.deepEqual([await readRun(1), await readRun(2)], results)
+  await assert.rejects(readRun(3), refusal('NOT_FOUND', 'unknownId'))
+})
+
 it('a query in a transaction sees only what has committed', async (t) => {
   const cart = defineCart('transacted')
   await fixture.start(t, cart)
   const work = async () => (await add(cart, 'a'), read(cart))
-  assert.deepEqual(await transactions(fixture.test.app.context).run(work), [])
+  assert.deepEqual(await transactions(fixture.test.app.context).run({ name: 'add' }, work), [])
   await fixture.advanceUntil(async () => (await read(cart)).includes('a'))
 })

@@ -11,7 +11,7 @@ export type {
   WorkflowStartOptions,
   WorkflowStatus,
 } from './client/client-types.ts'
-export { defineWorkflow, workflowEvent, workflowRequest } from './client/define.ts'
+export { defineWorkflow, workflowEvent, workflowQuery, workflowRequest } from './client/define.ts'
 export type {
   ChildOptions,
   Flow,
@@ -29,4 +29,4 @@ export type { WorkflowRequest } from './client/request-types.ts'
 export { workflows } from './client/workflows.ts'
 export { workflowErrors, type WorkflowErrorCode } from './errors.ts'
 export { daprWorkflow } from './external/define.ts'
-export { workflowQuery, type WorkflowQuery } from './queries/define.ts'
+export type { WorkflowQuery } from './queries/types.ts'

@@ -8,7 +8,7 @@ import type {
 } from '@settee/durable/internal/client'
 import type { Stored } from '@settee/kit/internal'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
-import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
+import type { QueryOptions, WorkflowQuery } from '../queries/types.ts'
 import type { WorkflowRequest } from './request-types.ts'
 import type { Workflow } from './workflow-types.ts'
 

@@ -3,6 +3,7 @@ import { isFromContext } from '@settee/boot/internal'
 import { checkStepDefaults, findDefinitionProblem, sagaEvent } from '@settee/durable/internal'
 import { checkOptionNames, type Stored } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
+import type { WorkflowQuery } from '../queries/types.ts'
 import type { Flow } from './flow-types.ts'
 import { orchestrateWorkflow } from './orchestrate.ts'
 import type { WorkflowRequest } from './request-types.ts'
@@ -68,6 +69,20 @@ export function workflowRequest<Value = void, Answer = void>(
   checkOptionNames('workflowRequest()', options, { schema: true }, badOption)
   checkDefinition('a request', name, options.schema)
   return { kind: 'request', name, ...options }
+}
+
+/**
+ * Defines a query, which reads the variables of a workflow and changes nothing:
+ * `workflowQuery<void, Item[]>('contents')`. The workflow answers it with `flow.answer`, and
+ * `workflows(ctx).query` asks. A `schema` validates the value that the caller passes.
+ */
+export function workflowQuery<Value = void, Answer = unknown>(
+  name: string,
+  options: Pick<WorkflowQuery<Value>, 'schema'> = {},
+): WorkflowQuery<Value, Answer> {
+  checkOptionNames('workflowQuery()', options, { schema: true }, badOption)
+  checkDefinition('a query', name, options.schema)
+  return { kind: 'query', name, ...options }
 }
 
 function checkDefinition(

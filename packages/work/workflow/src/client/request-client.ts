@@ -3,7 +3,7 @@ import { hash, randomUUID } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
 import { badInput, DurableLink, hasCause, unlessAborted } from '@settee/durable/internal/client'
 import type { Definition, DurableKind } from '@settee/durable/internal/client'
-import { checkOptionNames, checkQuietly, currentContext, isSetteeError } from '@settee/kit/internal'
+import { checkOptionNames, currentContext, isSetteeError } from '@settee/kit/internal'
 import { messageOf, type SetteeError } from '@settee/kit/internal'
 import { isUnknownRequest } from '@settee/scheduler/internal/durable'
 import { jobError, keyOfRequest, requestKeyLength } from '@settee/scheduler/internal/long-history'
@@ -16,6 +16,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { isExternalJob } from '../external/format.ts'
 import { decodeError, decodeValue, encodeValue } from '../values.ts'
 import type { WorkflowRequestOptions } from './client-types.ts'
+import { checkMessageValue } from './message-value.ts'
 import type { WorkflowRequest } from './request-types.ts'
 import { runOptionNames } from './start-options.ts'
 
@@ -99,14 +100,14 @@ export class RequestClient {
   }
 
   async #encode(
-    { name, schema }: WorkflowRequest<unknown, unknown>,
+    request: WorkflowRequest<unknown, unknown>,
     key: string,
     value: unknown,
     { addRestart }: RequestTarget,
   ): Promise<string> {
+    const { name, schema } = request
     const subject = `the value of request "${name}"`
-    const { problem } = schema ? await checkQuietly(schema, value, 'value') : {}
-    if (problem !== undefined) throw badInput(this.#link.kind, `${subject} is invalid: ${problem}`)
+    if (schema !== undefined) await checkMessageValue(request, value)
     const plain = encodeValue({ request: key, event: requestEventPrefix + name, value }, subject)!
     const text = addRestart ? await addRestart(plain) : plain
     if (keyOfRequest(text) === key) return text

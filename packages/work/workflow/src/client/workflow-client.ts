@@ -25,7 +25,7 @@ import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { QueryClient } from '../queries/client.ts'
-import type { QueryOptions, WorkflowQuery } from '../queries/define.ts'
+import type { QueryOptions, WorkflowQuery } from '../queries/types.ts'
 import { attachRestart, readRunSettings } from '../run-settings.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {

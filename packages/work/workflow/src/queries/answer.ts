@@ -10,6 +10,7 @@ import type { InternalWorkflow } from '../client/workflow-types.ts'
 import { readEntry } from '../core/entries.ts'
 import { History } from '../core/history.ts'
 import { defaultLimits } from '../core/limits.ts'
+import { runMarkOf } from '../core/operation.ts'
 import { badOption } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import type { StoredHistory } from '../runner/index.ts'
@@ -88,11 +89,12 @@ async function replayHistory(
   const hasFailedAtOnce = history.close?.how === 'failed' && history.operations.size === 0
   if (hasFailedAtOnce && (await validateInput(workflow, payload, generation)).problem)
     return undefined
+  const runMark = runMarkOf(history.run)
   const replay = new Replay({
     workflow,
     history,
     payload,
-    identity: { name: workflow.name, id, generation },
+    identity: { name: workflow.name, id, generation, ...(runMark !== undefined && { runMark }) },
     signals: signals.map(readSignal),
     random: systemRandom,
     limits: defaultLimits,

@@ -12,7 +12,7 @@ import type { Firing, Scheduler } from '@settee/scheduler/internal/module'
 import { recordingsOf, type RunSelector } from '../admin/recording.ts'
 import { isExternalJob } from '../external/format.ts'
 import { QueryAdmission } from './admission.ts'
-import { isBehind } from './freshness.ts'
+import { hasBegun, isBehind } from './freshness.ts'
 import { checkValueSize, decodeQueryReply, encodeInspection, refuseQuery } from './protocol.ts'
 import type { QueryReply, Question } from './protocol.ts'
 
@@ -103,7 +103,7 @@ class QueryBroker {
       const message = `${subject} has version ${version}, which no worker of 0.4.0 or later orchestrates`
       throw refuseQuery('noWorker', message)
     }
-    if (firing.memory!.entries.length === 0) {
+    if (!hasBegun(firing)) {
       if (!isOpen(firing)) throw refuseQuery('notKept', `${subject} ended before it began to run`)
       if (mayWait(query, catchUpMs) && (await isBehind(this.#instances, firing, 0)))
         return undefined

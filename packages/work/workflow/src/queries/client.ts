@@ -4,7 +4,6 @@ import { unlessAborted, type Definition } from '@settee/durable/internal/client'
 import {
   backoffMs,
   checkOptionNames,
-  checkQuietly,
   currentContext,
   isSetteeError,
   sleep,
@@ -18,10 +17,11 @@ import {
   isUnknownRequest,
 } from '@settee/scheduler/internal/durable'
 import { inspect } from '@settee/scheduler/internal/inspections'
+import { checkMessageValue } from '../client/message-value.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { decodeError, decodeValue, encodeValue } from '../values.ts'
 import { QueryAdmission } from './admission.ts'
-import type { QueryOptions, WorkflowQuery } from './define.ts'
+import type { QueryOptions, WorkflowQuery } from './types.ts'
 import { checkValueSize, decodeQueryReply, refuseQuery, type Question } from './protocol.ts'
 
 interface Call extends Definition, QueryOptions {
@@ -47,21 +47,22 @@ export class QueryClient {
     value: unknown,
     options: QueryOptions = {},
   ): Promise<unknown> {
-    checkOptionNames('query()', options, { signal: true }, badOption)
+    checkOptionNames('query()', options, { signal: true, run: true }, badOption)
     if (query?.kind !== 'query') throw badOption('query() needs the result of workflowQuery()')
     if (typeof id !== 'string') throw refuseQuery('invalid', 'id must be a string')
-    const { name, schema } = query
-    const { signal } = options
-    const subject = `the value of query "${name}"`
-    const { problem } = schema ? await checkQuietly(schema, value, 'value') : {}
-    if (problem !== undefined) throw refuseQuery('invalid', `${subject} is invalid: ${problem}`)
-    const text = encodeValue(value, subject)
+    const { name } = query
+    const { signal, run } = options
+    if (run !== undefined && !(Number.isSafeInteger(run) && run >= 1))
+      throw refuseQuery('invalid', 'run must be a whole number from 1')
+    await checkMessageValue(query, value)
+    const text = encodeValue(value, `the value of query "${name}"`)
     const context = currentContext()
-    const span = this.#ctx.tracer.open('client', `query ${definition.name}.${name}`, context.span)
+    const span = this.#ctx.tracer.open('client', `query ${name}`, context.span)
+    span?.set('job.name', definition.job)
     span?.set('job.key', id)
     const trace = encodeJobTrace(span === undefined ? context : { ...context, span })
     const question = { name, value: text, trace }
-    return traceWork(span, this.#ask({ ...definition, id, question, signal }))
+    return traceWork(span, this.#ask({ ...definition, id, question, signal, run }))
   }
 
   async #ask(call: Call): Promise<unknown> {
@@ -77,13 +78,13 @@ export class QueryClient {
   }
 
   /** A query changes nothing, so it is repeated during an outage, for as long as an enqueue is. */
-  async #send({ job, id, question, signal }: Call): Promise<string> {
+  async #send({ job, id, question, signal, run }: Call): Promise<string> {
     const ctx = this.#ctx
     const untilMs = systemClock.monotonic() + configOf(ctx).timeout
     for (let failures = 1; ; failures++) {
       signal?.throwIfAborted()
       try {
-        return await inspect(ctx, job, id, JSON.stringify(question))
+        return await inspect(ctx, job, id, JSON.stringify({ ...question, run }))
       } catch (cause) {
         if (isUnknownRequest(cause) || isRefusal(cause, 'noModule')) {
           const message = 'query() needs a control plane of 0.4.0 or later with the workflow module'

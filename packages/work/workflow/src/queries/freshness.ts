@@ -1,9 +1,14 @@
 /** Decides whether the stored history of a workflow shows the effect of its start and its signals. */
 import { isOpen, isRunning } from '@settee/durable/internal/admin'
 import type { Instances } from '@settee/durable/internal/server'
-import type { Firing } from '@settee/scheduler/internal/module'
+import { readRunFacts, type Firing } from '@settee/scheduler/internal/module'
 import { readSummary } from '../admin/outcome.ts'
 import { recordingsOf } from '../admin/recording.ts'
+
+/** The scheduler writes the entry `run` itself, before any worker has the workflow. */
+export function hasBegun({ memory }: Firing): boolean {
+  return memory!.entries.length > (readRunFacts(memory!.entries) === undefined ? 0 : 1)
+}
 
 /**
  * Whether a worker is about to store more for the start, or for one of the first `signalCount`
@@ -15,10 +20,9 @@ export async function isBehind(
   signalCount: number,
 ): Promise<boolean> {
   if (!isOpen(firing) || firing.phase === 'dead' || firing.phase === 'deferred') return false
-  const { entries, seen } = firing.memory!
-  if (!isRunning(firing))
-    return !firing.job.isPaused && (entries.length === 0 || seen < signalCount)
-  if (entries.length === 0) return true
+  const { seen } = firing.memory!
+  if (!isRunning(firing)) return !firing.job.isPaused && (!hasBegun(firing) || seen < signalCount)
+  if (!hasBegun(firing)) return true
   return signalCount > 0 && hasPendingSignal(instances, firing, signalCount)
 }
 

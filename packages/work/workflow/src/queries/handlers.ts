@@ -1,7 +1,7 @@
 /** `flow.answer`. Only the run of the function that serves a query keeps the handlers. */
 import type { StandardSchema } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
-import type { WorkflowQuery } from './define.ts'
+import type { WorkflowQuery } from './types.ts'
 
 export interface QueryHandler {
   readonly schema: StandardSchema<unknown> | undefined

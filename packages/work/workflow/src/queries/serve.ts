@@ -17,7 +17,12 @@ const questionSchema = v.pipe(
   v.string(),
   v.maxLength(2 ** 19),
   v.parseJson(),
-  v.object({ name: v.string(), value: v.optional(v.string()), trace: v.string() }),
+  v.object({
+    name: v.string(),
+    value: v.optional(v.string()),
+    trace: v.string(),
+    run: v.optional(v.number()),
+  }),
 )
 
 /** The scheduler has checked the access rules for `job`. Its protocol carries only its own errors. */
@@ -29,10 +34,11 @@ export async function serveClientQuery(
 ): Promise<string> {
   try {
     const { kind, name: workflow } = parseJobName(job)
-    const { success, output: question } = v.safeParse(questionSchema, text)
+    const { success, output } = v.safeParse(questionSchema, text)
     if (!success || kind !== 'workflow')
       throw refuseQuery('invalid', 'this server does not understand the query')
-    return encodeQueryReply(await brokerOf(instances).query({ workflow, id }, question))
+    const { run: runNumber, ...question } = output
+    return encodeQueryReply(await brokerOf(instances).query({ workflow, id, runNumber }, question))
   } catch (error) {
     if (!isSetteeError(error) || error.code.startsWith('SETTEE_JOB_')) throw error
     return encodeQueryReply(replyWithError('refused', error))
