@@ -42,7 +42,7 @@ export async function answerInspection(
 }
 
 /** Calls no step, stores nothing, and never rejects. */
-export async function answerQuery(
+async function answerQuery(
   workflow: InternalWorkflow,
   history: StoredHistory,
   question: Question,
