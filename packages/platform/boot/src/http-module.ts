@@ -90,15 +90,7 @@ export function http(options: HttpModuleOptions): Module {
       let server: HttpServer | undefined
       return {
         async start() {
-          // Most applications have no HTTP port, and do not load the server.
-          const [{ createHttpServer }, { openStaticSite }] = await Promise.all([
-            import('./http/http-server.ts'),
-            import('./http/static-site.ts'),
-          ])
-          const openSite = (dir: string | undefined) =>
-            dir === undefined ? undefined : openStaticSite(dir)
-          const site = foundSiteDir?.then(openSite) ?? openSite(siteDir)
-          server = createHttpServer({ ...serverOptions, site })
+          server = await createServer(serverOptions, foundSiteDir ?? siteDir)
           await server.start()
         },
         stop: async () => server?.stop(),
@@ -111,4 +103,19 @@ export function http(options: HttpModuleOptions): Module {
     },
   })
   return compat === undefined ? definition : { ...definition, compat }
+}
+
+/** Most applications have no HTTP port, and do not load the server. */
+async function createServer(
+  options: HttpServerOptions,
+  siteDir: string | undefined | Promise<string | undefined>,
+): Promise<HttpServer> {
+  const [{ createHttpServer }, { openStaticSite }] = await Promise.all([
+    import('./http/http-server.ts'),
+    import('./http/static-site.ts'),
+  ])
+  const openSite = (dir: string | undefined) =>
+    dir === undefined ? undefined : openStaticSite(dir)
+  const site = typeof siteDir === 'object' ? siteDir.then(openSite) : openSite(siteDir)
+  return createHttpServer({ ...options, site })
 }
