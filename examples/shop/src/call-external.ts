@@ -1,4 +1,4 @@
-/** Calls the bank and the courier company over plain HTTP. Neither knows about transactions. */
+/** Calls the bank, the couriers and the tax office over plain HTTP. None knows about transactions. */
 import { shopError } from './errors.ts'
 
 const responseTimeoutMs = 10_000
@@ -9,12 +9,12 @@ const responseTimeoutMs = 10_000
  * @throws SHOP_REFUSED, or SHOP_NO_ANSWER if it is unknown whether the request took effect.
  */
 export async function callExternal(
-  variable: 'BANK_URL' | 'COURIERS_URL',
+  variable: 'BANK_URL' | 'COURIERS_URL' | 'TAX_OFFICE_URL',
   verb: string,
   fields: { readonly id: string } & Readonly<Record<string, string>>,
+  signal: AbortSignal = AbortSignal.timeout(responseTimeoutMs),
 ): Promise<void> {
   const url = `${process.env[variable]}/${verb}?${new URLSearchParams(fields).toString()}`
-  const signal = AbortSignal.timeout(responseTimeoutMs)
   const { ok, statusText } = await fetch(url, { method: 'POST', signal }).catch(
     (cause: unknown) => {
       throw shopError('SHOP_NO_ANSWER', `the request "${verb} ${fields.id}" got no response`, {

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isSetteeError } from '@settee/kit'
+import { Invoices } from './invoices.ts'
 import { Faults } from './nodes/faults.ts'
 import { makePurchase } from './purchases.ts'
 import { pointsVictims } from './python-points.ts'
@@ -28,6 +29,7 @@ export async function runDemo(
   const faults = new Faults(shop.controlPlane, progress, signal)
   const victims = [...usualVictims, ...(shop.points ? pointsVictims : [])]
   const returns = new Returns(shop, signal)
+  const invoices = new Invoices(shop, signal)
   let nextNumber = 0
   let boughtCount = 0
   let failedCount = 0
@@ -41,6 +43,7 @@ export async function runDemo(
         await shop.orders.purchase(purchase, { signal })
         boughtCount++
         returns.consider(purchase.orderId)
+        invoices.consider(purchase)
         faults.gaps.note(begunMs)
       } catch (error) {
         if (signal.aborted) return

@@ -8,11 +8,11 @@ export const shopErrors = {
   SHOP_NO_ORDER: { retryable: false, summary: 'The order does not exist.' },
   SHOP_REFUSED: {
     retryable: false,
-    summary: 'The bank or the courier company rejected the request.',
+    summary: 'An external service rejected the request.',
   },
   SHOP_NO_ANSWER: {
     retryable: true,
-    summary: 'The bank or the courier company did not respond, so the outcome is unknown.',
+    summary: 'An external service did not respond, so the outcome is unknown.',
   },
   SHOP_NOT_SETTLED: { retryable: false, summary: 'The job that pays the sellers is stuck.' },
   SHOP_NOT_RECOVERED: { retryable: false, summary: 'The nodes did not recover from a fault.' },

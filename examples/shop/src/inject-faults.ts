@@ -9,6 +9,7 @@
  */
 import { sleep } from '@settee/kit'
 import type { Failover } from './failover/scenario.ts'
+import type { Invoices } from './invoices.ts'
 import { readPendingWork } from './pending-work.ts'
 import type { Faults } from './nodes/faults.ts'
 import { probeDuring } from './nodes/probes.ts'
@@ -19,6 +20,7 @@ import { whenMidRun, type MidRun } from './takeover.ts'
 /** What fault injection needs from the running workload. */
 export interface Target {
   readonly shop: Shop
+  readonly invoices: Invoices
   readonly signal: AbortSignal
   /** Resolves when this fraction of the purchases has completed. */
   readonly whenCompleted: (share: number) => Promise<void>
@@ -64,7 +66,14 @@ export async function injectNodeFaults(
   if (rolling) return probeDuring(shop, signal, () => faults.restartEach())
   if (standby === 'async') return faults.loseCommits()
   await faults.during('account service replaced', () => kill('account'))
-  if (failover !== undefined) return failover.run(() => promoteStandby(target, faults))
+  if (failover !== undefined) {
+    return failover.run(async () => {
+      const faultResult = await promoteStandby(target, faults)
+      // Open books would be evicted too, and the check of the backup would count them as vouchers.
+      await target.invoices.close()
+      return faultResult
+    })
+  }
   if (standby === 'sync') return promoteStandby(target, faults)
   const faultResult = await whenMostVulnerable(target, firstShare)
   await faults.killEach(() => kill('shipping'))
@@ -88,7 +97,18 @@ async function whenMostVulnerable(
   if (first[1] === nothingShipped) return { checks: [first], counts: {} }
   const midRun = await whenMidRun(shop, signal)
   await whenCompleted(share)
-  return { midRun, checks: [await whenInFlight(shop, signal)], counts: {} }
+  const checks = [await whenFiling(shop, signal), await whenInFlight(shop, signal)]
+  return { midRun, checks, counts: {} }
+}
+
+/** Waits until the handler of a request holds a permit, in a call that the tax office leaves open. */
+async function whenFiling({ taxOffice: { records } }: Shop, signal: AbortSignal): Promise<Check> {
+  const endMs = performance.now() + shipmentLimitMs
+  while (records.size === 0 && performance.now() < endMs) {
+    signal.throwIfAborted()
+    await sleep(50)
+  }
+  return ['invoices being filed at the kill', String(records.size), records.size > 0]
 }
 
 /**

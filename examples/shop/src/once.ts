@@ -57,8 +57,8 @@ export async function runOnce(
     options.signal.throwIfAborted()
     progress.update(`waiting: ${what}`)
   }
-  showWaiting('the last returns are in progress')
-  await workload.returns.whenEnded()
+  showWaiting('the last returns and invoices are in progress')
+  const [invoices] = await Promise.all([workload.invoices.close(), workload.returns.whenEnded()])
   const pending = await waitForPendingWork(
     shop.httpUrl,
     pendingLimitMs,
@@ -99,6 +99,7 @@ export async function runOnce(
     settlement,
     external,
     returns: await workload.returns.audit(),
+    invoices,
     traces,
     settings,
     startedMs,
@@ -213,6 +214,7 @@ interface Findings {
   readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
   readonly external: CheckResults
   readonly returns: CheckResults
+  readonly invoices: CheckResults
   readonly traces: TraceAudit
   readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
@@ -247,6 +249,7 @@ function report(findings: Findings): boolean {
     ...checkSettlement(findings),
     ...findings.external.checks,
     ...findings.returns.checks,
+    ...findings.invoices.checks,
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', ') || 'nobody', true],
     price,
@@ -276,6 +279,7 @@ function report(findings: Findings): boolean {
       settled: findings.settlement.settledCount,
       ...findings.external.counts,
       ...findings.returns.counts,
+      ...findings.invoices.counts,
       traces: traces.completeCount,
       settingsApplied: appliedCount,
       rolloutTakenBack: rollout[2],

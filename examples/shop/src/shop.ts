@@ -1,6 +1,6 @@
 /**
  * Starts, kills and stops the whole shop: the databases, the control plane and five services. The
- * buyer and the fakes of the bank and the courier company run in this process.
+ * buyer and the fakes of the external services run in this process.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -20,6 +20,7 @@ import { createDatabases, serviceNames, type Databases, type ServerName } from '
 import { openCardBank, type Hold } from './external/card-bank.ts'
 import { openCouriers, type Booking } from './external/couriers.ts'
 import type { FakeService } from './external/fake-service.ts'
+import { openTaxOffice, type TaxOffice } from './external/tax-office.ts'
 import { JavaAccount } from './java-account.ts'
 import { startProcess, type ServiceProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
@@ -30,7 +31,7 @@ import { Sidecars } from './sidecars.ts'
 export interface ShopOptions extends ControlPlaneOptions {
   /** `sqlite`, `postgres`, `mariadb`, `mixed`, `sharded` or a URL. */
   readonly db: string
-  /** If true, the bank and the courier company drop no responses. Default false. */
+  /** If true, the external services drop no responses. Default false. */
   readonly isCalm?: boolean
   /** Whether to run two instances of the stock service on one database. Default false. */
   readonly hasSecondStock?: boolean
@@ -45,8 +46,8 @@ export interface ShopOptions extends ControlPlaneOptions {
   /** The transaction timeout of a purchase, in ms. Default 4000. */
   readonly purchaseTimeoutMs?: number
   /**
-   * If true, some printer calls and all calls to the sellers' bank hang until shipping is killed.
-   * Default false.
+   * If true, some printer calls and all calls to the sellers' bank and the tax office hang until
+   * shipping is killed. Default false.
    */
   readonly isShippingStuck?: boolean
   /** The cron schedule of the settlement job. Default: every night. */
@@ -65,6 +66,7 @@ export interface Shop {
   readonly controlPlane: ControlPlane
   readonly bank: FakeService<Hold>
   readonly couriers: FakeService<Booking>
+  readonly taxOffice: TaxOffice
   readonly orders: ClientOf<(typeof orderContract)['methods']>
   readonly stock: ClientOf<(typeof stockContract)['methods']>
   /** Undefined unless the account service is the Java one. */
@@ -106,6 +108,7 @@ class RunningShop implements Shop {
   readonly controlPlane: ControlPlane
   bank!: FakeService<Hold>
   couriers!: FakeService<Booking>
+  taxOffice!: TaxOffice
   javaAccount: JavaAccount | undefined
   sidecars: Sidecars | undefined
   points: PythonPoints | undefined
@@ -154,7 +157,7 @@ class RunningShop implements Shop {
   }
 
   async start(): Promise<void> {
-    const { db, isCalm, onProgress, signal } = this.#options
+    const { db, isCalm, isShippingStuck, onProgress, signal } = this.#options
     if (this.#options.usesPython === true) await checkPython()
     if (this.#options.usesJava === true) {
       onProgress('Building the Java service with Maven')
@@ -173,6 +176,7 @@ class RunningShop implements Shop {
     this.couriers = this.#externalServices.use(
       await openCouriers((id, name) => this.#onCourierArrived(id, name), isCalm),
     )
+    this.taxOffice = this.#externalServices.use(await openTaxOffice(isCalm, isShippingStuck))
     if (this.#options.usesMesh === true) {
       onProgress('Starting three sidecars')
       this.sidecars = new Sidecars({
@@ -250,6 +254,7 @@ class RunningShop implements Shop {
       return this.#startService(victim).finally(() => previous.kill())
     }
     await previous.kill()
+    if (victim === 'shipping') this.taxOffice.resume()
     await this.#startService(victim)
   }
 
@@ -311,6 +316,7 @@ class RunningShop implements Shop {
         AWARDS_POINTS: String(this.#options.usesPython === true),
         BANK_URL: this.bank.url,
         COURIERS_URL: this.couriers.url,
+        TAX_OFFICE_URL: this.taxOffice.url,
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),
         UNANSWERED_PRINTER_CALLS: isStuck ? '4' : '0',
         BANK_ANSWER_MS: String(isStuck ? longestTimerMs : bankAnswerMs),

@@ -2,6 +2,7 @@
 import { runWithContext, sleep, traceWork } from '@settee/kit'
 import { codeOf } from './errors.ts'
 import type { FaultResult, Target } from './inject-faults.ts'
+import { Invoices } from './invoices.ts'
 import type { Gaps } from './nodes/gaps.ts'
 import { makePurchase, salePriceOf } from './purchases.ts'
 import { Returns } from './returns.ts'
@@ -43,6 +44,7 @@ export class Workload implements Target {
   readonly confirmed = new Set<string>()
   readonly killed: Victim[] = []
   readonly returns: Returns
+  readonly invoices: Invoices
   readonly #sale: Sale
   /** The carts that a purchase had already deleted when its payment failed. */
   unpaidCartCount = 0
@@ -57,6 +59,7 @@ export class Workload implements Target {
     this.shop = shop
     this.signal = options.signal
     this.returns = new Returns(shop, options.signal)
+    this.invoices = new Invoices(shop, options.signal)
     this.#sale = sale
     this.#options = options
     this.#progress = progress
@@ -142,6 +145,7 @@ export class Workload implements Target {
     if (outcome === 'ok') {
       this.confirmed.add(purchase.orderId)
       this.returns.consider(purchase.orderId)
+      this.invoices.consider(purchase)
       gaps?.note(begunMs)
     }
     this.#doneCount++

@@ -1,6 +1,6 @@
 /** The HTTP server of a fake external service that does not use Settee. It drops some responses. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 export interface FakeService<Entry> extends AsyncDisposable {
@@ -21,15 +21,22 @@ const lossPeriod = 47
 export async function openFakeService<Entry>(
   records: ReadonlyMap<string, Entry>,
   isCalm: boolean,
-  handle: (verb: string, id: string, fields: URLSearchParams) => number,
+  handle: (
+    verb: string,
+    id: string,
+    fields: URLSearchParams,
+    response: ServerResponse,
+  ) => number | Promise<number>,
 ): Promise<FakeService<Entry>> {
   let requestCount = 0
   const server = createServer((request, response) => {
     const [path, query] = request.url!.split('?')
     const fields = new URLSearchParams(query)
-    const status = handle(path!.slice(1), fields.get('id') ?? '', fields)
-    if (!isCalm && ++requestCount % lossPeriod === 0) response.destroy()
-    else response.writeHead(status).end()
+    const handled = handle(path!.slice(1), fields.get('id') ?? '', fields, response)
+    void Promise.resolve(handled).then((status) => {
+      if (!isCalm && ++requestCount % lossPeriod === 0) response.destroy()
+      else response.writeHead(status).end()
+    })
   })
   // Services in containers need another address than loopback.
   const host = process.env['SHOP_EXTERNAL_HOST'] ?? '127.0.0.1'

@@ -4,6 +4,7 @@ import { orders } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
 import { printLabel } from '../printer.ts'
 import { delivery } from './delivery.ts'
+import { invoiceBook } from './invoices.ts'
 import { itemReturn, orderReturn } from './returns.ts'
 import { settlement } from './settlement.ts'
 
@@ -25,6 +26,7 @@ export const shipping = createApp({ name: 'shipping' })
   .use(orchestrate(delivery))
   .use(orchestrate(orderReturn))
   .use(orchestrate(itemReturn))
+  .use(orchestrate(invoiceBook))
   .use(
     consume(
       orders,

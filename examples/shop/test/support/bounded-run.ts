@@ -15,6 +15,7 @@ export async function assertRunPasses(db: string, description: RegExp): Promise<
     killed,
     compensated,
     workflows,
+    requests,
     shards,
     seconds: _,
     ...others
@@ -27,6 +28,7 @@ export async function assertRunPasses(db: string, description: RegExp): Promise<
   assert.ok(Number(committed) > 0)
   assert.ok(Number(compensated) > 0 && Number(compensated) < Number(committed))
   assert.ok(Number(workflows) > 0)
+  assert.ok(Number(requests) > 0)
   assert.deepEqual(others, {
     purchases: 60,
     inDoubt: 0,
