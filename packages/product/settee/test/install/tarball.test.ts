@@ -223,6 +223,9 @@ test("an application's declarations name the types of Settee by the package", as
       export const settings = s.defineSettings('shop', { sale: { type: 'boolean', default: false, summary: '' } })
       export const errors = s.defineErrors({ A_B: { retryable: false, summary: '' } })
       export const arrived = s.sagaEvent<string>('arrived')
+      export const add = s.workflowRequest<string, number>('add')
+      export const total = s.workflowQuery<void, number>('total')
+      export const bank = s.defineLimit('bank', { concurrency: 1 })
       export const saga = s.defineSaga<{ id: string }>('x')
       export const app = s.createApp({ name: 'a' }).use(s.serve(contract, { get: () => 1, tell() {} }))
       export const use = (h: s.House) => ({ tx: s.transactions(h), c: s.client(h, contract), p: s.producer(h), j: s.jobs(h) })`,
