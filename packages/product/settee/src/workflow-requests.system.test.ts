@@ -296,6 +296,27 @@ describe('requests under faults and limits', () => {
     })
   }
 
+  it('does not continue with a plain input that a running handler would outdate', async (t) => {
+    const define = (isFixed: boolean) =>
+      defineWorkflow('stale', async (flow, carried?: number) => {
+        if (carried !== undefined) return carried
+        let sum = 0
+        flow.handle(add, (amount) => flow.sleep(day).then(() => (sum += amount)))
+        await flow.waitFor(go)
+        return flow.continueAsNew(isFixed ? () => sum : sum)
+      })
+    const workflow = define(false)
+    const stop = await fixture.start(t, workflow)
+    const answer = send(workflow, 4)
+    await hasEntry(workflow, 'begin', 'sleep()#1')
+    await proceed(workflow)
+    assert.match((await fixture.problemOf(workflow)).sentence, /may still change the next input/)
+    await stop()
+    await fixture.deploy(t, [define(true)])
+    await fixture.test.jump(day)
+    assert.deepEqual([await fixture.advanceDuring(answer), await fixture.result(workflow)], [4, 4])
+  })
+
   it('keeps a request for its handler, reports it after a minute, and lets an operator dismiss it', async (t) => {
     const workflow = defineWorkflow('late', async (flow) => {
       await flow.waitFor(go)

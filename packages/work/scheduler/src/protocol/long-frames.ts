@@ -3,7 +3,7 @@ import { exchange } from '@settee/bolt/internal'
 import { flag, oneOf, optional, struct, text, uint } from '@settee/kit/internal/fields'
 import { callFields } from './frames.ts'
 import { historyPage, longCheckpoint, longSignals, longText } from './long-fields.ts'
-import { permitExchanges } from './permits.ts'
+import { permitExchanges } from './permit-frames.ts'
 import { requestStatuses } from './requests.ts'
 import { enqueueVerdicts, type Call } from './worker-api.ts'
 

@@ -3,8 +3,7 @@
  * and learns which have a permit. A claim that it leaves out has ended. A permit also ends with the
  * attempt. A waiting claim outlasts the attempt, and wakes the workflow when its turn has come.
  */
-import { exchange } from '@settee/bolt/internal'
-import { flag, list, optional, struct, text, uint, type Field } from '@settee/kit/internal/fields'
+import { text, type Field } from '@settee/kit/internal/fields'
 import type { Limit } from './limit.ts'
 
 export interface StepClaim {
@@ -43,21 +42,3 @@ const limit: Field<Limit> = {
   read: (reader) => JSON.parse(text.read(reader)) as Limit,
 }
 export const stepClaimFields = { tag: text, limit, key: text }
-
-export const permitExchanges = {
-  claim: exchange(
-    'claim',
-    struct<ClaimRequest>({
-      token: uint,
-      sequence: uint,
-      claims: list(struct<StepClaim>(stepClaimFields), maxStepClaims),
-    }),
-    optional(
-      struct<ClaimResponse>({
-        granted: list(text),
-        refusal: optional(struct({ tag: text, message: text })),
-      }),
-    ),
-  ),
-  awaitOffer: exchange('awaitOffer', struct({ token: uint }), flag),
-}

@@ -5,7 +5,7 @@ import type { EntryData, Feature, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import type { LimitUse } from './limited-steps.ts'
 import type { Operation, RecordedAttempt } from './operation.ts'
-import type { BranchEnding } from './scopes.ts'
+import type { BranchEnding } from './scope-tree.ts'
 
 /** What the decider needs from the workflow's code and from the runner. */
 export interface Host {

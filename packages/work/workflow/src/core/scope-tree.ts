@@ -14,6 +14,14 @@ export interface Branch {
   abortPosition: number | undefined
 }
 
+/** How the function of a branch has ended. */
+export interface BranchEnding {
+  readonly name: string
+  readonly hasFailed: boolean
+  /** An abort has stopped or refused one of its operations, or it is a handler that has failed. */
+  readonly isInterrupted: boolean
+}
+
 export interface Scope {
   readonly operation: Operation
   readonly branches: Map<string, Branch>

@@ -9,16 +9,8 @@ import { undoSuffix } from '@settee/durable/internal/text'
 import type { Agenda } from './agenda.ts'
 import type { Entry } from './entries.ts'
 import type { Operation } from './operation.ts'
-import type { Branch, Scope } from './scope-tree.ts'
+import type { Branch, BranchEnding, Scope } from './scope-tree.ts'
 import type { Steps } from './steps.ts'
-
-/** How the function of a branch has ended. */
-export interface BranchEnding {
-  readonly name: string
-  readonly hasFailed: boolean
-  /** An abort has stopped or refused one of its operations, or it is a handler that has failed. */
-  readonly isInterrupted: boolean
-}
 
 export class Scopes {
   readonly #agenda: Agenda

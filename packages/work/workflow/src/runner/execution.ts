@@ -22,15 +22,8 @@ import type { QueryHandlers } from '../queries/handlers.ts'
 import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import { RequestHandlers } from './request-handlers.ts'
-import type { Draft, Request, StepCode } from './request.ts'
-import {
-  currentPlace,
-  findAborted,
-  interrupt,
-  runAt,
-  ScopeRuns,
-  type BranchRun,
-} from './scope-runs.ts'
+import type { BranchRun, Draft, Request, StepCode } from './request.ts'
+import { currentPlace, findAborted, interrupt, runAt, ScopeRuns } from './scope-runs.ts'
 import { abortedError, cancelledError } from './settlement.ts'
 import { UnreadOutcomes } from './unread-outcomes.ts'
 

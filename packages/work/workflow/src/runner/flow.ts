@@ -144,6 +144,10 @@ function continueAsNew(
       return execution.refuse(cancelledError(execution.cancellation))
     if (execution.handlers?.isInHandler === true)
       throw badOption("call flow.continueAsNew() in the workflow's function, and not in a handler")
+    if (execution.handlers?.isBusy === true && input !== undefined && typeof input !== 'function')
+      throw badOption(
+        'a running handler may still change the next input; write flow.continueAsNew(() => input)',
+      )
     execution.endAfterHandlers(() => {
       const payload = encodeInput(typeof input === 'function' ? input() : input)
       return { how: 'continued', job: jobNameOf(next), payload, isParsed }

@@ -8,8 +8,8 @@ import type { EntryOf } from '../core/entries.ts'
 import { handlerScopePrefix, type AnswerEntry } from '../core/request-entries.ts'
 import { encodeError, encodeValue } from '../values.ts'
 import { markAsRead } from './flow-promise.ts'
-import type { Draft } from './request.ts'
-import { currentPlace, type Place } from './scope-runs.ts'
+import type { Place, Draft } from './request.ts'
+import { currentPlace } from './scope-runs.ts'
 
 /** What a handler needs from its execution. */
 export interface HandlerHost {

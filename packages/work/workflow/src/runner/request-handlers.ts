@@ -8,8 +8,8 @@ import { nameOfRequest, type RequestLog } from '../core/request-entries.ts'
 import { badOption } from '../errors.ts'
 import { decodeValue } from '../values.ts'
 import { currentCall, HandlerCall, type Answer, type HandlerHost } from './handler-call.ts'
-import type { Draft } from './request.ts'
-import { runAt, type Place } from './scope-runs.ts'
+import type { Place, Draft } from './request.ts'
+import { runAt } from './scope-runs.ts'
 
 interface Registration {
   readonly schema: StandardSchema<unknown> | undefined

@@ -4,8 +4,8 @@ import type { Attributes } from '@settee/scheduler/internal/long-history'
 import type { Begin, Feature } from '../core/entries.ts'
 import type { LimitUse } from '../core/limited-steps.ts'
 import type { RunSettings } from '../run-settings.ts'
+import type { BranchEnding } from '../core/scope-tree.ts'
 import type { FlowPromise } from './flow-promise.ts'
-import type { Place } from './scope-runs.ts'
 
 export interface StepCode extends StepSettings {
   readonly name: string
@@ -52,6 +52,25 @@ export interface Draft {
   readonly scope?: ScopeCode
   readonly condition?: () => unknown
   readonly message?: Message
+}
+
+/** Where code runs. */
+export interface Place {
+  readonly branch: BranchRun
+  /** Inside `flow.cleanUp`, so that no abort of this branch or an outer one applies. */
+  readonly isShielded: boolean
+}
+
+export interface BranchRun extends BranchEnding {
+  readonly scope: string
+  readonly parent: Place | undefined
+  hasFailed: boolean
+  isInterrupted: boolean
+  /** What its function has returned or thrown. */
+  result: unknown
+  /** The position of its `abort` in the script. */
+  abortPosition: number | undefined
+  refusalCount: number
 }
 
 export interface Request {

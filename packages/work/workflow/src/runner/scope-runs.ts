@@ -2,28 +2,8 @@
 import { callWithContext, currentContext, type RequestContext } from '@settee/kit/internal'
 import type { Begin, EntryOf } from '../core/entries.ts'
 import type { Operation } from '../core/operation.ts'
-import type { BranchEnding } from '../core/scopes.ts'
 import { markAsRead } from './flow-promise.ts'
-import type { Draft, Request, ScopeCode } from './request.ts'
-
-/** Where code runs. */
-export interface Place {
-  readonly branch: BranchRun
-  /** Inside `flow.cleanUp`, so that no abort of this branch or an outer one applies. */
-  readonly isShielded: boolean
-}
-
-export interface BranchRun extends BranchEnding {
-  readonly scope: string
-  readonly parent: Place | undefined
-  hasFailed: boolean
-  isInterrupted: boolean
-  /** What its function has returned or thrown. */
-  result: unknown
-  /** The position of its `abort` in the script. */
-  abortPosition: number | undefined
-  refusalCount: number
-}
+import type { BranchRun, Draft, Place, Request, ScopeCode } from './request.ts'
 
 interface ScopeRun {
   readonly branches: readonly BranchRun[]
