@@ -388,6 +388,13 @@ test('a record whose parts must be loaded is stored whole and in its place', asy
   )
 })
 
+test('a search waits for all records that must be loaded', async () => {
+  const complete = (item: Item) => new Promise<Item>((resolve) => setImmediate(resolve, item))
+  const fixture = await openFixture({ complete })
+  fixture.add(1, 5)
+  assert.deepEqual((await fixture.search()).items, range(5, 1).map(itemOf))
+})
+
 test('the record of an early command is stored and found only when that command is durable', async () => {
   const journal = createMemoryJournal({ flush: 'manual' })
   const files = createSimulatedFiles(createSeededRandom(1))

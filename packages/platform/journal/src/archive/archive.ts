@@ -303,14 +303,18 @@ export class Archive<Item> implements ReplicaObserver {
   async #searchFiles(query: ArchiveQuery<Item>): Promise<ArchivePage<Item>> {
     await this.#store.loading
     this.#encodeBatch()
-    if (this.#completing !== undefined) await this.#waitAtMost(maxFlushMs, this.#completing)
+    if (this.#completing !== undefined) await this.#waitAtMost(maxFlushMs, this.#completeAll())
     return this.#search.run(query)
   }
 
   async #writeFiles(): Promise<void> {
     this.#encodeBatch()
-    while (this.#completing !== undefined) await this.#completing
+    if (this.#completing !== undefined) await this.#completeAll()
     await this.#store.sync()
+  }
+
+  async #completeAll(): Promise<void> {
+    while (this.#completing !== undefined) await this.#completing
   }
 
   #waitAtMost(durationMs: number, work: Promise<unknown>): Promise<void> {
