@@ -61,6 +61,12 @@ describe('a request', () => {
     assert.deepEqual(long.signalsOf('a'), [])
   })
 
+  it('is not declared gone by a leader that can no longer write', async () => {
+    const { long, send } = await start()
+    long.scheduler.writer.refusal = jobError('SETTEE_JOB_CLOSED', 'another node leads')
+    await assert.rejects(send({ text: '' }), { code: 'SETTEE_JOB_CLOSED' })
+  })
+
   it('is refused without the right, with a wrong key, and beside an earlier node', async () => {
     const { long, send } = await start()
     const denial = jobError('SETTEE_JOB_REFUSED', 'denied')

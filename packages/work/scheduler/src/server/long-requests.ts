@@ -15,7 +15,7 @@ import { requireFeature, type ClusterNodes } from './new-features.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 import { Waits } from './waits.ts'
 
-interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'steadyMs'> {
+interface Dependencies extends ClusterNodes, Pick<SchedulerCore, 'state' | 'steadyMs' | 'writer'> {
   readonly eviction: Pick<Eviction, 'recall'>
 }
 
@@ -102,9 +102,15 @@ export class LongRequests {
     const name = callName(job, id)
     const firing = state.durables.get(name)
     const answer = firing && findAnswer(firing, key)
-    if (answer === undefined) return (await this.#searchArchive(call)) ?? gone
+    if (answer === undefined) return (await this.#searchArchive(call)) ?? this.#confirmGone()
     if (answer !== '' || !isInProgress(state, firing!)) return stateOf(firing!, answer)
     return (await this.#wait(name, call)) ?? pending
+  }
+
+  /** A leader that was replaced lacks the newest requests, and only a write shows that. */
+  async #confirmGone(): Promise<RequestState> {
+    await this.#scheduler.writer.durable()
+    return gone
   }
 
   /** Reads the archive once for a firing, so that a new request needs no search. */
