@@ -123,6 +123,7 @@ export {
   workflowEvent,
   workflowQuery,
   workflowRequest,
+  type WorkflowQuery,
   type WorkflowRequest,
   workflows,
   type Flow,
