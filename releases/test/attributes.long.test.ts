@@ -7,6 +7,7 @@ import { createApp, defineWorkflow, orchestrate, workflows } from 'settee'
 import { checkOut } from '../src/checkout.ts'
 import { anyPorts, startControlPlane } from '../src/processes.ts'
 import { readReleaseCommits } from '../src/published.ts'
+import { createTemporaryFolder } from '../src/releases.ts'
 
 const old = await checkOut(readReleaseCommits().get('0.3.0')!)
 after(() => old.remove())
@@ -15,7 +16,9 @@ const attributes = { customer: 'ada' }
 const order = defineWorkflow('order', async (flow) => flow.setAttributes(attributes))
 
 test('a start and a filter are refused by name, and a workflow waits', async () => {
-  await using plane = await startControlPlane(['server', ...anyPorts], { root: old.path })
+  using folder = createTemporaryFolder()
+  const args = ['server', `--data=${folder.path}`, ...anyPorts]
+  await using plane = await startControlPlane(args, { root: old.path })
   await using stack = new AsyncDisposableStack()
   const app = await createApp({ name: 'shop' })
     .use(orchestrate(order))
