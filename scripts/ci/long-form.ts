@@ -72,6 +72,7 @@ export const shardCounts: Readonly<Record<string, number>> = {
   'sim raft': 4,
   'sim scheduler-eviction': 2,
   'sim workflow': 2,
+  'sim workflow-features': 2,
   // Each shard of mutants first measures all tests, so more shards cost more time in total.
   'mutants saga': 2,
   'mutants scheduler': 2,
