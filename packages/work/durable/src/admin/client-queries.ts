@@ -12,6 +12,7 @@ import type { Instances, Service } from '../server/attach-kind.ts'
 import { splitName } from '../server/kind.ts'
 import type { Monitor } from '../server/monitor.ts'
 import { keepUndelivered } from '../server/undelivered.ts'
+import { mergeGenerations } from './continued-items.ts'
 import { joinPages, listOwnPage, type OwnPage } from './list-pages.ts'
 import { hasEnded } from './list.ts'
 import { requireLive } from './lookup.ts'
@@ -219,5 +220,5 @@ function listOwn(
     const { version } = splitName(row.job)
     const startedAt = row.scheduledAt
     return { id: row.key, version, status: answers.statusOf(row), startedAt, ...details }
-  })
+  }).then(mergeGenerations)
 }
