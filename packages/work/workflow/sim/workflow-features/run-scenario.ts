@@ -6,6 +6,9 @@ import type { SeedResult } from '@settee/sim/seeded-world'
 import { World } from '../../../scheduler/test/support/partition-simulation.ts'
 import { faultPeriodMs, Fixture } from './fixture.ts'
 
+// The product loads this code at its first use, but a planted bug must find its file before a seed runs.
+await Promise.all([import('../../src/client/handler.ts'), import('../../src/queries/serve.ts')])
+
 export type Scenario = (fixture: Fixture) => Promise<void>
 
 export async function runScenario(scenario: Scenario, seed: number): Promise<SeedResult> {
