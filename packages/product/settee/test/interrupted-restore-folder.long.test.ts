@@ -1,0 +1,5 @@
+// covers: server cluster journal mq
+import { test } from 'node:test'
+import { interruptRestore } from './support/interrupted-restore.ts'
+
+test('restore into a folder', (t) => interruptRestore(t, () => ''))
