@@ -25,7 +25,10 @@ export const messageCatalog = defineMessageCatalog({
     text: 'request "{name}" has no handler; deploy code that handles it, or dismiss it',
   },
   'workflow.idleHandler': {
-    text: 'the handler of request "{name}" waits for something that may never come; it must await only `flow`, and no condition after the function has ended',
+    text: 'the handler of request "{name}" waits for something that may never come; it must await only `flow`, and no condition that needs an ended function or a request queued behind it',
+  },
+  'workflow.shutOut': {
+    text: 'request "{name}" is not handled, because the function has ended and waits for a running handler; end it only when no handler waits',
   },
   'workflow.answeredSince': {
     text: 'a request has been answered or has had an effect since then, and a retry cannot take that back',
@@ -57,6 +60,9 @@ export const messageCatalog = defineMessageCatalog({
   },
   'workflow.riskOfScope': {
     text: '"{key}" has stopped steps; a retry runs them again, and the workflow may then take another way',
+  },
+  'workflow.riskOfInterruption': {
+    text: '"{key}" was interrupted and may have taken effect; a retry runs it again',
   },
   'workflow.needsConsent': { text: '{error}; if that does no harm, add --accept-risk' },
   'workflow.notAwaited': { text: 'the function went on without waiting for "{key}"; add an await' },

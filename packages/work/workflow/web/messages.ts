@@ -294,7 +294,9 @@ const catalog = translateCatalog(messageCatalog, {
   'workflow.earlierUndone': '更早开始的“{key}”已被撤销；请从更早的步骤重试',
   'workflow.noHandler': '请求“{name}”没有处理函数；请部署能处理它的代码，或忽略它',
   'workflow.idleHandler':
-    '请求“{name}”的处理函数可能永远等不到结果；它只能等待 `flow`，且不能在工作流函数结束后等待条件',
+    '请求“{name}”的处理函数可能永远等不到结果；它只能等待 `flow`，且等待的条件不能依赖已结束的函数或排在它后面的请求',
+  'workflow.shutOut':
+    '请求“{name}”未被处理，因为工作流函数已结束，正在等待运行中的处理函数；请在没有处理函数等待时再结束',
   'workflow.answeredSince': '此后已有请求得到应答或产生效果，重试无法将其撤回',
   'workflow.cancelling': '工作流正在取消',
   'workflow.continues': '工作流已续接到下一代',
@@ -312,6 +314,7 @@ const catalog = translateCatalog(messageCatalog, {
     '“{key}”在失败之后开始，并且可能已生效；重试不会撤销它，且可能把它的键用于其他工作',
   'workflow.riskOfScope': '“{key}”曾中止一些步骤；重试会再次运行它们，工作流可能因此走上另一条路径',
   'workflow.riskOfChild': '“{key}”可能留有未补偿的效果；重试会以新的幂等键再次运行它的所有步骤',
+  'workflow.riskOfInterruption': '“{key}”曾被中断，可能已经生效；重试会再次运行它',
   'workflow.needsConsent': '{error}；如果这没有危害，请加上 --accept-risk',
   'workflow.notAwaited': '函数未等待“{key}”就继续执行了；请加上 await',
   'workflow.cleanUp': '清理失败：{error}',

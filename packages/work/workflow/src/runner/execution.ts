@@ -20,6 +20,7 @@ import { badOption, workflowError } from '../errors.ts'
 import { Conditions } from './conditions.ts'
 import type { QueryHandlers } from '../queries/handlers.ts'
 import { FlowPromise, markAsRead, nodeOf } from './flow-promise.ts'
+import type { KeyOwners } from './key-owners.ts'
 import { beginTracking, endTracking, RejectionTracker } from './rejections.ts'
 import { RequestHandlers } from './request-handlers.ts'
 import type { BranchRun, Draft, Request, StepCode } from './request.ts'
@@ -71,6 +72,8 @@ export class Execution {
   newPatches: string[] = []
   ending: FunctionEnding | undefined
   handlers: RequestHandlers | undefined
+  /** Set if the history has a retry. */
+  keyOwners: KeyOwners | undefined
   cancellation: EntryOf<'cancel'> | undefined
   /** Whether the history already has this turn. */
   isReplaying = false
@@ -230,11 +233,11 @@ export class Execution {
     if (aborted !== undefined) return this.#refuseAborted(aborted, draft)
     const refusal = this.#findRefusal(draft, isCleanUp)
     if (refusal !== undefined) return this.refuse(refusal)
-    const count = (this.#counts.get(draft.label) ?? 0) + 1
-    const key = `${draft.label}#${count}`
+    const { label } = draft
+    const key =
+      this.keyOwners?.take(label, place, () => this.#nextKey(label)) ?? this.#nextKey(label)
     const promise = new FlowPromise(this.#rejections.noteRejection, () => this.#onSubscribe(key))
     const request = { key, draft, isCleanUp, place, promise }
-    this.#counts.set(draft.label, count)
     this.#operationCount++
     this.open.set(key, request)
     this.requests.push(request)
@@ -314,6 +317,12 @@ export class Execution {
       const message = 'a promise that the function does not await was rejected'
       this.ending = { how: 'bug', error: new Error(message, { cause }) }
     }
+  }
+
+  #nextKey(label: string): string {
+    const count = (this.#counts.get(label) ?? 0) + 1
+    this.#counts.set(label, count)
+    return `${label}#${count}`
   }
 
   #releaseEnding(handlers: RequestHandlers): void {

@@ -61,7 +61,7 @@ export class Findings {
     const { operations, dismissed } = this.#history
     return (this.#execution.scopes?.leftovers ?? [])
       .values()
-      .filter(({ key }) => !dismissed.has(key))
+      .filter(({ key }) => !dismissed.has(key) && !this.#tookOptionalEvent(operations.get(key)!))
       .take(maxLeftovers)
       .map(({ kind, key }) => this.#describe(kind, operations.get(key)!))
       .toArray()
@@ -86,15 +86,18 @@ export class Findings {
   /** Whether the operation has succeeded, and the code may believe that it has not. */
   #isUnexpected(operation: Operation, isLost: boolean, isOpen: boolean): boolean {
     const { begin, end, isUndone } = operation
-    const { close, cancellation, mayBeUnused, isCompensating } = this.#history
+    const { close, cancellation, isCompensating } = this.#history
     if (end?.status !== 'succeeded' || isUndone) return false
-    if (begin.kind === 'wait') {
-      const signal = this.#signals[end.signal!]!
-      return !isCompensating && signal.mayBeUnused !== true && !mayBeUnused.has(signal.event!)
-    }
+    if (begin.kind === 'wait') return !isCompensating && !this.#tookOptionalEvent(operation)
     // A failure or a cancellation leaves all steps without a compensation in effect, not only this.
     if (isPassive(begin) || cancellation !== undefined || close?.key !== undefined) return false
     return isLost || (isOpen && (begin.kind === 'step' || begin.kind === 'child'))
+  }
+
+  #tookOptionalEvent({ begin, end }: Operation): boolean {
+    if (begin.kind !== 'wait') return false
+    const signal = this.#signals[end!.signal!]!
+    return signal.mayBeUnused === true || this.#history.mayBeUnused.has(signal.event!)
   }
 
   /** A child that was cancelled because its parent has ended has not failed. */

@@ -11,6 +11,7 @@ import { encodeInput, encodeValue } from '../values.ts'
 import { setAttributes } from './attributes.ts'
 import * as drafts from './drafts.ts'
 import type { Execution } from './execution.ts'
+import { currentCall } from './handler-call.ts'
 import type { Draft, Identity, WaitCode } from './request.ts'
 import { currentPlace } from './scope-runs.ts'
 import { cancelledError } from './settlement.ts'
@@ -65,7 +66,10 @@ export function createFlow(execution: Execution, options: FlowOptions, seed: str
   let drawCount = 0
   const draw = (method: string): string => {
     execution.admit(method)
-    return hash('sha256', JSON.stringify([options.identity, seed, drawCount++]))
+    // A handler has its own sequence, because a retry can move it among the function's draws.
+    const call = execution.handlers && currentCall()
+    const position = call === undefined ? drawCount++ : [call.signal, call.drawCount++]
+    return hash('sha256', JSON.stringify([options.identity, seed, position]))
   }
   const methods: Omit<Flow<unknown>, 'step' | 'waitFor' | 'waitForAny' | keyof FlowProperties> = {
     id: options.identity.id,

@@ -32,10 +32,17 @@ export function currentCall(): HandlerCall | undefined {
   return (currentContext() as CallContext)[callKey]
 }
 
+/** Whether only the workflow's own code can end the operation. */
+export function isEndless({ condition, delayMs }: Draft): boolean {
+  return condition !== undefined && delayMs === undefined
+}
+
 export class HandlerCall {
   readonly signal: number
   /** When it began, or last got an outcome. */
   activeAt: number
+  /** How many random numbers and ids it has drawn. */
+  drawCount = 0
   readonly #host: HandlerHost
   readonly #name: string
   readonly #context: CallContext
@@ -59,11 +66,9 @@ export class HandlerCall {
     void callWithContext(context, () => this.#run(handler, onAnswer))
   }
 
-  /** @param isClosed the function has ended and no request will come, so a condition may never hold. */
-  isIdle(isClosed: boolean): boolean {
-    const isEndless = ({ condition, delayMs }: Draft): boolean =>
-      isClosed && condition !== undefined && delayMs === undefined
-    return !this.#hasEnded && this.#open.values().every(isEndless)
+  /** @param isAlone neither the function nor a request will go on, so a condition may never hold. */
+  isIdle(isAlone: boolean): boolean {
+    return !this.#hasEnded && this.#open.values().every((draft) => isAlone && isEndless(draft))
   }
 
   enterScope(): Place | undefined {
@@ -94,6 +99,7 @@ export class HandlerCall {
 
   async #run(handler: () => unknown, onAnswer: (answer: Answer) => void): Promise<void> {
     let answer: Answer
+    let failure: unknown
     // After an await, the check for nondeterminism in tests also sees the first lines of the handler.
     await Promise.resolve()
     try {
@@ -103,11 +109,14 @@ export class HandlerCall {
       answer = { signal: this.signal, status: 'succeeded', value }
     } catch (error) {
       if (!this.#acceptFailure(error)) return
+      failure = error
       answer = this.#failWith(error)
     }
     this.#hasEnded = true
     if (!this.#host.admit('handle')) return
-    onAnswer(this.#branch === undefined ? answer : await this.#leaveScope(answer))
+    if (this.#branch !== undefined) answer = await this.#leaveScope(answer)
+    // The pivot of an aborted child is known only now.
+    if (failure === undefined || this.#acceptFailure(failure)) onAnswer(answer)
   }
 
   /** Returns false if the workflow has to wait for other code or for an operator. */

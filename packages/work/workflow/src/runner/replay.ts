@@ -12,6 +12,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { decodeValue } from '../values.ts'
 import { describeThrown, Execution } from './execution.ts'
 import { createFlow, type FlowOptions } from './flow.ts'
+import { KeyOwners } from './key-owners.ts'
 import type { Request } from './request.ts'
 import { deliverScopeEnd } from './scope-ends.ts'
 import { errorOf, valueOf } from './settlement.ts'
@@ -103,6 +104,7 @@ export class Replay {
     const { workflow, history, signals, payload } = this.#options
     if (input.is === 'cancel') execution.cancellation = input
     if (input.is === 'start') {
+      if (history.rewindCount > 0) execution.keyOwners = new KeyOwners(history)
       const flow = createFlow(execution, this.#options, input.seed) as never
       const [value] = decodeValue(input.value ?? payload) as [never]
       execution.start(() => workflow.run(flow, value))

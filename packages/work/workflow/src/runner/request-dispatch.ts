@@ -65,9 +65,10 @@ export class RequestDispatch implements RequestPort {
     const { signals, history } = this.#host
     if (history.close !== undefined) return undefined
     const unhandled = this.#findUnhandled()
-    const idle = unhandled === undefined ? this.#execution.handlers?.findIdle() : undefined
+    const { handlers, open } = this.#execution
+    const idle = unhandled === undefined ? handlers?.findIdle(open) : undefined
     const signal = signals[unhandled ?? idle?.signal ?? -1]
-    if (signal === undefined) return undefined
+    if (signal === undefined) return handlers?.isClosed ? this.#findShutOut() : undefined
     const code = idle ? 'workflow.idleHandler' : 'workflow.noHandler'
     const message = messageCatalog.format(code, { name: nameOfRequest(signal) })
     const kind = idle
@@ -75,6 +76,17 @@ export class RequestDispatch implements RequestPort {
       : ({ kind: 'events', events: [unhandled!] } as const)
     const at = (idle?.activeAt ?? Math.max(signal.at, history.start!.at)) + stallMs
     return { at, problem: { key: '', sentence: message, awaitsNewCode: true, ...kind } }
+  }
+
+  /** The handler that delays the function's end may be waiting for this very request. */
+  #findShutOut(): ReturnType<RequestPort['findStall']> {
+    const { signals, history } = this.#host
+    const index = this.#queue.findOldest((name) => this.#execution.handlers!.isFree(name))
+    if (index === undefined) return undefined
+    const signal = signals[index]!
+    const sentence = messageCatalog.format('workflow.shutOut', { name: nameOfRequest(signal) })
+    const at = Math.max(signal.at, history.start!.at) + stallMs
+    return { at, problem: { key: '', kind: 'bug', sentence, awaitsNewCode: true } }
   }
 
   #findUnhandled(): number | undefined {

@@ -4,11 +4,17 @@ import { checkOptionNames, currentContext } from '@settee/kit/internal'
 import type { RequestContext, StandardSchema } from '@settee/kit/internal'
 import type { WorkflowRequest } from '../client/request-types.ts'
 import type { EntryOf, Signal } from '../core/entries.ts'
-import { nameOfRequest, type RequestLog } from '../core/request-entries.ts'
+import { handlerScopePrefix, nameOfRequest, type RequestLog } from '../core/request-entries.ts'
 import { badOption } from '../errors.ts'
 import { decodeValue } from '../values.ts'
-import { currentCall, HandlerCall, type Answer, type HandlerHost } from './handler-call.ts'
-import type { Place, Draft } from './request.ts'
+import {
+  currentCall,
+  HandlerCall,
+  isEndless,
+  type Answer,
+  type HandlerHost,
+} from './handler-call.ts'
+import type { Place, Draft, Request } from './request.ts'
 import { runAt } from './scope-runs.ts'
 
 interface Registration {
@@ -38,6 +44,11 @@ export class RequestHandlers {
 
   get isBusy(): boolean {
     return this.#running.size > 0
+  }
+
+  /** Whether the function has ended. */
+  get isClosed(): boolean {
+    return this.#isClosed
   }
 
   /** Whether the caller is the code of a running handler. */
@@ -71,7 +82,12 @@ export class RequestHandlers {
   }
 
   canTake(name: string): boolean {
-    const handler = this.#isClosed ? undefined : this.#byName.get(name)
+    return !this.#isClosed && this.isFree(name)
+  }
+
+  /** Whether the request has a handler that need not wait for another one. */
+  isFree(name: string): boolean {
+    const handler = this.#byName.get(name)
     return handler !== undefined && (handler.isConcurrent || this.#exclusive === undefined)
   }
 
@@ -81,12 +97,13 @@ export class RequestHandlers {
   }
 
   /** Returns the oldest call that no operation will continue. */
-  findIdle(): HandlerCall | undefined {
+  findIdle(open: ReadonlyMap<string, Request>): HandlerCall | undefined {
     if (!this.isBusy) return undefined
+    const isAlone = this.#isClosed || this.#isDeadlocked(open)
     return this.#running
       .values()
       .take(maxInspectedCalls)
-      .find((call) => call.isIdle(this.#isClosed))
+      .find((call) => call.isIdle(isAlone))
   }
 
   /** Calls the handler in the current turn. Returns false if the code cannot take the request. */
@@ -135,6 +152,13 @@ export class RequestHandlers {
     this.answers = this.answers.filter(({ signal }) => !answers.has(signal))
     if (differing !== undefined || !isComplete) return differing?.signal
     return this.#running.values().find(({ signal }) => answers.has(signal))?.signal
+  }
+
+  #isDeadlocked(open: ReadonlyMap<string, Request>): boolean {
+    if (open.size > maxInspectedCalls || this.isListening) return false
+    return open
+      .values()
+      .every(({ key, draft }) => isEndless(draft) || key.startsWith(handlerScopePrefix))
   }
 
   #end(call: HandlerCall, answer: Answer): void {

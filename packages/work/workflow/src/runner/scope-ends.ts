@@ -40,14 +40,18 @@ function noteLeftovers(execution: Execution, history: History, scope: Operation)
         leftovers.push({ kind: 'leftEffect', key: member.key })
 }
 
-/** A step that has succeeded before the abort stays in effect by design, as it does after a failure. */
+/**
+ * A step that has succeeded before the abort stays in effect by design, as it does after a failure.
+ * A branch that has ended first and then lost to a pivot has had no abort, and all its work is extra.
+ */
 function isLeftBehind(member: Operation, branch: Branch, { pivots }: History): boolean {
   const { key, begin, end, outcome, isAborted, mayRemain } = member
-  if (!mayRemain || end === undefined) return false
+  if (end === undefined || (!mayRemain && begin.kind !== 'wait')) return false
   if (begin.kind === 'step' && !hasSucceeded(outcome)) return isAborted
   const { end: scopeEnd } = branch.scope.operation
   if (branch.name === scopeEnd!.winner || begin.place!.isShielded === true) return false
+  const isExtra = isAborted || branch.abortPosition === undefined
   return (
-    pivots.has(key) || (isAborted && end.status === 'succeeded' && scopeEnd!.winner !== undefined)
+    pivots.has(key) || (isExtra && end.status === 'succeeded' && scopeEnd!.winner !== undefined)
   )
 }

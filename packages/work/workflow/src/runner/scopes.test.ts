@@ -317,3 +317,20 @@ test('a condition still holds when its function continues', async () => {
   await run.advance(1000)
   assert.deepEqual([run.ending, resultOf(run)], ['succeeded', [1, false]])
 })
+
+for (const [name, mayBeUnused, ending] of [
+  ['step', false, /^succeeded leftEffect voucher#1$/],
+  ['event', false, /^succeeded leftEffect wait/],
+  ['optional event', true, /^succeeded$/],
+])
+  test(`the ${name} of a branch that has ended, and then loses to a pivot, is accounted for`, async () => {
+    const run = await drive((flow) =>
+      flow.first({
+        card: () => flow.step('card', nothing, { kind: 'pivot' }),
+        other: () => (name === 'step' ? flow.step('voucher', nothing) : flow.waitFor(paid)),
+      }),
+    )
+    await (name === 'step' ? run.end('voucher#1') : run.send({ event: 'paid', mayBeUnused }))
+    await run.end('card#1')
+    assert.match(run.ending, ending)
+  })
