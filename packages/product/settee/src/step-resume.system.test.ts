@@ -9,7 +9,7 @@ import { day, fail, WorkflowFixture } from '../test/support/workflow-fixture.ts'
 import { barrier, defineWorkflow, retryAfter, transactions, type Step } from './index.ts'
 
 for (const kind of stepKinds)
-  it(`retryAfter sets the pause of a ${kind}'s step and compensation`, async (t) => {
+  it(`retryAfter sets the pause of a ${kind.name}'s step and compensation`, async (t) => {
     const times: number[] = []
     function run({ attempt }: Step): void {
       times.push(test.clock.now())

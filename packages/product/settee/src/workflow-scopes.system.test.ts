@@ -7,7 +7,7 @@ import { createApp, defineWorkflow, orchestrate, workflows } from './index.ts'
 import { testApp } from './testing.ts'
 
 it('a deadline aborts a step and a child, and its compensation continues after a deployment', async () => {
-  const log = []
+  const log: string[] = []
   let isHotelUp = false
   const car = defineWorkflow('car', async (flow) => {
     await flow.step('rent', () => log.push('began'), { compensate: () => log.push('car undone') })

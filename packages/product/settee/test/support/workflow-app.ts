@@ -15,7 +15,12 @@ export function appOf(name: string, ...definitions: readonly Workflow[]) {
 export async function runWorkflows(t: TestContext, ...definitions: readonly Workflow[]) {
   const options = { nondeterminism: 'fail', argv: ['--log.level=error'] } as const
   const test = await testApp(appOf('worker', ...definitions), options)
-  t.after(test.stop)
+  t.after(() => test.stop())
   const advanceUntil = (check: () => unknown) => until(check, { onPoll: () => test.advance(500) })
-  return { ...workflows(test.app.context), jump: test.jump, add: test.add, advanceUntil }
+  return {
+    ...workflows(test.app.context),
+    jump: test.jump.bind(test),
+    add: test.add.bind(test),
+    advanceUntil,
+  }
 }

@@ -73,7 +73,10 @@ it('early and concurrent bookings never share a seat, across new histories (mess
   await jump(minute)
   await signal(hall, id, opened, [1, 2, 3, 4, 5])
   const seats = await bookings
-  assert.deepEqual(seats.toSorted(), [1, 2, 3, 4, 5])
+  assert.deepEqual(
+    seats.toSorted((one, other) => one - other),
+    [1, 2, 3, 4, 5],
+  )
   assert.equal(await bookFor('a'), seats[0])
   await assert.rejects(bookFor('f'), /sold out/)
   await request(hall, id, giveBack, 3)
