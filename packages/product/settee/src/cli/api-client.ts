@@ -6,6 +6,7 @@ import { readToken } from '@settee/boot/internal/token-files'
 import { isSetteeError, Secret, type AnyMethod } from '@settee/kit/internal'
 import { createControlPlane } from '@settee/server/internal'
 import { fillSuccessorFields, omitDeprecatedFields } from './deprecated-fields.ts'
+import { checkLaterFields } from './later-fields.ts'
 import { isChange } from './requests.ts'
 import { sendRequest, type Target } from './send-request.ts'
 
@@ -18,6 +19,9 @@ export function createClient(options: Fields): ApiClient {
 
   async function call(method: AnyMethod, request: Fields = {}): Promise<unknown> {
     const { moduleName, predecessor } = locateMethod(method)
+    await checkLaterFields(moduleName, request, () =>
+      sendToRoute(target, 'system', 'GET /overview', {}),
+    )
     try {
       const response = await send(moduleName, method, request)
       // The response of a deprecated method is returned unchanged.
