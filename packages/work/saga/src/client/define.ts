@@ -52,20 +52,20 @@ export interface SagaStep<Uses = undefined> extends Step<Uses> {
   readonly setAttributes: (changes: AttributeValues) => Promise<void>
 }
 
-/** Options of {@link Steps.step}. */
-export interface StepOptions<Seen, Uses, Result> extends AttemptOptions {
+/** Options of {@link Steps.step}. To set attributes, give {@link SagaStep} as `Attempt`. */
+export interface StepOptions<Seen, Uses, Result, Attempt = Step<Uses>> extends AttemptOptions {
   /**
    * Does the work. Its result is stored (up to about 60 kB), and later steps get a copy; see
    * {@link Stored}.
    */
-  readonly run: (seen: Seen, step: SagaStep<Uses>) => Result
+  readonly run: (seen: Seen, step: Attempt) => Result
   /**
    * Undoes the step, and is retried until it succeeds. It is also called if the step's outcome is
    * unknown. In that case, `result` is undefined.
    */
   readonly compensate?: (
     seen: Seen & { readonly result: Stored<Result> | undefined },
-    step: SagaStep<Uses>,
+    step: Attempt,
   ) => unknown
   /**
    * Required for a step without `compensate`. A `pivot` step may fail, but once it has taken
@@ -155,7 +155,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   /** Adds a step. Later steps see its result under its name. */
   step<Name extends string, Result>(
     name: Name,
-    options: StepOptions<Seen<Input, Results>, Uses, Result>,
+    options: StepOptions<Seen<Input, Results>, Uses, Result, SagaStep<Uses>>,
   ): Steps<Input, With<Results, Name, Stored<Result>>, Uses> {
     const task = buildTask(name, options as unknown as AnyStep, this.#defaults)
     return this.#add({ ...task, reads: readsOf(task.run, namesOf(this.graph)), writes: [name] })
@@ -257,7 +257,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
   }
 }
 
-type AnyStep = StepOptions<object, never, unknown>
+type AnyStep = StepOptions<object, never, unknown, SagaStep<never>>
 
 function buildTask(name: string, options: AnyStep, defaults: StepDefaults | undefined): Task {
   checkOptionNames(`step "${name}"`, options, stepOptionNames, badOption)
