@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import type { SetteeError } from '@settee/kit'
+import { callCommand } from '../test/support/call-command.ts'
 import { openWorkflows } from '../test/support/workflow-commands.ts'
 import { createLatch, day, id } from '../test/support/workflow-fixture.ts'
 import { orchestrateWith, WorkflowFixture } from '../test/support/workflow-fixture.ts'
@@ -159,6 +160,31 @@ describe('the progress of a step', () => {
       await fixture.deploy(t, [workflow])
       assert.equal(await fixture.result(workflow), 'SETTEE_WORKFLOW_INTERRUPTED')
       assert.deepEqual(did, ['wire', 'undo'])
+    })
+
+  for (const [name, options, refusal, consent] of [
+    ['pivot', { kind: 'pivot' }, /find out first/, '--step wire'],
+    ['step', {}, /was interrupted and may have taken effect/, '--accept-risk'],
+  ] as const)
+    it(`lets no plain retry repeat an interrupted ${name} with ifInterrupted`, async (t) => {
+      let wireCount = 0
+      const wire = () => (++wireCount === 1 ? hang() : undefined)
+      const workflow = defineWorkflow(`wired-${name}`, (flow) =>
+        flow.step('wire', wire, { ...options, ifInterrupted: 'fail' }),
+      )
+      const { address } = fixture.test.controlPlane.listeners.find((one) => one.name === 'http')!
+      const retry = (flags = '') =>
+        fixture.advanceDuring(
+          callCommand(address, `workflow retry wired-${name} ${id} ${flags}`.trim()),
+        )
+      await startObserved(t, workflow)
+      await fixture.advanceUntil(() => wireCount === 1)
+      await crash(workflow)
+      await (name === 'pivot' ? fixture.problemOf(workflow) : fixture.ending(workflow))
+      await assert.rejects(retry(), refusal)
+      assert.equal(wireCount, 1)
+      await retry(consent)
+      await fixture.advanceUntil(() => wireCount === 2)
     })
 
   for (const [whenExhausted, expected] of [

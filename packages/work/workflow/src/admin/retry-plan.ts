@@ -113,9 +113,11 @@ function findRisk(
   failed: Operation | undefined,
 ): string | undefined {
   const turningPoint = findTurningPoint(script, failed)
-  for (const { key, begin, hasFailed, position, endPosition, mayRemain } of operations.values()) {
+  for (const operation of operations.values()) {
+    const { key, begin, hasFailed, position, endPosition, mayRemain, outcome } = operation
     if (!mayRemain || endPosition < turningPoint) continue
     if (position > turningPoint) return messageCatalog.format('workflow.riskOfReaction', { key })
+    if (mustNotRepeat(outcome)) return messageCatalog.format('workflow.riskOfInterruption', { key })
     if (begin.kind === 'child' && hasFailed)
       return messageCatalog.format('workflow.riskOfChild', { key })
   }
@@ -144,7 +146,14 @@ function needsJudgement(history: History, key: string): boolean {
   const attempts = key.endsWith(undoSuffix) ? operation?.undoAttempts : operation?.attempts
   const outcome = attempts?.at(-1)?.outcome
   if (outcome?.incident !== undefined) return false
-  return outcome?.undecided !== undefined || outcome?.isUnrecorded === true
+  return (
+    outcome?.undecided !== undefined || outcome?.isUnrecorded === true || mustNotRepeat(outcome)
+  )
+}
+
+/** Whether a step with `ifInterrupted: 'fail'` was interrupted. */
+function mustNotRepeat(outcome: Operation['outcome']): boolean {
+  return outcome?.cause === 'SETTEE_WORKFLOW_INTERRUPTED'
 }
 
 /** Returns the steps and compensations that wait for their next attempt or for an operator. */

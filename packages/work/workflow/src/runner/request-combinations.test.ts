@@ -103,3 +103,11 @@ test('a request that waits because a handler delays continueAsNew is reported', 
   await run.advance(86_400_000)
   assert.deepEqual([run.instance.problem, run.instance.history.close.how], [undefined, 'continued'])
 })
+
+test('continueAsNew does not restart the minute after which a missing handler is reported', async () => {
+  for (const generation of [0, 1]) {
+    const run = await drive((flow) => flow.sleep(30_000), { generation })
+    await run.send({ event: 'request tip', request: 'tip/0', at: -60_000 })
+    assert.equal(run.instance.problem?.kind, generation === 0 ? undefined : 'events')
+  }
+})

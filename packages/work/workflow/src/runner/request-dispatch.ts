@@ -9,9 +9,10 @@ import { workflowError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { encodeError } from '../values.ts'
 import type { Execution } from './execution.ts'
+import type { Identity } from './request.ts'
 import { validate } from './validation.ts'
 
-type DispatchHost = Host & { readonly unsaved: Unsaved }
+type DispatchHost = Host & { readonly unsaved: Unsaved; readonly identity: Identity }
 
 /** A request may arrive before its handler is registered, so it is reported only after this. */
 const stallMs = 60_000
@@ -74,7 +75,9 @@ export class RequestDispatch implements RequestPort {
     const kind = idle
       ? ({ kind: 'bug' } as const)
       : ({ kind: 'events', events: [unhandled!] } as const)
-    const at = (idle?.activeAt ?? Math.max(signal.at, history.start!.at)) + stallMs
+    // Short generations would otherwise pass a request on for ever.
+    const startedAt = this.#host.identity.generation === 0 ? history.start!.at : signal.at
+    const at = (idle?.activeAt ?? Math.max(signal.at, startedAt)) + stallMs
     return { at, problem: { key: '', sentence: message, awaitsNewCode: true, ...kind } }
   }
 
