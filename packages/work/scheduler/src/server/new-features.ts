@@ -10,7 +10,7 @@ export interface ClusterNodes {
  * Returns why the feature cannot be used yet; undefined if it can.
  * @param feature a noun in the singular, such as `the option ifEnded`.
  */
-export function findFeatureRefusal(nodes: ClusterNodes, feature: string): string | undefined {
+function findFeatureRefusal(nodes: ClusterNodes, feature: string): string | undefined {
   const node = nodes.findEarlierNode(4)
   return node === undefined ? undefined : `${feature} needs 0.4.0 on every node, but ${node}`
 }
