@@ -25,8 +25,8 @@ export const repeatedTests: readonly RepeatedTest[] = [
   { file: 'packages/data/state/test/kill.long.test.ts', env: { KILL_ROUNDS: '100' }, runCount: 2 },
   {
     file: 'packages/product/server/test/gateway/topics-kill.long.test.ts',
-    env: { KILL_ROUNDS: '100' },
-    runCount: 2,
+    env: { KILL_ROUNDS: '25' },
+    runCount: 8,
   },
   {
     file: 'packages/product/server/test/gateway/faults.long.test.ts',
