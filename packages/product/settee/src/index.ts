@@ -124,6 +124,7 @@ export {
   workflowQuery,
   workflowRequest,
   type WorkflowQuery,
+  type WorkflowQueryOptions,
   type WorkflowRequest,
   workflows,
   type Flow,

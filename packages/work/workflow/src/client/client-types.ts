@@ -8,7 +8,7 @@ import type {
 } from '@settee/durable/internal/client'
 import type { Stored } from '@settee/kit/internal'
 import type { Enqueued, EnqueueOptions } from '@settee/scheduler/internal'
-import type { QueryOptions, WorkflowQuery } from '../queries/types.ts'
+import type { WorkflowQueryOptions, WorkflowQuery } from '../queries/types.ts'
 import type { WorkflowRequest } from './request-types.ts'
 import type { Workflow } from './workflow-types.ts'
 
@@ -119,8 +119,8 @@ export interface Workflows {
     id: string,
     query: WorkflowQuery<Value, Answer>,
     ...rest: undefined extends Value
-      ? [value?: NoInfer<Value>, options?: QueryOptions]
-      : [value: NoInfer<Value>, options?: QueryOptions]
+      ? [value?: NoInfer<Value>, options?: WorkflowQueryOptions]
+      : [value: NoInfer<Value>, options?: WorkflowQueryOptions]
   ) => Promise<Stored<Answer>>
 }
 

@@ -25,7 +25,7 @@ import { decodeResult, describeReport } from '../core/summary.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import { QueryClient } from '../queries/client.ts'
-import type { QueryOptions, WorkflowQuery } from '../queries/types.ts'
+import type { WorkflowQueryOptions, WorkflowQuery } from '../queries/types.ts'
 import { attachRestart, readRunSettings } from '../run-settings.ts'
 import { decodeError, decodeValue, encodeEvent, encodeStart } from '../values.ts'
 import type {
@@ -223,7 +223,12 @@ export class WorkflowClient {
 
   async query(
     workflow: Workflow,
-    ...rest: [id: string, query: WorkflowQuery<unknown>, value: unknown, options?: QueryOptions]
+    ...rest: [
+      id: string,
+      query: WorkflowQuery<unknown>,
+      value: unknown,
+      options?: WorkflowQueryOptions,
+    ]
   ): Promise<unknown> {
     return this.#queries.query(definitionOf(workflow), ...rest)
   }

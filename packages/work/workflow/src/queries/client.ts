@@ -21,10 +21,10 @@ import { checkMessageValue } from '../client/message-value.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { decodeError, decodeValue, encodeValue } from '../values.ts'
 import { QueryAdmission } from './admission.ts'
-import type { QueryOptions, WorkflowQuery } from './types.ts'
+import type { WorkflowQueryOptions, WorkflowQuery } from './types.ts'
 import { checkValueSize, decodeQueryReply, refuseQuery, type Question } from './protocol.ts'
 
-interface Call extends Definition, QueryOptions {
+interface Call extends Definition, WorkflowQueryOptions {
   readonly id: string
   readonly question: Question
 }
@@ -45,7 +45,7 @@ export class QueryClient {
     id: string,
     query: WorkflowQuery<unknown>,
     value: unknown,
-    options: QueryOptions = {},
+    options: WorkflowQueryOptions = {},
   ): Promise<unknown> {
     checkOptionNames('query()', options, { signal: true, run: true }, badOption)
     if (query?.kind !== 'query') throw badOption('query() needs the result of workflowQuery()')

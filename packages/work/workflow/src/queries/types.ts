@@ -11,7 +11,7 @@ export interface WorkflowQuery<Value = void, Answer = unknown> {
 }
 
 /** Options of `workflows(ctx).query`. */
-export interface QueryOptions {
+export interface WorkflowQueryOptions {
   /** A run of this id, as `start` returns it. Default: the latest. */
   readonly run?: number | undefined
   /** Aborts the wait for the answer. */
