@@ -155,8 +155,9 @@ export interface WorkflowRequestOptions<Input = void> {
   /** A request with the same name and id gets the first answer, and runs no handler. */
   readonly requestId?: string | undefined
   /** Starts the workflow if its id is new. The start and the request are stored together. */
-  readonly orStart?: WorkflowRunOptions &
-    (undefined extends Input ? { readonly input?: Input } : { readonly input: Input })
+  readonly orStart?: WorkflowRunOptions & {
+    readonly requestId?: undefined
+  } & (undefined extends Input ? { readonly input?: Input } : { readonly input: Input })
   /** Aborts the wait, not the request. */
   readonly signal?: AbortSignal | undefined
 }

@@ -3,12 +3,13 @@ import { hash, randomUUID } from 'node:crypto'
 import type { AppContext } from '@settee/boot/internal'
 import { badInput, DurableLink, hasCause, unlessAborted } from '@settee/durable/internal/client'
 import type { Definition, DurableKind } from '@settee/durable/internal/client'
-import { checkOptionNames, currentContext, isSetteeError } from '@settee/kit/internal'
+import { currentContext, isSetteeError } from '@settee/kit/internal'
 import { messageOf, type SetteeError } from '@settee/kit/internal'
 import { isUnknownRequest } from '@settee/scheduler/internal/durable'
 import { jobError, keyOfRequest, requestKeyLength } from '@settee/scheduler/internal/long-history'
 import { longHistoryOf, type LongHistoryApi } from '@settee/scheduler/internal/long-history'
 import type { RequestCall, RequestState } from '@settee/scheduler/internal/long-history'
+import { checkOptions } from '../check-options.ts'
 import { readEntry, type EntryOf } from '../core/entries.ts'
 import { requestEventPrefix } from '../core/request-entries.ts'
 import { decodeResult } from '../core/summary.ts'
@@ -87,9 +88,12 @@ export class RequestClient {
     request: WorkflowRequest<unknown, unknown>,
     options: WorkflowRequestOptions<unknown>,
   ): void {
-    checkOptionNames('request()', options, optionNames, badOption)
+    checkOptions('request()', options, optionNames)
     const { orStart, requestId = id } = options
-    if (orStart !== undefined) checkOptionNames('orStart', orStart, startOptionNames, badOption)
+    if (orStart !== undefined) checkOptions('orStart', orStart, startOptionNames)
+    // There it would identify only the start, and a repeated call would run the handler again.
+    if (orStart?.requestId !== undefined)
+      throw badOption('put requestId beside orStart, not inside it: { requestId, orStart }')
     if (request?.kind !== 'request')
       throw badOption('request() needs a request created by workflowRequest()')
     if (isExternalJob(job)) throw badOption('a Dapr workflow takes no requests; send it an event')

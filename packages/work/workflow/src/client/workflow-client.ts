@@ -40,6 +40,7 @@ import type {
   WorkflowStartOptions,
   WorkflowStatus,
 } from './client-types.ts'
+import { checkEventKind } from './event-kind.ts'
 import { RunStart } from './run-start.ts'
 import { RequestClient, type RequestTarget } from './request-client.ts'
 import type { WorkflowRequest } from './request-types.ts'
@@ -111,6 +112,7 @@ export class WorkflowClient {
     value: unknown,
     options?: SignalOptions,
   ): ReturnType<Workflows['signal']> {
+    checkEventKind(event)
     return this.#client.signal(definitionOf(workflow), id, event, value, options)
   }
 
@@ -122,6 +124,7 @@ export class WorkflowClient {
     options: SignalOptions & WorkflowRunOptions & { readonly input?: unknown } = {},
   ): ReturnType<Workflows['signalWithStart']> {
     checkOptionNames('signalWithStart()', options, signalWithStartNames, badOption)
+    checkEventKind(event)
     const { input, signalId = options.requestId, ...runOptions } = options
     const signal = await this.#client.buildSignal(
       definitionOf(workflow),

@@ -3,7 +3,6 @@ import type { AppContext } from '@settee/boot/internal'
 import { unlessAborted, type Definition } from '@settee/durable/internal/client'
 import {
   backoffMs,
-  checkOptionNames,
   currentContext,
   isSetteeError,
   sleep,
@@ -17,6 +16,7 @@ import {
   isUnknownRequest,
 } from '@settee/scheduler/internal/durable'
 import { inspect } from '@settee/scheduler/internal/inspections'
+import { checkOptions } from '../check-options.ts'
 import { checkMessageValue } from '../client/message-value.ts'
 import { badOption, workflowError } from '../errors.ts'
 import { decodeError, decodeValue, encodeValue } from '../values.ts'
@@ -47,7 +47,7 @@ export class QueryClient {
     value: unknown,
     options: WorkflowQueryOptions = {},
   ): Promise<unknown> {
-    checkOptionNames('query()', options, { signal: true, run: true }, badOption)
+    checkOptions('query()', options, { signal: true, run: true })
     if (query?.kind !== 'query') throw badOption('query() needs the result of workflowQuery()')
     if (typeof id !== 'string') throw refuseQuery('invalid', 'id must be a string')
     const { name } = query

@@ -9,6 +9,8 @@ import {
   type Random,
 } from '@settee/kit/internal'
 import { checkLimit, checkLimitKey, maxTraceLength } from '@settee/scheduler/internal/long-history'
+import { checkOptions } from '../check-options.ts'
+import { checkEventKind } from '../client/event-kind.ts'
 import type { FlowStartOptions, FlowStepOptions } from '../client/flow-types.ts'
 import type { InternalWorkflow, Workflow } from '../client/workflow-types.ts'
 import { badOption, workflowError } from '../errors.ts'
@@ -142,7 +144,7 @@ export function draftCondition(
   condition: () => unknown,
   options: { readonly timeoutMs?: number },
 ): Draft {
-  checkOptionNames('flow.waitUntil()', options, { timeoutMs: true }, badOption)
+  checkOptions('flow.waitUntil()', options, { timeoutMs: true })
   if (typeof condition !== 'function')
     throw badOption(
       'flow.waitUntil() needs a function, such as () => isApproved; for a time, use flow.sleepUntil()',
@@ -163,7 +165,7 @@ export function draftWithin(options: { readonly timeoutMs: number }, run: () => 
     throw badOption(
       'flow.within() needs a function, as in flow.within({ timeoutMs }, () => flow.step(…))',
     )
-  checkOptionNames('flow.within()', options, { timeoutMs: true }, badOption)
+  checkOptions('flow.within()', options, { timeoutMs: true })
   return {
     feature: 'scopes',
     label: 'within()',
@@ -256,6 +258,7 @@ function jobOf(workflow: Workflow): string {
 }
 
 function checkEvent(event: SagaEvent<unknown>): SagaEvent<unknown> {
+  checkEventKind(event)
   if (typeof event === 'object' && typeof event?.name === 'string') return event
   throw badOption("an event must be created by workflowEvent(), such as workflowEvent('paid')")
 }

@@ -3,7 +3,12 @@
  * handler fails, that branch loses, so its steps are compensated before the caller gets the error.
  */
 import { writeResult } from '@settee/durable/internal/runner'
-import { callWithContext, currentContext, type RequestContext } from '@settee/kit/internal'
+import {
+  callWithContext,
+  currentContext,
+  isSetteeError,
+  type RequestContext,
+} from '@settee/kit/internal'
 import type { EntryOf } from '../core/entries.ts'
 import { handlerScopePrefix, type AnswerEntry } from '../core/request-entries.ts'
 import { encodeError, encodeValue } from '../values.ts'
@@ -105,7 +110,10 @@ export class HandlerCall {
     try {
       const result = handler() as Promise<unknown>
       markAsRead(result)
-      const value = encodeValue([await result], 'an answer', writeResult)
+      const returned = await result
+      if (isSetteeError(returned, 'SETTEE_SAGA_REFUSED'))
+        return this.#endAsBug('returns its refusal; write throw refuse(…)')
+      const value = encodeValue([returned], 'an answer', writeResult)
       answer = { signal: this.signal, status: 'succeeded', value }
     } catch (error) {
       if (!this.#acceptFailure(error)) return
