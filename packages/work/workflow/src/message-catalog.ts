@@ -18,6 +18,8 @@ export const messageCatalog = defineMessageCatalog({
     text: '"{key}" began earlier and has been undone; retry from an earlier step',
   },
   'workflow.timedOut': { text: 'it has exceeded its time limit' },
+  'workflow.scopeTimedOut': { text: '"{key}" exceeded its time limit of {ms} ms' },
+  'workflow.interrupted': { text: 'the process ended while the step was running' },
   'workflow.overdue': {
     text: 'it has exceeded its time limit, but the pivot "{key}" cannot be undone; help it to end, or dismiss this to lift the limit',
   },

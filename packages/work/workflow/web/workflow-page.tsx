@@ -13,7 +13,7 @@ import {
   Waits,
 } from '@settee/durable/internal/web'
 import type { ReactNode } from 'react'
-import type { WorkflowDetail } from '../src/api.ts'
+import type { SignalView, WorkflowDetail } from '../src/api.ts'
 import { Actions } from './actions.tsx'
 import { linkToWorkflow, workflows } from './api.ts'
 import { workflowMessages } from './messages.ts'
@@ -27,6 +27,7 @@ interface DetailProps {
 }
 
 const valueNames = ['input', 'customStatus', 'result', 'error'] as const
+const isRequest = ({ kind }: SignalView): boolean => kind.endsWith('.request')
 
 export function WorkflowPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(workflowMessages)
@@ -45,6 +46,7 @@ export function WorkflowPage({ fields }: PageProps): ReactNode {
             <Head detail={detail} />
             <FailurePanel failure={detail.failure} />
             <Values key={detail.run} detail={detail} />
+            <Requests detail={detail} />
             <StepTimeline
               key={`steps ${detail.run}`}
               detail={detail}
@@ -97,13 +99,13 @@ function Head({ detail }: DetailProps): ReactNode {
 function Signals({ detail }: DetailProps): ReactNode {
   const { t, format } = useMessages(workflowMessages)
   const now = useServerNow()
+  const signals = detail.signals.filter((one) => !isRequest(one))
   return (
     <div role="status">
-      {detail.signals.map(({ at, kind, step, name, why, value, answer }, index) => {
+      {signals.map(({ at, kind, step, name, why, value }, index) => {
         const [disposition, order = ''] = kind.split('.')
         const action = `${t.orElse(order, `action.${order}`)} ${stepLabel(t, step)}`.trim()
-        const key =
-          order === 'event' || order === 'request' ? `entry.${kind}` : `entry.${disposition}`
+        const key = order === 'event' ? `entry.${kind}` : `entry.${disposition}`
         return (
           <div key={`${at} ${index}`}>
             {t.orElse(kind, key, { name, action })}{' '}
@@ -111,16 +113,32 @@ function Signals({ detail }: DetailProps): ReactNode {
               {format.time(at, now)} {t.text(why)}
             </span>
             {value && <Value detail={detail} value={value} />}
-            {answer && (
-              <>
-                {' '}
-                → <Value detail={detail} value={answer} />
-              </>
-            )}
           </div>
         )
       })}
     </div>
+  )
+}
+
+function Requests({ detail }: DetailProps): ReactNode {
+  const { t, format } = useMessages(workflowMessages)
+  const now = useServerNow()
+  const requests = detail.signals.filter(isRequest)
+  if (requests.length === 0) return null
+  return (
+    <Panel title={t('requests')}>
+      {requests.map(({ at, kind, name, why, value, answer }, index) => (
+        <div key={`${at} ${index}`} className="workflow-request durable-text">
+          <div>
+            <span className="quiet digits">{format.time(at, now)}</span>{' '}
+            {t.orElse(kind, `entry.${kind}`, { name })}
+          </div>
+          <div>{value && <Value detail={detail} value={value} />}</div>
+          <span className="quiet">{(answer || why) && '→'}</span>
+          <div>{answer ? <Value detail={detail} value={answer} /> : t.text(why)}</div>
+        </div>
+      ))}
+    </Panel>
   )
 }
 
@@ -142,7 +160,8 @@ function RunFacts({ detail }: DetailProps): ReactNode {
   )
   const runs = runNumber !== undefined && (
     <>
-      {format.count(runNumber)}{' '}
+      {format.count(runNumber)}
+      {runNumber > 1 && ' · '}
       {runNumber > 1 && (
         <a href={linkToWorkflow(detail, { runNumber: runNumber - 1 })}>{t('previousRun')}</a>
       )}

@@ -1,4 +1,5 @@
 /** Describes the operations of a history for operators. */
+import { messageCatalog } from '../message-catalog.ts'
 import type { Begin, End, OperationKind, OutcomeEntry, Signal } from './entries.ts'
 import type { History } from './history.ts'
 import { hasSucceeded, labelOf, type Operation, type RecordedAttempt } from './operation.ts'
@@ -60,9 +61,13 @@ export function viewOfOperation(
 }
 
 function resultOf(
-  { outcome }: Operation,
+  { key, begin: { kind, at, until }, end, outcome }: Operation,
   reply: Signal['reply'],
 ): Pick<OperationView, 'valueText' | 'error'> {
+  if (kind === 'scope' && end?.status === 'failed' && end.winner === undefined && until) {
+    const error = messageCatalog.format('workflow.scopeTimedOut', { key, ms: until - at })
+    return { valueText: undefined, error }
+  }
   if (reply === undefined)
     return { valueText: hasSucceeded(outcome) ? outcome!.value : undefined, error: outcome?.error }
   if (reply.kind !== 'ended')

@@ -6,9 +6,10 @@ import type { RecordedAttempt } from '../core/operation.ts'
 import { findProgress, findReported, hasOpenAttempt } from '../core/progress.ts'
 import { decodeSummary } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { encodeError } from '../values.ts'
 
-const error = 'the process ended while the step was running'
+const error = messageCatalog.format('workflow.interrupted')
 
 export function describeInterruption({ begin, progress }: RecordedAttempt): OutcomeEntry {
   const { key, failsIfInterrupted } = begin!

@@ -7,6 +7,7 @@ import type { History } from '../core/history.ts'
 import type { Operation } from '../core/operation.ts'
 import { decodeResult } from '../core/summary.ts'
 import { workflowError } from '../errors.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import { decodeError, decodeValue } from '../values.ts'
 import type { Request } from './request.ts'
 
@@ -51,7 +52,7 @@ export function abortedError(scope: string): SetteeError {
 /** If a function of the scope has failed, the code gets that error, and only reports use this one. */
 function scopeError({ key, at, until }: EntryOf<'begin'>, { winner }: EntryOf<'end'>): Error {
   if (winner !== undefined || until === undefined) return new Error('its function has failed')
-  const message = `"${key}" exceeded its time limit of ${until - at} ms`
+  const message = messageCatalog.format('workflow.scopeTimedOut', { key, ms: until - at })
   return workflowError('SETTEE_WORKFLOW_TIMEOUT', message, { details: { scope: key } })
 }
 
