@@ -67,16 +67,18 @@ export function InstanceList<Row extends Item>(props: ListProps<Row>): ReactNode
     <>
       <div className="toolbar">
         <FilterLinks label={t('state')} links={links} />
-        {searches.map(({ field, label }) => (
-          <SearchField
-            key={field}
-            label={label}
-            value={fields[field] ?? ''}
-            onChange={(next) =>
-              follow(linkTo(page, { ...filter, [field]: next }), { replace: true })
-            }
-          />
-        ))}
+        <div className="toolbar durable-searches">
+          {searches.map(({ field, label }) => (
+            <SearchField
+              key={field}
+              label={label}
+              value={fields[field] ?? ''}
+              onChange={(next) =>
+                follow(linkTo(page, { ...filter, [field]: next }), { replace: true })
+              }
+            />
+          ))}
+        </div>
         <TimeRangePicker page={page} fields={filter} range={range} presets={archivePresets} />
         {app && <a href={linkTo(page, { ...filter, app: undefined })}>{t('onlyApp', { app })}</a>}
       </div>
