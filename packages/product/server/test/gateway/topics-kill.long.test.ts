@@ -107,8 +107,11 @@ test('each message crosses once and in order while gateways and control planes a
     consume(orders, (number) => received.push(number)),
     to.urlFlag,
   )
-  // The number of messages grows with the rounds, and their one order key makes the delivery serial.
-  await until(() => received.at(-1) === -1, { timeoutMs: Math.max(60_000, 2500 * roundCount) })
+  // Slow restarts leave time for more messages, and their delivery is serial. So only a stall fails.
+  while (received.at(-1) !== -1 && received.length <= state.sentCount) {
+    const count = received.length
+    await until(() => received.length > count, { what: `message ${count} of ${state.sentCount}` })
+  }
   t.diagnostic(`${state.sentCount} messages, ${roundCount} kills`)
   assert.deepEqual(received, [...Array.from({ length: state.sentCount }).keys(), -1])
   const auditDir = join(bank.dir, 'audit')
