@@ -361,6 +361,15 @@ function buildUpsertChange(
   const hasAllRows = insertedRows.length + updatedRows.length >= rows.length
   if (affectedRows !== -1 && hasAllRows && affectedRows > maxAffectedRows)
     throw unseenRowError(table)
+  // Between the two images, another session may have given one of the key values to a further row.
+  // That row looks inserted, so a rollback would delete it.
+  const hasConflict = before.rows.length > 0 && triggerColumns(table, 'INSERT').length === 0
+  const conflictCount = Math.max(changedRows.length, Number(hasConflict))
+  const maxInsertedCount = Math.min(
+    rows.length - conflictCount,
+    affectedRows === -1 ? Infinity : affectedRows - 2 * changedRows.length,
+  )
+  if (insertedRows.length > Math.max(maxInsertedCount, 0)) throw concurrentChangeError(table)
   return [
     { table, before: before.rows, after: updatedRows },
     { table, before: [], after: insertedRows },
