@@ -11,7 +11,7 @@ const plain = defineWorkflow('plain', async (flow) => {
   await flow.waitFor(go)
   return [first, await flow.step('second', () => 'old')]
 })
-const till = defineWorkflow('till', async (flow) => void (await flow.waitFor(go)))
+const till = defineWorkflow('till', (flow) => flow.waitFor(go))
 const app = await createApp({ name: 'shop' })
   .use([orchestrate(plain), orchestrate(till)])
   .start({ argv: [`--url=${url}`, '--log.level=off'] })
