@@ -145,9 +145,9 @@ test('a new leader refuses the features until its follower of 0.3.0 is upgraded'
   using folder = createTemporaryFolder()
   await using stack = new AsyncDisposableStack()
   const postgres = stack.adopt(await startPostgres(), (server) => server.stop())
-  const common = ['server', `--journal=${postgres.url}`, '--cluster.lease=30s', ...anyPorts]
+  const sharedFlags = ['server', `--journal=${postgres.url}`, '--cluster.lease=30s', ...anyPorts]
   const argsOf = async (node: string) =>
-    common.concat(`--data=${join(folder.path, node)}`, `--cluster.port=${await freePort()}`)
+    sharedFlags.concat(`--data=${join(folder.path, node)}`, `--cluster.port=${await freePort()}`)
   await using leader = await startControlPlane(await argsOf('a'))
   const args = await argsOf('b')
   await using follower = await startControlPlane(args, { root: old.path })

@@ -1,3 +1,4 @@
+// covers: workflow
 /** What requests, queries, limits, runs and progress leave in traces, and after an erasure. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
@@ -14,7 +15,7 @@ const greet = workflowRequest<string, string>('greet')
 const owner = workflowQuery<void, string>('owner')
 
 it('requests, queries and limited steps have spans in the trace of their caller', async () => {
-  const desk = defineWorkflow('desk', async (flow) => {
+  const account = defineWorkflow('account', async (flow) => {
     flow.answer(owner, () => 'Lovelace')
     flow.handle(greet, (name) => {
       if (name === '') throw refuse('no name')
@@ -22,12 +23,12 @@ it('requests, queries and limited steps have spans in the trace of their caller'
     })
     await flow.waitUntil(() => false)
   })
-  await using test = await openWorkflows(orchestrate(desk))
+  await using test = await openWorkflows(orchestrate(account))
   const span = test.app.context.tracer.open('internal', 'visit', undefined)!
   await runWithContext({ span }, async () => {
-    await test.request(desk, 'a', greet, 'Lovelace', { orStart: {} })
-    await assert.rejects(test.request(desk, 'a', greet, ''), /no name/)
-    await test.query(desk, 'a', owner)
+    await test.request(account, 'a', greet, 'Lovelace', { orStart: {} })
+    await assert.rejects(test.request(account, 'a', greet, ''), /no name/)
+    await test.query(account, 'a', owner)
   })
   span.end()
   const spans = await until(async () => {
@@ -43,7 +44,7 @@ it('requests, queries and limited steps have spans in the trace of their caller'
     'client query owner a false',
     'client request greet a false',
     'client request greet a true',
-    'server answer desk a false',
+    'server answer account a false',
   ])
   assert.deepEqual(
     spans.flatMap(({ attributes }) => attributes['limit.name'] ?? []),
@@ -53,7 +54,7 @@ it('requests, queries and limited steps have spans in the trace of their caller'
 })
 
 it('an erasure removes the requests, progress and limit keys of every run', async () => {
-  const desk = defineWorkflow('desk', async (flow, name: string) => {
+  const account = defineWorkflow('account', async (flow, name: string) => {
     flow.handle(greet, (value) => `${value} answer`)
     await flow.step<void, string>(
       'copy',
@@ -64,28 +65,28 @@ it('an erasure removes the requests, progress and limit keys of every run', asyn
       { limit, key: `${name} key`, retryForMs: Infinity },
     )
   })
-  await using test = await openWorkflows(orchestrate(desk))
+  await using test = await openWorkflows(orchestrate(account))
   const read = async (line: string) => JSON.stringify(await test.ask(line))
   const untilShown = (line: string, text: string) =>
     until(async () => (await read(line)).includes(text), { onPoll: () => test.advance(500) })
   const orStart = { input: 'Lovelace', ifEnded: 'restart' } as const
   const send = (requestId: string) =>
-    test.request(desk, 'a', greet, 'Lovelace', { requestId, orStart })
+    test.request(account, 'a', greet, 'Lovelace', { requestId, orStart })
   const runs = ['1', '2']
-  const show = (run: string) => `workflow show desk a --run-number ${run}`
+  const show = (run: string) => `workflow show account a --run-number ${run}`
   for (const run of runs) {
     await send(run)
     await untilShown(show(run), 'Lovelace progress')
     await untilShown('job limits', 'Lovelace key')
-    await test.workflow('terminate desk a --without-clean-up')
+    await test.workflow('terminate account a --without-clean-up')
     await test.advance(2000)
   }
   for (const run of runs) assert.match(await read(show(run)), /Lovelace answer/)
-  await test.workflow('erase desk a')
+  await test.workflow('erase account a')
   for (const line of [...runs.map(show), 'workflow list', 'job limits', 'incidents'])
     assert.doesNotMatch(await read(line), /Lovelace/, line)
   assert.equal(schedulerOf(test.controlPlane.context).state.claims.size, 0)
   for (const run of runs) await assert.rejects(send(run), { code: 'SETTEE_WORKFLOW_ANSWER_GONE' })
-  assert.equal((await test.start(desk, 'Babbage', { id: 'a', ifEnded: 'restart' })).run, 3)
-  await test.workflow('terminate desk a --without-clean-up')
+  assert.equal((await test.start(account, 'Babbage', { id: 'a', ifEnded: 'restart' })).run, 3)
+  await test.workflow('terminate account a --without-clean-up')
 })

@@ -87,9 +87,9 @@ export class RequestDispatch implements RequestPort {
     const index = this.#queue.findOldest((name) => this.#execution.handlers!.isFree(name))
     if (index === undefined) return undefined
     const signal = signals[index]!
-    const sentence = messageCatalog.format('workflow.shutOut', { name: nameOfRequest(signal) })
+    const message = messageCatalog.format('workflow.shutOut', { name: nameOfRequest(signal) })
     const at = Math.max(signal.at, history.start!.at) + stallMs
-    return { at, problem: { key: '', kind: 'bug', sentence, awaitsNewCode: true } }
+    return { at, problem: { key: '', kind: 'bug', sentence: message, awaitsNewCode: true } }
   }
 
   #findUnhandled(): number | undefined {
