@@ -7,17 +7,12 @@ export interface ClusterNodes {
 }
 
 /**
- * Returns why the feature cannot be used yet; undefined if it can.
+ * Throws SETTEE_JOB_REFUSED, with the cause `earlierNode`.
  * @param feature a noun in the singular, such as `the option ifEnded`.
  */
-function findFeatureRefusal(nodes: ClusterNodes, feature: string): string | undefined {
-  const node = nodes.findEarlierNode(4)
-  return node === undefined ? undefined : `${feature} needs 0.4.0 on every node, but ${node}`
-}
-
-/** Throws SETTEE_JOB_REFUSED, with the cause `earlierNode`. */
 export function requireFeature(nodes: ClusterNodes, feature: string): void {
-  const refusal = findFeatureRefusal(nodes, feature)
-  if (refusal !== undefined)
-    throw jobError('SETTEE_JOB_REFUSED', refusal, { details: { cause: 'earlierNode' } })
+  const node = nodes.findEarlierNode(4)
+  if (node === undefined) return
+  const message = `${feature} needs 0.4.0 on every node, but ${node}`
+  throw jobError('SETTEE_JOB_REFUSED', message, { details: { cause: 'earlierNode' } })
 }
