@@ -1,4 +1,4 @@
-/** An operation as the workflow's code has requested it. */
+/** An operation as the workflow's code has requested it. For a caller's requests, see request-handlers.ts. */
 import type { SagaEvent, Step, StepSettings } from '@settee/durable/internal'
 import type { Attributes } from '@settee/scheduler/internal/long-history'
 import type { Begin, Feature } from '../core/entries.ts'
