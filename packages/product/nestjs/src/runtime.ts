@@ -42,6 +42,7 @@ const optionNames: OptionNames<SetteeModuleOptions> = {
   labels: true,
   dataDir: true,
   embedded: true,
+  embeddedSettings: true,
   stepDefaults: true,
   modules: true,
   argv: true,

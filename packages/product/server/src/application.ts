@@ -20,10 +20,17 @@ import { jobSettings } from '@settee/scheduler/internal'
 export interface ApplicationOptions extends AppOptions {
   /**
    * Runs the control plane inside this process, with its state in this folder or at this
-   * `postgres://` URL. Only one instance may run. `--embedded` overrides the value, and SETTEE_URL
-   * turns it off. Default: the control plane is a separate server.
+   * `postgres://` URL. `--embedded` overrides the value, and SETTEE_URL turns it off.
+   * Default: the control plane is a separate server.
    */
   readonly embedded?: string | undefined
+  /**
+   * Defaults for the flags `--embedded.KEY`, such as `{ 'mq.store': 'database', instances:
+   * 'takeover' }`. Without `instances`, only one instance may run.
+   */
+  readonly embeddedSettings?:
+    | Readonly<Record<string, string | number | boolean | undefined>>
+    | undefined
   /**
    * The retry policy for the steps of all sagas and workflows that this application orchestrates,
    * such as `{ retryForMs: Infinity }`. Default: three attempts.
@@ -31,7 +38,7 @@ export interface ApplicationOptions extends AppOptions {
   readonly stepDefaults?: StepDefaults | undefined
 }
 
-const embeddedSettings = defineModule({
+const embeddedFlag = defineModule({
   name: 'embedded-control-plane',
   summary: 'Runs the control plane inside the application.',
   topLevelSettings: {
@@ -59,7 +66,12 @@ const embeddedSettings = defineModule({
  * ms.
  */
 export function createApp(options: ApplicationOptions): App {
-  const { embedded = '', stepDefaults, ...appOptions } = options
+  const {
+    embedded = '',
+    embeddedSettings: _embeddedSettings,
+    stepDefaults,
+    ...appOptions
+  } = options
   if (typeof embedded !== 'string') {
     const message = 'embedded must be a folder, such as "./state", or the URL of a database'
     throw bootError('SETTEE_BOOT_BAD_OPTION', message)
@@ -73,7 +85,7 @@ export function createApp(options: ApplicationOptions): App {
     .use(jobSettings)
     .use(dynamicSettings)
     .use(access)
-    .use(embeddedSettings)
+    .use(embeddedFlag)
   if (stepDefaults !== undefined)
     app.use(provideStepDefaults(stepDefaults, (text) => bootError('SETTEE_BOOT_BAD_OPTION', text)))
   const startAlone = app.start.bind(app)
@@ -81,7 +93,7 @@ export function createApp(options: ApplicationOptions): App {
     embedded === '' && !mayEmbed(startOptions)
       ? startAlone(startOptions)
       : import('./embedded/start.ts').then(async ({ startWithEmbedded }) => {
-          const running = await startWithEmbedded(app, startAlone, embedded, startOptions)
+          const running = await startWithEmbedded(app, startAlone, options, startOptions)
           startOptionsOf.set(running.context.settings, startOptions)
           return running
         })

@@ -125,6 +125,16 @@ test('wrong settings are refused under the names that they have in the applicati
   }
 })
 
+test('embeddedSettings gives defaults, which flags override', async (t) => {
+  const embedded = createTemporaryFolder(t)
+  const create = (embeddedSettings: {}) => createApp({ name: 'shop', embedded, embeddedSettings })
+  await assert.rejects(start(t, create({ 'http.prot': 1 })), /mean --embedded\.http\.port/)
+  await assert.rejects(start(t, create({ http: { port: 1 } })), /must be an object of strings/)
+  const settings = { 'http.port': 'overridden', host: '127.0.0.2', data: undefined }
+  const running = await start(t, create(settings))
+  assert.match(listenerAddressOf(running, 'console'), /127\.0\.0\.2/)
+})
+
 test('a failed start of the application frees the folder', async (t) => {
   const embedded = createTemporaryFolder(t)
   const failure = new Error('no database')

@@ -5,7 +5,13 @@ import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/
 import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
-import { addPrefixes, readGivenSettings, sharedKeys, type Sources } from './settings.ts'
+import {
+  addDefaults,
+  addPrefixes,
+  readGivenSettings,
+  sharedKeys,
+  type Sources,
+} from './settings.ts'
 
 /** What the control plane must know about its application. */
 export interface Embedding {
@@ -15,6 +21,8 @@ export interface Embedding {
   readonly given: ReadonlyMap<string, string>
   /** The application's own `--data`; empty if it has none. */
   readonly dataDir: string
+  /** The option `embeddedSettings`, not yet validated. */
+  readonly settings: unknown
 }
 
 export interface EmbeddedControlPlane {
@@ -44,10 +52,11 @@ const defaults: Readonly<Record<string, string>> = {
 /** @throws SETTEE_EMBEDDED_IN_USE, SETTEE_BOOT_BAD_OPTION, and the errors of `settee server`. */
 export async function startControlPlane(
   embedding: Embedding,
-  sources: Sources,
+  givenSources: Sources,
   { clock, random, onFailed, signal, onFailedStart }: StartOptions,
 ): Promise<EmbeddedControlPlane> {
   const app = createControlPlane()
+  const sources = withPrefixes(() => addDefaults(app.settings, givenSources, embedding.settings))
   const given = withPrefixes(() => readGivenSettings(app.settings, sources))
   const storage = chooseStorage(embedding, given)
   checkAddresses(embedding, given)

@@ -2,7 +2,7 @@
  * The settings of an embedded control plane. They are those of `settee server`, with the prefix
  * `--embedded.` or `SETTEE_EMBEDDED_`.
  */
-import { readConfig } from '@settee/boot/internal'
+import { bootError, readConfig } from '@settee/boot/internal'
 import { environmentName, Secret, type ConfigSchema } from '@settee/kit/internal'
 
 /** The flags and variables of one application. */
@@ -60,13 +60,9 @@ export function splitSources(
  */
 export function readGivenSettings(
   schema: ConfigSchema,
-  { argv, env }: Sources,
+  sources: Sources,
 ): ReadonlyMap<string, string> {
-  const withoutDefaults = Object.entries(schema).map(([key, setting]) => [
-    key,
-    { ...setting, default: undefined, defaultFrom: undefined },
-  ])
-  const config = readConfig(Object.fromEntries(withoutDefaults) as ConfigSchema, argv, env)
+  const config = readWithoutDefaults(schema, sources)
   const texts = Object.keys(schema).map((key): [string, string] => {
     const value = config[key]
     if (value instanceof Secret) return [key, value.reveal()]
@@ -75,6 +71,40 @@ export function readGivenSettings(
     return [key, isScalar ? String(value) : '']
   })
   return new Map(texts.filter(([, text]) => text !== ''))
+}
+
+function readWithoutDefaults(
+  schema: ConfigSchema,
+  { argv, env }: Sources,
+): Readonly<Record<string, unknown>> {
+  const withoutDefaults = Object.entries(schema).map(([key, setting]) => [
+    key,
+    { ...setting, default: undefined, defaultFrom: undefined },
+  ])
+  return readConfig(Object.fromEntries(withoutDefaults) as ConfigSchema, argv, env)
+}
+
+/** Adds a flag for each entry of the option `embeddedSettings` that the sources do not override. */
+export function addDefaults(
+  schema: ConfigSchema,
+  sources: Sources,
+  defaults: unknown = {},
+): Sources {
+  const isRecord = typeof defaults === 'object' && defaults !== null && !Array.isArray(defaults)
+  const entries = isRecord ? Object.entries(defaults).filter(([, one]) => one !== undefined) : []
+  if (!isRecord || entries.some(([, one]) => !/^(string|number|boolean)$/.test(typeof one))) {
+    const message = `embeddedSettings must be an object of strings, numbers and booleans, such as { 'http.port': 7100 }`
+    throw bootError('SETTEE_BOOT_BAD_OPTION', message)
+  }
+  if (entries.length === 0) return sources
+  const config = readWithoutDefaults(schema, sources)
+  const isUnset = (key: string): boolean => {
+    const value = config[key]
+    if (value instanceof Secret) return value.isEmpty
+    return key === 'config' ? value === '' : value === undefined
+  }
+  const flags = entries.flatMap(([key, value]) => (isUnset(key) ? `--${key}=${value}` : []))
+  return { ...sources, argv: [...flags, ...sources.argv] }
 }
 
 /** The application is a client of its control plane, so both must have the same of these. */

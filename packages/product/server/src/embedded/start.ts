@@ -11,12 +11,12 @@ import { readGivenSettings, splitSources } from './settings.ts'
 
 /**
  * @param startAlone starts the application as a client of any control plane.
- * @param defaultLocation the option `embedded`, which the flag and the variable override.
+ * @param defaults the options of `createApp`, which flags and variables override.
  */
 export async function startWithEmbedded(
   { settings }: App,
   startAlone: App['start'],
-  defaultLocation: string,
+  defaults: { readonly embedded?: string | undefined; readonly embeddedSettings?: unknown },
   options: StartOptions,
 ): Promise<RunningApp> {
   const sources = splitSources(
@@ -26,7 +26,7 @@ export async function startWithEmbedded(
   const { argv, env } = sources.application
   const ownOptions = { ...options, ...(options.argv && { argv }), ...(options.env && { env }) }
   const given = readGivenSettings(settings, sources.application)
-  const location = given.get('embedded') ?? defaultLocation
+  const location = given.get('embedded') ?? defaults.embedded ?? ''
   if (location === '' || given.has('url')) {
     const running = await startAlone(ownOptions)
     const { log, controlPlane } = running.context
@@ -43,7 +43,8 @@ export async function startWithEmbedded(
   }
   const { startControlPlane } = await import('./control-plane.ts')
   const dataDir = given.get('data') ?? String(settings['data']!.default)
-  const plane = await startControlPlane({ location, given, dataDir }, sources.controlPlane, options)
+  const embedding = { location, given, dataDir, settings: defaults.embeddedSettings }
+  const plane = await startControlPlane(embedding, sources.controlPlane, options)
   let running: RunningApp
   try {
     // The caches in the user's folder may be those of another control plane at the same address.
