@@ -420,11 +420,14 @@ export interface AppContext extends AddedContextMembers {
   readonly cutJournal: () => Promise<JournalCut>
   /**
    * Makes the state of a deterministic state machine durable, in {@link AppContext.journal}. The
-   * process starts and stops the replica. Call it at most once for a module, and only in `create`.
+   * process starts and stops the replica. Call it at most once for a stream, and only in `create`.
    */
   readonly replicate: <Command, Result>(
     machine: StateMachine<Command, Result>,
-    options?: Omit<ReplicaOptions<Command, Result>, 'journal' | 'machine'>,
+    options?: Omit<ReplicaOptions<Command, Result>, 'journal' | 'machine'> & {
+      /** The name of the stream, for a further state machine. Default: the module's name. */
+      readonly stream?: string
+    },
   ) => Replica<Command, Result>
   /** The settings of all modules. The config client applies new values through it. */
   readonly settings: ProcessSettings

@@ -343,7 +343,7 @@ export class RunningProcess implements RunningApp {
         return journals.journal(name)
       },
       cutJournal: () => journals.cut(),
-      replicate: (machine, options) => this.#replicate(name, machine, options),
+      replicate: (machine, options) => this.#replicate(options?.stream ?? name, machine, options),
       settings: this.#settings,
       changes: this.#changes,
       controlPlane: this.#controlPlane,

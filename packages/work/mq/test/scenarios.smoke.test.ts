@@ -18,13 +18,19 @@ import { calls, pathOf, type CallName } from '../src/rocketmq/protocol/messages.
 import { producer } from '../src/index.ts'
 import { scenarios } from './support/scenarios.ts'
 import { ScenarioFixture } from './support/scenario-fixture.ts'
+import { createQueueStore } from './support/queue-store.ts'
 
 const clock = createManualClock(Date.UTC(2030, 0))
 const servers = new AsyncDisposableStack()
-const server = await startControlPlane(servers, [tx, mq, rocketmq, http({ port: 0 })], {
-  argv: ['--rocketmq.enabled'],
-  clock,
-})
+const store = createQueueStore()
+const server = await startControlPlane(
+  servers,
+  [...store.modules, tx, mq, rocketmq, http({ port: 0 })],
+  {
+    argv: ['--rocketmq.enabled', ...store.flags],
+    clock,
+  },
+)
 const { addressOf } = server
 await (await fetch(`${addressOf('http')}/api/v1/system/overview`)).text()
 const ways = { 'our frames': [], gRPC: [`--mq.rocketmq=${addressOf('rocketmq')}`] }

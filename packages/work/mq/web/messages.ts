@@ -52,6 +52,7 @@ export const queueMessages = defineMessages(
       '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点，或用 --cluster.single 运行单机服务端',
     'incident.noCopy':
       '队列不可用：运行中的节点都没有全部消息；请启动 {nodes} 所在节点，或执行 settee mq accept-loss 继续运行（主节点缺少的消息将丢失）',
+    'incident.tableFails': '队列无法更新其数据表，持续下去将停止：“{problem}”',
     'incident.copyFails': '{node} 上的队列副本不可用：“{problem}”',
     'incident.damaged':
       '队列文件 {file} 已损坏（{ranges}）；有完好副本的节点会自动修复，否则请执行 settee mq quarantine 隔离并列出丢失的消息',

@@ -42,6 +42,8 @@ export function checkCapacity(
     '--mq.max-remembered',
   )
   if (idShortage !== '') throw mqError('SETTEE_MQ_FULL', idShortage)
+  const stall = store.findStall?.()
+  if (stall !== undefined) throw mqError('SETTEE_MQ_BUSY', stall)
   if (!isBusy(store)) return
   throw mqError(
     'SETTEE_MQ_BUSY',

@@ -127,7 +127,8 @@ export class DispatchLoop {
 
   /** Makes the timer fire no later than `latestMs`, in queue time. */
   arm(latestMs: number): void {
-    const dueMs = Math.min(this.#isLogRejecting ? Infinity : Math.ceil(latestMs), this.#nextTickMs)
+    const isPaused = this.#isLogRejecting || this.#store.findStall?.() !== undefined
+    const dueMs = Math.min(isPaused ? Infinity : Math.ceil(latestMs), this.#nextTickMs)
     if (dueMs >= this.#timerMs || !this.isRunning) return
     this.#timer?.cancel()
     this.#timerMs = dueMs

@@ -176,6 +176,8 @@ export class Dispatcher {
   dispatch(subscription: Subscription): void {
     const store = this.#store
     const { id, leases } = subscription
+    // A lease would use up an attempt, although no consumer can get its message.
+    if (store.findStall?.() !== undefined) return
     for (let task; (task = leases.takeExpired(store.steadyMs));) {
       const { offset } = task
       if (this.#isolator.isLost(task) && this.#isolator.spares(subscription, task)) {

@@ -32,6 +32,8 @@ export interface StoreOptions {
   readonly clock: Clock
   /** Called for a failure that only a restart can fix. */
   readonly onFailed: (error: Error) => void
+  /** Says why new records would not become durable soon. Default: they always do. */
+  readonly findStall?: () => string | undefined
 }
 
 interface Waiter extends PromiseWithResolvers<void> {
@@ -51,9 +53,11 @@ const zeros = new Uint8Array(2 ** 19)
 
 export class Store {
   readonly state: QueueState
-  readonly journal: RetainingJournal
+  /** May be replaced until the store is opened. */
+  journal: RetainingJournal
   readonly limits: QueueLimits
   readonly clock: Clock
+  readonly findStall: StoreOptions['findStall']
   readonly #onFailed: StoreOptions['onFailed']
   readonly #writer = new ByteWriter()
   readonly #waiters = new Queue<Waiter>()
@@ -77,11 +81,12 @@ export class Store {
   #snapshot = { index: 0, appendedBytes: 0, sizeBytes: 0 }
   #snapshotInProgress: Promise<void> | undefined
 
-  constructor({ journal, limits, clock, onFailed }: StoreOptions) {
+  constructor({ journal, limits, clock, onFailed, findStall }: StoreOptions) {
     this.state = new QueueState(limits.recentIdCount, limits.pageLength)
     this.journal = journal
     this.limits = limits
     this.clock = clock
+    this.findStall = findStall
     this.#onFailed = onFailed
   }
 

@@ -11,6 +11,7 @@ import { untilWith } from '@settee/test-support/until'
 import { tx } from '@settee/tx/internal/module'
 import { producer, queueSettings } from '../../src/index.ts'
 import { brokerOf, mq } from '../../src/module.ts'
+import { createQueueStore } from './queue-store.ts'
 
 export async function startQueueFixture(context: TestContext, flags: readonly string[] = []) {
   const clock = createManualClock(Date.UTC(2026, 0))
@@ -46,9 +47,10 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
     for (const one of started) await during(one.stop())
   })
 
-  const modules = [logging, registry, tx, mq, http({ port: 0 })]
+  const store = createQueueStore()
+  const modules = [logging, ...store.modules, registry, tx, mq, http({ port: 0 })]
   const plane = await startControlPlane(context, modules, {
-    argv: ['--registry.warm-up=0', ...flags],
+    argv: ['--registry.warm-up=0', ...store.flags, ...flags],
     clock,
   })
   started.unshift(plane)

@@ -16,6 +16,7 @@ import { frameLength, maxFrameBytes, type Frame } from '../../src/remoting/proto
 import { encodeProperty } from '../../src/remoting/protocol/properties.ts'
 import { signatureOf } from '../../src/remoting/protocol/signature.ts'
 import { rocketmq } from '../../src/rocketmq/module.ts'
+import { createQueueStore } from './queue-store.ts'
 
 type FieldValues = Readonly<Record<string, string | number | boolean>>
 
@@ -43,17 +44,28 @@ export async function startRemotingFixture(
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
   const settings = options.includes(inMemory) ? {} : { data: createTemporaryFolder(stack) }
-  const argv = ['--rocketmq.enabled', '--remoting.enabled', '--mq.min-free=0', ...flags]
+  const store = createQueueStore()
+  const argv = [
+    ...store.flags,
+    '--rocketmq.enabled',
+    '--remoting.enabled',
+    '--mq.min-free=0',
+    ...flags,
+  ]
   const { recorder, logLines, readMetric } = createRecorder()
   // A restarted server also stops after its clients.
   const runs = stack.use(new AsyncDisposableStack())
   const start = () =>
-    startControlPlane(runs, [recorder, mq, rocketmq, remoting, http({ port: 0 })], {
-      settings,
-      argv,
-      env,
-      clock,
-    })
+    startControlPlane(
+      runs,
+      [recorder, ...store.modules, mq, rocketmq, remoting, http({ port: 0 })],
+      {
+        settings,
+        argv,
+        env,
+        clock,
+      },
+    )
   let app = await start()
   const addressOf = (module: string) => app.addressOf(module)
   return {

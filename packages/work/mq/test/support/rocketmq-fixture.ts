@@ -20,6 +20,7 @@ import type {
   ResponseOf,
   systemProperties,
 } from '../../src/rocketmq/protocol/messages.ts'
+import { createQueueStore } from './queue-store.ts'
 
 export const names = { topic: { name: 'orders' }, group: { name: 'mail' } }
 export const pushReceive = {
@@ -35,10 +36,12 @@ export async function startRocketMqFixture(t: TestContext, ...flags: string[]) {
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
   const settings = { data: createTemporaryFolder(stack) }
-  const argv = ['--rocketmq.enabled', '--mq.min-free', '0', ...flags]
+  const store = createQueueStore()
+  const argv = [...store.flags, '--rocketmq.enabled', '--mq.min-free', '0', ...flags]
   // A restarted server also stops after its clients.
   const runs = stack.use(new AsyncDisposableStack())
-  const start = () => startControlPlane(runs, [mq, rocketmq], { settings, argv, clock })
+  const start = () =>
+    startControlPlane(runs, [...store.modules, mq, rocketmq], { settings, argv, clock })
   let app = await start()
   const broker = () => brokerOf(app.context)
   return {

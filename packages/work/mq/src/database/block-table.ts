@@ -1,0 +1,104 @@
+/** The blocks of the queue's files in PostgreSQL or MySQL. The files have checksums of their own. */
+import {
+  ddlWords,
+  type Query,
+  type Tables,
+  type TableSchema,
+} from '@settee/journal/internal/tables'
+import type { Blocks, BlockStore } from './blocks.ts'
+
+export const blockSchema: TableSchema = {
+  name: 'messages',
+  version: 1,
+  define: (dialect) => ({
+    settee_mq_block: [
+      `CREATE TABLE settee_mq_block (cluster VARCHAR(40) NOT NULL, file_id BIGINT NOT NULL,
+        number BIGINT NOT NULL, version BIGINT NOT NULL, bytes ${ddlWords[dialect].bytes} NOT NULL,
+        PRIMARY KEY (cluster, file_id, number))${ddlWords[dialect].options}`,
+      // PostgreSQL would compress each block, which costs more than writing it.
+      ...(dialect === 'postgres'
+        ? ['ALTER TABLE settee_mq_block ALTER bytes SET STORAGE EXTERNAL']
+        : []),
+    ],
+  }),
+}
+
+const fromFile = 'FROM settee_mq_block WHERE cluster = ? AND file_id = ?'
+const keepNewerInMysql = `ON DUPLICATE KEY UPDATE
+  bytes = IF(version <= VALUES(version), VALUES(bytes), bytes),
+  version = GREATEST(version, VALUES(version))`
+const keepNewerInPostgres = `ON CONFLICT (cluster, file_id, number) DO UPDATE
+  SET bytes = excluded.bytes, version = excluded.version
+  WHERE settee_mq_block.version <= excluded.version`
+
+/** Call `tables.prepare(blockSchema)` first. */
+export class BlockTable implements BlockStore {
+  readonly #tables: Tables
+
+  constructor(tables: Tables) {
+    this.#tables = tables
+  }
+
+  read(file: number, first: number, last: number, isFenced: boolean): Promise<Blocks> {
+    const tables = this.#tables
+    const query: Query = (text, values = []) =>
+      tables[isFenced ? 'queryAsLeader' : 'query']('read', text, values)
+    return selectBlocks(query, tables.cluster, file, first, last)
+  }
+
+  write(file: number, version: number, blocks: Blocks): Promise<void> {
+    const insert = (query: Query) => insertBlocks(query, this.#tables, file, version, blocks)
+    return this.#tables.transaction(insert, { isFenced: true })
+  }
+
+  async listBlocks(file: number, version: number, first: number): Promise<number[]> {
+    const { rows } = await this.#tables.queryAsLeader(
+      'write',
+      `SELECT number ${fromFile} AND number >= ? AND version >= ?`,
+      [this.#tables.cluster, file, first, version],
+    )
+    return rows.map((row) => Number(row['number']))
+  }
+
+  async listFiles(): Promise<number[]> {
+    const text = 'SELECT DISTINCT file_id FROM settee_mq_block WHERE cluster = ?'
+    const { rows } = await this.#tables.query('search', text, [this.#tables.cluster])
+    return rows.map((row) => Number(row['file_id']))
+  }
+
+  async remove(file: number): Promise<void> {
+    const remove = (query: Query) => query(`DELETE ${fromFile}`, [this.#tables.cluster, file])
+    await this.#tables.transaction(remove, { isFenced: true })
+  }
+}
+
+export async function selectBlocks(
+  query: Query,
+  cluster: string,
+  file: number,
+  first: number,
+  last: number,
+): Promise<Blocks> {
+  const text = `SELECT number, bytes ${fromFile} AND number BETWEEN ? AND ?`
+  const { rows } = await query(text, [cluster, file, first, last])
+  return new Map(rows.map((row) => [Number(row['number']), row['bytes'] as Buffer]))
+}
+
+/** Each statement has a power of two of rows, which bounds the prepared statements. */
+export async function insertBlocks(
+  query: Query,
+  { cluster, dialect }: Pick<Tables, 'cluster' | 'dialect'>,
+  file: number,
+  version: number,
+  blocks: Blocks,
+): Promise<void> {
+  const rows = Array.from(blocks, ([number, bytes]) => [cluster, file, number, version, bytes])
+  while (rows.length > 0) {
+    const some = rows.splice(0, 2 ** Math.floor(Math.log2(rows.length)))
+    await query(
+      `INSERT INTO settee_mq_block VALUES ${some.map(() => '(?, ?, ?, ?, ?)').join(', ')}
+        ${dialect === 'mysql' ? keepNewerInMysql : keepNewerInPostgres}`,
+      some.flat(),
+    )
+  }
+}

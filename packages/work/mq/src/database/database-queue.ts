@@ -1,0 +1,88 @@
+/** The store of a leader whose messages are in the journal's database. */
+import type { AppContext, Incident } from '@settee/boot/internal'
+import { tablesOf } from '@settee/boot/internal/tables'
+import type { Tables } from '@settee/journal/internal/tables'
+import { mqError } from '../errors.ts'
+import { pageOf } from '../admin/queue-monitor.ts'
+import type { Delay } from './attempts.ts'
+import { blockSchema, BlockTable } from './block-table.ts'
+import { databaseDir, DatabaseFiles, defaultFileLimits } from './database-files.ts'
+import type { DatabaseFilesOptions } from './database-files.ts'
+
+/** After this delay of a write, sends are refused and no messages are leased, in ms. */
+const stallMs = 5000
+/** How long a stop waits for a database that does not answer, in ms. */
+const maxStopMs = 3000
+
+type Stream = Pick<DatabaseFilesOptions, 'machine' | 'propose'>
+
+/** Creates the table if it is missing. Rejects with the errors of `Tables`. */
+export async function openDatabaseQueue(ctx: AppContext, stream: Stream): Promise<DatabaseQueue> {
+  const tables = tablesOf(ctx)!
+  await tables.prepare(blockSchema)
+  return new DatabaseQueue(ctx, tables, stream)
+}
+
+export class DatabaseQueue {
+  readonly dir: string = databaseDir
+  readonly files: DatabaseFiles
+  readonly #ctx: AppContext
+  readonly #tables: Tables
+
+  constructor(ctx: AppContext, tables: Tables, stream: Stream) {
+    const { clock, random, journal } = ctx
+    this.#ctx = ctx
+    this.#tables = tables
+    this.files = new DatabaseFiles({
+      ...defaultFileLimits,
+      ...stream,
+      clock,
+      random,
+      blocks: new BlockTable(tables),
+      confirm: () =>
+        new Promise((resolve, reject) => {
+          journal.confirm!((error) => (error ? reject(error) : resolve()))
+        }),
+    })
+  }
+
+  /** Whether this node has lost the lead or is stopping, so that a failed write is no fault. */
+  get hasEnded(): boolean {
+    return this.files.attempts.endReason !== undefined
+  }
+
+  /** Why a new record would not become durable soon. */
+  findStall(): string | undefined {
+    const write = this.#ifLong(this.files.attempts.findWrite())
+    if (write === undefined) return undefined
+    return `the queue waits for its database: ${write.reason || `${this.#tables.shown} has not confirmed a write`}`
+  }
+
+  incidents(): Omit<Incident, 'module'>[] {
+    const { clock } = this.#ctx
+    const failing = this.#ifLong(this.files.attempts.findFailing())
+    if (failing === undefined || this.#tables.isFailing) return []
+    const { reason: problem, sinceMs } = failing
+    const message = `the queue cannot update its table, and will stop if this lasts: ${problem}`
+    const since = Math.round(clock.now() - clock.monotonic() + sinceMs)
+    const values = { problem }
+    return [{ id: 'mq:tableFails', kind: 'tableFails', values, message, page: pageOf(), since }]
+  }
+
+  /** @param halt closes the queue's log. */
+  async stop(halt: () => Promise<void>): Promise<void> {
+    const end = (): void =>
+      this.files.attempts.end(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
+    const timer = this.#ctx.clock.after(maxStopMs, end)
+    try {
+      await halt()
+    } finally {
+      timer.cancel()
+      end()
+    }
+  }
+
+  #ifLong(delay: Delay | undefined): Delay | undefined {
+    return delay && this.#ctx.clock.monotonic() - delay.sinceMs >= stallMs ? delay : undefined
+  }
+}

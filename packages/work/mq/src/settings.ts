@@ -1,0 +1,128 @@
+/** The settings of the embedded queue, and the limits that follow from them. */
+import type { AppContext, Settings } from '@settee/boot/internal'
+import { defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
+import type { ConfigSchema } from '@settee/kit/internal'
+import * as v from 'valibot'
+import { defaultLimits, type QueueLimits } from './server/limits.ts'
+
+/** The smallest size at which retention can work. It is also the size of an in-memory queue. */
+const minRetentionBytes = 8 * defaultLimits.segmentBytes
+/**
+ * The disk space for the next segment and a snapshot. Without this much free space, retention
+ * cannot remove any segment.
+ */
+export const minReservedBytes = 2 * defaultLimits.segmentBytes
+
+/**
+ * In a cluster, snapshots are more frequent, to limit how much of the log a new leader must replay
+ * before it can deliver messages.
+ */
+const clusterSnapshotLimits = { snapshotEveryBytes: 64 * 2 ** 20, snapshotEveryRecords: 100_000 }
+
+export const settings = {
+  host: { ...hostSetting, summary: 'Address on which the queue listens.' },
+  port: {
+    type: 'port',
+    default: 0,
+    summary: 'Port of the queue (Bolt); 0 picks a free port, which applications discover.',
+  },
+  store: {
+    type: 'string',
+    default: '',
+    schema: v.picklist(['', 'folder', 'database'], 'must be folder or database'),
+    summary:
+      'Where messages are: folder, or database for that of --journal; empty leaves them where they are, and starts a new queue in the folder.',
+  },
+  retention: {
+    type: 'durationMs',
+    default: defaultLimits.retentionMs,
+    isDynamic: true,
+    summary: 'Age after which messages are removed, unless a group has not finished them.',
+  },
+  'retention-size': {
+    type: 'sizeBytes',
+    default: defaultLimits.retentionBytes,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(minRetentionBytes, 'must be at least 256MiB')),
+    summary: 'Disk space for the queue; unfinished messages may use half, and a quarter per topic.',
+  },
+  'min-free': {
+    type: 'sizeBytes',
+    default: defaultLimits.minFreeBytes,
+    isDynamic: true,
+    summary: 'Free disk space below which the queue rejects messages; at least 64MiB is kept.',
+  },
+  'max-topics': {
+    type: 'integer',
+    default: defaultLimits.maxTopics,
+    isDynamic: true,
+    summary: 'Maximum number of topics; twice as many subscriptions are allowed.',
+  },
+  'max-delayed': {
+    type: 'integer',
+    default: defaultLimits.maxDelayed,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(10_000_000)),
+    summary: 'Maximum number of delayed messages; each uses memory.',
+  },
+  'max-remembered': {
+    type: 'integer',
+    default: defaultMaxDisplacedIds,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(40_000_000)),
+    summary:
+      'Maximum number of remembered ids of the last ten minutes, beyond the last 500,000, at about 25 bytes each. At the limit, new messages are refused.',
+  },
+  'scrub-rate': {
+    type: 'sizeBytes',
+    default: 2 ** 20,
+    isDynamic: true,
+    summary: 'Bytes per second at which each node checks its files for damage; 0 disables it.',
+  },
+  'target-token': {
+    type: 'secret',
+    default: '',
+    summary: 'Service token with which the queue calls RPC targets; empty means none.',
+  },
+  'replica-timeout': {
+    type: 'durationMs',
+    default: 1000,
+    schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
+    defaultFrom: 'mq.copy-timeout',
+    summary: 'Time without an answer after which the leader continues without a replica.',
+  },
+  'copy-timeout': {
+    type: 'durationMs',
+    default: 1000,
+    schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
+    summary: 'Deprecated: use --mq.replica-timeout.',
+  },
+  'disk-timeout': {
+    type: 'durationMs',
+    default: 20_000,
+    schema: v.pipe(v.number(), v.minValue(1000, 'must be at least 1s')),
+    summary:
+      'Time without a disk response after which the leader exits, if another replica is in sync.',
+  },
+} as const satisfies ConfigSchema
+
+export type QueueConfig = Settings<typeof settings>
+
+export function limitsOf(
+  { dataDir, cluster }: AppContext,
+  config: QueueConfig,
+  isInDatabase: boolean,
+): QueueLimits {
+  return {
+    ...defaultLimits,
+    ...(cluster && clusterSnapshotLimits),
+    retentionMs: config.retention,
+    retentionBytes:
+      dataDir === null && !isInDatabase ? minRetentionBytes : config['retention-size'],
+    minFreeBytes: Math.max(config['min-free'], minReservedBytes),
+    maxTopics: config['max-topics'],
+    maxSubscriptions: 2 * config['max-topics'],
+    maxDelayed: config['max-delayed'],
+    maxDisplacedIds: config['max-remembered'],
+  }
+}
