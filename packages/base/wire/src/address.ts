@@ -22,6 +22,8 @@ export interface AddressFinder {
    * @returns a function that unsubscribes.
    */
   readonly onMove?: (listener: () => void) => () => void
+  /** Returns an error while calls must fail at once, instead of waiting for a connection. */
+  readonly findRefusal?: () => Error | undefined
 }
 
 /** What a {@link Dialer} connects to. */

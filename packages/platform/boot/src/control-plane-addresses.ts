@@ -13,6 +13,7 @@ import {
   systemClock,
   type Clock,
   type Secret,
+  type SetteeError,
   type Timer,
 } from '@settee/kit/internal'
 import {
@@ -55,6 +56,16 @@ const nodePollMs = 500
 /** How many times a new leader is polled for a module that it is still starting. */
 const maxStartPolls = 40
 const startPollMs = 50
+
+const refusalSetters = new WeakMap<object, (refusal: SetteeError | undefined) => void>()
+
+/** Makes the calls of all clients fail at once with this cause. With undefined, they reconnect. */
+export function refuseCalls(
+  addresses: ControlPlaneAddresses,
+  refusal: SetteeError | undefined,
+): void {
+  refusalSetters.get(addresses)!(refusal)
+}
 
 /**
  * @param url HTTP addresses, comma-separated.
@@ -121,19 +132,41 @@ export function createControlPlaneAddresses(
     }
   }
 
-  return {
+  return exposeAddresses({ urls, admission, listeners, find, onMove, isAway: () => isAway })
+}
+
+interface NodeSelection {
+  readonly urls: readonly string[]
+  readonly admission: Admission
+  readonly listeners: ReadonlySet<() => void>
+  readonly find: () => Promise<NodeReport>
+  readonly onMove: (listener: () => void) => () => void
+  readonly isAway: () => boolean
+}
+
+function exposeAddresses(selection: NodeSelection): ControlPlaneAddresses {
+  const { urls, admission, listeners, onMove } = selection
+  let refusal: SetteeError | undefined
+  const find = (): Promise<NodeReport> => (refusal ? Promise.reject(refusal) : selection.find())
+  const addresses: ControlPlaneAddresses = {
     urls,
     get isAway() {
-      return isAway
+      return selection.isAway()
     },
     findUrl: async () => (await find()).url,
     addressOf: (moduleName) =>
       Object.assign(() => findAddressWhenStarted(find, moduleName), {
         onMove,
+        findRefusal: () => refusal,
         admission,
         gate: admission,
       }),
   }
+  refusalSetters.set(addresses, (error) => {
+    refusal = error
+    if (error === undefined) for (const listener of listeners) listener()
+  })
+  return addresses
 }
 
 function hasMoved({ url, node }: NodeReport, latest: NodeReport, urlCount: number): boolean {

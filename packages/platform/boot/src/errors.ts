@@ -33,6 +33,10 @@ export const bootErrors = {
     retryable: false,
     summary: 'The journal holds state of a module that does not run here.',
   },
+  SETTEE_BOOT_DISPLACED: {
+    retryable: true,
+    summary: 'Another instance has taken over the embedded control plane, and continues its work.',
+  },
   SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE: {
     retryable: true,
     summary: 'No address of SETTEE_URL answers.',

@@ -98,6 +98,14 @@ export interface InternalModuleInstance extends ModuleInstance {
   readonly defaultOperator?: string
   /** Whether nothing uses the module at present. The console then folds its section away. */
   isUnused?(): boolean
+  /** Suspends an open module while another instance has the embedded control plane. */
+  readonly pausing?: {
+    /** Transactions pause last, because work may begin them. */
+    readonly stage: 'work' | 'transactions'
+    /** Accepts no new work, and waits for the running work, which is aborted after `limitMs`. */
+    pause(limitMs: number): Promise<void>
+    resume(): void
+  }
 }
 
 function unusedModulesOf({ modules }: AppContext): string[] {

@@ -13,6 +13,7 @@ export const clusterMessages = defineMessages(
     'incident.versions': '节点 {address} 的版本为 {version}，主节点为 {own}；请完成升级',
     'incident.checkpoint': '检查点失败，日志持续增长：{problem}',
     'incident.takeover': '新的主节点尚未启动 {part}；请查看其日志',
+    'incident.idleInstance': '已被接管的实例仍在运行；请停止它，或改用 replicas',
     'incident.unflushed': '数据库断电时可能丢失决定；请修改 {setting}',
     'incident.asynchronous': '备库提升时可能丢失决定；请修改 {setting}',
     'incident.twoPrimaries':

@@ -21,6 +21,10 @@ export const serverErrors = {
     retryable: false,
     summary: 'Another process uses the folder or database of the embedded control plane.',
   },
+  SETTEE_EMBEDDED_ISOLATED: {
+    retryable: true,
+    summary: 'A starting instance with --embedded.instances replicas cannot reach the leading one.',
+  },
 } as const
 
 export const serverError: ErrorFactory<keyof typeof serverErrors> = defineErrors(serverErrors)

@@ -2,7 +2,7 @@
  * Holds an application's single worker, and connects it to Settee's scheduler or an XXL-Job admin.
  * The worker's code loads at the start, so that an application without jobs never loads it.
  */
-import type { AppContext } from '@settee/boot/internal'
+import type { AppContext, InternalModuleInstance } from '@settee/boot/internal'
 import { countRange, numberOption } from '@settee/kit/internal'
 import type { Job } from './client/job.ts'
 import { configOf, linkOf } from './client/link.ts'
@@ -51,10 +51,15 @@ export function workerHolderOf(ctx: AppContext): WorkerHolder {
       config['xxl-admin'] === '' ? linkOf(ctx) : executorApiOf(ctx, config),
       numberOption('--job.concurrency', config.concurrency, 0, range, badOption),
     )
-    const instance = {
+    const instance: InternalModuleInstance = {
       start: async () => void value.get((await import('./client/worker.ts')).Worker),
       open: () => value.worker!.start(),
       close: async () => value.worker?.stop(config['drain-limit']),
+      pausing: {
+        stage: 'work',
+        pause: async (limitMs) => value.worker?.pause(Math.min(limitMs, config['drain-limit'])),
+        resume: () => value.worker?.resume(),
+      },
     }
     return { value, instance }
   })

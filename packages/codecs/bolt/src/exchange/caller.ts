@@ -98,6 +98,7 @@ export class Caller {
   readonly #protocol: Protocol
   readonly #options: CallerOptions
   readonly #dialer: Dialer
+  readonly #findRefusal: (() => Error | undefined) | undefined
   readonly #wheel: TimerWheel
   readonly #stopFollowingToken: () => void
   #queuedCalls = new Set<CallState>()
@@ -120,6 +121,7 @@ export class Caller {
     const { address, clock, random } = options
     this.#protocol = protocol
     this.#options = options
+    this.#findRefusal = typeof address === 'function' ? address.findRefusal : undefined
     this.#wheel = new TimerWheel({ clock })
     this.#dialer = new Dialer({
       ...readTarget(address, '7095', (message) => protocol.error('BAD_OPTION', message)),
@@ -219,6 +221,7 @@ export class Caller {
       state.deadlineMs = nowMs + timeoutMs + state.waitMs
       state.resolve = resolve
       state.reject = reject
+      if (this.#findRefusal?.()) throw this.#createFailure(state)
       if (state.kind === 'bulk' ? this.#canSendMore && this.#queuedCalls.size === 0 : this.isOpen) {
         return this.#attempt(state, nowMs)
       }
@@ -292,7 +295,8 @@ export class Caller {
     for (const state of this.#queuedCalls) {
       // Send a poll only if its whole wait still fits before the deadline. A poll that timed out
       // while the server held it could lease work that no caller receives.
-      const hasTime = state.deadlineMs - state.waitMs > nowMs && !this.#isClosed
+      const hasTime =
+        state.deadlineMs - state.waitMs > nowMs && !this.#isClosed && !this.#findRefusal?.()
       if (hasTime && (state.kind === 'bulk' || !this.isOpen)) continue
       this.#queuedCalls.delete(state)
       if (hasTime) this.#attempt(state, nowMs)
@@ -309,16 +313,15 @@ export class Caller {
 
   #createFailure({ isInDoubt }: CallState): Error {
     const { server } = this.#protocol
+    const cause = this.#findRefusal?.()
+    const reason = cause?.message ?? this.#failureReason
     return isInDoubt
-      ? this.#protocol.error(
-          'UNCONFIRMED',
-          `${server} has not confirmed the request: ${this.#failureReason}`,
-        )
+      ? this.#protocol.error('UNCONFIRMED', `${server} has not confirmed the request: ${reason}`)
       : this.#protocol.error(
           'UNREACHABLE',
-          `${server} has not accepted the request: ${this.#failureReason}`,
+          `${server} has not accepted the request: ${reason}`,
           {},
-          this.#refusal,
+          cause ?? this.#refusal,
         )
   }
 
@@ -361,6 +364,7 @@ export class Caller {
     this.#refusal = isSetteeError(rootCause) ? rootCause : undefined
     this.#failureReason = message
     if (this.#isChangingToken) return void (this.#isChangingToken = false)
+    if (this.#findRefusal?.()) return
     if (!this.#isUnreachable)
       this.#options.log.warn(
         `${this.#protocol.server} cannot be reached: ${message}. The client keeps retrying`,

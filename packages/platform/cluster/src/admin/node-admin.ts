@@ -9,11 +9,21 @@ import { findAbsentMembers, findIncidents, restartMs } from './incidents.ts'
 
 type ClusterMethods = typeof clusterApi.methods
 
+const idleInstance = {
+  id: 'cluster/idleInstance',
+  kind: 'idleInstance',
+  message:
+    'An instance that was replaced long ago still runs, and does no work; run only one instance, or set "instances" to "replicas"',
+  values: {},
+  page: '/nodes',
+}
+
 export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance<ClusterMethods> {
   const { clock } = ctx
   const startedAt = clock.now()
   const nodes = () => listNodes(node, startedAt)
   let checkpointsFailingSince: number | undefined
+  let idleSince: number | undefined
   let leaderSince = Infinity
   const absentSince = new Map<string, number>()
   node.onChange(() => {
@@ -32,6 +42,8 @@ export function createNodeAdmin(ctx: AppContext, node: NodeView): ModuleInstance
         ...findUnfitLeader(node),
         ...findAbsentMembers(node.raft?.describe(), absentSince, clock.now()),
       ]
+      idleSince = node.succession?.seesIdleProcess ? (idleSince ?? clock.now()) : undefined
+      if (idleSince !== undefined) incidents.push({ ...idleInstance, since: idleSince })
       const problem = node.journals.checkpoints.failure
       if (problem === undefined) checkpointsFailingSince = undefined
       else if (!node.place?.owner.health.isFailing) {

@@ -76,6 +76,11 @@ export interface Engine {
   append(fence: Fence, batch: Batch): Promise<boolean>
   /** Renews the lease. Returns false unless the fence is valid and batch `acknowledged` exists. */
   beat(fence: Fence, acknowledged: number, checkpoint: string): Promise<boolean>
+  /**
+   * Replaces the address in the lease, if the fence and the address still match `seen`. Only an
+   * engine that is used with `Succession` needs it.
+   */
+  setAddress?(seen: LeaseView, address: string): Promise<boolean>
   /** Vacates the lease, if the fence is valid. */
   resign(fence: Fence): Promise<void>
   /**

@@ -13,6 +13,7 @@
 import { clusterError } from '../errors.ts'
 import type { Batch, Engine, Fence, Position, LeaseView } from './engine.ts'
 import { isEngineUnavailable, outdated, readBatches, verify } from './reading.ts'
+import type { Succession } from './succession.ts'
 
 export interface MemberPorts {
   readonly engine: Engine
@@ -52,6 +53,8 @@ export interface MemberOptions {
   readonly history: number
   /** How often a follower reads the journal. It must be below a fifth of the lease. Default 40. */
   readonly pollMs?: number | undefined
+  /** If set, it decides when to claim, in place of suspicion and `isBehind`. */
+  readonly succession?: Succession | undefined
 }
 
 const defaultPollMs = 40
@@ -147,19 +150,25 @@ export class Member {
     if (this.isLeaving) return this.#leave()
     const view = await this.#readLease()
     await this.#catchUp(Math.max(view.acknowledged, view.last - 1, this.#options.durableBatch))
+    const { id, succession } = this.#options
+    if (succession !== undefined && view.leader !== id)
+      await succession.follow(this.#ports.engine, view, this.#ports.now())
     if (!this.#mayClaim(view)) return this.#options.pollMs ?? defaultPollMs
     const claimedLease = await this.#claim(view)
     if (claimedLease === undefined) return 0
     await this.#catchUp(claimedLease.last)
     this.#adoptLease(claimedLease)
+    succession?.onLead()
     this.#ports.onLead(claimedLease.epoch)
     return 0
   }
 
-  #mayClaim({ leader }: LeaseView): boolean {
-    const { id, leaseMs } = this.#options
+  #mayClaim(view: LeaseView): boolean {
+    const { leader } = view
+    const { id, leaseMs, succession } = this.#options
     // This node's own claim succeeded, but the response was lost.
     if (leader === id) return true
+    if (succession !== undefined) return succession.mayClaim(view, this.#silentMs)
     const isSuspect = leader === this.#suspicion?.id && this.#ports.now() < this.#suspicion.untilMs
     const claimDelayMs = leader === '' || isSuspect ? 0 : leaseMs
     return this.#silentMs >= claimDelayMs + (this.#ports.isBehind() ? leaseMs : 0)
@@ -193,6 +202,10 @@ export class Member {
     if (this.#isInDoubt) return
     this.checkpoint = checkpoint
     this.#renew(sentMs)
+    const { succession } = this.#options
+    if (succession === undefined) return
+    succession.readNotes(await this.#ports.engine.readLease(this.mark.number))
+    this.#nextBeatMs = this.#ports.now() + this.#beatMs
   }
 
   async #reclaimLease(): Promise<void> {

@@ -1,5 +1,6 @@
 /** Creates the nodes of one process. They share its databases, or its Raft member. */
 import type { CreateMembership, MembershipOptions } from '@settee/boot/internal'
+import { Succession } from '../core/succession.ts'
 import type { ClusterSettings } from '../settings.ts'
 import { Databases } from './database/databases.ts'
 import { Node } from './node.ts'
@@ -11,6 +12,7 @@ export async function loadMembership(url: string): Promise<CreateMembership> {
   const raft = isRaftUrl(url) ? await import('./raft/raft-member.ts') : undefined
   let member: RaftMember | undefined
   let databases: Databases | undefined
+  let succession: Succession | undefined
   const create = (options: MembershipOptions): Node => {
     const { ctx } = options
     const settings = options.settings as ClusterSettings
@@ -20,7 +22,10 @@ export async function loadMembership(url: string): Promise<CreateMembership> {
     if (member !== undefined) member.ctx = ctx
     databases ??= new Databases(settings['database-connections'])
     databases.getLog = () => ctx.log
-    return new Node(options, databases, member)
+    // Only an embedded control plane has these settings.
+    const { instances, 'takeover-limit': limitMs } = ctx.settings.values
+    if (instances === 'takeover') succession ??= new Succession(settings.lease, limitMs as number)
+    return new Node(options, databases, member, succession)
   }
   const close = async (): Promise<void> => {
     databases?.close()

@@ -1,4 +1,5 @@
 /** What the admin API, the incidents and the metrics read of a node, and the actions of operators. */
+import type { Succession } from '../core/succession.ts'
 import type { LeaseHolder, Status } from '../protocol/node-messages.ts'
 import type { Databases, JournalPlace } from './database/databases.ts'
 import type { Cause } from './database/health.ts'
@@ -22,6 +23,7 @@ export interface NodeView {
   /** Undefined with Raft. */
   readonly place: JournalPlace | undefined
   readonly databaseCauses: readonly Cause[]
+  readonly succession: Succession | undefined
   readonly risks: RiskWatch
   readonly fitness: FitnessWatch
   readonly journals: SharedJournal

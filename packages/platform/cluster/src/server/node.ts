@@ -17,6 +17,7 @@ import { isSetteeError, Secret, sleep } from '@settee/kit/internal'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire/internal'
 import type { LeaseView } from '../core/engine.ts'
 import { isEngineUnavailable, outdated } from '../core/reading.ts'
+import { acceptsTakeover, takeoverAddress, type Succession } from '../core/succession.ts'
 import { nameAllLossFlags } from '../partitions/accepted-loss.ts'
 import { parseEngineAddress, type EngineAddress } from './database/address.ts'
 import { explainsJournal, nameJournal } from './database/causes.ts'
@@ -60,6 +61,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   readonly databases: Databases
   /** Undefined with Raft. */
   readonly place: JournalPlace | undefined
+  /** Set if the newest process takes over. The node then has no peers. */
+  readonly succession: Succession | undefined
   readonly risks: RiskWatch
   readonly fitness: FitnessWatch
   readonly journals: SharedJournal
@@ -77,7 +80,12 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   #isSteppingDown = false
   #unlock: (() => Promise<void>) | undefined
 
-  constructor(options: MembershipOptions, databases: Databases, raft?: RaftMember) {
+  constructor(
+    options: MembershipOptions,
+    databases: Databases,
+    raft?: RaftMember,
+    succession?: Succession,
+  ) {
     const { ctx, url, onLeft } = options
     const settings = options.settings as ClusterSettings
     const { clock, dataDir } = ctx
@@ -85,7 +93,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     this.settings = settings
     this.risks = new RiskWatch(ctx, settings['accept-risks'])
     this.raft = raft
-    if (settings.single) this.#singleCheck = new SingleNodeCheck()
+    this.succession = succession
+    if (settings.single && !succession?.hasLed) this.#singleCheck = new SingleNodeCheck()
     this.engineAddress = raft ? { ...raft.address, ignored: [] } : parseEngineAddress(url.reveal())
     this.databases = databases
     this.place = raft ? undefined : databases.locate(url.reveal())
@@ -96,6 +105,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       id: this.self.id,
       secret: randomBytes(32).toString('base64'),
       leaseMs: settings.lease,
+      succession,
       checkpointBytes: settings['checkpoint-size'],
       acceptedLoss: settings['accept-loss'],
       clock,
@@ -152,6 +162,7 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
     const { leader, self } = this
     const databaseProblem = this.#describeDatabaseProblem()
     if (databaseProblem !== undefined) return databaseProblem
+    if (this.succession !== undefined && this.epoch === 0) return 'another instance leads'
     // A rolling restart must not stop the next node before this one can vote.
     const raftProblem = this.raft?.describe().problem
     if (raftProblem) return raftProblem
@@ -236,7 +247,8 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   async join(): Promise<void> {
-    await this.journals.join(this.self.address).catch(async (error: unknown) => {
+    const address = this.succession === undefined ? this.self.address : takeoverAddress
+    await this.journals.join(address).catch(async (error: unknown) => {
       throw await this.#explainStartFailure(error)
     })
     await this.#singleCheck?.outcome
@@ -384,10 +396,10 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   #onLeaseView(view: LeaseView): void {
     const { leader: id, address, epoch } = view
-    if (this.#singleCheck === undefined || id === '' || id === this.self.id)
-      return this.#onLease({ id, address, epoch })
+    const hasPeers = this.#singleCheck === undefined && this.succession === undefined
+    if (hasPeers || id === '' || id === this.self.id) return this.#onLease({ id, address, epoch })
     // The other node is not contacted, because it would count this one as a replica of its queue.
-    this.#singleCheck.checkLease(view)
+    if (this.succession === undefined || !acceptsTakeover(view)) this.#singleCheck?.checkLease(view)
   }
 
   #onLease(holder: LeaseHolder): void {

@@ -5,6 +5,7 @@ import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/
 import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
+import { chooseInstanceDefaults, followRole, instanceSettings, waitForLeader } from './instances.ts'
 import {
   addDefaults,
   addPrefixes,
@@ -31,6 +32,8 @@ export interface EmbeddedControlPlane {
   /** Says where the state is, without a password. */
   readonly state: string
   readonly listConsole: () => RunningApp['listeners']
+  /** Call it when the application has started. */
+  readonly attach: (application: RunningApp) => void
   readonly stop: () => Promise<void>
 }
 
@@ -55,12 +58,12 @@ export async function startControlPlane(
   givenSources: Sources,
   { clock, random, onFailed, signal, onFailedStart }: StartOptions,
 ): Promise<EmbeddedControlPlane> {
-  const app = createControlPlane()
+  const app = createControlPlane().use(instanceSettings)
   const sources = withPrefixes(() => addDefaults(app.settings, givenSources, embedding.settings))
   const given = withPrefixes(() => readGivenSettings(app.settings, sources))
   const storage = chooseStorage(embedding, given)
   checkAddresses(embedding, given)
-  const flags = Object.entries({ ...chooseDefaults(embedding, given), ...storage })
+  const flags = Object.entries({ ...chooseDefaults(embedding, given, storage), ...storage })
   const options: StartOptions = {
     argv: [...sources.argv, ...flags.map(([key, text]) => `--${key}=${text}`)],
     env: sources.env,
@@ -72,7 +75,12 @@ export async function startControlPlane(
   }
   // Its timers and sockets must not inherit the xid or deadline of the code that starts or stops it.
   const running = await callWithContext({}, () => app.start(options)).catch((error: unknown) => {
-    throw explainFailure(error, storage)
+    throw explainFailure(error, storage, given.get('instances'))
+  })
+  const stop = (): Promise<void> => callWithContext({}, () => running.stop())
+  await waitForLeader(running, signal).catch(async (error: unknown) => {
+    await stop()
+    throw error
   })
   const listHttp = () => running.listeners.filter(({ name }) => name === 'http')
   const { cluster } = running.context
@@ -84,7 +92,8 @@ export async function startControlPlane(
       ? `its state in ${cluster.database}, its messages in ${storage.data}`
       : `its state in ${storage.data}`,
     listConsole: () => listHttp().map((listener) => ({ ...listener, name: 'console' })),
-    stop: () => callWithContext({}, () => running.stop()),
+    attach: ({ context }) => followRole(running, context),
+    stop,
   }
 }
 
@@ -133,24 +142,38 @@ function checkAddresses(embedding: Embedding, given: Embedding['given']): void {
 }
 
 /** `--host` and `--allow-plaintext` are not inherited, because they would open the console. */
-function chooseDefaults(embedding: Embedding, given: Embedding['given']): Record<string, string> {
+function chooseDefaults(
+  embedding: Embedding,
+  given: Embedding['given'],
+  { journal }: Storage,
+): Record<string, string> {
   const inherited = [...embedding.given].filter(
     ([key]) => sharedKeys.includes(key) || key === 'log.level' || key === 'tls.check-every',
   )
+  const ofInstances = chooseInstanceDefaults(given, embedding.given, journal !== undefined)
   return Object.fromEntries(
-    [...Object.entries(defaults), ...inherited].filter(([key]) => !given.has(key)),
+    [...Object.entries({ ...defaults, ...ofInstances }), ...inherited].filter(
+      ([key]) => !given.has(key),
+    ),
   )
 }
 
-function explainFailure(error: unknown, { data, journal }: Storage): unknown {
+function explainFailure(error: unknown, { data, journal }: Storage, instances = 'one'): unknown {
   const isLocked = isSetteeError(error, 'SETTEE_JOURNAL_LOCKED')
   if (!isLocked && !isSetteeError(error, 'SETTEE_CLUSTER_NOT_SINGLE')) return renameSettings(error)
   const problem = messageOf(error).replace(/; [^;]*$/, '')
+  if (instances !== 'one') {
+    const message = isLocked
+      ? `${problem}; give each instance its own --embedded.data`
+      : `${problem}, and cannot hand over, because it was not started with --embedded.instances takeover; stop it before you start this instance`
+    return serverError('SETTEE_EMBEDDED_IN_USE', message, { cause: error })
+  }
   const command = `settee server --data ${data}${journal ? ' --journal URL' : ''}`
   return serverError(
     'SETTEE_EMBEDDED_IN_USE',
     `an embedded control plane serves only one instance, but ${problem}. To run several ` +
-      `instances, stop that one, start "${command}", and set SETTEE_URL in each instance`,
+      `instances, stop that one, start "${command}", and set SETTEE_URL in each instance` +
+      (journal ? '; or start all with --embedded.instances takeover or replicas' : ''),
     { cause: error },
   )
 }

@@ -54,6 +54,7 @@ export async function startWithEmbedded(
     await plane.stop()
     throw error
   }
+  plane.attach(running)
   const stopApplication = running.stop.bind(running)
   running.stop = () => stopApplication().finally(plane.stop)
   const prototype = Object.getPrototypeOf(running) as RunningApp

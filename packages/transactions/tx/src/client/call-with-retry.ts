@@ -2,7 +2,7 @@
  * Sends a request to the coordinator and retries with backoff across lost responses, reconnects and
  * restarts. Only for requests that are safe to repeat.
  */
-import { retry, type SetteeError } from '@settee/kit/internal'
+import { isSetteeError, retry, type SetteeError } from '@settee/kit/internal'
 import { txError } from '../errors.ts'
 import { ExceptionCode, fromWireOrdinal, type TransactionResult } from '../protocol/index.ts'
 import type { AnswerTo, CallType, CoordinatorLink, RequestOf } from './coordinator-link.ts'
@@ -19,7 +19,9 @@ export interface CallOptions<Response> {
 }
 
 const backoff = { minMs: 50, maxMs: 2000 }
-const shouldRetry = (error: unknown): boolean => (error as SetteeError).retryable
+const shouldRetry = (error: unknown): boolean =>
+  (error as SetteeError).retryable &&
+  !isSetteeError((error as Error).cause, 'SETTEE_BOOT_DISPLACED')
 
 /** Returns a retryable error for a response that reports a leader change. */
 function findLeaderChangeError(

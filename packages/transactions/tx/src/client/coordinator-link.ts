@@ -137,7 +137,8 @@ export class CoordinatorLink {
       // already contain.
       onFailure: (error) => {
         this.#lastFailure = error.cause ?? error
-        this.#reportOutage()
+        if (this.#isSuspended) this.#failWaiting(this.#suspendedError())
+        else this.#reportOutage()
       },
       backoff: { minMs: 50, maxMs: 1000 },
     })
@@ -146,6 +147,11 @@ export class CoordinatorLink {
   /** Whether calls are sent immediately. */
   get isReady(): boolean {
     return this.#isReady && this.#peer?.connection.isOpen === true
+  }
+
+  /** Whether calls fail at once, because another instance has the embedded coordinator. */
+  get #isSuspended(): boolean {
+    return this.#options.find?.findRefusal?.() !== undefined
   }
 
   /** The coordinator's version; '' before the first registration. */
@@ -265,7 +271,13 @@ export class CoordinatorLink {
     )
   }
 
+  #suspendedError(): SetteeError {
+    const cause = this.#options.find?.findRefusal?.()
+    return txError('SETTEE_TX_COORDINATOR_UNAVAILABLE', messageOf(cause), { cause })
+  }
+
   #enqueue(call: LinkCall): void {
+    if (this.#isSuspended) return call.reject(this.#suspendedError())
     const { wheel, maxWaitingCalls = 10_000 } = this.#options
     if (this.#waitingCalls.size >= maxWaitingCalls) {
       call.reject(

@@ -1,8 +1,8 @@
 /** The transaction client that all modules of an application share. */
-import { checkContext, type AppContext } from '@settee/boot/internal'
+import { checkContext, type AppContext, type InternalModuleInstance } from '@settee/boot/internal'
 import { isServiceToken, onNewToken } from '@settee/kit/internal'
 import { proofAudience } from '../protocol/proof.ts'
-import { createTx, type OwnAccess, type Tx, type TxOptions } from './tx.ts'
+import { createTx, type OwnAccess, type SeataTx, type Tx, type TxOptions } from './tx.ts'
 
 const sharedKey = Symbol.for('settee.transactions')
 
@@ -44,8 +44,12 @@ export function transactions(
       tracer,
       meter,
       log: log.component('tx'),
-    })
-    return { value, instance: { stop: () => value.close() } }
+    }) as SeataTx
+    const instance: InternalModuleInstance = {
+      stop: () => value.close(),
+      pausing: { stage: 'transactions', pause: () => value.pause(), resume: () => value.resume() },
+    }
+    return { value, instance }
   })
 }
 

@@ -248,6 +248,7 @@ export class SeataTx implements Tx {
     rollback: (xid, reason) => this.rollback(xid, reason),
   }
   #closed: Promise<void> | undefined
+  #isPaused = false
 
   constructor(options: TxOptions) {
     const { applicationId, transactionServiceGroup = 'default_tx_group' } = options
@@ -385,6 +386,17 @@ export class SeataTx implements Tx {
     return this.#manager.getStatus(xid)
   }
 
+  /** @internal Refuses new transactions until `resume`, and waits for the running ones. */
+  async pause(): Promise<void> {
+    this.#isPaused = true
+    await Promise.allSettled(this.#runningWork)
+  }
+
+  /** @internal */
+  resume(): void {
+    this.#isPaused = false
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed
@@ -402,7 +414,10 @@ export class SeataTx implements Tx {
 
   /** While the client is closing, a running transaction may still begin nested transactions. */
   #checkOpen(caller: string, { xid }: RequestContext): void {
-    if (this.#closed === undefined || xid !== undefined) return
+    if (xid !== undefined) return
+    if (this.#isPaused)
+      throw txError('SETTEE_TX_BEGIN_FAILED', `${caller} cannot begin: another instance takes over`)
+    if (this.#closed === undefined) return
     throw txError('SETTEE_TX_CLOSED', `${caller} was called after the client was closed`)
   }
 

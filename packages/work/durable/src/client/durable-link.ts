@@ -83,6 +83,9 @@ export class DurableLink {
         if (end !== undefined) return end
       } catch (error) {
         if (!isSetteeError(error) || !error.retryable) this.throwTranslated(error)
+        // The error itself would say that nothing was accepted, but the work continues elsewhere.
+        const { cause } = error as Error
+        if (isSetteeError(cause, 'SETTEE_BOOT_DISPLACED')) throw cause
         await sleep(retryPauseMs, this.#ctx.clock)
       }
     }

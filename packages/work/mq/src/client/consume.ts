@@ -123,8 +123,18 @@ export function consume<Body>(
       const queueConnection = linkOf(ctx)
       const handle =
         typeof handler === 'function' ? handler : handler.create(applicationContext(ctx))
+      let createConsumer: () => Consumer<Body>
       let consumer: Consumer<Body>
+      let stopped: Promise<void> | undefined
+      const pause = (limitMs: number): Promise<void> =>
+        (stopped ??= consumer.stop(Math.min(limitMs, drainLimitMs)))
+      const resume = (): void => {
+        stopped = undefined
+        consumer = createConsumer()
+        consumer.start()
+      }
       return {
+        pausing: { stage: 'work', pause, resume },
         // Only a process that consumes a topic loads the consumer.
         async start() {
           const { Consumer: Loaded } = await import('./consumer.ts')
@@ -137,10 +147,11 @@ export function consume<Body>(
             const engine = await openBroadcast(ctx, queueConnection.engine, topicName, groupPlan)
             source = { ...source, engine }
           }
-          consumer = new Loaded(ctx, source, topic, groupPlan, refuseFactory(handle))
+          createConsumer = () => new Loaded(ctx, source, topic, groupPlan, refuseFactory(handle))
+          consumer = createConsumer()
         },
         open: async () => consumer.start(),
-        close: () => consumer.stop(drainLimitMs),
+        close: () => pause(drainLimitMs),
       }
     },
   })

@@ -82,7 +82,8 @@ export class Worker {
   readonly #ctx: WorkerContext
   readonly #api: WorkerApi
   readonly #concurrency: number
-  readonly #startedMs: number
+  #startedMs: number
+  #drained: Promise<void> | undefined
   readonly #handlersByName = new Map<string, RegisteredHandler>()
   /** Attempts and outcomes by token. Both are kept until the scheduler acknowledges the outcome. */
   readonly #attempts = new Map<number, Attempt>()
@@ -188,7 +189,30 @@ export class Worker {
    * signals of the remaining runs.
    */
   async stop(limitMs: number): Promise<void> {
-    if (this.#phase !== 'running') return
+    if (this.#phase === 'new' || this.#phase === 'stopped') return
+    await this.pause(limitMs)
+    this.#phase = 'stopped'
+    this.eagerHooks?.close()
+    this.#generation++
+    this.#noteTimer?.cancel()
+    this.#wake()
+  }
+
+  /** Like {@link stop}, but {@link resume} can undo it once it has resolved. */
+  pause(limitMs: number): Promise<void> {
+    return (this.#drained ??= this.#drain(limitMs))
+  }
+
+  /** Joins as the newest worker, so that its declarations replace those of a failed deployment. */
+  resume(): void {
+    this.#drained = undefined
+    this.#startedMs = this.#ctx.clock.monotonic()
+    this.#hasJoined = false
+    this.#phase = 'running'
+    this.#restartPolling()
+  }
+
+  async #drain(limitMs: number): Promise<void> {
     this.#phase = 'draining'
     this.#restartPolling()
     // The response to this empty report arrives after any assignments that were in flight.
@@ -213,12 +237,7 @@ export class Worker {
         { job: attempt.start.job },
       )
     }
-    this.#phase = 'stopped'
-    this.eagerHooks?.close()
     for (const { eager } of this.#attempts.values()) eager?.endWait(false)
-    this.#generation++
-    this.#noteTimer?.cancel()
-    this.#wake()
   }
 
   #restartPolling(): void {

@@ -90,7 +90,10 @@ export class QueryClient {
           const message = 'query() needs a control plane of 0.4.0 or later with the workflow module'
           throw workflowError('SETTEE_WORKFLOW_UNSUPPORTED', message, { cause })
         }
-        const isOutage = isSetteeError(cause) && cause.retryable
+        const isOutage =
+          isSetteeError(cause) &&
+          cause.retryable &&
+          !isSetteeError(cause.cause, 'SETTEE_BOOT_DISPLACED')
         if (!isOutage || systemClock.monotonic() >= untilMs) throw cause
       }
       await sleep(backoffMs(failures, backoff, ctx.random), systemClock)

@@ -252,6 +252,13 @@ export class SqlEngine implements Engine {
     )
   }
 
+  setAddress(seen: LeaseView, address: string): Promise<boolean> {
+    return this.#updateLease(
+      `UPDATE settee_lease SET address = ? WHERE ${fenceCondition} AND address = ?`,
+      [address, this.#cluster, seen.epoch, seen.leader, seen.address],
+    )
+  }
+
   reserve(onReady: () => void): boolean {
     return this.#connection.reserve(onReady)
   }

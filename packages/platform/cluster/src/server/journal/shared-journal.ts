@@ -14,7 +14,7 @@ import type { JournalCut, JournalGroup, JournalState, Leader } from '@settee/jou
 import { isSetteeError, type Meter, type SetteeError } from '@settee/kit/internal'
 import { contradictsWatermark, decodeCheckpoint, readSnapshot } from '../../core/checkpoint.ts'
 import type { Batch, Engine, Position, LeaseView } from '../../core/engine.ts'
-import { Member, type MemberPorts } from '../../core/member.ts'
+import { Member, type MemberOptions, type MemberPorts } from '../../core/member.ts'
 import { nextBatch, verify, type DurablePosition } from '../../core/reading.ts'
 import type { WriteFence } from '../../core/write-fence.ts'
 import { decodeRecords, openTerm } from '../../protocol/batch.ts'
@@ -31,6 +31,7 @@ export interface SharedJournalOptions extends CheckpointOptions {
   readonly leaseMs: number
   /** See `MemberOptions`. */
   readonly pollMs?: number
+  readonly succession?: MemberOptions['succession']
   /** The number of the loss of commits that an operator has accepted; 0 means none. */
   readonly acceptedLoss: number
   /** Accepts that loss even if no node has found it yet, so that it cannot accept a later one. */
@@ -174,6 +175,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
       address,
       leaseMs,
       pollMs,
+      succession: this.#options.succession,
       mark: position,
       history,
       durableBatch: this.#durablePosition.number,

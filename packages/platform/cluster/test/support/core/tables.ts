@@ -108,6 +108,12 @@ export function engineOver(connection: Connection): Engine {
         (tables) => tables.holds(fence) && tables.batch(acknowledged) !== undefined,
         ({ beat }) => ({ beat: beat + 1, acknowledged, checkpoint }),
       ),
+    setAddress: (seen, address) =>
+      update(
+        'setAddress',
+        (tables) => tables.holds(seen) && tables.lease.address === seen.address,
+        () => ({ address }),
+      ),
     async resign(fence) {
       await update(
         'resign',

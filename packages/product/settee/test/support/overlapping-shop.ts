@@ -1,0 +1,68 @@
+/**
+ * One instance of an application with an embedded control plane. It runs the actions that its parent
+ * sends, and prints what its handlers do. With HOLDS, work called "held" waits for `release`.
+ */
+import { runUntilStopped } from '@settee/boot'
+import { consume, createApp, defineModule, defineWorkflow, job, jobs } from '../../src/index.ts'
+import { orchestrate, producer, schedule, topic, transactions } from '../../src/index.ts'
+import { workflows, type AppContext } from '../../src/index.ts'
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`)
+const released = Promise.withResolvers<void>()
+
+async function work(kind: string, id: string, signal?: AbortSignal): Promise<void> {
+  print(`began ${kind} ${id}`)
+  if (id === 'held' && process.env['HOLDS']) {
+    const aborted = new Promise((resolve) => signal?.addEventListener('abort', resolve))
+    await Promise.race([released.promise, aborted])
+    signal?.throwIfAborted()
+  }
+  print(`did ${kind} ${id}`)
+}
+
+const notes = topic<string>('notes')
+const invoice = job<string>('invoice')
+const order = defineWorkflow('order', async (flow, id: string) => {
+  await flow.step('charge', ({ signal }) => work('charge', id, signal))
+  await flow.step('ship', () => work('ship', id))
+})
+
+const actions = {
+  message: (ctx, id) => producer(ctx).send(notes, id),
+  job: (ctx, id) => jobs(ctx).enqueue(invoice, id),
+  workflow: (ctx, id) => workflows(ctx).start(order, id, { id }),
+  result: (ctx, id) => workflows(ctx).result(order, id),
+  transaction: (ctx, id) =>
+    transactions(ctx).run({ name: 'pay' }, async () => {
+      await producer(ctx).send(notes, `paid-${id}`)
+      await work('transaction', id)
+    }),
+  release: async () => released.resolve(),
+  ready: async (ctx) => {
+    if (ctx.notReadyReasons().length > 0) throw Object.assign(new Error(), { code: 'not ready' })
+  },
+} satisfies Record<string, (ctx: AppContext, id: string) => Promise<unknown>>
+
+export type Action = keyof typeof actions
+
+const start = async (): Promise<void> => {
+  if (process.env['FAILS']) throw new Error('this version is broken')
+}
+const app = createApp({ name: 'shop', embeddedSettings: { 'mq.store': 'database' } }).use([
+  defineModule({ name: 'version', summary: '', create: () => ({ start }) }),
+  consume(notes, (id, { signal }) => work('message', id, signal)),
+  schedule(invoice, { maxAttempts: 3 }, ({ payload, signal }) => work('job', payload, signal)),
+  schedule('tick', { cron: '* * * * * *', catchUp: 'all' }, (run) =>
+    print(`tick ${Number(run.scheduledAt) / 1000}`),
+  ),
+  orchestrate(order),
+])
+await runUntilStopped(app, process.argv.slice(2), ({ context: ctx }) => {
+  process.on('message', ([number, action, id]: [number, Action, string]) => {
+    actions[action](ctx, id).then(
+      () => process.send!([number, 'ok']),
+      ({ code, retryable }) => process.send!([number, retryable ? `retry ${code}` : code]),
+    )
+  })
+  print(`started ${ctx.controlPlane.urls[0]}`)
+})
