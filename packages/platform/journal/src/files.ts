@@ -202,7 +202,11 @@ export async function writeFully(file: JournalFile, bytes: Uint8Array, at: numbe
 }
 
 /** Fills `into` from `at`, up to the end of the file. Returns the number of bytes read. */
-export async function readFully(file: JournalFile, into: Uint8Array, at: number): Promise<number> {
+export async function readFully(
+  file: Pick<JournalFile, 'read'>,
+  into: Uint8Array,
+  at: number,
+): Promise<number> {
   let count = 0
   while (count < into.length) {
     const readCount = await file.read(count === 0 ? into : into.subarray(count), at + count)

@@ -13,6 +13,9 @@ import { InSyncSetMachine } from './replication/in-sync-set-machine.ts'
 import { includes, type InSyncSet, type Label } from './core/in-sync-set.ts'
 import { mqError } from './errors.ts'
 
+export { blockSchema } from './database/block-table.ts'
+export { extractLog, insertLog, replayFiles, type LogFile } from './database/file-copy.ts'
+export { fileStream } from './database/file-machine.ts'
 export { quarantineDirAt } from './server/quarantine.ts'
 export { repairQueue, type QueueRepair, type QueueRepairProgress } from './server/repair-stopped.ts'
 

@@ -90,6 +90,12 @@ export async function verifyQueueFile(
   await queueInstanceOf(ctx).storage.damage?.verify(name)
 }
 
+/** Whether this process has a queue whose messages are in the journal's database. */
+export function isQueueInDatabase(ctx: Pick<AppContext, 'modules'>): boolean {
+  const hasQueue = ctx.modules.some(({ module }) => module === mq)
+  return hasQueue && queueInstanceOf(ctx).storage.choice.machine.isInUse
+}
+
 function queueInstanceOf(ctx: ModuleList): {
   broker: Broker
   listenerGroup: ListenerGroup

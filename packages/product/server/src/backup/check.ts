@@ -6,6 +6,7 @@ import { version } from '../version.ts'
 import { damagedError, readEntries, unreadableError, verifyChecksum } from './format.ts'
 import type { BackupMetadata } from './format.ts'
 import { checkEvictedWork } from './evicted-work.ts'
+import { readQueueFiles } from './queue-files.ts'
 
 /** The metadata of a verified backup. */
 export interface Summary extends Omit<BackupMetadata, 'kind'> {
@@ -44,7 +45,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
   if (head.version.localeCompare(version, 'en', { numeric: true }) > 0) {
     throw unreadableError(`was written by the newer release ${head.version}; use that release`)
   }
-  const { at, hasQueue, hasArchive, gaps, partitionCount } = head
+  const { at, hasQueue, queueStore, hasArchive, gaps, partitionCount } = head
   const { evictedCount, lostWork } = await checkEvictedWork(file)
   if (lostWork !== undefined && !options?.acceptDamage) {
     throw serverError(
@@ -57,6 +58,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
     version: head.version,
     at,
     hasQueue,
+    ...(queueStore && { queueStore }),
     ...(gaps && { gaps }),
     ...(hasArchive && { hasArchive }),
     ...(partitionCount !== undefined && { partitionCount }),
@@ -83,14 +85,7 @@ export async function checkFile(file: FileHandle, options?: CheckOptions): Promi
  */
 async function findQueueDamage(file: FileHandle): Promise<string[]> {
   const check = new StoredLogCheck()
-  let name = ''
-  let pieces: Uint8Array[] = []
-  for await (const [head, body] of readEntries(file, ['queue'])) {
-    if (head.kind !== 'queue') continue
-    if (head.name !== name && name !== '') await check.add(name, Buffer.concat(pieces))
-    if (head.name !== name) [name, pieces] = [head.name, []]
-    pieces.push(body.length === head.sizeBytes ? body : Buffer.concat([body], head.sizeBytes))
-  }
-  if (name !== '') await check.add(name, Buffer.concat(pieces))
+  for await (const { name, pieces } of readQueueFiles(file))
+    await check.add(name, Buffer.concat(pieces))
   return check.finish()
 }

@@ -8,6 +8,7 @@ import { findUnrecordedLoss, readCut, readCutDespiteLoss } from '@settee/cluster
 import { nameLossFlag } from '@settee/cluster/internal/partitions'
 import type { JournalCut } from '@settee/journal/internal'
 import { isSetteeError } from '@settee/kit/internal'
+import { extractLog, type LogFile } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
 import type { Entry } from './format.ts'
 import type { Gaps } from './gaps.ts'
@@ -17,6 +18,8 @@ import { openRowEntries } from './rows.ts'
 export interface State {
   readonly cut: JournalCut
   readonly rows?: AsyncIterable<Entry> | undefined
+  /** The files of a queue in the database. */
+  readonly queueLog?: readonly LogFile[] | undefined
 }
 
 export class DatabaseSnapshot implements AsyncDisposable {
@@ -80,7 +83,8 @@ export class DatabaseSnapshot implements AsyncDisposable {
     const { engine, tables, query } = this.#session
     return this.#explain(async () => {
       const cut = await (this.#lease.loss === '' ? readCut(engine) : readCutDespiteLoss(engine))
-      return { cut, rows: this.#hasRows ? await openRowEntries(tables, query) : undefined }
+      const rows = this.#hasRows ? await openRowEntries(tables, query) : undefined
+      return { cut, rows, queueLog: await extractLog(cut, this.#session) }
     })
   }
 

@@ -22,6 +22,8 @@ export interface BackupMetadata {
   /** In ms since the Unix epoch. */
   readonly at: number
   readonly hasQueue: boolean
+  /** Present if the messages were in the journal's database. */
+  readonly queueStore?: 'database'
   /** Present if the backup was taken with `--archive`. */
   readonly hasArchive?: true
   /** What the backup lacks or may lack, in sentences. Absent if it is known to be complete. */

@@ -4,16 +4,19 @@
  *     with partitions:   reserve the main journal ─► the further partitions ─► the main journal
  *
  * No node starts on a reserved journal. Each journal's secret is derived from that of the restore,
- * so a second run skips what the first has committed.
+ * so a second run skips what the first has committed. With the queue in the database, the main
+ * journal is always reserved, because no folder marks the restore.
  */
-import { hash } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { isReserved, openCopySession, openEngine } from '@settee/cluster/internal/backup'
 import { reserveJournal, writeCut } from '@settee/cluster/internal/backup'
 import { locateJournals } from '@settee/cluster/internal/partitions'
+import { blockSchema, insertLog } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
 import { inPartition } from './database-snapshot.ts'
 import { readJournalCut } from './format.ts'
+import { readQueueFiles } from './queue-files.ts'
 import { prepareRowsInDatabase } from './rows.ts'
 
 export interface Target {
@@ -28,6 +31,21 @@ export function listJournalUrls(url: string, others: string, partitionCount?: nu
   if (partitionCount === undefined) return [url]
   const urlOf = locateJournals(url, others)
   return Array.from({ length: partitionCount }, (_, partition) => urlOf(partition))
+}
+
+/**
+ * Returns the secret for a restore that keeps nothing in a folder. It is random, and also names the
+ * backup, so that any later run can adopt the journal until a node has led it.
+ */
+export async function chooseSecret(url: string, checksum: string): Promise<string> {
+  const engine = await openEngine(url)
+  try {
+    const [found, suffix] = [await engine.findSecret(), `:${checksum}`]
+    if (found?.endsWith(suffix) && (await engine.readLease(0)).epoch === 0) return found
+    return randomUUID() + suffix
+  } finally {
+    engine.close()
+  }
 }
 
 /** Closes its connections, which would sit idle while the queue files are written. */
@@ -67,21 +85,37 @@ export function refuseOtherJournals(targets: readonly Target[]): void {
   throw serverError('SETTEE_BACKUP_REFUSED', message)
 }
 
-export async function writeDatabases(file: FileHandle, targets: readonly Target[]): Promise<void> {
+export async function reserve({ url, secret, status }: Target): Promise<void> {
+  if (status !== 'empty') return
+  const engine = await openEngine(url)
+  await reserveJournal(engine, secret).finally(() => engine.close())
+}
+
+export async function writeDatabases(
+  file: FileHandle,
+  targets: readonly Target[],
+  includesQueue: boolean,
+): Promise<void> {
   const [main, ...others] = targets as [Target, ...Target[]]
-  if (others.length > 0 && main.status === 'empty') {
-    const engine = await openEngine(main.url)
-    await reserveJournal(engine, main.secret).finally(() => engine.close())
-  }
   for (const target of [...others, main]) {
     if (target.status !== 'restored')
-      await inPartition(target.partition, () => writeDatabase(file, target))
+      await inPartition(target.partition, () =>
+        writeDatabase(file, target, includesQueue && target === main),
+      )
   }
 }
 
-async function writeDatabase(file: FileHandle, { partition, url, secret }: Target): Promise<void> {
+async function writeDatabase(
+  file: FileHandle,
+  { partition, url, secret }: Target,
+  includesQueue: boolean,
+): Promise<void> {
   const cut = await readJournalCut(file, { partition })
   await using session = await openCopySession(url)
   const replaceRows = await prepareRowsInDatabase(file, session.tables, partition)
-  await writeCut(session.engine, secret, cut, () => replaceRows(session.query))
+  if (includesQueue) await session.tables.prepare(blockSchema)
+  await writeCut(session.engine, secret, cut, async () => {
+    await replaceRows(session.query)
+    if (includesQueue) await insertLog(cut, session, readQueueFiles(file))
+  })
 }

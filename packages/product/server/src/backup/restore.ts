@@ -8,54 +8,53 @@
  * the first has committed. For Raft, the journal is written to the folder, and the node replicates
  * it at the cluster's first start. The renamed mark stays until that start, so that a repeated
  * command recognizes its own result.
+ *
+ * A queue in the database is part of that transaction. Such a restore relies on no folder.
  */
-import { hash, randomUUID } from 'node:crypto'
-import {
-  appendFile,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  writeFile,
-  type FileHandle,
-} from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { appendFile, mkdir, open, readdir, writeFile, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRaftUrl, writeRaftCut } from '@settee/cluster/internal/backup'
 import { nodeFiles } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
-import { tablesDirName, tablesMarkName } from '@settee/journal/internal/tables-backup'
 import { several } from '@settee/kit/internal'
+import { hasRecordedQueue } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
-import { archiveDirName, restoreArchive } from './archive-files.ts'
+import { restoreArchive } from './archive-files.ts'
 import { checkFile, type CheckOptions, type Summary } from './check.ts'
 import { readEntries, readJournalCut } from './format.ts'
-import { markName, restoredMarkName } from './folder.ts'
+import { restoredMarkName } from './folder.ts'
 import {
+  chooseSecret,
   inspectTargets,
   listJournalUrls,
   refuseOtherJournals,
+  reserve,
   writeDatabases,
 } from './restore-databases.ts'
+import { lockFolder, notEmptyError } from './restore-folder.ts'
 import { restoreRowsToFolder } from './rows.ts'
-
-/**
- * Files that a new disk, an operator, the lock or the registry may leave in a folder that still
- * counts as empty.
- */
-const ignoredNames = ['lost+found', 'config.key', 'owner', 'owner.json', 'registry.json']
-const stateNames = ['mq', 'journal', 'witness', 'raft-import', tablesDirName, tablesMarkName]
 
 interface RestoreOptions extends CheckOptions {
   /** The value of `--partition.journals`. Default: all partitions go into the database of `url`. */
   readonly partitionJournals?: string
+  /** Default: the database if the messages came from one and `url` names one, or else the folder. */
+  readonly queueStore?: 'folder' | 'database'
+}
+
+interface Plan {
+  readonly file: FileHandle
+  readonly summary: Summary
+  readonly url: string
+  readonly engineKind: 'folder' | 'raft' | 'database'
+  /** The address of each partition's journal in a database. */
+  readonly urls: readonly string[]
 }
 
 /**
  * Restores a backup. If it fails, no control plane can start on the partial result.
  *
- * @param dir the `--data` folder, which receives the queue.
+ * @param dir the `--data` folder, which may be an empty string if the queue goes into the database.
  * @param url the `--journal` URL; if empty, the journal is also written to `dir`.
  * @throws SETTEE_BACKUP_UNREADABLE, SETTEE_BACKUP_REFUSED, or an error of the disk or database.
  */
@@ -65,55 +64,88 @@ export async function restoreBackup(
   url: string,
   options?: RestoreOptions,
 ): Promise<Summary> {
-  await using resources = new AsyncDisposableStack()
-  const file = resources.use(await open(path))
+  await using file = await open(path)
   const summary = await checkFile(file, options)
   const engineKind = url === '' ? 'folder' : isRaftUrl(url) ? 'raft' : 'database'
   if (engineKind !== 'database') refusePartitions(summary)
   if (engineKind === 'raft') refuseEvictedWork(summary)
   const others = options?.partitionJournals ?? ''
   const urls = engineKind === 'database' ? listJournalUrls(url, others, summary.partitionCount) : []
-  const restoredNames = summary.hasArchive ? [...stateNames, archiveDirName] : stateNames
-  await nodeFiles.makeDir(dir)
-  // Check the folder before locking it, because the lock creates files in it. Check it again while
-  // holding the lock.
-  const subject = ` ${engineKind} ${summary.checksum}`
-  await readMark(dir, subject, restoredNames)
-  resources.defer(await nodeFiles.lockDir(dir))
-  const found = await readMark(dir, subject, restoredNames)
-  const id = found.id || randomUUID()
-  const secret = hash('sha256', id + summary.checksum, 'base64')
-  const targets = await inspectTargets(urls, secret)
-  const status = targets[0]?.status
-  if (found.isFinished && (status ?? 'restored') !== 'restored')
-    throw notEmptyError(dir, restoredMarkName)
-  refuseOtherJournals(targets)
-  if (found.isFinished) return summary
-  if (status !== 'restored') {
-    // Only the id in the mark can finish a reserved journal, so that mark is never rewritten.
-    if (status !== 'reserved')
-      await writeFile(join(dir, markName), id + subject, { mode: 0o600, flush: true })
-    await nodeFiles.syncDir(dir)
-    for (const name of restoredNames) await rm(join(dir, name), { recursive: true, force: true })
-    await fillFolder(file, dir, url === '')
-    if (engineKind === 'database') await writeDatabases(file, targets)
-    else if (engineKind === 'raft') await writeRaftCut(dir, url, secret, await readJournalCut(file))
-    else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
-  }
-  await rename(join(dir, markName), join(dir, restoredMarkName))
-  await nodeFiles.syncDir(dir)
+  const store = options?.queueStore ?? (engineKind === 'database' ? summary.queueStore : 'folder')
+  const restore = store === 'database' ? restoreWithQueueInDatabase : restoreWithQueueInFolder
+  await restore({ file, summary, url, engineKind, urls }, dir)
   return summary
 }
 
-/** Writes everything except the journal. */
+async function restoreWithQueueInFolder(plan: Plan, dir: string): Promise<void> {
+  const { file, summary, url, engineKind, urls } = plan
+  if (dir === '') {
+    const message = 'the messages need an empty folder, --data DIR, or else --mq.store database'
+    throw serverError('SETTEE_BACKUP_REFUSED', message)
+  }
+  await using folder = await lockFolder(dir, engineKind, summary)
+  const secret = hash('sha256', folder.id + summary.checksum, 'base64')
+  const targets = await inspectTargets(urls, secret)
+  const status = targets[0]?.status
+  if (folder.isFinished && (status ?? 'restored') !== 'restored')
+    throw notEmptyError(dir, restoredMarkName)
+  refuseOtherJournals(targets)
+  if (folder.isFinished) return
+  if (status !== 'restored') {
+    // Only the id in the mark can finish a reserved journal, so that mark is never rewritten.
+    if (status !== 'reserved') await folder.mark()
+    await folder.clear()
+    await restoreQueue(file, join(dir, 'mq'))
+    await fillFolder(file, dir, url === '')
+    if (targets.length > 1) await reserve(targets[0]!)
+    if (engineKind === 'database') await writeDatabases(file, targets, false)
+    else if (engineKind === 'raft') await writeRaftCut(dir, url, secret, await readJournalCut(file))
+    else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
+  }
+  await folder.finish()
+}
+
+/** @param dir receives only the files of an archive. */
+async function restoreWithQueueInDatabase(plan: Plan, dir: string): Promise<void> {
+  const { file, summary, url, urls } = plan
+  const problem = await findDatabaseProblem(plan, dir)
+  if (problem !== undefined) throw serverError('SETTEE_BACKUP_REFUSED', problem)
+  await using folder = dir === '' ? undefined : await lockFolder(dir, 'diskless', summary)
+  const targets = await inspectTargets(urls, await chooseSecret(url, summary.checksum))
+  refuseOtherJournals(targets)
+  await reserve(targets[0]!)
+  if (folder?.isFinished === false) {
+    await folder.mark()
+    await folder.clear()
+    await fillFolder(file, dir, false)
+  }
+  await writeDatabases(file, targets, true)
+  if (folder?.isFinished === false) await folder.finish()
+}
+
+async function findDatabaseProblem(
+  { file, summary, engineKind }: Plan,
+  dir: string,
+): Promise<string | undefined> {
+  if (engineKind !== 'database')
+    return '--mq.store database needs a --journal in PostgreSQL or MySQL'
+  if (summary.hasArchive && dir === '')
+    return 'the backup has the files of an archive; add --data DIR, and start a node on that folder'
+  if (summary.hasQueue || !hasRecordedQueue(await readJournalCut(file, { stream: 'mq' })))
+    return undefined
+  return (
+    'the backup lacks the messages of its queue; restore it with --mq.store folder, accept their ' +
+    'loss, and then run `settee mq move --to database`'
+  )
+}
+
+/** Writes everything except the journal and the queue. */
 async function fillFolder(file: FileHandle, dir: string, isSingleServer: boolean): Promise<void> {
-  await mkdir(join(dir, 'mq'), 0o700)
   // A later start uses the presence of `journal` or `witness` to detect whether the folder needs
   // `--journal`. The file `witness` holds the commit watermark, and is empty until the first
   // commit.
   if (isSingleServer) await mkdir(join(dir, 'journal'), 0o700)
   else await writeFile(join(dir, 'witness'), '', { mode: 0o600 })
-  await restoreQueue(file, join(dir, 'mq'))
   await restoreArchive(file, dir)
   if (isSingleServer) await restoreRowsToFolder(file, dir)
   await nodeFiles.syncDir(dir)
@@ -138,34 +170,8 @@ function refuseEvictedWork({ evictedCount }: Summary): void {
   )
 }
 
-/**
- * Returns the id of an unfinished restore, or of a finished one of `subject`. The id is empty for
- * an empty folder. Throws for any other folder.
- */
-async function readMark(
-  dir: string,
-  subject: string,
-  restoredNames: readonly string[],
-): Promise<{ id: string; isFinished: boolean }> {
-  const names = await readdir(dir)
-  const name = [markName, restoredMarkName].find((one) => names.includes(one))
-  const restoreNames = name === undefined ? [] : [name, ...restoredNames]
-  const unexpectedName = names.find(
-    (one) => !ignoredNames.includes(one) && !restoreNames.includes(one),
-  )
-  if (unexpectedName !== undefined) throw notEmptyError(dir, unexpectedName)
-  const text = name === undefined ? '' : await readFile(join(dir, name), 'utf8')
-  const isFinished = name === restoredMarkName
-  if (isFinished && !text.endsWith(subject)) throw notEmptyError(dir, restoredMarkName)
-  return { id: text.split(' ')[0]!, isFinished }
-}
-
-function notEmptyError(dir: string, name: string): Error {
-  const message = `${dir} is not empty (it contains "${name}"); use a new folder`
-  return serverError('SETTEE_BACKUP_REFUSED', message)
-}
-
 async function restoreQueue(file: FileHandle, queueDir: string): Promise<void> {
+  await mkdir(queueDir, 0o700)
   for await (const [head, body] of readEntries(file, ['queue'])) {
     if (head.kind === 'queue')
       await appendFile(join(queueDir, head.name), Buffer.concat([body], head.sizeBytes))

@@ -49,6 +49,17 @@ export async function readRunningPartitions(
   return { ...(await fixed.main.read()), partitions: fixed.partitions }
 }
 
+/** Runs on a leader without partitions. */
+export async function readRunningDatabase(
+  ctx: AppContext,
+  resources: AsyncDisposableStack,
+): Promise<State> {
+  const urlOf = () => (ctx.settings.values['journal'] as Secret).reveal()
+  const [main] = await connectAll(createNodeCopySessions(ctx), [0], urlOf, resources)
+  await main!.begin()
+  return main!.read()
+}
+
 /**
  * Reads a cluster directly from its databases. Nothing can pause its partitions, so their journals
  * must not change until all positions are fixed.

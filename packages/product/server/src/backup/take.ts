@@ -5,7 +5,7 @@
  *
  * The rows of evicted work must include all that the cut refers to. A running leader removes none
  * until the backup has ended. A backup directly from the database reads both in one transaction, and
- * so does every backup of partitions.
+ * so does every backup of partitions. A queue in the database is always read in that transaction.
  */
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -16,18 +16,20 @@ import { createFileJournalGroup, JournalCut } from '@settee/journal/internal'
 import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/internal/backup'
 import { hasProblem, openSqlite, Tables } from '@settee/journal/internal/tables'
 import { isSetteeError, processLogger } from '@settee/kit/internal'
-import { brokerOf, mq, verifyQueueFile } from '@settee/mq/internal/module'
+import { fileStream } from '@settee/mq/internal/backup'
+import { brokerOf, isQueueInDatabase, mq, verifyQueueFile } from '@settee/mq/internal/module'
 import { tx } from '@settee/tx/internal/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 import { assertArchiveInFolder, readArchiveEntries } from './archive-files.ts'
 import type { DatabaseSnapshot, State } from './database-snapshot.ts'
-import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
+import { encodeBackup, pieceBytes, type Entry } from './format.ts'
 import { refuseHalfRepaired, refuseHalfRestored } from './folder.ts'
 import { Gaps, prepareQueue } from './gaps.ts'
+import { databaseEntriesOf, folderEntriesOf } from './queue-files.ts'
 import { openRowEntries } from './rows.ts'
 import { hasPartitions, readDatabases, readRunningPartitions } from './take-partitions.ts'
-import type { ClusterState } from './take-partitions.ts'
+import { readRunningDatabase, type ClusterState } from './take-partitions.ts'
 
 interface OnlineOptions {
   /** Whether to include the files of the archive. Default false. */
@@ -63,7 +65,7 @@ export async function* takeOnline(
   const holdQueueFiles = () =>
     holdLogFiles(join(dataDir!, 'mq'), brokerOf(ctx).store.journal, resources)
   const hasQueue = dataDir !== null && ctx.modules.some(({ module }) => module === mq)
-  const queue = hasQueue ? await withRetries(holdQueueFiles) : undefined
+  const queue = hasQueue && !state.queueLog ? await withRetries(holdQueueFiles) : undefined
   // Confirm that this node is still the leader. If another node has taken over, this node's queue
   // may be older than the journal cut.
   await confirmLead(ctx)
@@ -76,12 +78,30 @@ async function readRunning(
   resources: AsyncDisposableStack,
 ): Promise<ClusterState> {
   if (hasPartitions(ctx)) return readRunningPartitions(ctx, resources)
+  await using opened = new AsyncDisposableStack()
+  const state = await (isQueueInDatabase(ctx) ? readRunningDatabase : readRunningJournal)(
+    ctx,
+    opened,
+  )
+  // The cut has the first layout of partitions, or a move of the queue, only if this node has applied
+  // it by now.
+  await confirmLead(ctx)
+  if (hasPartitions(ctx) || isQueueInDatabase(ctx) !== (state.queueLog !== undefined)) {
+    await opened.disposeAsync()
+    return readRunning(ctx, resources)
+  }
+  resources.use(opened.move())
+  return state
+}
+
+async function readRunningJournal(
+  ctx: AppContext,
+  resources: AsyncDisposableStack,
+): Promise<State> {
   const tables = tablesOf(ctx)
   resources.use(tables?.hold())
   const cut = await withRetries(() => ctx.cutJournal())
-  // The cut has the first layout of partitions only if this node has applied it by now.
-  await confirmLead(ctx)
-  if (hasPartitions(ctx)) return readRunningPartitions(ctx, resources)
+  cut.delete(fileStream)
   return { cut, rows: tables && (await openRowEntries(tables)) }
 }
 
@@ -95,7 +115,7 @@ function confirmLead({ journal }: AppContext): Promise<void> {
 /**
  * Yields the bytes of a backup, without a running control plane.
  *
- * @param dir the `--data` folder of a stopped control plane; if empty, the queue is left out.
+ * @param dir the `--data` folder of a stopped control plane; if empty, a queue in folders is left out.
  * @param url the `--journal` URL; if empty, the journal in `dir` is used.
  * @throws SETTEE_BACKUP_REFUSED, SETTEE_JOURNAL_LOCKED, or an error that a start would throw.
  */
@@ -114,7 +134,8 @@ export async function* takeOffline(
   const state = await (url === ''
     ? readFolder(dir, gaps, resources)
     : readCluster(dir, url, options?.partitionJournals ?? '', gaps, resources))
-  const hasQueue = await prepareQueue(dir, url !== '', state.cut, { gaps, resources })
+  const hasQueue =
+    !state.queueLog && (await prepareQueue(dir, url !== '', state.cut, { gaps, resources }))
   const queue = hasQueue ? await holdLogFiles(join(dir, 'mq'), undefined, resources) : undefined
   const content = { ...state, queue, archiveOf: options?.archive ? dir : undefined }
   yield* encodeBackup(entriesOf({ at: Date.now(), gaps: gaps.texts }, content))
@@ -182,11 +203,12 @@ function withRetries<Result>(
 
 async function* entriesOf(
   { at, gaps }: { at: number; gaps: readonly string[] },
-  { cut, rows, partitions, queue, archiveOf }: Content,
+  { cut, rows, partitions, queue, queueLog, archiveOf }: Content,
   verify?: (name: string) => Promise<void>,
 ): AsyncGenerator<Entry> {
-  const hasQueue = Boolean(queue?.length)
+  const hasQueue = Boolean((queueLog ?? queue)?.length)
   const optional = {
+    ...(queueLog && { queueStore: 'database' as const }),
     ...(archiveOf !== undefined && { hasArchive: true as const }),
     ...(gaps.length > 0 && { gaps }),
     ...(partitions && { partitionCount: partitions.count }),
@@ -196,19 +218,7 @@ async function* entriesOf(
   if (archiveOf !== undefined) yield* readArchiveEntries(archiveOf)
   yield* rows ?? []
   for (const snapshot of partitions?.snapshots ?? []) yield* partitionEntriesOf(snapshot)
-  const zeros = Buffer.alloc(pieceBytes)
-  for (const { name, handle, endsAt } of queue ?? []) {
-    // Verifying may repair the file. A repair writes in place, so the open file handle sees the
-    // repaired bytes.
-    await verify?.(name)
-    const { size } = await handle.stat()
-    for (let start = 0; start < size; start += pieceBytes) {
-      const sizeBytes = Math.min(pieceBytes, size - start)
-      const body = await read(handle, start, Math.max(Math.min(sizeBytes, endsAt - start), 0))
-      yield [{ kind: 'queue', name, sizeBytes }, body.equals(zeros) ? emptyBody : body]
-    }
-    await handle.close()
-  }
+  yield* queueLog ? databaseEntriesOf(queueLog) : folderEntriesOf(queue ?? [], verify)
 }
 
 /** Empties `cut`, to free its memory. */

@@ -1,4 +1,8 @@
-/** The blocks of the queue's files in PostgreSQL or MySQL. The files have checksums of their own. */
+/**
+ * The blocks of the queue's files in PostgreSQL or MySQL. An altered row counts as missing. The
+ * checksums in the files are not enough for that, because zeros look like the end of the log.
+ */
+import { crc32 } from 'node:zlib'
 import {
   ddlWords,
   type Query,
@@ -13,7 +17,8 @@ export const blockSchema: TableSchema = {
   define: (dialect) => ({
     settee_mq_block: [
       `CREATE TABLE settee_mq_block (cluster VARCHAR(40) NOT NULL, file_id BIGINT NOT NULL,
-        number BIGINT NOT NULL, version BIGINT NOT NULL, bytes ${ddlWords[dialect].bytes} NOT NULL,
+        number BIGINT NOT NULL, version BIGINT NOT NULL, checksum BIGINT NOT NULL,
+        bytes ${ddlWords[dialect].bytes} NOT NULL,
         PRIMARY KEY (cluster, file_id, number))${ddlWords[dialect].options}`,
       // PostgreSQL would compress each block, which costs more than writing it.
       ...(dialect === 'postgres'
@@ -26,9 +31,10 @@ export const blockSchema: TableSchema = {
 const fromFile = 'FROM settee_mq_block WHERE cluster = ? AND file_id = ?'
 const keepNewerInMysql = `ON DUPLICATE KEY UPDATE
   bytes = IF(version <= VALUES(version), VALUES(bytes), bytes),
+  checksum = IF(version <= VALUES(version), VALUES(checksum), checksum),
   version = GREATEST(version, VALUES(version))`
 const keepNewerInPostgres = `ON CONFLICT (cluster, file_id, number) DO UPDATE
-  SET bytes = excluded.bytes, version = excluded.version
+  SET bytes = excluded.bytes, checksum = excluded.checksum, version = excluded.version
   WHERE settee_mq_block.version <= excluded.version`
 
 /** Call `tables.prepare(blockSchema)` first. */
@@ -79,9 +85,19 @@ export async function selectBlocks(
   first: number,
   last: number,
 ): Promise<Blocks> {
-  const text = `SELECT number, bytes ${fromFile} AND number BETWEEN ? AND ?`
+  const text = `SELECT number, checksum, bytes ${fromFile} AND number BETWEEN ? AND ?`
   const { rows } = await query(text, [cluster, file, first, last])
-  return new Map(rows.map((row) => [Number(row['number']), row['bytes'] as Buffer]))
+  const blocks: Blocks = new Map()
+  for (const row of rows) {
+    const [number, bytes] = [Number(row['number']), row['bytes'] as Buffer]
+    if (Number(row['checksum']) === checksumOf(file, number, bytes)) blocks.set(number, bytes)
+  }
+  return blocks
+}
+
+/** @format */
+function checksumOf(file: number, number: number, bytes: Uint8Array): number {
+  return crc32(bytes, crc32(`${file} ${number}`))
 }
 
 /** Each statement has a power of two of rows, which bounds the prepared statements. */
@@ -92,11 +108,13 @@ export async function insertBlocks(
   version: number,
   blocks: Blocks,
 ): Promise<void> {
-  const rows = Array.from(blocks, ([number, bytes]) => [cluster, file, number, version, bytes])
+  const rows = Array.from(blocks, ([number, bytes]) => {
+    return [cluster, file, number, version, checksumOf(file, number, bytes), bytes]
+  })
   while (rows.length > 0) {
     const some = rows.splice(0, 2 ** Math.floor(Math.log2(rows.length)))
     await query(
-      `INSERT INTO settee_mq_block VALUES ${some.map(() => '(?, ?, ?, ?, ?)').join(', ')}
+      `INSERT INTO settee_mq_block VALUES ${some.map(() => '(?, ?, ?, ?, ?, ?)').join(', ')}
         ${dialect === 'mysql' ? keepNewerInMysql : keepNewerInPostgres}`,
       some.flat(),
     )

@@ -50,11 +50,17 @@ export const backupCommand: Command = defineCommand({
 export const restoreCommand: Command = defineCommand({
   words: 'restore',
   arguments: 'FILE',
-  summary: 'Restore a backup into an empty folder and database.',
+  summary: 'Restore a backup into an empty folder, an empty database, or both.',
   group: 'Maintain',
   options: {
     verify: booleanOption('Only check the file.'),
     ...stateOptions,
+    'mq.store': {
+      type: 'string',
+      default: '',
+      summary:
+        'Where the messages go: folder, or database, which needs no --data; empty means where they came from, if possible.',
+    },
     json: booleanOption('Print the result as JSON.'),
   },
   run: (context) => runAndReport('restore', restore, context),
@@ -90,7 +96,9 @@ Not included: ${summary.hasArchive ? '' : 'the archive, '}traces, and config.key
   if (lostWork !== undefined) print(`Warning: it was taken with ${printable(lostWork)}.`)
   for (const gap of gaps) print(`Warning: ${printable(gap)}.`)
   if (damage === undefined) return
-  print(`In the queue, ${damage.join('; ')}.\nAfter a restore, run settee repair --data DIR.`)
+  print(
+    `In the queue, ${damage.join('; ')}.\nAfter a restore, run settee repair --data DIR, or with --journal URL if the messages are in the database.`,
+  )
 }
 
 /** Writes to a temporary name, and renames the file only after it has been read back and checked. */
@@ -169,8 +177,13 @@ function isOtherProcess(pid: number): boolean {
 async function restore(path: string, { options }: CommandContext): Promise<Summary> {
   const { checkBackup, restoreBackup } = await import('../index.ts')
   if (options['verify'] === true) return checkBackup(path, checkOptionsOf(options))
-  if (options['data'] === '') throw usageError('settee restore needs an empty folder: --data DIR')
-  return restoreBackup(path, ...readStateLocation(options), {
+  const [dir, url] = readStateLocation(options)
+  const queueStore = options['mq.store'] as '' | 'folder' | 'database'
+  if (!['', 'folder', 'database'].includes(queueStore))
+    throw usageError('--mq.store must be folder or database')
+  if (dir + url === '') throw usageError('settee restore needs an empty folder: --data DIR')
+  return restoreBackup(path, dir, url, {
+    ...(queueStore !== '' && { queueStore }),
     ...checkOptionsOf(options),
     ...partitionOptionsOf(options),
   })
