@@ -30,7 +30,9 @@ export interface SharedPostgres extends SharedServer {
 const mysqlArguments = ['--max-connections=500', '--innodb-lock-wait-timeout=5']
 
 const starters = {
-  postgres: () => startPostgres({ args: ['-c', 'max_connections=500'] }),
+  // With "$user" in the search path, a schema "settee" would become the default of the user.
+  postgres: () =>
+    startPostgres({ args: ['-c', 'max_connections=500', '-c', 'search_path=public'] }),
   mysql: () => startMysql({ args: mysqlArguments }),
   mariadb: () => startMariadb({ args: mysqlArguments }),
 } as const

@@ -40,6 +40,10 @@ export const clusterErrors = {
     retryable: false,
     summary: 'The data folder of this node belongs to another journal than that of --journal.',
   },
+  SETTEE_CLUSTER_OTHER_SCHEMA: {
+    retryable: false,
+    summary: 'The journal is in another schema, or the schema belongs to another database.',
+  },
   SETTEE_CLUSTER_CORRUPT: {
     retryable: false,
     summary: 'Rows of the journal are changed or missing.',

@@ -25,3 +25,10 @@ it('a wrong list is refused without its password, and so is a long name', () => 
     assert.throws(() => locateJournals(main, others), refusal, others)
   assert.throws(() => locateJournals(main + 'p'.repeat(34), ''), refusal)
 })
+
+it('a partition has the schema of the main journal, unless its URL says otherwise', () => {
+  const others = '2=mysql://b/x 3=mysql://b/x?settee_schema=third 4=mysql://b/x?settee_schema='
+  const urlOf = locateJournals('postgres://a/x?settee_schema=own', others)
+  const schemas = [1, 2, 3, 4].map((one) => new URL(urlOf(one)).searchParams.get('settee_schema'))
+  assert.deepEqual(schemas, ['own', 'own', 'third', ''])
+})

@@ -1,20 +1,21 @@
 /** The address of each partition's journal. */
 import { clusterError } from '../errors.ts'
-import { parseEngineAddress } from '../server/database/address.ts'
+import { addSchema, parseEngineAddress } from '../server/database/address.ts'
 
 /** The column `cluster` has 40 characters, and a partition adds up to three. */
 const maxClusterLength = 37
 
 /**
  * Returns a function from a partition to the URL of its journal. The journal of partition 3 of the
- * cluster `shop` is named `shop.3`, in whichever database it is.
+ * cluster `shop` is named `shop.3`, in whichever database it is. It has the schema of the main
+ * journal, unless its own URL has `settee_schema`.
  *
  * @param others the value of `--partition.journals`: `NUMBER=URL` or `FIRST-LAST=URL`, separated by
  *   spaces.
  * @throws SETTEE_CLUSTER_BAD_OPTION.
  */
 export function locateJournals(mainUrl: string, others: string): (partition: number) => string {
-  const { cluster } = parseEngineAddress(mainUrl)
+  const { cluster, schema } = parseEngineAddress(mainUrl)
   if (cluster.length > maxClusterLength) {
     const message = `with partitions, ?cluster=NAME of --journal has at most ${maxClusterLength} characters`
     throw clusterError('SETTEE_CLUSTER_BAD_OPTION', message)
@@ -23,10 +24,12 @@ export function locateJournals(mainUrl: string, others: string): (partition: num
   for (const entry of others.split(/\s+/).filter((one) => one !== '')) {
     const [, first, last = first, url] = /^([1-9]\d?)(?:-([1-9]\d?))?=(.+)$/.exec(entry) ?? []
     if (url === undefined || Number(last) < Number(first)) throw badJournals()
-    checkUrl(url)
+    const inherits = schema !== undefined && !/[?&]settee_schema=/.test(url)
+    const located = inherits ? addSchema(url, schema) : url
+    checkUrl(located)
     for (let partition = Number(first); partition <= Number(last); partition++) {
       if (urls.has(partition)) throw badJournals()
-      urls.set(partition, url)
+      urls.set(partition, located)
     }
   }
   return (partition) =>

@@ -1,11 +1,13 @@
 /** Starts the control plane for one application, inside that application's process. */
 import { resolve } from 'node:path'
 import { bootError, type RunningApp, type StartOptions } from '@settee/boot/internal'
+import { addSchema, parseEngineAddress } from '@settee/cluster/internal/address'
 import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
 import { chooseInstanceDefaults, followRole, instanceSettings, waitForLeader } from './instances.ts'
+import { schemaSetting } from './schema.ts'
 import {
   addDefaults,
   addPrefixes,
@@ -58,7 +60,7 @@ export async function startControlPlane(
   givenSources: Sources,
   { clock, random, onFailed, signal, onFailedStart }: StartOptions,
 ): Promise<EmbeddedControlPlane> {
-  const app = createControlPlane().use(instanceSettings)
+  const app = createControlPlane().use(instanceSettings).use(schemaSetting)
   const sources = withPrefixes(() => addDefaults(app.settings, givenSources, embedding.settings))
   const given = withPrefixes(() => readGivenSettings(app.settings, sources))
   const storage = chooseStorage(embedding, given)
@@ -120,7 +122,8 @@ function chooseStorage({ location, dataDir }: Embedding, given: Embedding['given
     throw badOption(
       `the application's --data and its embedded control plane both use ${data}; give each its own folder`,
     )
-  return { data, ...(isDatabase && { journal: location }) }
+  const journal = given.has('schema') ? addSchema(location, given.get('schema')!) : location
+  return { data, ...(isDatabase && { journal }) }
 }
 
 function checkAddresses(embedding: Embedding, given: Embedding['given']): void {
@@ -168,7 +171,9 @@ function explainFailure(error: unknown, { data, journal }: Storage, instances = 
       : `${problem}, and cannot hand over, because it was not started with --embedded.instances takeover; stop it before you start this instance`
     return serverError('SETTEE_EMBEDDED_IN_USE', message, { cause: error })
   }
-  const command = `settee server --data ${data}${journal ? ' --journal URL' : ''}`
+  const schema = journal && parseEngineAddress(journal).schema
+  const url = schema ? addSchema('URL', schema) : 'URL'
+  const command = `settee server --data ${data}${journal ? ` --journal ${url}` : ''}`
   return serverError(
     'SETTEE_EMBEDDED_IN_USE',
     `an embedded control plane serves only one instance, but ${problem}. To run several ` +

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rootCertificates, type ConnectionOptions } from 'node:tls'
-import { parseEngineAddress } from './address.ts'
+import { addSchema, parseEngineAddress } from './address.ts'
 import { readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
 
 const parse = (scheme: string, query: string) => parseEngineAddress(`${scheme}://u@db/x?${query}`)
@@ -44,4 +44,36 @@ test('options without effect are listed', () => {
   assert.deepEqual(parse('postgres', query).ignored, ['schema', 'dbname'])
   assert.deepEqual(parse('mysql', 'socketPath=/s&serverTimezone=UTC').ignored, ['serverTimezone'])
   assert.deepEqual(parse('mysql', 'sslmode=require&sslcrl=revoked.pem').ignored, ['sslcrl'])
+})
+
+test("only settee_schema chooses the schema, and Prisma's usual options cause no warning", () => {
+  for (const [query, expected] of [
+    ['schema=public', undefined],
+    ['settee_schema=', undefined],
+    ['schema=shop&connection_limit=5&pool_timeout=2&settee_schema=own', 'own'],
+  ] as const) {
+    const { schema, ignored, urls } = parse('postgres', query)
+    assert.deepEqual([schema, ignored, urls[0]!.search], [expected, [], ''])
+  }
+})
+
+test('a schema is added as text, and an unsuitable one is refused', () => {
+  const add = (rest: string, name: string) =>
+    parseEngineAddress(addSchema(`postgres://a,b/x${rest}`, name))
+  for (const rest of ['', '?', '\n', '#note', '?sslmode=require', '?settee_schema=own'])
+    assert.equal(add(rest, 'own').shown, 'postgres://a,b/x?settee_schema=own')
+  const refusal = { code: 'SETTEE_CLUSTER_BAD_OPTION' }
+  for (const name of [
+    'a&cluster=b',
+    'a"b',
+    'a,b',
+    '$user',
+    'Own',
+    'pg_temp',
+    'settee_capture',
+    'a'.repeat(64),
+  ])
+    assert.throws(() => add('', name), refusal)
+  for (const rest of ['?schema=own', '?settee_schema=other'])
+    assert.throws(() => add(rest, 'own'), refusal)
 })

@@ -34,7 +34,7 @@ export class Databases {
   /** Opens nothing. @throws SETTEE_CLUSTER_BAD_OPTION. */
   locate(url: string): JournalPlace {
     const address = parseEngineAddress(url)
-    const key = address.urls.map(toKey).join(' ')
+    const key = [...address.urls.map(toKey), address.schema].join(' ')
     if (!this.#owners.has(key)) {
       const owner = new DatabaseOwner(address, this.#maxConnections)
       this.#owners.set(key, owner)

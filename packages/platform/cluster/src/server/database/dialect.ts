@@ -67,7 +67,8 @@ export interface Dialect {
   setUp(profile: Profile, timeoutMs: number): string
   /** Returns a query for the least or greatest `number` that reads only one index entry. */
   selectEnd(end: 'MIN' | 'MAX', from: string): string
-  createSession(url: URL): Session
+  /** @param schema the only one in which the session finds and creates tables. It may not exist yet. */
+  createSession(url: URL, schema: string | undefined): Session
   findRisks(database: Queryable): Promise<readonly Risk[]>
   /** Says what the statements of the nodes are waiting for, if the server reveals that. */
   findBlocker(database: Queryable): Promise<string | undefined>

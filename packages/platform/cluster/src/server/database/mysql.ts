@@ -5,6 +5,7 @@ import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url
 import type { Dialect, Profile, Queryable, Risk, Row, Session } from './dialect.ts'
 import { keepAliveMs } from './dialect.ts'
 import { DatabaseFailure, type Problem } from './failure.ts'
+import { adviseGrant, mysqlAccount, schemaSql } from './schema-sql.ts'
 
 /** The minimum `max_allowed_packet`, which must fit the largest journal record. */
 const minPacketBytes = 10 * 2 ** 20
@@ -25,9 +26,13 @@ const identifySql = `SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id, MD5(
   FROM /*!50708 performance_schema.global_status */ /*M! information_schema.global_status */
   WHERE variable_name = 'Uptime'`
 
+const unknownDatabase = 1049
+
 /** By error number, because the driver knows only MySQL's names. */
 const problems: Readonly<Record<number, Problem>> = {
   1146: 'noTable',
+  // The session has no database, because its schema does not exist yet.
+  1046: 'noTable',
   // No right for the database, the login, a table or a column.
   1044: 'denied',
   1045: 'denied',
@@ -94,7 +99,35 @@ function setUp(profile: Profile, timeoutMs: number): string {
     /*M! , max_statement_time = ${limit(timeoutMs / 1000)} */`
 }
 
-function createSession(url: URL): Session {
+function createSession(url: URL, schema: string | undefined): Session {
+  if (schema === undefined) return createPlainSession(url)
+  // The login must not depend on the application's database, which a migration tool may drop.
+  const session = createPlainSession(Object.assign(new URL(url), { pathname: '/' }))
+  const query = session.query.bind(session)
+  // Sessions that were opened before the schema existed enter it at a later statement.
+  session.query = async (text, values) => {
+    if (await enterSchema({ query }, schema)) session.query = query
+    return query(text, values)
+  }
+  return session
+}
+
+/** Returns false if the schema does not exist. */
+async function enterSchema(session: Queryable, schema: string): Promise<boolean> {
+  try {
+    await session.query(`USE \`${schema}\``)
+    return true
+  } catch (error) {
+    const { errno, message } = error as QueryError
+    if (errno === unknownDatabase) return false
+    if (problemOf(error) !== 'denied') throw error
+    const { rows } = await session.query(`SELECT ${mysqlAccount} AS account`)
+    const advice = adviseGrant(schemaSql.mysql, schema, String(rows[0]!['account']))
+    throw new DatabaseFailure('denied', `${message}; ${advice}`, { cause: error })
+  }
+}
+
+function createPlainSession(url: URL): Session {
   const host = hostOf(url)
   const tls = readTlsOptions(url, host)
   const path = url.searchParams.get('socketPath')

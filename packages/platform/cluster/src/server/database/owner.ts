@@ -141,7 +141,7 @@ export class DatabaseOwner implements Lender {
     let session: Session | undefined
     let abortLogin!: (failure: DatabaseFailure) => void
     try {
-      session = this.dialect.createSession(url)
+      session = this.dialect.createSession(url, this.address.schema)
       await withTimeout(session.open(isKnownHost), journalTimeoutMs, this.clock, (abort) =>
         this.#logins.add((abortLogin = abort)),
       )

@@ -99,7 +99,7 @@ function setUp(profile: Profile, timeoutMs: number): string {
     set_config('plan_cache_mode', '${isRead ? 'force_custom_plan' : 'auto'}', false)`
 }
 
-function createSession(url: URL): Session {
+function createSession(url: URL, schema: string | undefined): Session {
   const client = createClient(url)
   let probe: pg.Client | undefined
   let sessionError: Error | undefined
@@ -133,6 +133,7 @@ function createSession(url: URL): Session {
         await probe.end()
       }
       await client.query(setupSql)
+      if (schema !== undefined) await client.query(`SET search_path = "${schema}"`)
       // If the wait for a standby is cancelled, the commit reports success with only a warning.
       client.on('notice', ({ code, message }) => {
         if (code === '01000' || code === '57P01') sessionError = new Error(message)

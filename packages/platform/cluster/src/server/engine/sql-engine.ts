@@ -17,6 +17,7 @@ import { buildReadLeaseSql, demotedFailure, fromBatches } from '../database/jour
 import { readLeaseValues, toLeaseView } from '../database/journal-reader.ts'
 import { journalTimeoutMs } from '../database/owner.ts'
 import { EngineConnection } from './connection.ts'
+import { JournalSchema } from './journal-schema.ts'
 
 /** Up to this many batches are read without checking their sizes first. */
 const maxUncheckedBatches = 64
@@ -108,6 +109,7 @@ export class SqlEngine implements Engine {
   readonly #appendSql: string
   readonly #readLeaseSql: string
   #lowerBound = { number: 0, failureCount: 0 }
+  #isInTransaction = false
 
   constructor(connection: EngineConnection, cluster: string) {
     const { dialect } = connection.owner
@@ -134,22 +136,34 @@ export class SqlEngine implements Engine {
     ])
     const lease = `INSERT INTO settee_lease VALUES (?, ?, 0, '', '', 0, 0, '', 0, '')`
     await connection.query(`${lease} ${onConflictIgnore}`, [cluster, secret])
-    return (await this.findSecret())!
+    return (await this.#readSecret())!
   }
 
   /**
    * Returns undefined if there is no journal yet. Tables are created only if they are missing, so
    * the database user needs the CREATE privilege only at the first start.
+   * @throws SETTEE_CLUSTER_OTHER_SCHEMA.
    */
   async findSecret(): Promise<string | undefined> {
-    const find = () =>
-      this.#queryRows('SELECT secret FROM settee_lease WHERE cluster = ?', [this.#cluster])
-    const [leaseRow] = await find().catch(async (error: Error) => {
+    let hasTables = true
+    const secret = await this.#readSecret().catch((error: unknown): undefined => {
       if (findProblem(error) !== 'noTable') throw error
-      for (const table of buildTableDdls(this.#dialect)) await this.#createTable(table)
-      return find()
+      hasTables = false
     })
-    return leaseRow?.['secret'] as string | undefined
+    // A restore has called this before its transaction.
+    if (!this.#isInTransaction) {
+      const schema = new JournalSchema(this.#connection, this.#cluster)
+      if (secret === undefined) await schema.checkNewJournal()
+      await schema.claim(secret !== undefined)
+    }
+    if (hasTables) return secret
+    for (const table of buildTableDdls(this.#dialect)) await this.#createTable(table)
+    return this.#readSecret()
+  }
+
+  async #readSecret(): Promise<string | undefined> {
+    const text = 'SELECT secret FROM settee_lease WHERE cluster = ?'
+    return (await this.#queryRows(text, [this.#cluster]))[0]?.['secret'] as string | undefined
   }
 
   async #createTable(table: string): Promise<void> {
@@ -172,12 +186,14 @@ export class SqlEngine implements Engine {
    */
   async atomically(work: () => Promise<void>): Promise<void> {
     await this.#connection.query('BEGIN')
+    this.#isInTransaction = true
     try {
       await work()
     } catch (error) {
       this.close()
       throw error
     }
+    this.#isInTransaction = false
     await this.#connection.query('COMMIT')
   }
 
