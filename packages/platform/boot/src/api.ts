@@ -178,8 +178,14 @@ export const Overview = v.object({
   startedAt: v.number(),
   now: v.number(),
   memoryBytes: v.number(),
-  /** The folder for persistent state; null if state is kept in memory only. */
+  /** The data folder; null if there is none. It has the state, unless `journal` is present. */
   dataDir: v.nullable(v.string()),
+  /** The database or Raft group that has the state, without user and password. */
+  journal: v.optional(v.string()),
+  /** The folder or database that has the queue's messages; absent if they are in memory. */
+  messageStore: v.optional(v.string()),
+  /** Why a module does not serve although the process runs it, by module name. */
+  outages: v.optional(v.record(v.string(), v.string())),
   listeners: v.array(ListenerInfo),
   /** Why modules are not ready; empty if the process is ready. */
   notReadyReasons: v.array(v.object({ module: v.string(), message: v.string() })),

@@ -216,7 +216,7 @@ async function fetchReport(
   const body = JSON.parse(text) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
   // A control plane of release 6ed8e4b sends only the deprecated field.
-  return { url, listeners: body.listeners ?? body.doors, node: body.node, modules: body.modules }
+  return { ...body, url, listeners: body.listeners ?? body.doors }
 }
 
 /**
@@ -235,7 +235,9 @@ async function findAddressWhenStarted(
   }
 }
 
-function findAddress({ url, listeners, modules }: NodeReport, moduleName: string): string {
+function findAddress({ url, listeners, modules, outages }: NodeReport, moduleName: string): string {
+  const outage = outages?.[moduleName]
+  if (outage !== undefined) throw bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', outage)
   const address = listeners.find(({ name }) => name === moduleName)?.address ?? ''
   // An HTTP listener reports its address as a URL.
   const parsed = parseAddress(address.replace(/^https?:\/\//, ''))

@@ -54,6 +54,9 @@ export function systemModule({ version = '' }: AppOptions): Module {
               now: ctx.clock.now(),
               memoryBytes: process.memoryUsage.rss(),
               dataDir: ctx.dataDir,
+              journal: own ? undefined : ctx.cluster?.database,
+              messageStore: own ? undefined : findMessageStore(ctx),
+              outages: outagesOf(ctx),
               listeners: listenersOf(ctx),
               notReadyReasons: ctx.notReadyReasons(),
               ...(ctx.modules.some(({ instance }) => instance.login) && { hasLogin: true }),
@@ -106,6 +109,22 @@ export interface InternalModuleInstance extends ModuleInstance {
     pause(limitMs: number): Promise<void>
     resume(): void
   }
+  /** Why clients cannot use the module now. Also called on a follower. */
+  describeOutage?(): string | undefined
+  readonly messageStore?: string | undefined
+}
+
+/** Returns the folder or database that has the queue's messages. */
+export function findMessageStore({ modules }: AppContext): string | undefined {
+  return modules.map((one) => (one.instance as InternalModuleInstance).messageStore).find(Boolean)
+}
+
+function outagesOf({ modules }: AppContext): Overview['outages'] {
+  const outages = modules.flatMap(({ module, instance }) => {
+    const outage = (instance as InternalModuleInstance).describeOutage?.()
+    return outage === undefined ? [] : [[module.name, outage] as const]
+  })
+  return outages.length === 0 ? undefined : Object.fromEntries(outages)
 }
 
 function unusedModulesOf({ modules }: AppContext): string[] {

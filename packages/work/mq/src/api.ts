@@ -13,6 +13,20 @@ import { toStoredTopic } from './protocol/topic-name.ts'
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const strings = v.array(string)
 
+const storeName = v.picklist(['folder', 'database'])
+export type StoreName = v.InferOutput<typeof storeName>
+
+/** Where the messages are. */
+export const StoreView = v.object({
+  store: v.picklist([...storeName.options, 'memory']),
+  /** The leader's folder, or the database without user and password. */
+  place: string,
+  move: v.nullable(v.object({ to: storeName, copiedCount: number, fileCount: number })),
+  /** Why this leader's last move has stopped; otherwise empty. */
+  problem: string,
+})
+export type StoreView = ShownBy<typeof StoreView>
+
 /** The status of one consumer group in one topic. */
 export const GroupView = v.object({
   topic: string,
@@ -417,6 +431,20 @@ export const mqApi = defineContract('settee.Mq', {
     summary: 'Remove a topic that has no groups, and delete its messages.',
     request: v.object(topicFields),
     response: v.object({ topic: string }),
+  }),
+  store: method({
+    http: 'GET /store',
+    summary: 'Show where the messages are, and the progress of a move.',
+    request: v.object({}),
+    response: StoreView,
+  }),
+  move: method({
+    http: 'POST /store/move',
+    summary: "Move all messages into the journal's database, or back, while the queue runs.",
+    request: v.object({
+      to: v.optional(v.pipe(storeName, v.description('Store to move to.')), 'database'),
+    }),
+    response: StoreView,
   }),
   replicas: method({
     http: 'GET /replicas',

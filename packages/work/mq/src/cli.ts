@@ -4,6 +4,7 @@ import { renderTable, type MethodCommand, type ModuleCli } from '@settee/boot/in
 import { several } from '@settee/kit/internal'
 import type { mqApi } from './api.ts'
 import { completeRequests } from './cli/complete-requests.ts'
+import { moveCommand, renderStore } from './cli/move.ts'
 import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
 import { renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
 import { renderMessageDetail, renderReplicas, renderTopic } from './cli/render.ts'
@@ -105,6 +106,8 @@ export const cli: ModuleCli<Methods> = {
         ].join('\n'),
     },
     remove: { render: ({ topic }) => `Removed the topic ${quoteName(toWrittenTopic(topic))}.` },
+    store: { render: renderStore },
+    move: moveCommand,
     replicas: { render: renderReplicas },
     acceptLoss: { render: renderReplicas },
     // This deprecated route was the command `accept-loss`, which now falls back to it.

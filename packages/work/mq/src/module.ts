@@ -30,6 +30,7 @@ export const mq: Module = defineModule({
       startListeners: () => listenerGroup.start(),
       stopListeners: () => listenerGroup.stop(),
       startTasks: () => periodicTasks.open(),
+      stopTasks: () => periodicTasks.close(),
     })
     const { broker } = storage
     const server = createBoltServer(broker, ctx, config.host, config.port)
@@ -53,6 +54,10 @@ export const mq: Module = defineModule({
         await periodicTasks.close()
       },
       stop: () => storage.stop(),
+      describeOutage: () => storage.replicated?.describeOutage(),
+      get messageStore() {
+        return storage.choice.place
+      },
       get listeners() {
         const { address, connectionCount } = server
         return listenerGroup.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
@@ -153,13 +158,15 @@ function createAdminApi(
   monitor: QueueMonitor,
 ): ModuleInstance<typeof mqApi.methods> & DurableReads {
   const { broker } = storage
-  const create = async () =>
-    (await import('./admin/handlers.ts')).createHandlers(
+  const create = async () => ({
+    ...(await import('./admin/store-handlers.ts')).createStoreHandlers(storage),
+    ...(await import('./admin/handlers.ts')).createHandlers(
       broker,
       monitor,
       storage.replicated,
       storage.damage,
-    )
+    ),
+  })
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
     whenDurable: () => (broker.store.hasLingeringRecords ? broker.store.durable() : undefined),

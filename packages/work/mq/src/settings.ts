@@ -33,6 +33,12 @@ export const settings = {
     summary:
       'Where messages are: folder, or database for that of --journal; empty leaves them where they are, and starts a new queue in the folder.',
   },
+  'accept-loss': {
+    type: 'string',
+    default: '',
+    summary:
+      'Name of the loss of a folder with messages to accept, from the error message that reports it; empty accepts none.',
+  },
   retention: {
     type: 'durationMs',
     default: defaultLimits.retentionMs,

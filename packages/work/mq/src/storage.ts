@@ -17,6 +17,7 @@ import { nodeFiles, type JournalFiles, type RetainingJournal } from '@settee/jou
 import { pageOf } from './admin/queue-monitor.ts'
 import type { InSyncSet } from './core/in-sync-set.ts'
 import { StoreChoice } from './database/store-choice.ts'
+import type { QueueMove } from './move/queue-move.ts'
 import { InSyncSetMachine, standaloneSet } from './replication/in-sync-set-machine.ts'
 import type { ReplicatedQueue } from './replication/replicated-queue.ts'
 import { Broker } from './server/broker.ts'
@@ -24,7 +25,10 @@ import { DamageMonitor, type DamageMonitorOptions } from './server/damage-monito
 import type { QueueLimits } from './server/limits.ts'
 import { limitsOf, minReservedBytes, type QueueConfig } from './settings.ts'
 
-type ServingSteps = Record<'startListeners' | 'stopListeners' | 'startTasks', () => Promise<void>>
+type ServingSteps = Record<
+  'startListeners' | 'stopListeners' | 'startTasks' | 'stopTasks',
+  () => Promise<void>
+>
 
 export class QueueStorage {
   readonly broker: Broker
@@ -42,6 +46,7 @@ export class QueueStorage {
   /** In a cluster, its operations are replaced with those that write to all replicas. */
   readonly #folderFiles: JournalFiles = { ...nodeFiles }
   #replicated: ReplicatedQueue | undefined
+  #move: QueueMove | undefined
 
   /** Call it while the module is created. */
   constructor(ctx: AppContext, config: QueueConfig, serving: ServingSteps) {
@@ -77,7 +82,9 @@ export class QueueStorage {
     if (this.replicated !== undefined) return this.replicated.start()
     await (this.choice.isDatabase ? this.#useDatabase() : this.#checkFolder())
     await this.#recover()
-    if (this.damage !== undefined && this.#folders.recorded === undefined)
+    const { recorded } = this.#folders
+    const hasFormerReplicas = this.choice.isDatabase && recorded?.members.length !== 0
+    if (this.damage !== undefined && (recorded === undefined || hasFormerReplicas))
       await this.#recordFolders(standaloneSet).catch(this.#ctx.log.warn)
     await this.#serving.startListeners().catch(async (error: unknown) => {
       await this.broker.stop()
@@ -91,6 +98,8 @@ export class QueueStorage {
   }
 
   async stop(): Promise<void> {
+    // The node's own hook waits for it, after the work on the database has ended.
+    void this.#move?.stop()
     const halt = async (): Promise<void> => {
       // Confirm the writes that are being flushed before disconnecting clients.
       await this.broker.store.durable().catch(() => {})
@@ -106,6 +115,23 @@ export class QueueStorage {
       ...(this.choice.database?.incidents() ?? []),
       ...(this.damage?.incidents() ?? []).map((one) => ({ ...one, page: pageOf() })),
     ]
+  }
+
+  /** Only for the leader. */
+  async loadMove(): Promise<QueueMove> {
+    const { QueueMove } = await import('./move/queue-move.ts')
+    const { store } = this.broker
+    return (this.#move ??= new QueueMove(this.#ctx, {
+      choice: this.choice,
+      findDamage: () => this.damage?.incidents()[0]?.message,
+      claimFolder: () => this.#replicated!.claimFolder(store.journal.stats().durableIndex),
+      halt: async () => {
+        await this.#serving.stopTasks()
+        await store.durable()
+        await this.#halt()
+        this.replicated?.replication.end()
+      },
+    }))
   }
 
   #updateLimits(): void {
@@ -154,7 +180,7 @@ export class QueueStorage {
     const quarantineDir = path.join(dir, 'quarantine')
     this.broker.store.journal = this.#useFiles({ dir, quarantineDir, files, journalFiles: files })
     this.#updateLimits()
-    if (!this.choice.machine.isInUse) await files.choose(true)
+    if (!this.choice.machine.isInUse) await this.choice.chooseDatabase()
   }
 
   async #checkFolder(): Promise<void> {
@@ -185,10 +211,15 @@ export class QueueStorage {
     const hasReplica = (): boolean => this.#dir !== undefined && !this.choice.isDatabase
     return {
       start: async () => (hasReplica() ? this.#startReplica() : undefined),
-      open: () => this.choice.check(),
+      open: async () => {
+        await this.choice.open()
+        this.replicated?.checkFolder()
+      },
       stop: async () => {
         // The module is not stopped if its start has failed.
         await this.choice.database?.stop(() => this.#halt())
+        await this.#move?.stop()
+        await this.choice.cleanedUp
         await this.damage?.scrubber.stop()
         await this.#replicated?.stop()
       },
@@ -216,7 +247,11 @@ export class QueueStorage {
     }
     this.#replicated = new ReplicatedQueue(this.#ctx, options, {
       recover: () => this.#recover(),
-      serve: () => this.#serving.startListeners().then(this.#serving.startTasks),
+      serve: async () => {
+        this.choice.cleanUpDatabase()
+        await this.#serving.startListeners()
+        await this.#serving.startTasks()
+      },
       halt: () => this.#halt(),
     })
     Object.assign(this.#folderFiles, this.#replicated.replication.mirror.files)

@@ -51,7 +51,7 @@ export const queueMessages = defineMessages(
     'incident.oneCopy':
       '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点，或用 --cluster.single 运行单机服务端',
     'incident.noCopy':
-      '队列不可用：运行中的节点都没有全部消息；请启动 {nodes} 所在节点，或执行 settee mq accept-loss 继续运行（主节点缺少的消息将丢失）',
+      '队列不可用：{folder} 缺失或已过期，运行中的节点都没有全部消息；请启动 {nodes} 所在节点，或执行 settee mq accept-loss 继续运行（主节点缺少的消息将丢失）',
     'incident.tableFails': '队列无法更新其数据表，持续下去将停止：“{problem}”',
     'incident.copyFails': '{node} 上的队列副本不可用：“{problem}”',
     'incident.damaged':
@@ -60,6 +60,7 @@ export const queueMessages = defineMessages(
     'incident.quarantined':
       '为避免队列写满，已隔离损坏的消息（{dirs}）；请执行 settee mq quarantine 查看清单并关闭此事件',
     'change.quarantine': '隔离了队列中损坏的数据',
+    'change.move': '请求把消息迁移到 {to}',
     'change.acceptLoss': '接受了队列所等待副本的丢失',
     'change.acceptLossOfCopies': '接受了队列所等待副本的丢失',
     'timeline.stored': '{producer} 已发送',

@@ -292,8 +292,13 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
 
   /** Stops gracefully and rejoins as a follower, after the change log entry has been written. */
   stepDown(reason = 'an operator told this node to step down'): void {
-    const { ctx, onLeft } = this.#options
     this.#isSteppingDown = true
+    this.startOver(reason)
+  }
+
+  /** Stops gracefully and rejoins. Unlike after a step-down, this node may lead again at once. */
+  startOver(reason: string): void {
+    const { ctx, onLeft } = this.#options
     const leave = () => onLeft(clusterError('SETTEE_CLUSTER_OUTDATED', reason))
     setImmediate(() => this.journals.confirm(() => void ctx.clock.after(responseDelayMs, leave)))
   }

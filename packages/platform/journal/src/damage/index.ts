@@ -1,7 +1,7 @@
 export { segmentPath } from '../segment.ts'
 export { describeRanges, inspectFile, overlaps, type ByteRange } from './inspect.ts'
 export type { Inspection } from './inspect.ts'
-export { readAroundBadPages } from './log-files.ts'
+export { readAndInspect, readAroundBadPages, readRange } from './log-files.ts'
 export { planDirectory } from './plan-directory.ts'
 export { repairGroup, type GroupRepair, type GroupRepairOptions } from './repair-group.ts'
 export {

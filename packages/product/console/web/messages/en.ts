@@ -87,6 +87,7 @@ export const en = {
   'overview.uptime': 'Uptime',
   'overview.memory': 'Memory',
   'overview.state': 'State',
+  'overview.messages': 'Messages',
   'overview.inMemory': 'In memory only, and lost at a restart. Use --data DIR to keep it.',
   'overview.namespace': 'Namespace',
   'overview.ports': 'Ports',

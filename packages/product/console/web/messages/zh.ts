@@ -84,6 +84,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'overview.uptime': '已运行',
   'overview.memory': '内存',
   'overview.state': '状态数据',
+  'overview.messages': '消息',
   'overview.inMemory': '仅保存在内存中，重启后丢失。用 --data DIR 保留。',
   'overview.namespace': '命名空间',
   'overview.ports': '端口',

@@ -116,6 +116,10 @@ function useDelays(): readonly string[] {
   })
 }
 
+function showPlace(place?: string | null): ReactNode {
+  return place ? <code className="breakable">{place}</code> : null
+}
+
 function ProcessCard({ overview }: { readonly overview: Overview }): ReactNode {
   const { t, format } = useMessages()
   const { name, namespace, version, startedAt, now, memoryBytes, dataDir, listeners } = overview
@@ -127,16 +131,8 @@ function ProcessCard({ overview }: { readonly overview: Overview }): ReactNode {
           [t('overview.namespace'), namespace],
           [t('overview.uptime'), format.countdown(now - startedAt)],
           [t('overview.memory'), format.bytes(memoryBytes)],
-          [
-            t('overview.state'),
-            dataDir === null ? (
-              t('overview.inMemory')
-            ) : (
-              <code key="state" className="breakable">
-                {dataDir}
-              </code>
-            ),
-          ],
+          [t('overview.state'), showPlace(overview.journal ?? dataDir) ?? t('overview.inMemory')],
+          [t('overview.messages'), showPlace(overview.messageStore)],
         ]}
       />
       <ul className="lines" aria-label={t('overview.ports')}>

@@ -1,6 +1,11 @@
 /** Starts the control plane for one application, inside that application's process. */
 import { resolve } from 'node:path'
-import { bootError, type RunningApp, type StartOptions } from '@settee/boot/internal'
+import {
+  bootError,
+  findMessageStore,
+  type RunningApp,
+  type StartOptions,
+} from '@settee/boot/internal'
 import { addSchema, parseEngineAddress } from '@settee/cluster/internal/address'
 import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
@@ -91,7 +96,7 @@ export async function startControlPlane(
       .address.replace('//0.0.0.0:', '//127.0.0.1:')
       .replace('//[::]:', '//[::1]:'),
     state: cluster
-      ? `its state in ${cluster.database}, its messages in ${storage.data}`
+      ? `its state in ${cluster.database}, its messages in ${findMessageStore(running.context)}`
       : `its state in ${storage.data}`,
     listConsole: () => listHttp().map((listener) => ({ ...listener, name: 'console' })),
     attach: ({ context }) => followRole(running, context),

@@ -9,8 +9,9 @@
 import { readFileSync } from 'node:fs'
 import {
   defineModule,
+  findMessageStore,
   runUntilStopped,
-  type Cluster,
+  type AppContext,
   type InternalModuleInstance,
   type RunningApp,
 } from '@settee/boot/internal'
@@ -103,7 +104,7 @@ function mayListServices(): boolean {
   }
 }
 
-function announce({ listeners, dataDir, context: ctx }: RunningApp): void {
+function announce({ listeners, context: ctx }: RunningApp): void {
   const rows = listeners.map(({ name, address, protocol }) => [name, address, protocol])
   const address = listeners.find(({ name }) => name === 'http')?.address
   const consoleUrl = address?.replace(/\/\/(0\.0\.0\.0|\[::\])(?=:)/, '//localhost')
@@ -115,15 +116,17 @@ Settee ${version} is ready ${Math.round(performance.now())} ms after its start
 ${formatTable(['module', 'address', 'protocol'], rows)}
 
   console: ${consoleUrl}
-  state:   ${describeState(dataDir, ctx.cluster)}
+  state:   ${describeState(ctx)}
 ${isDeployed ? '' : '  stop:    Ctrl-C\n'}`)
 }
 
-function describeState(dataDir: string | null, cluster: Cluster | undefined): string {
+function describeState(ctx: AppContext): string {
+  const { dataDir, cluster } = ctx
   if (cluster === undefined) return dataDir ?? 'in memory only; use --data DIR to keep it'
   const { database, self, leader, epoch } = cluster
   const role =
     epoch > 0 ? 'is the leader' : leader ? `follows ${leader.address}` : 'is waiting for a leader'
-  return `${database}; messages and traces in ${dataDir ?? 'memory'}
+  const isInDatabase = findMessageStore(ctx) === database
+  return `${database}${isInDatabase ? ', with the messages;' : '; messages and'} traces in ${dataDir ?? 'memory'}
   node:    ${self.address} ${role}; settee cluster list shows all nodes`
 }

@@ -17,7 +17,7 @@ import { timelineOf } from './timeline.ts'
 import { subscriptionHandlers } from './subscriptions.ts'
 import type { QueueMonitor } from './queue-monitor.ts'
 
-type Handlers = AdminHandlers<typeof mqApi.methods>
+type Handlers = Omit<AdminHandlers<typeof mqApi.methods>, 'store' | 'move'>
 
 const maxListedHalves = 100
 

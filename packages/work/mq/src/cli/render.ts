@@ -167,7 +167,8 @@ export function renderReplicas(replicas: Answer<'replicas'>): string {
       node: (one) => one.node,
       state: (one) => formatLabel(replicaLabels, 'replica', one.state),
     },
-    empty: 'The queue has no replicas, because this control plane is a single node.',
+    empty:
+      'The queue has no replicas, because this control plane is a single node or has its messages in the database.',
     footnote: ({ node, problem }) => problem && `${node}: ${problem}`,
   })
 }

@@ -21,6 +21,7 @@ const fields = struct<InSyncSet>({
 export class InSyncSetMachine implements StateMachine<InSyncSet, void> {
   /** Undefined if a queue has never existed. */
   recorded: InSyncSet | undefined
+  onApplied: (() => void) | undefined
 
   encode(inSyncSet: InSyncSet, writer: ByteWriter): void {
     writer.u8(inSyncSet.history === '' ? kinds.lone : kinds.replicated)
@@ -36,6 +37,7 @@ export class InSyncSetMachine implements StateMachine<InSyncSet, void> {
 
   apply(inSyncSet: InSyncSet): void {
     this.recorded = inSyncSet
+    this.onApplied?.()
   }
 
   snapshot(): Uint8Array {

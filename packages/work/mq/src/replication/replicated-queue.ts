@@ -3,18 +3,21 @@
  * replicas.
  */
 import { hash } from 'node:crypto'
+import path from 'node:path'
 import type { AppContext, Incident } from '@settee/boot/internal'
 import { journalError, nodeFiles, type Journal } from '@settee/journal/internal'
 import type { Timer } from '@settee/kit/internal'
 import type { ReplicaView } from '../api.ts'
 import { includes } from '../core/in-sync-set.ts'
 import { mqError } from '../errors.ts'
+import { isLossAccepted, isSingleNode, logAcceptedLoss, lostFolderError } from '../lost-folder.ts'
 import { metrics } from '../metrics.ts'
 import { pageOf } from '../admin/queue-monitor.ts'
 import { defaultBlockBytes } from '../protocol/replication.ts'
 import { DiskMonitor } from './disk-monitor.ts'
 import { LocalReplica, type ReplicationOptions } from './local-replica.ts'
 import { ReplicationLeader } from './leader.ts'
+import { generateReplicaId } from './replica-directory.ts'
 
 /** The lifecycle steps of the queue. A standalone process runs them directly, in this order. */
 export interface QueueSteps {
@@ -45,6 +48,7 @@ export class ReplicatedQueue {
   readonly #ctx: AppContext
   readonly #steps: QueueSteps
   readonly #options: ReplicatedQueueOptions
+  readonly #clusterId: string
   readonly #disk = new DiskMonitor(nodeFiles)
   #diskTimer: Timer | undefined
   #diskProblem = ''
@@ -61,6 +65,7 @@ export class ReplicatedQueue {
     const disk = { files: this.#disk.files, blockBytes: defaultBlockBytes }
     const options = { ...queueOptions, ...disk, cluster, clusterId, clock, random, log, journal }
     this.#ctx = ctx
+    this.#clusterId = clusterId
     this.#steps = steps
     this.#options = queueOptions
     this.localReplica = new LocalReplica(options)
@@ -72,10 +77,41 @@ export class ReplicatedQueue {
   }
 
   /**
+   * Call it when the journal has been read.
+   * @throws SETTEE_BOOT_FORGOTTEN_STATE if the queue would wait for a node that cannot exist.
+   */
+  checkFolder(): void {
+    const [ctx, recorded] = [this.#ctx, this.#options.recorded()]
+    const { isBehind, directory } = this.localReplica
+    if (!isBehind || recorded === undefined || directory.known === undefined) return
+    if (isSingleNode(ctx) && !isLossAccepted(ctx, recorded))
+      throw lostFolderError(ctx, recorded, directory.known.lastSegment > 0)
+  }
+
+  /**
+   * Records this node's folder as the only in-sync replica, in a history of its own.
+   * @param index a record that the folder has when a queue opens it.
+   */
+  async claimFolder(index: number): Promise<void> {
+    const { self, epoch } = this.#ctx.cluster!
+    const { directory } = this.localReplica
+    const [id, history] = [generateReplicaId(this.#ctx.random), `${this.#clusterId}:${epoch}`]
+    // This creates the label if it is missing.
+    await directory.readState()
+    await directory.writeLabel({ id, history, openSegment: 0 })
+    await this.#options.record({ history, index, members: [{ id, address: self.address }] })
+  }
+
+  /**
    * Called when this node becomes the leader. A slow start continues after the promise has
    * resolved.
    */
   async start(): Promise<void> {
+    const recorded = this.#options.recorded()
+    if (this.localReplica.isBehind && recorded && isLossAccepted(this.#ctx, recorded)) {
+      logAcceptedLoss(this.#ctx)
+      this.replication.acceptLoss()
+    }
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = this.#ctx.clock.after(maxStartMs, resolve)
     this.#watchDisk()
@@ -133,6 +169,22 @@ export class ReplicatedQueue {
     throw mqError('SETTEE_MQ_UNREACHABLE', errorMessage)
   }
 
+  /** Says which folder the queue waits for. A follower infers the wait from the leader's ports. */
+  describeOutage(): string | undefined {
+    const { leader, peers } = this.#ctx.cluster!
+    const { phase, inSyncSet } = this.replication
+    const leadingPeer = peers.find(({ id, isReachable }) => isReachable && id === leader?.id)
+    const isLeaderWaiting =
+      leadingPeer?.listeners.every(({ name }) => name !== 'mq') === true &&
+      this.localReplica.isBehind &&
+      this.#options.recorded() !== undefined &&
+      !peers.some(
+        (one) =>
+          one.isReachable && inSyncSet.members.some(({ address }) => address === one.address),
+      )
+    return phase === 'waiting' || isLeaderWaiting ? this.#describeWait().message : undefined
+  }
+
   views(): ReplicaView[] {
     const { followers, inSyncSet, phase } = this.replication
     const views = new Map<string, ReplicaView>()
@@ -169,6 +221,19 @@ export class ReplicatedQueue {
     })
     this.#incidentStartTimes = new Map(incidents.map(({ id, since }) => [id, since]))
     return incidents
+  }
+
+  #describeWait(): Pick<Incident, 'values' | 'message'> {
+    const folder = path.resolve(this.#options.dir)
+    const nodes = this.replication.inSyncSet.members.map(({ address }) => address).join(', ')
+    const state = this.localReplica.directory.known?.lastSegment ? 'outdated' : 'missing or empty'
+    const origin =
+      nodes === '' ? 'into which the backup was restored' : `that was last used at ${nodes}`
+    const message =
+      `the queue is unavailable, because no running node has all of its messages: the folder ${folder} is ${state}; ` +
+      `start a node with the data folder ${origin}, ` +
+      'or run `settee mq accept-loss` to continue and lose the messages that the leader lacks'
+    return { values: { nodes: nodes || 'DIR/mq', folder }, message }
   }
 
   #registerMetrics(): void {
@@ -210,14 +275,10 @@ export class ReplicatedQueue {
   *#problems(): Generator<[kind: string, values: Incident['values'], message: string]> {
     const { phase, inSyncSet, followers } = this.replication
     const nodes = inSyncSet.members.map(({ address }) => address).join(', ')
-    const isSingleNode = this.#ctx.settings.values['cluster.single'] === true
     if (phase === 'waiting') {
-      const nodeDescription = nodes === '' ? 'that has the restored mq directory' : `at ${nodes}`
-      const message =
-        `the queue is unavailable, because no running node has all of its messages; start a node ${nodeDescription}, ` +
-        'or run `settee mq accept-loss` to continue and lose the messages that the leader lacks'
-      yield ['noCopy', { nodes: nodes || 'DIR/mq' }, message]
-    } else if (phase === 'serving' && inSyncSet.members.length === 1 && !isSingleNode) {
+      const { values, message } = this.#describeWait()
+      yield ['noCopy', values, message]
+    } else if (phase === 'serving' && inSyncSet.members.length === 1 && !isSingleNode(this.#ctx)) {
       const message = `the queue has only one in-sync replica, at ${nodes}, and its messages are lost if that disk fails; start another node, or run a single server with --cluster.single`
       yield ['oneCopy', { nodes }, message]
     }
