@@ -5,6 +5,7 @@ import { callWithContext } from '@settee/kit/internal'
 import { ExpressExchange, expressExchangeOf } from './adapter/express-exchange.ts'
 import { wrapLayers, type Next } from './adapter/express-layers.ts'
 import { badOption, createAdapter, isTrusted, type AdapterOptions } from './adapter/options.ts'
+import { mountConsole } from './console/mount.ts'
 import { isFrameworkError } from './route/error-response.ts'
 
 /** The members of an Express application that the adapter uses. */
@@ -31,10 +32,12 @@ export function setteeExpress<Request extends IncomingMessage = IncomingMessage>
   options: AdapterOptions<Request>,
 ): (request: IncomingMessage, response: ServerResponse, next: Next) => void {
   const adapter = createAdapter('setteeExpress()', options)
+  const mount = mountConsole(options.context, options.console)
   return (request: AppRequest, response, next) => {
+    const { method = 'GET', originalUrl: url = '/', headers, app } = request
+    if (mount?.matches(url)) return void mount.serveNode(request, response).catch(next)
     // A mounted application may have the middleware too.
     if (expressExchangeOf(request) !== undefined) return next()
-    const { method = 'GET', originalUrl: url = '/', headers, app } = request
     const actuatorAnswer = adapter.answerActuator(method, url)
     if (actuatorAnswer !== undefined) {
       return void actuatorAnswer

@@ -18,6 +18,7 @@ import {
   type AdapterOptions,
   type TrustsCaller,
 } from './adapter/options.ts'
+import { mountConsole, type ConsoleMount } from './console/mount.ts'
 import { errorResponseOf, isFrameworkError } from './route/error-response.ts'
 
 declare module 'fastify' {
@@ -79,8 +80,12 @@ async function register(fastify: FastifyInstance, options: SetteeFastifyOptions)
     const adapter = createAdapter('setteeFastify', { ...otherOptions, context: ctx })
     fastify.decorate('settee', { getter: () => ctx })
     fastify.decorateRequest(exchangeKey, null)
-    fastify.addHook('onRoute', (route) => prepareRoute(adapter, route))
-    addRequestHooks(fastify, adapter, options.trustsCaller)
+    const mount = mountConsole(ctx, options.console)
+    mount?.addToFastify(fastify)
+    fastify.addHook('onRoute', (route) => {
+      if (!mount?.isFastifyRoute(route.url)) prepareRoute(adapter, route)
+    })
+    addRequestHooks(fastify, adapter, options.trustsCaller, mount)
     addErrorHandler(fastify)
   } catch (error) {
     await running?.stop()
@@ -112,6 +117,7 @@ function addRequestHooks(
   fastify: FastifyInstance,
   adapter: Adapter,
   trustsAll: SetteeFastifyOptions['trustsCaller'],
+  mount: ConsoleMount | undefined,
 ): void {
   fastify.addHook('onRequest', (request: ServedRequest, reply, done) => {
     const { method, url, headers } = request
@@ -120,13 +126,15 @@ function addRequestHooks(
       return void actuatorAnswer.then(({ status, body }) => sendJson(reply, status, body))
     }
     const pattern = request.routeOptions.url
+    if (mount?.isFastifyRoute(pattern)) return done()
     const served = adapter.routes.begin({ method, url, headers, pattern })
     request[exchangeKey] = new NodeExchange(adapter, served, reply.raw)
     callWithContext(served.context, done)
   })
   // Runs after the `onRequest` hooks, such as CORS and authentication, and before the body is read.
   fastify.addHook('preParsing', (request: ServedRequest, reply, _payload, done) => {
-    const exchange = request[exchangeKey]!
+    const exchange = request[exchangeKey]
+    if (!exchange) return done()
     const served = exchange.request
     served.restoreContext()
     if (isTrusted(request.routeOptions.config.trustsCaller ?? trustsAll, request)) {

@@ -9,6 +9,7 @@ import {
   type AdapterOptions,
 } from './adapter/options.ts'
 import { onResponseClosed } from './adapter/response-close.ts'
+import { mountConsole } from './console/mount.ts'
 import { describesContent, errorResponseOf, isFrameworkError } from './route/error-response.ts'
 import type { RouteRequest } from './route/route-request.ts'
 
@@ -60,7 +61,10 @@ export function setteeHono<Context extends HonoContext = HonoContext>(
   options: AdapterOptions<Context>,
 ): (hono: HonoContext, next: Next) => Promise<void> {
   const adapter = createAdapter('setteeHono()', options)
+  const mount = mountConsole(options.context, options.console)
   return (hono: ServedContext, next) => {
+    if (mount?.matches(hono.req.path))
+      return mount.serveWeb(hono).then((response) => void (hono.res = response))
     // A sub-application may have the middleware too.
     if (hono[requestKey] !== undefined) return next()
     const actuatorAnswer = adapter.answerActuator(hono.req.method, hono.req.path)

@@ -6,6 +6,7 @@ import {
   Panel,
   ReasonDialog,
   RecordTable,
+  system,
   useAnswer,
   useUser,
   useServerNow,
@@ -22,8 +23,11 @@ export function AccountPage(): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const [user, now] = [useUser(), useServerNow()]
   const [grant, setGrant] = useState<{ token: string; expiresAt: number }>()
+  const hasLogin = useAnswer(system, 'overview').data?.hasLogin
   if (user === null) return <PageHead title={t('account')} hint={t('off')} />
   const { name, role } = user
+  // The application that mounts the console has named the user, and manages the account.
+  if (!hasLogin) return <PageHead title={name} hint={t(`may.${role}`)} />
   return (
     <>
       <PageHead title={t('account')} hint={t(`may.${role}`)} />

@@ -10,7 +10,7 @@ type User = { readonly name: string; readonly role: Role; readonly isLocal: bool
 
 export const UserContext = createContext<User>(null)
 
-/** Returns null if the login is disabled or no user is logged in. */
+/** Returns null unless the login, or the application that mounts the console, names a user. */
 export function useUser(): User {
   return useContext(UserContext)
 }

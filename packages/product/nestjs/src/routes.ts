@@ -10,6 +10,7 @@ import { Catch, HttpException, UseInterceptors } from '@nestjs/common'
 import type { ArgumentsHost, CanActivate, ExceptionFilter } from '@nestjs/common'
 import type { ExecutionContext, NestInterceptor } from '@nestjs/common'
 import { BaseExceptionFilter, type AbstractHttpAdapter, type ApplicationConfig } from '@nestjs/core'
+import type { ConsoleMount } from '@settee/http/internal/console'
 import {
   errorResponseOf,
   isFrameworkError,
@@ -73,6 +74,7 @@ export function connectRoutes(
   { trustsCaller = false }: HttpOptions,
   server: AbstractHttpAdapter,
   config: ApplicationConfig,
+  mount: ConsoleMount | undefined,
 ): void {
   const begin = (request: PlatformRequest, response: PlatformResponse, next: () => void): void => {
     const { method = 'GET', url = '/', headers } = request
@@ -82,21 +84,31 @@ export function connectRoutes(
         .then(({ status, body }): unknown => server.reply(response, body, status))
         .catch(next)
     }
+    if (mount?.isFastifyRoute(request.routeOptions?.url)) return next()
     const served = adapter.routes.begin({ method, url, headers })
     Reflect.set(request, exchangeKey, new NodeExchange(adapter, served, response.raw ?? response))
     callWithContext(served.context, next)
   }
   if (server.getType() === 'fastify') {
     const fastify = server.getInstance<Fastify>()
+    mount?.addToFastify(fastify)
     fastify.addHook('onRequest', begin)
     fastify.addHook(
       'onRoute',
       (route: { method: string | string[]; url: string; handler: Handler }) => {
+        if (mount?.isFastifyRoute(route.url)) return
         route.handler = inRequestContext(route.handler)
         for (const method of [route.method].flat()) adapter.routes.declare(method, route.url)
       },
     )
-  } else server.use(begin)
+  } else {
+    if (mount !== undefined) {
+      server.use((request: IncomingMessage, response: ServerResponse, next: () => void) =>
+        mount.matches(request.url!) ? mount.serveNode(request, response).catch(next) : next(),
+      )
+    }
+    server.use(begin)
+  }
   // Nest runs the first guard first, and the first filter only if no other filter matches.
   config.getGlobalGuards().unshift(createLimitGuard(server))
   config.getGlobalFilters().unshift(new SetteeErrorFilter(server))

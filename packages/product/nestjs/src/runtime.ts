@@ -10,6 +10,7 @@
 import type { Type } from '@nestjs/common'
 import type { AbstractHttpAdapter, ApplicationConfig, ModulesContainer } from '@nestjs/core'
 import type { AppContext, Module, RunningApp, StartOptions } from '@settee/boot/internal'
+import { mountConsole, type ConsoleMount } from '@settee/http/internal/console'
 import { createAdapter, type Adapter } from '@settee/http/internal/route'
 import { checkOptionNames, type OptionNames } from '@settee/kit/internal'
 import { createApp, type ApplicationOptions } from '@settee/server/internal/application'
@@ -30,7 +31,7 @@ export interface SetteeModuleOptions extends ApplicationOptions {
   readonly argv?: readonly string[]
   /** The variables from which settings such as `SETTEE_URL` are read. Default `process.env`. */
   readonly env?: NonNullable<StartOptions['env']>
-  /** `trustsCaller` for all routes, the actuator endpoints, and the global `fetch`. */
+  /** `trustsCaller` for all routes, the actuator endpoints, the console, and the global `fetch`. */
   readonly http?: HttpOptions
 }
 
@@ -70,6 +71,7 @@ export class Runtime {
   readonly #running: RunningApp
   readonly #host: NestHost
   readonly #adapter: Adapter
+  readonly #console: ConsoleMount | undefined
   readonly #http: HttpOptions
   /** Undefined unless this is an HTTP application. */
   #server: AbstractHttpAdapter | undefined
@@ -105,6 +107,7 @@ export class Runtime {
     host: NestHost,
   ) {
     this.#adapter = createAdapter('the option http', { ...http, context: running.context })
+    this.#console = mountConsole(running.context, http.console)
     this.#http = http
     this.discovery = discovery
     this.#running = running
@@ -120,7 +123,7 @@ export class Runtime {
 
   connectRoutes(server: AbstractHttpAdapter, config: ApplicationConfig): void {
     this.#server = server
-    connectRoutes(this.#adapter, this.#http, server, config)
+    connectRoutes(this.#adapter, this.#http, server, config, this.#console)
   }
 
   /** Returns the hooks for the module that Nest initialises first. */

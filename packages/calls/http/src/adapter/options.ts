@@ -14,6 +14,26 @@ import { warnOfIgnoredSettings } from './ignored-settings.ts'
 /** True, or a function that returns true for the requests whose caller is trusted. */
 export type TrustsCaller<Request> = boolean | ((request: Request) => boolean)
 
+/** A user of the application who may use the console. */
+interface ConsoleUser {
+  /** The name for the change log, of 1 to 100 characters. */
+  readonly name: string
+  readonly role: 'viewer' | 'operator' | 'admin'
+}
+
+type ConsoleVerdict = ConsoleUser | false | null | undefined
+
+/** Where the application serves the console, and to whom. */
+export interface ConsoleOptions<Request> {
+  /** The whole path as the browser sees it, such as `/settee`. */
+  readonly path: string
+  /**
+   * Returns the user of each request. Any other result, or an error, refuses the request. It is
+   * required unless Settee's login is on.
+   */
+  readonly authorize?: ((request: Request) => ConsoleVerdict | Promise<ConsoleVerdict>) | undefined
+}
+
 /** The options that the adapters of all frameworks accept. */
 export interface AdapterOptions<Request> {
   /** The context of a running application: `(await app.start(…)).context`. */
@@ -28,6 +48,11 @@ export interface AdapterOptions<Request> {
    * names, error messages and `/actuator/startup`, for every caller. Default false.
    */
   readonly actuator?: boolean | { readonly showsDetails?: boolean }
+  /**
+   * Serves the console under `path`, with Fastify, Express, Hono and NestJS. It needs Settee's login,
+   * or `authorize`, which returns `{ name, role }` or false for each request. Default: not served.
+   */
+  readonly console?: ConsoleOptions<Request> | undefined
   /** Makes the global `fetch` propagate the context until the application stops. Default: no. */
   readonly fetch?: FetchOptions
   /**
@@ -41,6 +66,7 @@ export const adapterOptionNames: OptionNames<AdapterOptions<never>> = {
   context: true,
   trustsCaller: true,
   actuator: true,
+  console: true,
   fetch: true,
   abortedHandlerTimeoutMs: true,
 }

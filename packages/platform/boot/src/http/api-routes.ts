@@ -29,6 +29,7 @@ import { defaultOperatorOf } from '../system.ts'
 import { refuseApplication } from './access.ts'
 import { bytesType, explainError } from './responses.ts'
 import { badRequest, readJsonBody } from './json-body.ts'
+import { refuseMounted } from './mounted-console.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
 type Serve = (request: unknown, call: Call) => unknown
@@ -110,19 +111,26 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
       version,
     )
   const requireRole =
-    (minRole: Role, handle: (context: Context) => Response | Promise<Response>) =>
+    (
+      { minRole, isForConsole }: RouteAccess,
+      handle: (context: Context) => Response | Promise<Response>,
+    ) =>
     (context: Context) => {
+      const caller = callerOf(context.env)
+      if (!isForConsole) refuseMounted(caller)
       if (minRole !== 'service') refuseApplication(clientOf(context.env)?.authentication)
       // Checked for each request, because a node may learn from the journal that the login is
       // enabled.
-      if (ctx.modules.some(({ instance }) => instance.login))
-        checkRole(callerOf(context.env), minRole)
+      if (caller !== undefined || ctx.modules.some(({ instance }) => instance.login))
+        checkRole(caller, minRole)
       return handle(context)
     }
   let openApi: object | undefined
   routes.get(
     '/api/v1/openapi.json',
-    requireRole('viewer', (context) => context.json((openApi ??= buildDocument()))),
+    requireRole({ minRole: 'viewer', isForConsole: false }, (context) =>
+      context.json((openApi ??= buildDocument())),
+    ),
   )
   for (const running of ctx.modules) {
     const { module } = running
@@ -143,7 +151,7 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
       routes.on(
         verb,
         route,
-        requireRole(leastRoleOf(method), (context) =>
+        requireRole(accessOf(running, method), (context) =>
           trace(context, ctx, { route, startsTrace }, () =>
             measureLatency(ctx, histogramFor, () =>
               handle(context, { running, method, serve, ctx }),
@@ -154,6 +162,19 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
     }
   }
   return routes
+}
+
+interface RouteAccess {
+  readonly minRole: Role
+  /** Whether a mounted console serves the route. */
+  readonly isForConsole: boolean
+}
+
+/** No page downloads a backup, and of the routes for services, pages use only the overview. */
+function accessOf({ module }: RunningModule, method: AnyMethod): RouteAccess {
+  const minRole = leastRoleOf(method)
+  const isForOthers = minRole === 'service' || module.isClientApi || module.name === 'backup'
+  return { minRole, isForConsole: !isForOthers || method === systemApi.methods.overview }
 }
 
 function callerOf(env: unknown): Caller | undefined {
@@ -256,8 +277,9 @@ async function handleRequest(context: Context, route: Route): Promise<Response> 
  * ports ask for no token, so a viewer's session must not be enough to start such a process.
  */
 function refuseDiscovery(caller: Caller | undefined, request: unknown): void {
-  if (caller?.role === 'viewer' && (request as { readonly own?: boolean }).own === true)
-    checkRole(caller, 'operator')
+  if ((request as { readonly own?: boolean }).own !== true) return
+  refuseMounted(caller)
+  if (caller?.role === 'viewer') checkRole(caller, 'operator')
 }
 
 /** Serves a method of a module that has `isClientApi`. */

@@ -8,7 +8,9 @@
 import { SetteeError, warnDeprecated, type Config, type ConfigSchema } from '@settee/kit/internal'
 import type { Hono } from 'hono'
 import type { ListenerInfo } from '../api.ts'
+import type { Caller } from '../login.ts'
 import { readJsonBody } from './json-body.ts'
+import { refuseMounted } from './mounted-console.ts'
 
 /** The option `compat` of `http()`. */
 export interface Compat {
@@ -62,6 +64,7 @@ export function addDeprecatedRoutes(api: Hono, routes: readonly DeprecatedRoute[
   for (const route of routes) {
     const [verb, path] = route.http.split(' ') as [string, string]
     api.on(verb, `/api/v1${path}`, async (context) => {
+      refuseMounted((context.env as { readonly caller?: Caller } | undefined)?.caller)
       warnDeprecated(`${verb} /api/v1${path.replace('{.+}', '')}`, `use ${route.successor}`)
       context.header('deprecation', deprecationHeader)
       const { req, env } = context

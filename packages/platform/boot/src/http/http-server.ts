@@ -6,6 +6,7 @@
  *                     ─► /api/v1/events  origin ─► token ─► event streams
  *                     ─► /api/v1/…       origin ─► token ─► routes of the modules
  *                     ─► /api/login/…    origin ─► the login, which replaces the token check
+ *                     ─► /api/mounted/…  the three above, for the user of a mounted console
  *                     ─► /metrics        token or metrics token ─► texts of the modules
  *                     ─► anything else   the files of the site
  */
@@ -53,6 +54,7 @@ import {
   setSecurityHeaders,
 } from './responses.ts'
 import { createEventStreams, type EventStreamOptions, type EventStreams } from './event-streams.ts'
+import { admitMount, checkMount, identifyAtMount, mountOf } from './mounted-console.ts'
 import { PushedStreams } from './pushed-streams.ts'
 import type { StaticSite } from './static-site.ts'
 
@@ -271,13 +273,19 @@ class NodeHttpServer implements HttpServer {
     url: URL,
   ): Promise<void> {
     const login = this.#options.login?.()
+    const mount = admitMount(request, url, this.#options)
     // If the login is enabled, the node that serves the request authenticates it, and not a
     // follower that forwards it. A follower may not know a new session yet.
-    if (login === undefined) requireAuthentication(this.#authenticate(request, url))
+    if (mount !== undefined) checkMount(mount, login)
+    else if (login === undefined) requireAuthentication(this.#authenticate(request, url))
     if (hasBody(request)) checkJson(request)
     if (await this.#options.passOn?.(request, response, url)) return
     if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
     if (login && url.pathname.startsWith('/api/login/')) return login.answer(request, response, url)
+    if (url.pathname === '/api/login/me') {
+      const user = mount?.user ? { ...mount.user, isLocal: false } : null
+      return sendJson(response, { person: user, oidcUrl: null })
+    }
     return this.#callRoutes(request, response, url)
   }
 
@@ -302,6 +310,8 @@ class NodeHttpServer implements HttpServer {
     url: URL,
   ): { caller: Caller | undefined; authentication?: Authentication | undefined } {
     const login = this.#options.login?.()
+    const mount = mountOf(request)
+    if (mount !== undefined) return { caller: identifyAtMount(request, mount, login) }
     const user = login?.identify(request)
     if (user !== undefined) return { caller: user }
     const authentication = this.#authenticate(request, url)
@@ -325,8 +335,9 @@ class NodeHttpServer implements HttpServer {
       }),
     }
     const { caller, authentication } = this.#identify(request, url)
+    if (mountOf(request) !== undefined) checkRole(caller, 'viewer')
     // The token may have been revoked while the request was waiting.
-    if (this.#options.login?.() === undefined) requireAuthentication(authentication)
+    else if (this.#options.login?.() === undefined) requireAuthentication(authentication)
     let events: ReadableStream<object> | undefined
     const client = {
       address: originOf(socket).remoteAddress,
@@ -357,10 +368,15 @@ class NodeHttpServer implements HttpServer {
 
   async #openStream(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const login = this.#options.login?.()
-    const caller = login?.identify(request)
-    if (login === undefined) this.#checkOperator(request, url)
-    else refuseApplication(this.#identify(request, url).authentication)
-    if (login !== undefined) checkRole(caller, 'viewer')
+    const mount = mountOf(request)
+    const findUser = (): Caller | undefined =>
+      mount === undefined ? login?.identify(request) : identifyAtMount(request, mount, login)
+    const caller = findUser()
+    if (login === undefined && mount === undefined) this.#checkOperator(request, url)
+    else {
+      refuseApplication(this.#identify(request, url).authentication)
+      checkRole(caller, 'viewer')
+    }
     const deprecatedTopics = this.#options.compat?.readTopics(url.searchParams)
     const topics = new Set(deprecatedTopics ?? url.searchParams.getAll('follow'))
     if (topics.size === 0 || topics.size > maxTopics) {
@@ -386,7 +402,7 @@ class NodeHttpServer implements HttpServer {
       )
     }
     const isStillAllowed = () =>
-      this.#options.login?.() === login && login?.identify(request)?.role === caller?.role
+      this.#options.login?.() === login && findUser()?.role === caller?.role
     const reportsFailures = url.searchParams.get('failures') === 'true'
     if (request.method === 'HEAD') response.end()
     else this.#streams.open(response, topics, { isAllowed: isStillAllowed, reportsFailures })

@@ -16,6 +16,7 @@ import {
   sendJson,
   type Login,
 } from '@settee/boot/internal'
+import { identifyAtMount, mountOf } from '@settee/boot/internal/mounted-console'
 import { checkQuietly, isSetteeError, messageOf, type StandardSchema } from '@settee/kit/internal'
 import { originOf } from '@settee/wire/internal'
 import { addNetwork, isListed } from '@settee/wire/internal/secure'
@@ -29,6 +30,8 @@ import { randomText } from './passwords.ts'
 
 /** The time that a user has to log in at the provider, in ms. */
 const flowLifetimeMs = 10 * 60_000
+
+type User = Pick<Session, 'name' | 'role'>
 
 const password = v.pipe(v.string(), v.maxLength(1000))
 const Credentials = v.object({
@@ -100,9 +103,11 @@ class LoginServer implements Login {
     response: ServerResponse,
   ): Promise<object | void> {
     const session = this.identify(request)
+    const mount = mountOf(request)
+    const user = (mount ? identifyAtMount(request, mount, this) : session) as User | undefined
     switch (route) {
       case 'GET me':
-        return this.#describeCurrentUser(session)
+        return this.#describeCurrentUser(user)
       case 'POST bearer':
         return this.#logIn(request)
       case 'POST cookie':
@@ -111,6 +116,8 @@ class LoginServer implements Login {
         return this.#replaceSession(response)
       case 'POST token':
         checkRole(session, 'viewer')
+        // The token has the role of the session, which a mounted console may have lowered.
+        checkRole(user, session.role)
         return this.#auth.makeToken(session)
       case 'POST password':
         checkRole(session, 'viewer')
@@ -120,7 +127,7 @@ class LoginServer implements Login {
     }
   }
 
-  #describeCurrentUser(session: Session | undefined): Me {
+  #describeCurrentUser(session: User | undefined): Me {
     const oidcUrl = this.#provider ? `${this.#provider.homeUrl}api/login/oidc` : null
     if (session === undefined) return { person: null, oidcUrl }
     const { name, role } = session
@@ -223,11 +230,13 @@ class LoginServer implements Login {
    * Reads X-Forwarded-For from the right, where proxies append. The client may have forged the
    * entries further left.
    */
-  #addressOf({ socket, headers }: IncomingMessage): string {
+  #addressOf(request: IncomingMessage): string {
+    const { socket, headers } = request
     const hops = String(headers['x-forwarded-for'])
       .split(',')
       .map((hop) => hop.trim())
     let address = originOf(socket).remoteAddress
+    if (mountOf(request)?.isTrustedProxy && isIP(hops.at(-1)!) !== 0) address = hops.pop()!
     while (isListed(this.#proxies, address) && isIP(hops.at(-1) ?? '') !== 0) address = hops.pop()!
     return address
   }

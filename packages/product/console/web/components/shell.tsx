@@ -34,7 +34,9 @@ export function Shell(props: {
   const main = useFocusOnChange()
   const isStale = connection.phase === 'waiting'
   const needsToken = refusal?.status === 401
-  const user = useLoggedInUser(data?.hasLogin === true && connection.phase === 'live')
+  // Under a path of an application, that application may name the user.
+  const mayHaveUser = data?.hasLogin === true || location.pathname !== '/'
+  const user = useLoggedInUser(mayHaveUser && connection.phase === 'live')
   const LoginPage = useSections().find((section) => section.Entrance)?.Entrance
   const Entrance = (refusal?.code === 'SETTEE_HTTP_LOGIN_NEEDED' && LoginPage) || TokenForm
   return (

@@ -28,16 +28,24 @@ export interface FollowOptions {
   readonly onEvent: (event: ServerEvent) => void
 }
 
+/**
+ * A mounted console ends each stream after a minute, to authorise its user again. A stream that ends in
+ * order after this many ms is reopened at once, and counts as lost only if that fails.
+ */
+const minRenewalAgeMs = 50_000
+
 /** Resolves when `options.signal` aborts; never rejects. */
 export async function followEvents(ports: EventPorts, options: FollowOptions): Promise<void> {
   const { signal } = options
   let connection = options.from
   while (!signal.aborted) {
     try {
-      await readStream(ports, options, () => {
+      const renewableAt = ports.now() + minRenewalAgeMs
+      const hasEnded = await readStream(ports, options, () => {
         connection = stepConnection(connection, { type: 'opened', at: ports.now() })
         options.onConnection(connection)
       })
+      if (hasEnded && ports.now() > renewableAt) continue
     } catch {
       // The cause does not matter: every lost stream is reopened after a delay.
     }
@@ -49,11 +57,12 @@ export async function followEvents(ports: EventPorts, options: FollowOptions): P
   }
 }
 
+/** Resolves to whether the server has ended the stream. */
 async function readStream(
   ports: EventPorts,
   options: FollowOptions,
   onOpened: () => void,
-): Promise<void> {
+): Promise<boolean> {
   const silenceController = new AbortController()
   const limitMs = options.silenceLimitMs ?? 30_000
   const abortOnSilence = (): void =>
@@ -68,11 +77,12 @@ async function readStream(
     const parser = createSseParser(options.onEvent)
     while (!signal.aborted) {
       const { done, value } = await reader.read()
-      if (done) return
+      if (done) break
       clearTimeout(watchdog)
       watchdog = setTimeout(abortOnSilence, limitMs)
       parser.push(decoder.decode(value, { stream: true }))
     }
+    return !signal.aborted
   } finally {
     clearTimeout(watchdog)
     // Also ends the request when the parser has thrown.
