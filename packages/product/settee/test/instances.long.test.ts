@@ -6,7 +6,7 @@ import { startPostgres } from '@settee/databases/postgres'
 import { onCleanUp } from '@settee/test-support/owner'
 import { startRelay } from '@settee/test-support/relay'
 import { createDatabase } from './support/embedded-move.ts'
-import { Deployment } from './support/overlapping-instances.ts'
+import { Deployment, writes } from './support/overlapping-instances.ts'
 
 test('a frozen instance is replaced, stays displaced, and returns after a kill', async (t) => {
   const deployment = new Deployment(t, await createDatabase(t))
@@ -84,4 +84,37 @@ test('partitions move to the new instance, and back', async (t) => {
   for (const id of 'abcd') await deployment.checkWorks(second, id)
   await second.process.kill('SIGTERM')
   for (const id of 'efgh') await deployment.checkWorks(first, id)
+})
+
+test('under load, exactly the accepted calls take effect', async (t) => {
+  const deployment = new Deployment(t, await createDatabase(t))
+  const first = await deployment.launch().started()
+  const second = deployment.launch()
+  const lineOf = {
+    message: 'message ',
+    job: 'job ',
+    workflow: 'ship ',
+    transaction: 'message paid-',
+  }
+  const [accepted, refused]: [string[], string[]] = [[], []]
+  let refusedAtMs = Infinity
+  const callers = [...writes, ...writes].map(async (action, caller) => {
+    for (let count = 0; ; count++) {
+      const id = `${caller}-${count}`
+      const answer = await first.call(action, id)
+      const list = answer === 'ok' ? accepted : refused
+      list.push(`did ${lineOf[action]}${id}`)
+      if (answer === 'ok') continue
+      refusedAtMs = Math.min(refusedAtMs, performance.now())
+      return assert.match(answer, /^retry \w+_(UNREACHABLE|BEGIN_FAILED)$/)
+    }
+  })
+  await Promise.all([...callers, second.started()])
+  t.diagnostic(`${accepted.length} calls; gap of ${Math.round(performance.now() - refusedAtMs)} ms`)
+  await deployment.expect(...accepted)
+  await deployment.checkWorks(second, 'last')
+  assert.deepEqual(
+    deployment.lines.filter((line) => refused.includes(line)),
+    [],
+  )
 })

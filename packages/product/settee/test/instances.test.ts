@@ -11,7 +11,13 @@ test('an instance finishes its work, hands over, and returns if its successor fa
   checkTakeover(t, await createDatabase(t)))
 
 test('replicas work side by side, and one continues when the leader stops', async (t) => {
-  const deployment = new Deployment(t, await createDatabase(t), { instances: 'replicas' })
+  const deployment = new Deployment(t, await createDatabase(t), {
+    instances: 'replicas',
+    'cluster.host': '0.0.0.0',
+    'cluster.port': '0',
+    'cluster.advertise': '127.0.0.1',
+    'allow-plaintext': 'cluster=127.0.0.0/8',
+  })
   const first = await deployment.launch().started()
   const second = await deployment.launch().started()
   await deployment.checkWorks(second, 'follower')

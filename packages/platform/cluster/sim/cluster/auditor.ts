@@ -6,6 +6,7 @@
 import { hash53 } from '@settee/kit'
 import { ByteReader } from '@settee/wire/internal'
 import { decodeCheckpoint } from '../../src/core/checkpoint.ts'
+import { takeoverAddress } from '../../src/core/succession.ts'
 import { decodeRecords } from '../../src/protocol/batch.ts'
 import { RowAuditor } from './row-auditor.ts'
 import { stepRows } from './row-commands.ts'
@@ -40,6 +41,8 @@ export function stepHash(hash: number, command: number, index: number): number {
 export class Auditor {
   /** All nodes that have led, in the order of their terms. */
   readonly leaders: AuditedNode[] = []
+  /** The nodes that may take over, because their process had never led. */
+  readonly newcomers = new Set<string>()
   readonly rows: RowAuditor
   checkpointCount = 0
   /**
@@ -69,7 +72,10 @@ export class Auditor {
     const [world, { name, batch }, { epoch }] = [this.#world, write, lease]
     if (name !== 'beat')
       world.note(`${writer}: ${name} ${batch?.number ?? write.row ?? ''} in epoch ${epoch}`)
-    if (name === 'claim') this.#onClaim(writer, lease.leader)
+    if (name === 'claim') this.#onClaim(writer, lease)
+    // A run is too short for the note of an idle process.
+    if (name === 'setAddress')
+      world.check(this.newcomers.has(writer), 'only a new process asks', writer)
     if (name === 'reportLoss')
       this.guessedUntilMs = Math.max(this.guessedUntilMs, world.nowMs + leaseMs)
     if (name === 'acceptLoss') this.onLossReported('losses accepted')
@@ -98,13 +104,17 @@ export class Auditor {
     this.#entries.set(write, entry)
   }
 
-  #onClaim(claimant: string, holder: string): void {
+  #onClaim(claimant: string, { leader: holder, address }: Storage['lease']): void {
     const world = this.#world
     if (claimant === holder) return world.count('epochs taken in doubt')
     this.#claims.set(claimant, ++this.#claimCount)
     const leader = this.leaders.find(({ id }) => id === holder)
     if (!leader?.isLeading) return
     world.count('takeovers from a live leader')
+    if (this.newcomers.has(claimant) && address !== takeoverAddress) {
+      this.guessedUntilMs = Math.max(this.guessedUntilMs, world.nowMs + leaseMs)
+      return world.count('takeovers after an unanswered request')
+    }
     const disruptedMs = Math.max(world.disruptedUntilMs, leader.host.disruptedUntilMs)
     world.check(world.nowMs < disruptedMs + leaseMs, 'a healthy leader stays', holder)
   }

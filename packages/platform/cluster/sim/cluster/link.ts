@@ -5,7 +5,13 @@ import { EngineConnection } from '../../src/server/engine/connection.ts'
 import { engineOver } from '../../test/support/core/tables.ts'
 import { journalName, timeoutMs } from './world.ts'
 
-const leaseCalls: ReadonlySet<keyof Engine> = new Set(['readLease', 'claim', 'beat', 'resign'])
+const leaseCalls: ReadonlySet<keyof Engine> = new Set([
+  'readLease',
+  'claim',
+  'beat',
+  'resign',
+  'setAddress',
+])
 const checkpointTimeoutMs = 30_000
 
 export function openEngine(

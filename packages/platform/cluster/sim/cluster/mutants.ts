@@ -23,6 +23,8 @@ export const mutants: readonly PlantedBug[] = defineBugs(['cluster'], {
   'checkpoint-is-ahead': ['server/journal/checkpoints', 'if (!this.needsDurableState) this', 'this', { breaks: 'followers show only what is durable' }],
   'lingers-for-ever': ['server/journal/shared-journal', '() => this.expedite())', '() => {})', { breaks: 'every call is answered', knownSeeds: [211] }],
   'forgets-waiters': ['server/journal/shared-journal', 'done(notLeader())', 'void done', { breaks: 'every call is answered' }],
+  'rejoin-is-a-start': ['core/member', 'succession?.onLead()', '', { breaks: 'only a new process asks', knownSeeds: [9] }],
+  'displaced-never-returns': ['core/succession', 'rank * this.#stepMs', 'rank * this.limitMs', { breaks: 'a displaced process returns', knownSeeds: [9] }],
   // The fence of the tables, and the choice of the server.
   'fence-keeps-first-epoch': ['server/journal/shared-journal', 'epoch: this.#seenEpoch', 'epoch: this.epoch', { breaks: 'the leader can use its tables', morePatches: [
     ['core/write-fence', 'lease.leader === fence.leader', 'lease.leader === fence.leader && lease.epoch === fence.epoch']] }],

@@ -7,6 +7,7 @@ import {
 } from '@settee/journal/internal'
 import { isSetteeError, sleep, type Clock } from '@settee/kit'
 import type { Engine } from '../../src/core/engine.ts'
+import { takeoverAddress } from '../../src/core/succession.ts'
 import { findProblem } from '../../src/server/database/failure.ts'
 import { SharedJournal } from '../../src/server/journal/shared-journal.ts'
 import { stepHash } from './auditor.ts'
@@ -51,6 +52,7 @@ export class Node {
       id,
       clock,
       leaseMs,
+      succession: process.succession,
       secret: '',
       log: process.log,
       checkpointBytes: world.checkpointBytes,
@@ -65,6 +67,8 @@ export class Node {
       isBehind: () => world.nowMs < host.behindUntilMs,
       onLeaseView() {},
       onLead: () => {
+        process.hasLed = true
+        if (world.hasSuccession) this.#watchRequests()
         auditor.leaders.push(this)
         auditor.checkLeases()
         world.spawn(this.rowUser.run())
@@ -74,6 +78,7 @@ export class Node {
     this.#replicas = streams.map((name) =>
       createReplica({ journal: this.journal.journal(name), machine: this.#machineOf(name), clock }),
     )
+    if (world.hasSuccession && !process.hasLed) auditor.newcomers.add(id)
     this.rowUser = new RowUser(this)
     this.#start().catch((error: Error) => this.#onEnded(error))
   }
@@ -148,6 +153,15 @@ export class Node {
     world.spawn(stop())
   }
 
+  /** Some leaders take longer to finish their work than a new process waits. */
+  #watchRequests(): void {
+    const { world } = this.host
+    if (!this.process.succession!.isRequested)
+      return void this.clock.after(50, () => this.#watchRequests())
+    world.count('requests to hand over')
+    this.clock.after(world.chance.pick([0, 500, 10 * leaseMs]), () => this.stop(0, true))
+  }
+
   #end(downMs: number): void {
     if (this.phase === 'gone') return
     this.phase = 'gone'
@@ -158,7 +172,7 @@ export class Node {
   async #start(): Promise<void> {
     await this.journal.start()
     for (const replica of this.#replicas) await replica.start()
-    await this.journal.join(this.id)
+    await this.journal.join(this.process.succession ? takeoverAddress : this.id)
     this.process.hasJoined = true
     if (this.phase === 'starting') this.phase = 'running'
   }

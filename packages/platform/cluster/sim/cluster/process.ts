@@ -7,6 +7,7 @@ import { Freezer } from '@settee/sim/freezer'
 import { defaultMaxConnections, minConnections } from '../../src/core/connection-shares.ts'
 import type { LeaseView } from '../../src/core/engine.ts'
 import type { JournalReader } from '../../src/core/primary.ts'
+import { Succession } from '../../src/core/succession.ts'
 import type { EngineAddress } from '../../src/server/database/address.ts'
 import type { Dialect, Queryable, Session } from '../../src/server/database/dialect.ts'
 import { toFailure, withTimeout } from '../../src/server/database/failure.ts'
@@ -20,7 +21,7 @@ import type { NodeHost } from './node-host.ts'
 import { SelectionAuditor } from './selection-auditor.ts'
 import { SimulatedSession, type SessionOwner } from './session.ts'
 import type { Storage, StorageWrite } from './storage.ts'
-import { journalName, timeoutMs } from './world.ts'
+import { journalName, leaseMs, takeoverLimitMs, timeoutMs } from './world.ts'
 
 /** The fraction by which a clock may run fast or slow. */
 const maxDrift = 0.08
@@ -43,6 +44,8 @@ export class Process implements SessionOwner {
   /** Whether a node has joined. Until then, a database that refuses the node ends the process. */
   hasJoined = false
   hasEnded = false
+  hasLed = false
+  readonly succession: Succession | undefined
 
   constructor(host: NodeHost, name: string) {
     const { world } = host
@@ -51,6 +54,7 @@ export class Process implements SessionOwner {
     const logLine = (logged: unknown): void => world.note(`${name}: ${messageOf(logged)}`)
     this.name = name
     this.host = host
+    this.succession = world.hasSuccession ? new Succession(leaseMs, takeoverLimitMs) : undefined
     this.freezer = new Freezer({
       now: () => NaN,
       monotonic: () => (originMs + world.nowMs) * rate,

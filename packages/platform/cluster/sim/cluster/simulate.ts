@@ -3,6 +3,7 @@
  * work beside an old primary, truncation of the log, one timed takeover, and convergence of all nodes.
  */
 import type { SeedResult } from '@settee/sim/seeded-world'
+import { takeoverAddress } from '../../src/core/succession.ts'
 import { Auditor } from './auditor.ts'
 import { DatabaseHosts } from './database-hosts.ts'
 import { Database } from './database.ts'
@@ -78,7 +79,7 @@ class Life {
       return isSmall && auditor.checkpointCount >= checkpointCount
     })
     await this.#until('all converge', () => this.#isSettled())
-    await this.#timeTakeover()
+    await (world.hasSuccession ? this.#failDeployment() : this.#timeTakeover())
     world.idleUntilMs = Infinity
     await this.#until(
       'all converge',
@@ -114,9 +115,11 @@ class Life {
   #isSettled(): boolean {
     const world = this.#world
     const { leader } = this.#database.primary.lease
+    if (world.hasSuccession && this.#isHandoverDue()) return false
+    const address = world.hasSuccession ? takeoverAddress : leader
     return (
       [world, ...this.#hosts].every(({ disruptedUntilMs }) => disruptedUntilMs < world.nowMs) &&
-      this.#nodes.every(({ isAwake, journal }) => isAwake && journal.leader?.address === leader) &&
+      this.#nodes.every(({ isAwake, journal }) => isAwake && journal.leader?.address === address) &&
       this.#nodes.some(({ id, journal }) => id === leader && journal.isCurrent)
     )
   }
@@ -200,6 +203,26 @@ class Life {
     node.kill(downMs)
     if (!isNoticed || !isLeading) return
     for (const { clock, journal } of this.#nodes) clock.after(2, () => journal.suspect(id))
+  }
+
+  #isHandoverDue(): boolean {
+    return this.#nodes.some(
+      ({ process, isLeading }) => !process.hasLed || (isLeading && process.succession!.isRequested),
+    )
+  }
+
+  /** The leader dies, a displaced process returns, and the restarted one takes over again. */
+  async #failDeployment(): Promise<void> {
+    const world = this.#world
+    const leader = this.#nodes.find(({ isLeading }) => isLeading)!
+    leader.kill(3 * leaseMs)
+    await world.sleep(2.5 * leaseMs)
+    world.check(
+      this.#nodes.some((one) => one.isLeading),
+      'a displaced process returns',
+      leader.id,
+    )
+    await this.#until('a new process takes over', () => leader.host.node.isLeading)
   }
 
   async #timeTakeover(): Promise<void> {

@@ -4,7 +4,7 @@ import { simulateSeed } from './simulate.ts'
 
 it('all invariants hold, in seeds that reach the hard cases', async () => {
   const met: string[] = []
-  for (const seed of [1, 2, 4, 6, 7, 12]) {
+  for (const seed of [1, 2, 4, 6, 7, 9, 12]) {
     const { explanation, counts } = await simulateSeed(seed)
     assert.equal(explanation, '', `npm run sim -- cluster --seed ${seed}\n${explanation}`)
     met.push(...Object.keys(counts))
@@ -16,6 +16,7 @@ it('all invariants hold, in seeds that reach the hard cases', async () => {
     'early commands abandoned',
     'rounds with rows',
     'old primaries',
+    'requests to hand over',
   ]
   assert.deepEqual(
     hard.filter((name) => !met.includes(name)),

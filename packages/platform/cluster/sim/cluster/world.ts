@@ -12,6 +12,7 @@ export const leaseMs = 1500
 /** The timeout of a statement, as in `owner.ts`. */
 export const timeoutMs = 5000
 export const streams = ['busy', 'usual', 'quiet'] as const
+export const takeoverLimitMs = 2 * leaseMs
 export const journalName = 'main'
 const stormMs = 12_000
 
@@ -19,6 +20,8 @@ export class World extends SeededWorld<(typeof faults)[number]> {
   /** Whether commits wait for the standby. */
   readonly isSynchronous = this.chance.happens(0.6)
   readonly checkpointBytes = this.chance.pick([100, 600, 2500])
+  /** Whether each new process takes over, as with `--embedded.instances takeover`. */
+  readonly hasSuccession: boolean
   /** Until this time, the database or a wrong suspicion may depose a leader. */
   disruptedUntilMs = 0
   /** Until this time, the leader gets no work. */
@@ -26,6 +29,7 @@ export class World extends SeededWorld<(typeof faults)[number]> {
 
   constructor(seed: number) {
     super(seed, 'cluster', faults, stormMs)
+    this.hasSuccession = seed % 10 === 9
   }
 
   note(text: string): void {

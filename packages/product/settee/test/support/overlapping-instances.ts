@@ -72,7 +72,7 @@ export class Deployment {
 
   /** Waits for the lines, and checks that no work has been done twice. */
   async expect(...expected: string[]): Promise<void> {
-    await this.until(() => expected.every((line) => this.lines.includes(line)))
+    await this.until(() => new Set(expected).isSubsetOf(new Set(this.lines)))
     const done = this.lines.filter((line) => line.startsWith('did '))
     assert.deepEqual(done, [...new Set(done)])
   }
