@@ -222,7 +222,9 @@ class Life {
       'a displaced process returns',
       leader.id,
     )
-    await this.#until('a new process takes over', () => leader.host.node.isLeading)
+    await this.#until('a new process takes over', () =>
+      this.#nodes.some((one) => one.isLeading && one.host === leader.host),
+    )
   }
 
   async #timeTakeover(): Promise<void> {
