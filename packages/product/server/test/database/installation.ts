@@ -40,7 +40,7 @@ export async function connect(t: TestContext, url: string): Promise<Sql> {
 }
 
 /** Creates a database, and a user of the same name who may use it. */
-async function createDatabase(t: TestContext, serverUrl: string) {
+export async function createDatabase(t: TestContext, serverUrl: string) {
   const name = `db_${randomBytes(6).toString('hex')}`
   const isMysql = serverUrl.startsWith('mysql')
   const administration = await connect(t, serverUrl)
