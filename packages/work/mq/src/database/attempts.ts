@@ -45,7 +45,7 @@ export class Attempts {
         resolve()
       }
       const onFailed = (error: unknown): void => {
-        // A node that has lost the lead never has it again without a restart of its modules.
+        // Only the journal's refusal is final. A table may have answered from an outdated server.
         if (isSetteeError(error, 'SETTEE_JOURNAL_NOT_LEADER') && kind === 'write') this.end(error)
         if (this.endReason !== undefined) return
         running.reason = messageOf(error)

@@ -69,16 +69,19 @@ export class DatabaseQueue {
     return [{ id: 'mq:tableFails', kind: 'tableFails', values, message, page: pageOf(), since }]
   }
 
+  /** Rejects all changes, also those in progress. */
+  end(): void {
+    this.files.attempts.end(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
+  }
+
   /** @param halt closes the queue's log. */
   async stop(halt: () => Promise<void>): Promise<void> {
-    const end = (): void =>
-      this.files.attempts.end(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
-    const timer = this.#ctx.clock.after(maxStopMs, end)
+    const timer = this.#ctx.clock.after(maxStopMs, () => this.end())
     try {
       await halt()
     } finally {
       timer.cancel()
-      end()
+      this.end()
     }
   }
 

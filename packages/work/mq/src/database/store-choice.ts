@@ -39,7 +39,10 @@ export class StoreChoice {
     this.#setting = setting
     this.#folders = folders
     if (ctx.cluster !== undefined && tablesOf(ctx) !== undefined)
-      this.#replica = ctx.replicate(this.machine, { stream: fileStream })
+      this.#replica = ctx.replicate(this.machine, {
+        stream: fileStream,
+        onFollow: () => this.database?.end(),
+      })
     else if (setting === 'database')
       throw badOption('--mq.store database needs a journal in PostgreSQL or MySQL')
   }

@@ -68,6 +68,8 @@ export class Dispatcher {
   readonly #lastResponseTimes = new WeakMap<Subscription, Map<string, number>>()
   /** Leases whose handlers have timed out, and since when, in queue time. */
   readonly #overdue = new WeakMap<Task, { readonly token: number; readonly sinceMs: number }>()
+  /** The tasks of each response that waits for a flush or a read. */
+  readonly #unsentTasks = new Set<readonly Task[]>()
   #receiveCount = 0
   #readingBytes = 0
 
@@ -175,16 +177,10 @@ export class Dispatcher {
   /** Expires leases and serves waiting receives. Throws if the log rejects records. */
   dispatch(subscription: Subscription): void {
     const store = this.#store
-    const { id, leases } = subscription
+    const { id } = subscription
     // A lease would use up an attempt, although no consumer can get its message.
     if (store.findStall?.() !== undefined) return
-    for (let task; (task = leases.takeExpired(store.steadyMs));) {
-      const { offset } = task
-      if (this.#isolator.isLost(task) && this.#isolator.spares(subscription, task)) {
-        const reason = mqMessages.format('mq.consumerLostWithOthers')
-        store.append('settled', { ...release, id, offset, reason })
-      } else store.append('expired', { id, offset })
-    }
+    this.#expireLeases(subscription)
     // Advance the cursor without waiting for a receive. A pending tag removal is stored only when
     // the cursor reaches it, and would be lost in a restart before then.
     for (
@@ -255,6 +251,21 @@ export class Dispatcher {
     this.#wake(subscription)
     if (!this.#isolator.isActive) return
     for (const other of this.#isolator.waitingSubscriptions) this.#wake(other)
+  }
+
+  #expireLeases(subscription: Subscription): void {
+    const store = this.#store
+    const { id, leases } = subscription
+    let unsentTasks: Set<Task> | undefined
+    for (let task; (task = leases.takeExpired(store.steadyMs));) {
+      const { offset } = task
+      unsentTasks ??= new Set([...this.#unsentTasks].flat())
+      if (unsentTasks.has(task)) store.append('settled', { ...release, id, offset })
+      else if (this.#isolator.isLost(task) && this.#isolator.spares(subscription, task)) {
+        const reason = mqMessages.format('mq.consumerLostWithOthers')
+        store.append('settled', { ...release, id, offset, reason })
+      } else store.append('expired', { id, offset })
+    }
   }
 
   #responseTimesOf(subscription: Subscription): Map<string, number> {
@@ -359,7 +370,13 @@ export class Dispatcher {
     { signal, request }: Receive,
   ): Promise<Delivery[]> {
     const leasedTasks = tasks.map((task) => ({ ...task, receipt: subscription.receiptOf(task) }))
-    const messages = await this.#read(subscription, tasks)
+    let messages: (Envelope | Error)[]
+    this.#unsentTasks.add(tasks)
+    try {
+      messages = await this.#read(subscription, tasks)
+    } finally {
+      this.#unsentTasks.delete(tasks)
+    }
     if (!this.#store.state.subscriptions.has(subscription.id)) return []
     const selection = selectionOf(request)
     const deliveries: Delivery[] = []

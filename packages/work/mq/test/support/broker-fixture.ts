@@ -41,6 +41,8 @@ export class BrokerFixture {
   freeBytes = Infinity
   /** Describes a node of an earlier release. */
   earlierNode: string | undefined
+  /** Why the log's database does not confirm writes. */
+  stall: string | undefined
   broker!: Broker
   /** The disk operations so far. */
   readonly operations: DiskOperation[] = []
@@ -89,6 +91,7 @@ export class BrokerFixture {
       log: { ...processLogger, info: logLine, warn: logLine },
       readFreeBytes: async () => this.freeBytes,
       findEarlierNode: () => this.earlierNode,
+      findStall: () => this.stall,
       onFailed: (error) => this.failures.push(error),
     })
     await this.broker.start()
