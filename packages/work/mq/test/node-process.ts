@@ -15,12 +15,18 @@ async function reportStatus(): Promise<void> {
   const replicas = leads
     ? await (instance.handlers!['replicas'] as () => Promise<ReplicaView[]>)()
     : []
+  const peerCount = node.context.cluster!.peers.filter(({ isReachable }) => isReachable).length
+  // With messages in the database, every node has them.
+  const isInDatabase = node.context.settings.values['mq.store'] === 'database'
   process.send!({
     address: node.listeners.find(({ name }) => name === 'mq')?.address ?? '',
     remotingAddress: node.listeners.find(({ name }) => name === 'remoting')?.address ?? '',
     epoch: node.context.cluster!.epoch,
     isWaiting: leads && instance.incidents!().some(({ kind }) => kind === 'noCopy'),
-    inSyncCount: replicas.filter(({ state }) => state === 'complete').length,
+    inSyncCount:
+      leads && isInDatabase
+        ? 1 + peerCount
+        : replicas.filter(({ state }) => state === 'complete').length,
   })
 }
 

@@ -11,6 +11,7 @@ import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
 import { requestCodes, responseCodes } from '../src/remoting/protocol/codes.ts'
 import { NodeProcesses, receiveSome } from './support/nodes.ts'
+import { databaseUrl } from './support/queue-store.ts'
 import { connectRemoting, type RemotingClient } from './support/remoting-fixture.ts'
 
 interface Broker {
@@ -20,6 +21,7 @@ interface Broker {
 
 const topic = 'orders'
 const flags = ['--remoting.enabled', '--remoting.port=0']
+if (databaseUrl !== undefined) flags.push('--mq.store=database')
 const bodyOf = (id: string): Buffer => Buffer.alloc(2000, id)
 
 /** Sends and consumes until it is stopped, and records the queue's responses. */
@@ -146,7 +148,7 @@ async function startBroadcast(engine: Engine) {
 }
 
 test('no confirmed message is lost, and no acknowledged message is delivered again', async (t) => {
-  const database = await sharePostgres()
+  const database = databaseUrl ? { url: databaseUrl, stop() {} } : await sharePostgres()
   t.after(() => database.stop())
   await using nodes = new NodeProcesses(database.url)
   await nodes.start(0, flags)

@@ -18,7 +18,7 @@ import { calls, pathOf, type CallName } from '../src/rocketmq/protocol/messages.
 import { producer } from '../src/index.ts'
 import { scenarios } from './support/scenarios.ts'
 import { ScenarioFixture } from './support/scenario-fixture.ts'
-import { createQueueStore } from './support/queue-store.ts'
+import { createQueueStore, watchDatabase } from './support/queue-store.ts'
 
 const clock = createManualClock(Date.UTC(2030, 0))
 const servers = new AsyncDisposableStack()
@@ -35,8 +35,9 @@ const { addressOf } = server
 await (await fetch(`${addressOf('http')}/api/v1/system/overview`)).text()
 const ways = { 'our frames': [], gRPC: [`--mq.rocketmq=${addressOf('rocketmq')}`] }
 
+const isWaitingForDatabase = watchDatabase(server)
 let turn = setImmediate(function pass() {
-  clock.advance(4)
+  if (!isWaitingForDatabase()) clock.advance(4)
   turn = setImmediate(pass)
 })
 after(() => servers.disposeAsync().finally(() => clearImmediate(turn)))

@@ -37,9 +37,14 @@ export interface Feature {
   verify(work: Work): Promise<void>
 }
 
-export const features: Record<string, (installation: Installation) => Promise<Feature>> = {
+/** A function returns undefined for an installation without its feature. */
+export const features: Record<
+  string,
+  (installation: Installation) => Promise<Feature> | undefined
+> = {
   'a transaction': startTransactions,
-  'a message': startMessages,
+  'a message': (one) => (one.layout.store ? undefined : startMessages(one)),
+  'a message in the database': (one) => one.layout.store && startDatabaseMessages(one),
   'eviction and waking': startEviction,
   'the archive': startArchive,
   'a checkpoint and a start from it': startCheckpoints,
@@ -120,6 +125,42 @@ async function startMessages(installation: Installation): Promise<Feature> {
     async verify({ kept }) {
       const late = await startGroup('audit')
       await untilListed('a new group gets each message', kept, () => late.received)
+    },
+  }
+}
+
+async function startDatabaseMessages(installation: Installation): Promise<Feature> {
+  const orders = topic<{ id: string; filler: string }>('orders')
+  const startGroup = async (name: string) => {
+    const fillers = new Map<string, string>()
+    const module = consume(orders, ({ id, filler }) => void fillers.set(id, filler))
+    return { context: await installation.startApp(name, [module]), fillers }
+  }
+  const { context, fillers } = await startGroup('shipping')
+  // Eight messages fill so many blocks that these are written during the fault too.
+  const fillerOf = (id: string) => id.padEnd(320_000, id)
+  const add = (id: string) => producer(context).send(orders, { id, filler: fillerOf(id) }, { id })
+  const untilInRows = ({ kept }: Work) =>
+    poll('the messages are in settee_mq_block of the current server', async () => {
+      const [size] = await installation.list('SELECT SUM(OCTET_LENGTH(bytes)) FROM settee_mq_block')
+      return Number(size) > (kept.length - 7) * 320_000
+    })
+  return {
+    add,
+    partitionsOf: () => [0],
+    prepare: async (work) => void (await untilInRows(work)),
+    async use(work) {
+      await untilListed('each message is delivered', work.kept, () => fillers.keys())
+      await untilInRows(work)
+    },
+    async verify({ kept, dropped }) {
+      for (const id of [...kept, ...dropped]) {
+        const { isDuplicate = false } = await eventually(`a second send of "${id}"`, () => add(id))
+        assert.equal(isDuplicate, kept.includes(id), id)
+      }
+      const late = (await startGroup('audit')).fillers
+      await untilListed('a new group gets each message', [...kept, ...dropped], () => late.keys())
+      for (const [id, filler] of late) assert.ok(filler === fillerOf(id), id)
     },
   }
 }

@@ -14,6 +14,8 @@ export interface Layout {
   readonly nodeCount: number
   /** The name of each partition's database. The first one is in `--journal`. */
   readonly databases: readonly string[]
+  /** The value of `--mq.store`. Default: folders. */
+  readonly store?: 'database' | undefined
   /** The data folder of the first node. Default: an empty one. */
   readonly data?: string
 }
@@ -56,7 +58,7 @@ export class Installation {
   }
 
   async install(): Promise<void> {
-    const { nodeCount, databases, data } = this.layout
+    const { nodeCount, databases, data, store = '' } = this.layout
     const journals = databases.flatMap((name, partition) =>
       name === databases[0] ? [] : `${partition}=${this.database.urlOf(name)}`,
     )
@@ -65,6 +67,7 @@ export class Installation {
       const flags = [
         ...nodeFlags,
         `--journal=${this.database.urlOf(databases[0]!)}`,
+        `--mq.store=${store}`,
         `--partitions=${databases.length}`,
         ...(journals.length > 0 ? [`--partition.journals=${journals.join(' ')}`] : []),
         ...(nodeCount === 1 ? ['--cluster.single'] : []),

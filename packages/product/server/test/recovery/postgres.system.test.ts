@@ -3,7 +3,7 @@
 import { recoveries } from './recoveries.ts'
 import { testRecoveries } from './table.ts'
 
-testRecoveries({ product: 'PostgreSQL', nodeCount: 1, partitionCount: 1 }, [
-  recoveries.restart,
-  recoveries.oldPrimary,
-])
+const topology = { product: 'PostgreSQL', nodeCount: 1, partitionCount: 1 } as const
+
+testRecoveries(topology, [recoveries.restart, recoveries.oldPrimary])
+testRecoveries({ ...topology, store: 'database' }, [recoveries.restart])

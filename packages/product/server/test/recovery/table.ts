@@ -21,6 +21,7 @@ export interface Topology {
   readonly product: Product
   readonly nodeCount: number
   readonly partitionCount: number
+  readonly store?: 'database'
 }
 
 /** A fault lasts this much longer than its incident needs to open, so that symptoms can appear. */
@@ -28,8 +29,9 @@ const holdMs = 4000
 
 export function testRecoveries(topology: Topology, recoveries: readonly Recovery[]): void {
   const nodes = topology.nodeCount === 1 ? 'one node' : `${topology.nodeCount} nodes`
+  const store = topology.store ? ', messages in the database' : ''
   for (const recovery of recoveries) {
-    test(`${topology.product}, ${nodes}: all features work after ${recovery.name}`, async (t) => {
+    test(`${topology.product}, ${nodes}${store}: all features work after ${recovery.name}`, async (t) => {
       const database = await startDatabase(t, topology.product, recovery.hasStandby ?? false)
       const { databases = Array<string>(topology.partitionCount).fill(mainDatabase) } = recovery
       for (const name of new Set(databases)) await database.create(name)
@@ -97,8 +99,9 @@ class Run implements Scenario {
 
   async #leaveFirstWork(): Promise<void> {
     this.#clients = await Promise.all(
-      Object.entries(features).map(
-        async ([name, start]) => new Client(name, await start(this.#installation)),
+      Object.entries(features).flatMap(
+        ([name, start]) =>
+          start(this.#installation)?.then((feature) => new Client(name, feature)) ?? [],
       ),
     )
     await this.#addRound('before')

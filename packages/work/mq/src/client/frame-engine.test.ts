@@ -73,6 +73,8 @@ test('a delivery that is lost with its connection comes again long before its le
   line.losesAnswers = true
   const lost = engine.receive(request, signal)
   await until(() => broker.state.subscriptionOf('orders', 'mail')?.totals.delivered)
+  await broker.store.durable()
+  await new Promise(setImmediate)
   const cutAt = clock.now()
   cut()
   assert.deepEqual(await lost, [])

@@ -79,7 +79,7 @@ test('a target that hangs is counted, and is an incident until it responds', asy
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close().closeAllConnections())
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const { instance } = plane.context.modules.find(({ module }) => module.name === 'mq')!
+  const { instance } = plane.context.modules.findLast(({ module }) => module.name === 'mq')!
   await send(orders, { n: 1 })
   await broker.admin.subscribe('orders', 'crm', { target: `${origin}/s3cret` })
   await until(() => instance.incidents!().length > 0)

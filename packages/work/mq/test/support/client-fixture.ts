@@ -3,6 +3,7 @@
  * clock.
  */
 import type { TestContext } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { createApp, defineModule, http, type Module, type RunningApp } from '@settee/boot'
 import { createManualClock, messageOf, type Logger } from '@settee/kit'
 import { registry } from '@settee/registry/module'
@@ -11,7 +12,7 @@ import { untilWith } from '@settee/test-support/until'
 import { tx } from '@settee/tx/internal/module'
 import { producer, queueSettings } from '../../src/index.ts'
 import { brokerOf, mq } from '../../src/module.ts'
-import { createQueueStore } from './queue-store.ts'
+import { createQueueStore, watchDatabase } from './queue-store.ts'
 
 export async function startQueueFixture(context: TestContext, flags: readonly string[] = []) {
   const clock = createManualClock(Date.UTC(2026, 0))
@@ -29,7 +30,8 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
   /** Polls on every turn of the event loop, and advances the clock by 100 ms every 20 turns. */
   const until = untilWith({
     intervalMs: 0,
-    onPoll(turn) {
+    async onPoll(turn) {
+      while (isWaitingForDatabase()) await delay(1)
       if (turn > 100_000) throw new Error(`not within 500 s of the clock:\n${lines.join('\n')}`)
       if (turn % 20 === 0) clock.advance(100)
     },
@@ -53,6 +55,7 @@ export async function startQueueFixture(context: TestContext, flags: readonly st
     argv: ['--registry.warm-up=0', ...store.flags, ...flags],
     clock,
   })
+  const isWaitingForDatabase = watchDatabase(plane)
   started.unshift(plane)
   const { addressOf } = plane
   async function start(name: string, ...own: readonly Module[]): Promise<RunningApp> {
