@@ -2,6 +2,7 @@
 import type { AppContext, Incident } from '@settee/boot/internal'
 import { tablesOf } from '@settee/boot/internal/tables'
 import type { Tables } from '@settee/journal/internal/tables'
+import { systemClock } from '@settee/kit/internal'
 import { mqError } from '../errors.ts'
 import { pageOf } from '../admin/queue-monitor.ts'
 import type { Delay } from './attempts.ts'
@@ -9,6 +10,8 @@ import { blockSchema, BlockTable } from './block-table.ts'
 import { databaseDir, DatabaseFiles, defaultFileLimits } from './database-files.ts'
 import type { DatabaseFilesOptions } from './database-files.ts'
 
+/** The database takes real time, even if the queue has a manual clock. */
+const clock = systemClock
 /** After this delay of a write, sends are refused and no messages are leased, in ms. */
 const stallMs = 5000
 /** How long a stop waits for a database that does not answer, in ms. */
@@ -26,12 +29,10 @@ export async function openDatabaseQueue(ctx: AppContext, stream: Stream): Promis
 export class DatabaseQueue {
   readonly dir: string = databaseDir
   readonly files: DatabaseFiles
-  readonly #ctx: AppContext
   readonly #tables: Tables
 
   constructor(ctx: AppContext, tables: Tables, stream: Stream) {
-    const { clock, random, journal } = ctx
-    this.#ctx = ctx
+    const { random, journal } = ctx
     this.#tables = tables
     this.files = new DatabaseFiles({
       ...defaultFileLimits,
@@ -59,7 +60,6 @@ export class DatabaseQueue {
   }
 
   incidents(): Omit<Incident, 'module'>[] {
-    const { clock } = this.#ctx
     const failing = this.#ifLong(this.files.attempts.findFailing())
     if (failing === undefined || this.#tables.isFailing) return []
     const { reason: problem, sinceMs } = failing
@@ -76,7 +76,7 @@ export class DatabaseQueue {
 
   /** @param halt closes the queue's log. */
   async stop(halt: () => Promise<void>): Promise<void> {
-    const timer = this.#ctx.clock.after(maxStopMs, () => this.end())
+    const timer = clock.after(maxStopMs, () => this.end())
     try {
       await halt()
     } finally {
@@ -86,6 +86,6 @@ export class DatabaseQueue {
   }
 
   #ifLong(delay: Delay | undefined): Delay | undefined {
-    return delay && this.#ctx.clock.monotonic() - delay.sinceMs >= stallMs ? delay : undefined
+    return delay && clock.monotonic() - delay.sinceMs >= stallMs ? delay : undefined
   }
 }

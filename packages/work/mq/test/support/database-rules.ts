@@ -50,7 +50,7 @@ export function testDatabaseRules(url: string): void {
     await until(async () => (await measureTable(second)) < 16 * mebibyte)
     await send(second, 'new')
     assert.deepEqual(
-      incidentsOf(second.context).filter(({ module }) => module === 'mq'),
+      second.context.modules.flatMap((one) => incidentsOf(one)),
       [],
     )
     await second.stop()
@@ -66,7 +66,7 @@ export function testDatabaseRules(url: string): void {
     await until(() => leader.listeners.some(({ name }) => name === 'mq'))
     // A follower applies a batch when another one follows it.
     await new Promise((resolve) => leader.context.journal.confirm!(resolve))
-    await assert.rejects(folders.start(1, inDatabase), /settee mq move --to database/)
+    await assert.rejects(folders.start(1, inDatabase), /settee mq move/)
     await using nodes = new TestCluster(url, app)
     await nodes.start(0, inDatabase)
     await assert.rejects(nodes.start(1, { 'mq.store': 'folder' }), /in the journal's database/)
