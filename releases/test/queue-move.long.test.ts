@@ -14,15 +14,18 @@ import { Nodes, type ClusterNode } from '../src/rolling/nodes.ts'
 
 interface StoreView {
   readonly store: string
-  readonly move: { readonly to: string; readonly copiedCount: number } | null
+  readonly move: {
+    readonly to: string
+    readonly copiedCount: number
+    readonly isHalted: boolean
+  } | null
 }
 
 const orders = topic<{ id: number; padding: string }>('orders')
 
-/** The log has one snapshot and one sealed segment, so further files are copied during the halt. */
 const killPoints: Record<string, (view: StoreView) => boolean> = {
   'during the copy': ({ move }) => move!.copiedCount >= 1,
-  'during the halt': ({ move }) => move!.copiedCount >= 3,
+  'during the halt': ({ move }) => move!.isHalted,
   'after the commit': ({ store, move }) => store === move!.to,
 }
 

@@ -21,7 +21,9 @@ export const StoreView = v.object({
   store: v.picklist([...storeName.options, 'memory']),
   /** The leader's folder, or the database without user and password. */
   place: string,
-  move: v.nullable(v.object({ to: storeName, copiedCount: number, fileCount: number })),
+  move: v.nullable(
+    v.object({ to: storeName, copiedCount: number, fileCount: number, isHalted: boolean }),
+  ),
   /** Why this leader's last move has stopped; otherwise empty. */
   problem: string,
 })

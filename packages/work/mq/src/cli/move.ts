@@ -40,7 +40,13 @@ export function renderStore({ store, place, move, problem }: StoreView): string 
   })
 }
 
-function describeMove({ to, copiedCount, fileCount }: NonNullable<StoreView['move']>): string {
+function describeMove({
+  to,
+  copiedCount,
+  fileCount,
+  isHalted,
+}: NonNullable<StoreView['move']>): string {
+  if (isHalted) return `the queue is halted while its last files are copied to the ${to}`
   return `copying to the ${to}${fileCount === 0 ? '' : `, ${copiedCount} of ${fileCount} files`}`
 }
 

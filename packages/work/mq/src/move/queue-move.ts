@@ -54,7 +54,11 @@ export class QueueMove {
 
   get view(): Pick<StoreView, 'move' | 'problem'> {
     const progress = this.#copy?.progress ?? { copiedCount: 0, fileCount: 0 }
-    return { move: this.#to ? { to: this.#to, ...progress } : null, problem: this.#problem }
+    const isHalted = this.#haltTimer !== undefined
+    return {
+      move: this.#to ? { to: this.#to, ...progress, isHalted } : null,
+      problem: this.#problem,
+    }
   }
 
   /**
