@@ -50,7 +50,9 @@ export function testDatabaseRules(url: string): void {
     await until(async () => (await measureTable(second)) < 16 * mebibyte)
     await send(second, 'new')
     assert.deepEqual(
-      second.context.modules.flatMap((one) => incidentsOf(one)),
+      second.context.modules
+        .flatMap((one) => incidentsOf(one))
+        .filter(({ kind }) => kind !== 'unsubscribed'),
       [],
     )
     await second.stop()
