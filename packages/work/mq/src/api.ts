@@ -484,6 +484,13 @@ export const mqApi = defineContract('settee.Mq', {
     request: v.object({ dryRun }),
     response: Quarantined,
   }),
+  lost: method({
+    http: 'GET /quarantines/:name',
+    role: 'admin',
+    summary: 'List all messages that an earlier quarantine or repair has lost.',
+    request: v.object({ name: text('Name of the quarantine, which is its time.') }),
+    response: Quarantined,
+  }),
   endHalf: method({
     http: 'POST /topics/:topic/halves/:id/end',
     summary: 'Commit or roll back a half message manually.',

@@ -16,6 +16,7 @@ import { mqError } from './errors.ts'
 export { blockSchema } from './database/block-table.ts'
 export { extractLog, insertLog, replayFiles, type LogFile } from './database/file-copy.ts'
 export { fileStream } from './database/file-machine.ts'
+export { draftRepair } from './database/repair-draft.ts'
 export { quarantineDirAt } from './server/quarantine.ts'
 export { repairQueue, type QueueRepair, type QueueRepairProgress } from './server/repair-stopped.ts'
 

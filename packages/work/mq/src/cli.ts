@@ -112,6 +112,9 @@ export const cli: ModuleCli<Methods> = {
     acceptLoss: { render: renderReplicas },
     // This deprecated route was the command `accept-loss`, which now falls back to it.
     acceptLossOfCopies: false,
+    lost: {
+      render: (report) => [...renderDamagedFiles(report.files), ...renderLost(report)].join('\n'),
+    },
     quarantine: {
       render: (report, { dryRun }) =>
         report.files.length + report.lostCount === 0

@@ -85,6 +85,13 @@ export const settings = {
     isDynamic: true,
     summary: 'Bytes per second at which each node checks its files for damage; 0 disables it.',
   },
+  'database-scrub-rate': {
+    type: 'sizeBytes',
+    default: 32 * 1024,
+    isDynamic: true,
+    summary:
+      'Bytes per second at which the leader checks messages in the database for damage; 0 disables it.',
+  },
   'target-token': {
     type: 'secret',
     default: '',

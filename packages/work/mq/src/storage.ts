@@ -91,6 +91,7 @@ export class QueueStorage {
       throw error
     })
     this.damage?.scrubber.start()
+    if (this.choice.isDatabase) this.choice.database!.damage.start(this.damage!.scrubber)
   }
 
   async open(): Promise<void> {
@@ -113,6 +114,7 @@ export class QueueStorage {
     return [
       ...(this.replicated?.incidents() ?? []),
       ...(this.choice.database?.incidents() ?? []),
+      ...(this.choice.database?.damage.incidents() ?? []),
       ...(this.damage?.incidents() ?? []).map((one) => ({ ...one, page: pageOf() })),
     ]
   }
@@ -166,7 +168,8 @@ export class QueueStorage {
   ): RetainingJournal {
     const { clock, random, log } = this.#ctx
     const { dir, journalFiles: files } = place
-    const bytesPerSecond = () => this.#config['scrub-rate']
+    const bytesPerSecond = () =>
+      this.#config[this.choice.isDatabase ? 'database-scrub-rate' : 'scrub-rate']
     this.damage = new DamageMonitor({ ...place, clock, log, bytesPerSecond })
     files.repair = this.damage.suspect
     // The broker throttles producers far below this limit, so acknowledgements are always accepted.
@@ -176,9 +179,10 @@ export class QueueStorage {
 
   async #useDatabase(): Promise<void> {
     await this.damage?.scrubber.stop()
-    const { dir, files } = await this.choice.openDatabase()
+    const { dir, files, damage } = await this.choice.openDatabase()
     const quarantineDir = path.join(dir, 'quarantine')
-    this.broker.store.journal = this.#useFiles({ dir, quarantineDir, files, journalFiles: files })
+    const place = { dir, quarantineDir, files: damage.files, journalFiles: files }
+    this.broker.store.journal = this.#useFiles(place)
     this.#updateLimits()
     if (!this.choice.machine.isInUse) await this.choice.chooseDatabase()
   }
@@ -195,7 +199,9 @@ export class QueueStorage {
   }
 
   async #recover(): Promise<RetainingJournal> {
-    await this.broker.start()
+    await this.broker.start().catch((error: unknown) => {
+      throw this.choice.isDatabase ? this.choice.database!.damage.explain(error) : error
+    })
     await this.damage?.attach(this.broker)
     return this.broker.store.journal
   }

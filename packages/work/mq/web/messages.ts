@@ -56,9 +56,11 @@ export const queueMessages = defineMessages(
     'incident.copyFails': '{node} 上的队列副本不可用：“{problem}”',
     'incident.damaged':
       '队列文件 {file} 已损坏（{ranges}）；有完好副本的节点会自动修复，否则请执行 settee mq quarantine 隔离并列出丢失的消息',
+    'incident.tableMissing':
+      '存放队列消息的表 settee_mq_block 不存在；请恢复该表，在此之前不要重启任何节点',
     'incident.copyDamaged': '{node} 上的队列副本有损坏（{files}）；若主节点的副本完好，会自动修复',
     'incident.quarantined':
-      '为避免队列写满，已隔离损坏的消息（{dirs}）；请执行 settee mq quarantine 查看清单并关闭此事件',
+      '已隔离损坏的消息，但尚无人查看清单（{dirs}）；请执行 settee mq quarantine 查看清单并关闭此事件',
     'change.quarantine': '隔离了队列中损坏的数据',
     'change.move': '请求把消息迁移到 {to}',
     'change.acceptLoss': '接受了队列所等待副本的丢失',

@@ -47,6 +47,7 @@ export function isHeaderTorn(bytes: Uint8Array, at: number, salt: number): boole
 /** Whether the batch in [at, end), which has a valid header and invalid records, is torn. */
 export function isBatchTorn(bytes: Uint8Array, at: number, end: number, salt: number): boolean {
   if (hasUnwrittenSector(bytes, at, end)) return true
+  if (hasLostSector(bytes, at, end)) return false
   const from = at + batchHeaderBytes
   const data = withoutMarks(bytes, from, end)
   const viewedBytes = { bytes: data, view: viewOf(data) }
@@ -70,6 +71,15 @@ export function isBatchTorn(bytes: Uint8Array, at: number, end: number, salt: nu
   const lostBytes = Math.min(runsInRecord[0]!.end, record.length) - runsInRecord[0]!.start
   if (lostBytes >= checksumBytes) return true
   return rewind(syndromeOf(record, salt), record.length - runsInRecord[0]!.start) < 256 ** lostBytes
+}
+
+/** A store of files returns 0xff for the bytes that it has lost. No write has that as a mark. */
+function hasLostSector(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = nextSector(start); at < end; at = nextSector(at)) {
+    if (bytes.subarray(at, Math.min(nextSector(at), end)).every((byte) => byte === 0xff))
+      return true
+  }
+  return false
 }
 
 /** Whether flipping one bit of its length makes the record at the start of `rest` valid. */

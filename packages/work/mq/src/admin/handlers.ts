@@ -76,8 +76,12 @@ function whenRunning<HandlerSet extends object>(
 }
 
 /** @param damage undefined for an in-memory queue. */
-function quarantineHandler(damage?: DamageMonitor): Pick<Handlers, 'quarantine'> {
+function quarantineHandler(damage?: DamageMonitor): Pick<Handlers, 'quarantine' | 'lost'> {
   return {
+    lost({ name }) {
+      if (damage !== undefined) return damage.findReport(name)
+      throw mqError('SETTEE_MQ_NOT_FOUND', 'a queue in memory has no quarantine')
+    },
     async quarantine({ dryRun }, { describe }) {
       if (damage === undefined) return { files: [], lost: [], lostCount: 0, keptIn: '' }
       const report = await damage.quarantine(dryRun)

@@ -23,7 +23,7 @@ export function renderLost({ lost, lostCount }: Quarantined): string[] {
       groups.join(),
     ]),
   )
-  const more = lost.length < lostCount ? ' All are listed in lost-messages.json.' : ''
+  const more = lost.length < lostCount ? ' To list all, run `settee mq lost TIME`.' : ''
   return [
     `Lost: ${several(lostCount, 'message')}. The ids and keys were read from damaged bytes, and may be wrong.${more}`,
     table,

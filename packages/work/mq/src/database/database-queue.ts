@@ -9,6 +9,7 @@ import type { Delay } from './attempts.ts'
 import { blockSchema, BlockTable } from './block-table.ts'
 import { databaseDir, DatabaseFiles, defaultFileLimits } from './database-files.ts'
 import type { DatabaseFilesOptions } from './database-files.ts'
+import { TableDamage } from './table-damage.ts'
 
 /** The database takes real time, even if the queue has a manual clock. */
 const clock = systemClock
@@ -29,6 +30,7 @@ export async function openDatabaseQueue(ctx: AppContext, stream: Stream): Promis
 export class DatabaseQueue {
   readonly dir: string = databaseDir
   readonly files: DatabaseFiles
+  readonly damage: TableDamage
   readonly #tables: Tables
 
   constructor(ctx: AppContext, tables: Tables, stream: Stream) {
@@ -45,6 +47,7 @@ export class DatabaseQueue {
           journal.confirm!((error) => (error ? reject(error) : resolve()))
         }),
     })
+    this.damage = new TableDamage(this.files, stream.machine, tables, clock)
   }
 
   /** Whether this node has lost the lead or is stopping, so that a failed write is no fault. */
@@ -71,6 +74,7 @@ export class DatabaseQueue {
 
   /** Rejects all changes, also those in progress. */
   end(): void {
+    this.damage.stop()
     this.files.attempts.end(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
   }
 

@@ -78,7 +78,9 @@ export class FileReader {
     try {
       const blocks = await loadBlocks(this.#source, copy, first, last)
       for (const write of copy.writes) applyWrite(write, (number) => blocks.get(number))
-      for (const [number, block] of blocks) this.#addToCache(keyOf(file, number), block)
+      // An operator may put a lost row back.
+      for (const [number, block] of blocks)
+        if (block[0] !== lostByte) this.#addToCache(keyOf(file, number), block)
       return blocks.values()
     } finally {
       this.#loads.delete(copy)

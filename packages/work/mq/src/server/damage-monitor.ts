@@ -1,7 +1,7 @@
 /**
  * Finds and reports damage in this node's queue files, and quarantines it on request.
  *
- *     save the damaged bytes ─► remove the messages ─► list them ─► snapshot ─► rewrite the ranges
+ *     save the damaged bytes ─► list the messages ─► remove them ─► snapshot ─► rewrite the ranges
  *
  * The in-memory state applied the records while they were intact, so the snapshot is exact.
  */
@@ -21,14 +21,15 @@ import {
 } from '@settee/journal/internal/damage'
 import { Scrubber, segmentPath, writeDurably } from '@settee/journal/internal/damage'
 import type { FileDamage, Rewrite } from '@settee/journal/internal/damage'
-import { messageOf, type Clock, type Logger } from '@settee/kit/internal'
+import { isSetteeError, messageOf, type Clock, type Logger } from '@settee/kit/internal'
 import type { Quarantined } from '../api.ts'
+import { mqError } from '../errors.ts'
 import type { Broker } from './broker.ts'
 import { Losses } from './losses.ts'
 import { describePlan, holesOf, quarantineDirAt, reportName, writeReport } from './quarantine.ts'
 
 export interface DamageMonitorOptions {
-  /** The local disk. */
+  /** The local disk, or the database without a cache. */
   readonly files: JournalFiles
   /** The journal's files, whose writes reach all replicas. */
   readonly journalFiles: JournalFiles
@@ -40,11 +41,11 @@ export interface DamageMonitorOptions {
 }
 
 /**
- * The name of a file in `quarantineDir`. It lists the automatic quarantines that no operator has
+ * The name of a file in `quarantineDir`. It lists the quarantines whose losses no operator has
  * seen yet.
  */
 const unseenListName = 'unseen'
-/** The maximum number of lost messages in one response. The report on disk lists all of them. */
+/** The maximum number of lost messages in one response. The saved report lists all of them. */
 const maxListedCount = 500
 
 export class DamageMonitor {
@@ -62,8 +63,11 @@ export class DamageMonitor {
       ...options,
       required: () => this.keptSegments().map((one) => segmentPath(options.dir, one)),
       onDamage: (damage) => this.#onDamage(damage),
-      onError: (error) =>
-        options.log.warn(`the queue's files cannot be checked for damage: ${messageOf(error)}`),
+      onError(error) {
+        // An outage of the database has an incident of its own.
+        if (isSetteeError(error, 'SETTEE_JOURNAL_TABLE_AWAY')) return
+        options.log.warn(`the queue's files cannot be checked for damage: ${messageOf(error)}`)
+      },
     })
   }
 
@@ -73,7 +77,10 @@ export class DamageMonitor {
       this.#runExclusively(() => this.#quarantineUnmovable(place))
     const text =
       (await this.#readText(path.join(this.#options.quarantineDir, unseenListName))) ?? ''
-    if (text !== '') this.#unseen = { dirs: text.split('\n'), since: this.#options.clock.now() }
+    if (text === '') return
+    // A damaged list still shows that messages were lost.
+    const dirs = text.includes('\uFFFD') ? [this.#options.quarantineDir] : text.split('\n')
+    this.#unseen = { dirs, since: this.#options.clock.now() }
   }
 
   detach(): void {
@@ -120,7 +127,7 @@ export class DamageMonitor {
     if (this.#unseen === undefined) return damaged
     const { dirs, since } = this.#unseen
     const message =
-      `damaged messages were quarantined so that the queue would not fill up (${dirs.join(', ')}); ` +
+      `damaged messages were quarantined, and nobody has seen their list (${dirs.join(', ')}); ` +
       'to list them and close this incident, run `settee mq quarantine`'
     const values = { dirs: dirs.join(', ') }
     return [...damaged, { id: 'mq:quarantined', kind: 'quarantined', values, message, since }]
@@ -133,12 +140,10 @@ export class DamageMonitor {
   quarantine(isDryRun: boolean): Promise<Quarantined> {
     return this.#runExclusively(async () => {
       const { files, quarantineDir } = this.#options
-      const report = await this.#quarantine(await this.scrubber.checkAll(), isDryRun)
       const earlierReports: Quarantined[] = []
-      for (const dir of this.#unseen?.dirs ?? []) {
-        const text = await this.#readText(path.join(dir, reportName))
-        if (text !== undefined) earlierReports.push(JSON.parse(text) as Quarantined)
-      }
+      for (const dir of this.#unseen?.dirs ?? [])
+        earlierReports.push((await this.#readReport(dir)) ?? describeLostReport(dir))
+      const report = await this.#quarantine(await this.scrubber.checkAll(), isDryRun)
       if (!isDryRun && this.#unseen !== undefined) {
         await files.remove(path.join(quarantineDir, unseenListName))
         this.#unseen = undefined
@@ -154,6 +159,31 @@ export class DamageMonitor {
     })
   }
 
+  /**
+   * Returns the whole list of an earlier quarantine.
+   * @param keptIn its directory, or the last part of that path.
+   */
+  async findReport(keptIn: string): Promise<Quarantined> {
+    const name = path.basename(keptIn)
+    const report =
+      /^[\dT-]+\.\d+Z$/.test(name) &&
+      (await this.#readReport(path.join(this.#options.quarantineDir, name)))
+    if (report) return report
+    throw mqError(
+      'SETTEE_MQ_NOT_FOUND',
+      `there is no quarantine "${name}"; \`settee changes\` has their names`,
+    )
+  }
+
+  async #readReport(dir: string): Promise<Quarantined | undefined> {
+    const text = await this.#readText(path.join(dir, reportName))
+    try {
+      return text === undefined ? undefined : (JSON.parse(text) as Quarantined)
+    } catch {
+      return describeLostReport(dir)
+    }
+  }
+
   #runExclusively<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.#lastQuarantine.then(work)
     this.#lastQuarantine = result.catch(() => {})
@@ -162,15 +192,19 @@ export class DamageMonitor {
 
   /** Called by retention when it cannot move the record at `place`. */
   async #quarantineUnmovable(place: RecordPlace): Promise<void> {
-    const { files, dir, quarantineDir, clock, log } = this.#options
+    const { dir, log } = this.#options
     const damage = await this.scrubber.check(segmentPath(dir, place.segment))
     const { keptIn, lostCount } = await this.#quarantine(damage ? [damage] : [], false, place)
     if (keptIn === '') return
-    const dirs = [...(this.#unseen?.dirs ?? []), keptIn]
-    this.#unseen = { dirs, since: this.#unseen?.since ?? clock.now() }
     log.warn(
       `retention quarantined damaged data, and ${lostCount} messages were lost; see ${keptIn}`,
     )
+  }
+
+  async #addUnseen(keptIn: string): Promise<void> {
+    const { files, quarantineDir, clock } = this.#options
+    const dirs = [...(this.#unseen?.dirs ?? []), keptIn]
+    this.#unseen = { dirs, since: this.#unseen?.since ?? clock.now() }
     await writeDurably(
       files,
       path.join(quarantineDir, unseenListName),
@@ -213,9 +247,15 @@ export class DamageMonitor {
     // Correct flipped bits first, because the next step reads the pages.
     const losslessPlans = segmentPlans.filter((plan) => holesOf([plan]).length === 0)
     for (const plan of isDryRun ? [] : losslessPlans) await applyRewrite(journalFiles, plan)
-    const lost = await new Losses(store, holes, isDryRun).remove()
-    const report = { files: plans.map(describePlan), lost, lostCount: lost.length, keptIn }
-    if (changesNothing) return report
+    const findLosses = async (onlyLists: boolean): Promise<Quarantined> => {
+      const lost = await new Losses(store, holes, onlyLists).remove()
+      return { files: plans.map(describePlan), lost, lostCount: lost.length, keptIn }
+    }
+    if (changesNothing) return findLosses(isDryRun)
+    // The loss is recorded first, so that a crash or a change of leader cannot hide it.
+    await writeReport(files, await findLosses(true))
+    await this.#addUnseen(keptIn)
+    const report = await findLosses(false)
     await writeReport(files, report)
     // Try twice, because the first call may only wait for a snapshot that was already in progress
     // and is too old.
@@ -249,6 +289,15 @@ export class DamageMonitor {
       await handle.close()
     }
   }
+}
+
+function describeLostReport(keptIn: string): Quarantined {
+  const file = {
+    file: path.join(keptIn, reportName),
+    ranges: 'all bytes, so its lost messages are unknown',
+    lostRecordCount: 0,
+  }
+  return { files: [file], lost: [], lostCount: 0, keptIn }
 }
 
 function describeDamage({ file, ranges }: FileDamage): string {

@@ -34,6 +34,8 @@ export interface QueueRepairOptions {
    * still have those records (`--only-copy`).
    */
   readonly isOnlyCopy: boolean
+  /** What to do if no repair is possible. Default: restore a backup. */
+  readonly remedy?: string
   readonly limits?: QueueLimits
   /** What an interrupted repair has saved. */
   readonly progress?: QueueRepairProgress | undefined
@@ -62,6 +64,8 @@ export interface QueueRepair extends Quarantined {
   readonly uncertainSince?: number
   /** Groups whose subscription was not restored. */
   readonly unsubscribed?: readonly string[]
+  /** Set if an empty queue has replaced the damaged one. The lost messages are then not listed. */
+  readonly isDiscarded?: true
 }
 
 /** @throws SETTEE_JOURNAL_LOCKED; SETTEE_MQ_REFUSED, in which case nothing was changed. */
@@ -152,7 +156,7 @@ function addPlans(
 function checkRepairable(
   plans: readonly Rewrite[],
   names: readonly string[],
-  { isOnlyCopy }: QueueRepairOptions,
+  { isOnlyCopy, remedy = 'restore a backup' }: QueueRepairOptions,
 ): void {
   const refuse = (reason: string): Error =>
     mqError('SETTEE_MQ_REFUSED', `${reason}. Nothing was changed`)
@@ -168,7 +172,7 @@ function checkRepairable(
   const snapshot = plans.find(({ bytes }) => bytes === undefined)
   if (snapshot !== undefined && !names.includes(segmentPath('', 1))) {
     throw refuse(
-      `${snapshot.file} is damaged, and the records that it replaces are gone; restore a backup`,
+      `${snapshot.file} is damaged, and the records that it replaces are gone; ${remedy}`,
     )
   }
 }

@@ -1,4 +1,6 @@
-/** `settee repair`: quarantines the damage in the folder of a stopped process, and lists what is lost. */
+/** `settee repair`: quarantines the damage in the folder or the database of a stopped process, and lists what is lost. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import {
   booleanOption,
   cliError,
@@ -13,12 +15,20 @@ import type { FolderRepair } from '../index.ts'
 
 export const repairCommand: Command = defineCommand({
   words: 'repair',
-  summary: 'Check and repair the data folder of a stopped process; requires --data DIR.',
+  summary: 'Check and repair the data folder of a stopped process, or its messages in a database.',
   details: `Checks the queue, the journal and the tables, corrects what the checksums can correct, moves
 other damaged bytes to DIR/quarantine, and lists what is lost.`,
   group: 'Maintain',
   options: {
     data: { type: 'string', default: '', summary: 'The data folder, as for settee server.' },
+    journal: {
+      type: 'secret',
+      default: '',
+      summary: 'The journal URL, if the messages are in its database.',
+    },
+    'discard-messages': booleanOption(
+      'With --journal: replace a damaged queue with an empty one, and keep all other state.',
+    ),
     'dry-run': booleanOption('Only list the damage.'),
     'only-copy': booleanOption(
       'For a node of a cluster: confirm that no other node has an intact replica of the queue.',
@@ -30,25 +40,48 @@ other damaged bytes to DIR/quarantine, and lists what is lost.`,
     },
     json: booleanOption('Print the result as JSON.'),
   },
-  async run({ options, positional, isJson }) {
+  async run({ options, positional, argv, isJson }) {
     const { data: dir, 'later-records': laterRecordsFlag, 'dry-run': isDryRun } = options
-    if (dir === '' || positional.length > 0 || !['', 'keep', 'drop'].includes(laterRecordsFlag)) {
-      throw usageError('usage: settee repair --data DIR [--later-records keep|drop]')
+    const [url, discardsAll] = [options.journal.reveal(), options['discard-messages']]
+    const isInDatabase = isAboutDatabase(dir, url, argv)
+    const lacksPlace = !isInDatabase && (dir === '' || discardsAll)
+    if (lacksPlace || positional.length > 0 || !['', 'keep', 'drop'].includes(laterRecordsFlag)) {
+      throw usageError(
+        'usage: settee repair --data DIR [--later-records keep|drop], or settee repair --journal URL [--discard-messages]',
+      )
     }
     const laterRecords = laterRecordsFlag === '' ? undefined : (laterRecordsFlag as 'keep' | 'drop')
-    const { repairFolder } = await import('../index.ts')
+    const { repairDatabase, repairFolder } = await import('../index.ts')
     const report = (result: FolderRepair): void =>
       print(isJson ? JSON.stringify(result, undefined, 2) : render(result, isDryRun))
+    if (isInDatabase) {
+      return void (await repairDatabase(url, {
+        isDryRun,
+        discardsAll,
+        report: (queue) => report({ queue, quarantineDir: queue.keptIn }),
+      }).catch(explainFailure))
+    }
     const repairOptions = { isDryRun, isOnlyCopy: options['only-copy'], laterRecords, report }
-    const repair = await repairFolder(dir, repairOptions).catch((cause: unknown) => {
-      if (isSetteeError(cause)) throw cause
-      throw cliError('SETTEE_CLI_REFUSED', `the repair has failed: ${messageOf(cause)}`, { cause })
-    })
+    const repair = await repairFolder(dir, repairOptions).catch(explainFailure)
     if (!isDryRun && repair.journal?.isDone === false) {
       throw cliError('SETTEE_CLI_REFUSED', choiceNeededMessage)
     }
   },
 })
+
+/** A node's environment names both places, so a single flag decides, or else the folder's content. */
+function isAboutDatabase(dir: string, url: string, argv: readonly string[]): boolean {
+  const [hasDir, hasUrl] = [/^--data\b/, /^--journal\b/].map((flag) =>
+    argv.some((one) => flag.test(one)),
+  )
+  if (url === '' || url.startsWith('raft:')) return false
+  return hasDir === hasUrl ? dir === '' || !existsSync(join(dir, 'mq')) : hasUrl!
+}
+
+function explainFailure(cause: unknown): never {
+  if (isSetteeError(cause)) throw cause
+  throw cliError('SETTEE_CLI_REFUSED', `the repair has failed: ${messageOf(cause)}`, { cause })
+}
 
 const choiceNeededMessage =
   'nothing was changed: choose what happens to the later records. --later-records drop resets each ' +
@@ -73,9 +106,8 @@ function render(
     ...renderDamagedFiles(files),
     ...(journal ? describeJournal(journal) : []),
     ...(tables ? [describeTables(tables)] : []),
-    ...(queue?.keptIn ? describeQueue(queue) : []),
-    ...(!isDone && queue?.files.some((file) => file.lostRecordCount > 0) ? [queueLossWarning] : []),
-    ...(isDone ? [`The damaged bytes are kept in ${quarantineDir}.`] : []),
+    ...(queue ? describeQueue(queue) : []),
+    ...(isDone && !queue?.isDiscarded ? [`The damaged bytes are kept in ${quarantineDir}.`] : []),
     ...(isDryRun ? ['Nothing was changed.'] : []),
   ].join('\n')
 }
@@ -115,6 +147,12 @@ function describeTables({ file, problem, keptCount }: NonNullable<FolderRepair['
 
 function describeQueue(queue: NonNullable<FolderRepair['queue']>): string[] {
   const { uncertainSince, unsubscribed = [] } = queue
+  if (queue.keptIn === '')
+    return queue.files.some((file) => file.lostRecordCount > 0) ? [queueLossWarning] : []
+  if (queue.isDiscarded)
+    return [
+      'ALL messages, topics and subscriptions are lost, and cannot be listed. The queue starts empty.',
+    ]
   if (uncertainSince === undefined) return renderLost(queue)
   const since = uncertainSince > 0 ? formatInstant(uncertainSince) : 'its beginning'
   return [
