@@ -78,6 +78,8 @@ const bytesPerTurn = 2 ** 20
  */
 const maxSearchBytes = 2 ** 26
 const maxSaltAttempts = 1000
+/** What a store of files returns for lost bytes. No record has such a length. */
+const lostRun = Buffer.alloc(4096, 0xff)
 
 /**
  * @param name the file name of a segment or a snapshot.
@@ -326,6 +328,9 @@ function findNextRecord(data: ViewedBytes, start: number, salt: number): number 
     at++
   ) {
     const sizeBytes = data.view.getUint32(at + 4)
+    // A search through a whole lost segment could cost the leader its lease.
+    if (at % lostRun.length === 0 && lostRun.equals(data.bytes.subarray(at, at + lostRun.length)))
+      at += lostRun.length - recordHeaderBytes
     if (at + recordHeaderBytes + sizeBytes > limit) continue
     if (findRecordEnd(data, at, limit, salt) !== undefined) return at
     remainingBytes -= sizeBytes

@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import { createManualClock, createSeededRandom } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { createFileJournal } from '../file-journal.ts'
+import { createRetainingJournal } from '../retaining-journal.ts'
 import { createSimulatedFiles, type SimulatedFiles } from '../simulated-files.ts'
 import {
   createDisk,
@@ -94,6 +95,39 @@ it('a changed byte costs at most its record, and a lost sector those that it tou
     }
   }
   assert.deepEqual(counts, new Set([0, 1]))
+})
+
+it('the lost ranges have exactly the lost records, also across several batches', async () => {
+  const options = { dir: '/journal', segmentBytes: 7608, maxRecordBytes: 2000 }
+  const journal = createRetainingJournal({ ...options, files: await createDisk(closed, random) })
+  const places: { index: number; segment: number; position: number }[] = []
+  const onRecord = (index: number) => void places.push({ index, ...journal.last })
+  await journal.open({ onSnapshot() {}, onRecord, onDurable() {}, onFailed: assert.fail })
+  await journal.close()
+  for (const [sequence, fill] of [
+    [1, 0],
+    [1, 0xff],
+    [2, 0],
+    [2, 0xff],
+  ] as const) {
+    for (let from = 4608; from < 7608; from += 512) {
+      for (let to = from + 512; to <= 7680; to += 512) {
+        const files = await diskWith((bytes) => bytes.fill(fill, from, to), segment(sequence))
+        const ranges = (await planDirectory(files, '/journal')).flatMap(({ lost }) => lost)
+        const listed = places
+          .filter((place) => place.segment === sequence)
+          .filter(({ position }) =>
+            ranges.some(({ start, end }) => start <= position && position < end),
+          )
+        const where = `${fill} in segment ${sequence} from ${from} to ${to}`
+        assert.deepEqual(
+          listed.map(({ index }) => index),
+          await repair(files, where),
+          where,
+        )
+      }
+    }
+  }
 })
 
 it('a missing or truncated segment loses only its own records', async () => {

@@ -18,7 +18,7 @@ import { findWrittenEnd, inspectFile, overlaps, usedHeaderBytes } from './inspec
 import type { ByteRange, DamagedBatch } from './inspect.ts'
 import { readAndInspect, type InspectedFile } from './log-files.ts'
 
-/** Records that are replaced by fillers. */
+/** Bytes that have lost their records, and the number of fillers in their place. */
 export interface LostRange extends ByteRange {
   readonly recordCount: number
   /** The damaged bytes, without sector marks and without the header of the first record. */
@@ -122,9 +122,13 @@ function rewriteBatches(
     const next = batches[i + 1]
     if (next?.start === alignBatch(batch.end) && !next.hasHeader) divideIndexes(batch, next)
     const ending = batch === unterminatedBatch ? (nextSegment ? 'leave' : 'zeros') : 'batch'
-    const batchLosses = rewriteBatch(bytes, salt, batch, ending)
+    const { losses: batchLosses, end } = rewriteBatch(bytes, salt, batch, ending)
     isEndLost ||= batchLosses.length > 0 && batch.nextIndex === undefined
     lost.push(...batchLosses)
+    // Without a header, lost records may have been after their fillers, even those of the batch before.
+    const mayHideRecords = lost.length > 0 && ending !== 'zeros' && alignBatch(end) < batch.end
+    if (mayHideRecords)
+      lost.push({ start: end, end: batch.end, recordCount: 0, remains: Buffer.of() })
   }
   return { lost, isEndLost }
 }
@@ -264,7 +268,7 @@ function rewriteBatch(
   salt: number,
   batch: DamagedBatch,
   ending: 'batch' | 'zeros' | 'leave',
-): LostRange[] {
+): { losses: LostRange[]; end: number } {
   const { start, hasHeader } = batch
   const from = start + batchHeaderBytes
   // Leave space for the batch that links to the next segment.
@@ -299,7 +303,7 @@ function rewriteBatch(
       encodeBatchHeader(viewedBytes, at, { ...emptyHeader, leavesSegment: false }, salt)
     }
   }
-  return lost
+  return { losses: lost, end }
 }
 
 /**
