@@ -20,8 +20,17 @@ import { readChannelBinding } from '@settee/wire/internal/channel-binding'
 import type { Checks } from '../core/fitness.ts'
 import type { Cause } from '../server/database/health.ts'
 
+/**
+ * A node as it or another one names it. With its release, the leader need not refuse new features
+ * until it has reached that node.
+ */
+export interface IntroducedNode extends ClusterNode {
+  /** Absent from nodes of earlier releases. */
+  readonly version?: string
+}
+
 export interface Call {
-  readonly from: ClusterNode
+  readonly from: IntroducedNode
   /** The id of the node that the caller expects at this address. */
   readonly to: string
   /** The channel to open. If `client` is set, it is the name of a listener. */
@@ -55,7 +64,7 @@ export interface Status extends Pick<ClusterPeer, 'version' | 'batch'> {
   /** The ids of lost nodes that an operator has removed. */
   readonly forgotten: readonly string[]
   /** @format The nodes that this node can reach. */
-  readonly heard: readonly ClusterNode[]
+  readonly heard: readonly IntroducedNode[]
   readonly isLeaving: boolean
 }
 

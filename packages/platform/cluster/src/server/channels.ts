@@ -48,7 +48,8 @@ export class Channels {
       if (!this.port.isOpen) throw new Error('this node is stopping')
       const socket = this.port.keep(this.#ctx.admission.connect(parseAddress(address)!))
       onSocket?.(socket)
-      const call = { from: this.#cluster.self, to: id, ...target, nonce: randomUUID() }
+      const from = { ...this.#cluster.self, version: this.#ctx.identity.version }
+      const call = { from, to: id, ...target, nonce: randomUUID() }
       await this.#awaitHandshake(socket, timeoutMs, this.#authenticate(socket, call))
       this.#ctx.admission.markAsNode(socket)
       return socket

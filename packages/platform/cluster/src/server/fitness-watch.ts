@@ -108,7 +108,7 @@ export class FitnessWatch {
     if (this.#successors.length > 0) return this.problem !== undefined
     // A node that has never reached the leader cannot know which other nodes exist.
     const leader = this.#lastLeader
-    if (leader?.version !== '' || this.#node.peers.some(({ isReachable }) => isReachable))
+    if (leader?.hasAnswered !== false || this.#node.peers.some(({ isReachable }) => isReachable))
       return false
     return this.#roundsSinceLeaderChange > graceRounds || adviseOnTls(leader.problem) !== undefined
   }

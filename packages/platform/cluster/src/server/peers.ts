@@ -11,7 +11,12 @@ import type { Socket } from 'node:net'
 import type { Cluster, ClusterNode, ClusterPeer, AppContext } from '@settee/boot/internal'
 import { isSetteeError, messageOf, type Timer } from '@settee/kit/internal'
 import type { Checks } from '../core/fitness.ts'
-import { readMessage, writeMessage, type Status } from '../protocol/node-messages.ts'
+import {
+  readMessage,
+  writeMessage,
+  type IntroducedNode,
+  type Status,
+} from '../protocol/node-messages.ts'
 
 export interface PeersOwner extends Pick<Cluster, 'self' | 'serve'> {
   connect(node: ClusterNode, channel: string, limitMs: number): Promise<Socket>
@@ -31,6 +36,8 @@ export class Peer implements ClusterPeer {
   readonly address: string
   isReachable = false
   isSilent = false
+  /** Whether the peer has ever sent its status. */
+  hasAnswered = false
   version = ''
   batch = 0
   listeners: ClusterPeer['listeners'] = []
@@ -140,9 +147,10 @@ export class Peers {
     for (const socket of this.#subscribers) writeMessage(socket, this.#buildStatus())
   }
 
-  addPeer(node: ClusterNode): void {
+  addPeer(node: IntroducedNode): void {
+    const peer = this.#peers.get(node.id) ?? new Peer(node)
+    peer.version ||= node.version ?? ''
     if (this.#peers.has(node.id) || node.address === this.#owner.self.address) return
-    const peer = new Peer(node)
     peer.since = this.#ctx.clock.now()
     this.#peers.set(node.id, peer)
     void this.#pollPeer(peer)
@@ -223,6 +231,7 @@ export class Peers {
     Object.assign(peer, {
       lag: status.lag,
       problem: status.problem,
+      hasAnswered: true,
       hasTimedOut: false,
       checks: status.checks,
       causes: status.causes ?? [],
@@ -264,7 +273,7 @@ export class Peers {
   #buildStatus(): Status {
     const reachableNodes = this.all
       .filter((one) => one.isReachable)
-      .map(({ id, address }) => ({ id, address }))
+      .map(({ id, address, version }) => ({ id, address, version }))
     const forgotten = [...this.#peers.values()].flatMap((one) => (one.isForgotten ? one.id : []))
     return { ...this.#owner.status(), heard: reachableNodes, forgotten, isLeaving: this.#isLeaving }
   }
