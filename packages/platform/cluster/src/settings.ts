@@ -70,6 +70,12 @@ export const settings = {
     summary:
       'Maximum number of connections of this node to each database, for all partitions; at least 4.',
   },
+  'require-journal': {
+    type: 'boolean',
+    default: false,
+    summary:
+      'Refuse to start if the database has no journal, instead of creating one. Set it after the first start of nodes that keep no folder.',
+  },
   'accept-loss': {
     type: 'integer',
     default: 0,

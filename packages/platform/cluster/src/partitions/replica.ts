@@ -146,9 +146,10 @@ export class PartitionReplica {
       presumesLoss: settings['accept-loss'] > 0,
       clock: ctx.clock,
       log,
-      watermark: dataDir
-        ? createWatermarkPerJournal(dataDir, (problem) => log.warn(problem))
-        : undefined,
+      watermark: node.databases.watermarks.createWatermark(
+        partition,
+        dataDir ? createWatermarkPerJournal(dataDir, (problem) => log.warn(problem)) : undefined,
+      ),
       defer: setImmediate,
       openEngine: (user) => openJournalEngine(place, user, nameJournal(partition)),
       buildInWorker,

@@ -112,9 +112,11 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
       get log() {
         return ctx.log
       },
-      watermark: dataDir
-        ? createFileWatermark(dataDir, (problem) => ctx.log.warn(problem))
-        : undefined,
+      mustExist: settings['require-journal'],
+      watermark: databases.watermarks.createWatermark(
+        0,
+        dataDir ? createFileWatermark(dataDir, (problem) => ctx.log.warn(problem)) : undefined,
+      ),
       defer: setImmediate,
       openEngine: (user) =>
         raft?.openEngine(ctx.startup.signal) ??

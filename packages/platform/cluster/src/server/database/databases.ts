@@ -1,8 +1,9 @@
 /**
  * The databases of a process. They outlive its nodes, so a node that starts over still knows which
- * server is current.
+ * server is current, and which commits it has confirmed.
  */
 import type { Logger } from '@settee/kit/internal'
+import { WatermarkMemory } from '../journal/watermark-memory.ts'
 import { parseEngineAddress } from './address.ts'
 import type { Cause } from './health.ts'
 import { DatabaseMonitor } from './monitor.ts'
@@ -18,6 +19,7 @@ export interface JournalPlace {
 export class Databases {
   /** Set by each node. Without it, nothing is monitored. */
   getLog: (() => Logger) | undefined
+  readonly watermarks: WatermarkMemory = new WatermarkMemory()
   readonly #maxConnections: number | undefined
   readonly #owners = new Map<string, DatabaseOwner>()
   readonly #monitors: DatabaseMonitor[] = []

@@ -103,7 +103,9 @@ function openOrExplain(dir: string, path: string): number {
     mkdirSync(dir, { recursive: true, mode: 0o700 })
     return openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600)
   } catch (cause) {
-    const message = `the folder of --data cannot be used: ${messageOf(cause)}`
+    const message =
+      `the folder of --data cannot be used: ${messageOf(cause)}; choose a writable folder. ` +
+      'With --mq.store database, a temporary one is enough, and --data may be empty'
     throw clusterError('SETTEE_CLUSTER_BAD_OPTION', message, { cause })
   }
 }

@@ -17,6 +17,7 @@ import type { Batch, Engine, Position, LeaseView } from '../../core/engine.ts'
 import { Member, type MemberOptions, type MemberPorts } from '../../core/member.ts'
 import { nextBatch, verify, type DurablePosition } from '../../core/reading.ts'
 import type { WriteFence } from '../../core/write-fence.ts'
+import { clusterError } from '../../errors.ts'
 import { decodeRecords, openTerm } from '../../protocol/batch.ts'
 import { Checkpoints, type CheckpointOptions } from './checkpoints.ts'
 import { Outbox } from './outbox.ts'
@@ -36,6 +37,8 @@ export interface SharedJournalOptions extends CheckpointOptions {
   readonly acceptedLoss: number
   /** Accepts that loss even if no node has found it yet, so that it cannot accept a later one. */
   readonly presumesLoss?: boolean
+  /** Refuses a database without a journal. */
+  readonly mustExist?: boolean
   readonly watermark: CommitWatermark | undefined
   /** Runs `work` after the requests of the current event loop turn have been read. */
   readonly defer: (work: () => void) => void
@@ -137,6 +140,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
     const { openEngine, secret, watermark, acceptedLoss, presumesLoss } = this.#options
     this.#engine = await openEngine('member')
     try {
+      if (this.#options.mustExist) await refuseEmpty(this.#engine)
       this.secret = await this.#engine.prepare(secret)
       this.#durablePosition = watermark?.open(this.secret) ?? this.#durablePosition
       if (acceptedLoss > 0 && presumesLoss)
@@ -395,6 +399,15 @@ export class SharedJournal implements JournalGroup, StreamLog {
     await Promise.race([work, promise])
     timer.cancel()
   }
+}
+
+async function refuseEmpty(engine: Engine): Promise<void> {
+  if (engine.findSecret === undefined || (await engine.findSecret()) !== undefined) return
+  throw clusterError(
+    'SETTEE_CLUSTER_OTHER_JOURNAL',
+    'the database has no journal, so it was emptied or its address is wrong; correct the address, ' +
+      'restore a backup, or start once without --cluster.require-journal to begin with empty state',
+  )
 }
 
 function notLeader(): SetteeError {
