@@ -51,7 +51,7 @@ export interface Cluster {
   /** The other nodes, except those that have stopped gracefully, or were replaced or forgotten. */
   readonly peers: readonly ClusterPeer[]
   /** The holder of the lease, as far as this node knows; undefined if there is none. */
-  readonly leader: ClusterNode | undefined
+  readonly leader: (ClusterNode & { readonly epoch?: number }) | undefined
   /**
    * The epoch in which this node became the leader; 0 while it is a follower. Each new leader has a
    * higher epoch.

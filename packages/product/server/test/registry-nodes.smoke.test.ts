@@ -8,9 +8,10 @@ import { TestCluster } from '@settee/cluster/internal/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { sleep } from '@settee/kit'
 import { createRegistryClient } from '@settee/registry'
-import { registry } from '@settee/registry/module'
+import { directoryOf, registry } from '@settee/registry/module'
 import { listenerAddressOf } from '@settee/test-support/control-plane'
 import { connectTo, startRelay } from '@settee/test-support/relay'
+import { until } from '@settee/test-support/until'
 
 const database = await startPostgres()
 after(() => database.stop())
@@ -109,6 +110,23 @@ test('an unregister takes effect while a node warms up, and closing a client unr
   await Promise.all([consumer.sees('a b c'), provider.sees('a b c')])
   provider.client.close()
   await consumer.sees('')
+})
+
+test('a node that has lost its folder does not report a service as empty during its warm-up', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  const readAfterStart = async (folder: number) => {
+    const node = await nodes.start(folder, { 'registry.warm-up': '10m' })
+    const directory = directoryOf(node.context)
+    const service = { namespace: 'default', group: 'g', name: 'other' }
+    const instance = { service, id: 'a', urls: ['bolt://127.0.0.1:1'], application: 'a' }
+    directory.connect({ address: '127.0.0.1:1', protocol: 'test' }).publish(instance)
+    await until(() => directory.read(service))
+    const list = directory.read({ ...service, name: 'stock' })
+    await node.stop()
+    return list?.endpoints
+  }
+  assert.deepEqual(await readAfterStart(0), [])
+  assert.equal(await readAfterStart(1), undefined)
 })
 
 test('endpoints are replicated between nodes while the database is down', async (t) => {

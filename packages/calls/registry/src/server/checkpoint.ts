@@ -76,7 +76,7 @@ export class Checkpoint {
         node.registry.nextVersion(node.clock.now())
         await this.#write()
       }
-      node.knowsEarlierEndpoints = true
+      node.checkpoint = text === undefined ? 'missing' : 'loaded'
     } catch (error) {
       this.#log.warn(
         `${this.#store.name} cannot be read (${messageOf(error)}); after the warm-up, lists are sent without the providers that have not registered again`,

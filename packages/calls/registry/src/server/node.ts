@@ -70,8 +70,8 @@ export class RegistryNode {
   /** Grows with every change of the registry's data. */
   version = 0
   isPaused = false
-  /** Whether the endpoints from before the start are known; see `Recovery`. */
-  knowsEarlierEndpoints = false
+  /** What the start has found of the earlier endpoints; see `Recovery`. */
+  checkpoint: 'loaded' | 'missing' | 'unusable' = 'unusable'
   /** While it is set, a closed connection does not mean that its provider is lost. */
   isShuttingDown = false
   readonly #options: NodeOptions
@@ -104,7 +104,13 @@ export class RegistryNode {
 
   /** Whether the node has just started, and cannot know which endpoints are still missing. */
   get isGuessing(): boolean {
-    return this.#warmUpTimer !== undefined && !this.#wasPaused && !this.knowsEarlierEndpoints
+    return this.#warmUpTimer !== undefined && !this.#wasPaused && !this.#knowsEarlierEndpoints
+  }
+
+  /** If the journal has had an earlier leader, a missing checkpoint may have been lost with a disk. */
+  get #knowsEarlierEndpoints(): boolean {
+    if (this.checkpoint !== 'missing') return this.checkpoint === 'loaded'
+    return (this.#options.cluster?.leader?.epoch ?? 0) <= 1
   }
 
   /** Whether lists may be given to clients that replace their own list with them. */
