@@ -69,7 +69,8 @@ export const observeAll: Module = defineModule({
     'max-size': {
       type: 'sizeBytes',
       default: 2 ** 30,
-      summary: 'Maximum size of the trace store. Without --data, it is at most 128 MiB.',
+      summary:
+        'Maximum size of the trace store. Without --data, it is at most 128 MiB; on a file system that is too small for it, half of that file system.',
     },
     'max-days': { type: 'integer', default: 7, summary: 'Retention period of traces, in days.' },
   },

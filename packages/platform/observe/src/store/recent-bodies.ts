@@ -8,6 +8,7 @@
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writevSync } from 'node:fs'
 import { join } from 'node:path'
 import { refuseNewerMarker } from '@settee/kit/internal'
+import { maxRecentBytes } from './disk-shares.ts'
 
 export interface RecentBody {
   /** Selects the server's decoder. */
@@ -38,7 +39,7 @@ export class RecentBodies {
   /** Whether a newer release wrote the files. If so, they are neither replaced nor removed. */
   #hasNewerFormat = false
 
-  constructor({ dir, maxWaitMs, maxBytes = 2 ** 26 }: RecentBodiesOptions) {
+  constructor({ dir, maxWaitMs, maxBytes = maxRecentBytes }: RecentBodiesOptions) {
     this.#path = join(dir, 'recent.otlp')
     this.#olderPath = join(dir, 'recent-older.otlp')
     this.#maxWaitMs = maxWaitMs

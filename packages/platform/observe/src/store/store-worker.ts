@@ -2,10 +2,12 @@
 import { readlinkSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { setPriority } from 'node:os'
+import { dirname } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
 import { messageOf, replaceTokens, Secret, systemClock, TokenList } from '@settee/kit/internal'
 import { mergeReadings } from '../core/readings.ts'
 import { formatMetrics } from '../metrics/prometheus-text.ts'
+import { divideDisk, readDiskBytes } from './disk-shares.ts'
 import { LatestMetrics } from './latest-metrics.ts'
 import { OtlpServer } from './otlp-server.ts'
 import { RecentBodies } from './recent-bodies.ts'
@@ -32,8 +34,13 @@ const port = parentPort!
 const warn = ({ message }: Error): void =>
   port.postMessage({ warning: message } satisfies WorkerMessage)
 lowerThreadPriority()
+const diskBytes = readDiskBytes(options.dir ? [options.dir, dirname(options.dir)] : [])
+const { databaseBytes, recentBytes } = divideDisk(options.maxBytes, diskBytes)
 const store = openStore()
-const recent = store.dir === undefined ? undefined : new RecentBodies({ dir: store.dir, maxWaitMs })
+const recent =
+  store.dir === undefined
+    ? undefined
+    : new RecentBodies({ dir: store.dir, maxWaitMs, maxBytes: recentBytes })
 const secret = new TokenList(new Secret(token))
 const metrics = new LatestMetrics(systemClock)
 const metricQueries: MetricQueries = {
@@ -98,7 +105,7 @@ function lowerThreadPriority(): void {
 
 /** If the database file is unusable, fall back to memory so that new traces are still accepted. */
 function openStore(): TraceStore {
-  const storeOptions = { ...options, clock: systemClock, onWarning: warn }
+  const storeOptions = { ...options, maxBytes: databaseBytes, clock: systemClock, onWarning: warn }
   try {
     return new TraceStore(storeOptions)
   } catch (error) {
