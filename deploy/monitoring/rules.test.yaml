@@ -31,6 +31,8 @@ tests:
       - { series: 'settee_incidents{settee_cluster="settee"}', values: 0x20 }
       - { series: 'settee_tx_retrying{settee_cluster="settee"}', values: 0x6 1 1 1 1 0x9 }
       - { series: 'settee_mq_replicas_in_sync{settee_cluster="settee"}', values: 2x20 }
+      - { series: 'settee_mq_replicas_in_sync{settee_cluster="settee", pod="a"}', values: 0x20 }
+      - { series: 'settee_mq_is_in_database{settee_cluster="settee", pod="a"}', values: 1x20 }
       - { series: 'settee_tls_expiry_seconds{settee_cluster="settee"}', values: 700000x20 }
       - { series: 'settee_journal_flush_seconds_bucket{le="0.25"}', values: 0+1000x20 }
       - { series: 'settee_journal_flush_seconds_bucket{le="1"}', values: 0+1001x20 }

@@ -95,8 +95,13 @@ extraPorts: {}
 extraVolumes: []
 extraVolumeMounts: []
 
-# Kubernetes does not allow a change of these after the installation.
 storage:
+  # Whether the nodes have no volumes. The messages are then in the journal's database, and a
+  # pod loses its traces when it is replaced. See docs/reference/diskless.md.
+  diskless: false
+  # Confirms that "settee mq move --to database" has succeeded, so that a release may drop its volumes.
+  messagesMoved: false
+  # Kubernetes does not allow a change of these two after the installation.
   size: 40Gi
   # Empty means the default StorageClass.
   className: ''

@@ -100,7 +100,7 @@ groups:
           description: '"settee cluster list" shows the nodes. A graceful stop raises no incident.'
 
       - alert: SetteeQueueNotReplicated
-        expr: settee_mq_replicas_in_sync < 2 and on (settee_cluster) settee:expected_nodes > 1
+        expr: (settee_mq_replicas_in_sync < 2 unless settee_mq_is_in_database == 1) and on (settee_cluster) settee:expected_nodes > 1
         for: 1m
         labels:
           severity: warning

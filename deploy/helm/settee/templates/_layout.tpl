@@ -1,10 +1,10 @@
 {{/* Refuses a change that would separate the nodes from their data. layout.yaml stores what it compares. */}}
 
-{{/* The stored layout as JSON; empty if the release has neither nodes nor their volumes. */}}
+{{/* The stored layout as JSON; empty if the release had volumes, and has neither them nor nodes. */}}
 {{- define "settee.storedLayout" -}}
 {{- $namespace := .Release.Namespace }}
 {{- $layout := lookup "v1" "ConfigMap" $namespace (printf "%s-layout" .Release.Name) | dig "data" dict }}
-{{- $hasData := and $layout (lookup "apps/v1" "StatefulSet" $namespace $layout.name) }}
+{{- $hasData := and $layout (or (eq $layout.storage "none") (lookup "apps/v1" "StatefulSet" $namespace $layout.name)) }}
 {{- range until (int $layout.replicas) }}
 {{- $hasData = or $hasData (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $layout.name .)) }}
 {{- end }}
@@ -30,8 +30,11 @@
 {{- fail (printf "the journal cannot change from %s to %s, because the nodes would lose their state. %s. If this is the same database at a new address, or the nodes have never started, set journal.movedFrom to %q" $old.journal $journal $move $old.journal) }}
 {{- end }}
 
+{{- if ne $old.storage "none" }}
 {{- include "settee.checkReplicas" (list . (int $old.replicas) $move) }}
+{{- end }}
 {{- include "settee.checkConfigKey" (list . $old.envSecret) }}
+{{- include "settee.checkStorage" (list . $old) }}
 {{- end }}
 {{- include "settee.checkRestore" (list . $old) }}
 {{- end }}
@@ -81,7 +84,7 @@
 {{- end }}
 {{- if $root.Release.IsInstall }}
 {{- range include "settee.pods" $root | fromJsonArray | rest }}
-{{- if lookup "v1" "PersistentVolumeClaim" $root.Release.Namespace (printf "data-%s" .) }}
+{{- if and (not $root.Values.storage.diskless) (lookup "v1" "PersistentVolumeClaim" $root.Release.Namespace (printf "data-%s" .)) }}
 {{- fail (printf "a restore needs new volumes, but the claim data-%s exists. Choose another name for the release, or remove restore.claim to start from these volumes" .) }}
 {{- end }}
 {{- end }}

@@ -56,7 +56,7 @@ resources:
 
 {{/* The entries of `env` for the value `env`. */}}
 {{- define "settee.extraEnv" -}}
-{{- range $name, $value := .Values.env }}
+{{- range $name, $value := mergeOverwrite (include "settee.storageEnv" . | fromJson) .Values.env }}
 - name: {{ quote $name }}
   {{- if kindIs "map" $value }}
   valueFrom: {{ toJson $value }}

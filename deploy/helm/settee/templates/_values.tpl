@@ -25,6 +25,12 @@
 {{- if and $journal.raft (not (has (int $values.replicas) (list 3 5 7))) }}
 {{- fail "with journal.raft, replicas must be 3, 5 or 7" }}
 {{- end }}
+{{- if and $journal.raft $values.storage.diskless }}
+{{- fail "journal.raft keeps the journal on the volumes. Remove storage.diskless, or use PostgreSQL or MySQL" }}
+{{- end }}
+{{- if and $values.storage.diskless (ne (dig "SETTEE_MQ_STORE" "database" $values.env | toString) "database") }}
+{{- fail "without volumes, the messages must be in the database. Remove env.SETTEE_MQ_STORE" }}
+{{- end }}
 {{- $partitions := $values.partitions }}
 {{- if and $journal.raft (or (gt (int $partitions.count) 1) $partitions.journals $partitions.existingSecret) }}
 {{- fail "partitions need a journal in PostgreSQL or MySQL, and not journal.raft" }}

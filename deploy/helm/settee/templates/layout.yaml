@@ -13,5 +13,6 @@ data:
   nodesService: {{ include "settee.nodesService" . | quote }}
   replicas: {{ quote .Values.replicas }}
   journal: {{ include "settee.journalAddress" . | default $old.journal | default "" | quote }}
+  storage: {{ if .Values.storage.diskless }}none{{ else }}volumes{{ end }}
   envSecret: {{ include "settee.envSecret" . | quote }}
   restoredFrom: {{ .Values.restore.claim | default $old.restoredFrom | default "" | quote }}

@@ -116,10 +116,15 @@ spec:
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}
+  {{- if .Values.storage.diskless }}
+        # Only a cache. It outlives a restart of the container, and with it the commit watermark.
+        - { name: data, emptyDir: {} }
+  {{- else }}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec: {{- include "settee.dataClaim" . | nindent 8 }}
+  {{- end }}
 {{- if .Values.disruptionBudget.enabled }}
 ---
 apiVersion: policy/v1

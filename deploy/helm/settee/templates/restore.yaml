@@ -2,7 +2,7 @@
 {{- $name := include "settee.name" . }}
 {{- $claim := printf "data-%s-0" $name }}
 {{- $journal := list . (printf "%s-restore" $name) }}
-{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- if and (not .Values.storage.diskless) (not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim)) }}
 ---
 # The volume of the first node, which the StatefulSet adopts. The others copy the messages from it.
 apiVersion: v1
@@ -76,7 +76,11 @@ spec:
             - {{ toJson . }}
             {{- end }}
       volumes:
+        {{- if not .Values.storage.diskless }}
         - { name: data, persistentVolumeClaim: { claimName: {{ $claim }} } }
+        {{- else }}
+        - { name: data, emptyDir: {} }
+        {{- end }}
         - { name: backups, persistentVolumeClaim: { claimName: {{ quote .Values.restore.claim }} } }
         - name: files
           {{- $ca := include "settee.databaseCaSource" $journal }}

@@ -133,3 +133,26 @@ test('after helm uninstall, the volumes are protected and the secrets are used a
   await deploy('a', database, '--set=restore.claim=backups')
   assert.deepEqual(await Promise.all(['a-env', 'a-ca'].map(secret)), before)
 })
+
+test('a release drops its volumes only after its messages have moved, and stays protected', async () => {
+  const values = { journal: database.journal, tls: { existingSecret: 'own' } }
+  const refuse = (stderr: RegExp, ...flags: string[]) =>
+    assert.rejects(deploy('c', values, ...flags), { stderr })
+  const [diskless, moved] = ['--set=storage.diskless=true', '--set=storage.messagesMoved=true']
+  await deploy('c', values)
+  await createClaim('data-c-0')
+  // The chart of 0.3.0 did not store this field.
+  await kubectl('patch configmap c-layout --patch={"data":{"storage":null}}')
+  await refuse(/settee mq move --to database/, diskless)
+  await refuse(/delete statefulset c --cascade=orphan/, diskless, moved)
+  await kubectl('delete statefulset c')
+  await refuse(/settee mq move --to database/, diskless)
+  assert.match(await deploy('c', values, diskless, moved), /SETTEE_CLUSTER_REQUIRE_JOURNAL=true/)
+  await deploy('c', values, diskless, '--set=replicas=1')
+  await refuse(/delete statefulset c, which stops the nodes/)
+
+  await kubectl('delete pvc data-c-0')
+  await runTool('helm', [config, 'uninstall', 'c'])
+  await refuse(/the journal cannot change/, diskless, '--set=journal.url=postgres://a@db/other')
+  await refuse(/as NEW,OLD/, diskless, '--set=secrets.configKey=new')
+})

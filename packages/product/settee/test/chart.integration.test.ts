@@ -17,8 +17,8 @@ import { parseManifests, renderChart, runTool, type Manifest } from './support/m
 const texts = await Promise.all(
   Object.entries(valueSets).map(([release, values]) => renderChart(values, release)),
 )
-const [postgres, mysql, raft] = texts.map(parseManifests) as [Manifest[], Manifest[], Manifest[]]
-const releases = Object.entries({ postgres, mysql, raft })
+const [postgres = [], mysql = [], raft = [], diskless = []] = texts.map(parseManifests)
+const releases = Object.entries({ postgres, mysql, raft, diskless })
 const imageEnv = Object.fromEntries(
   readLines('deploy/Dockerfile').flatMap((line) =>
     [...line.matchAll(/(SETTEE_\w+)=(\S+)/g)].map((match) => match.slice(1)),
@@ -68,7 +68,7 @@ test('every template is rendered, and every object is valid', async () => {
   for (const path of globSync('templates/*.yaml', { cwd: chart })) {
     assert.ok(texts.join('').includes(`# Source: settee/${path}`), path)
   }
-  for (const manifest of [...postgres, ...mysql, ...raft]) await assertValid(manifest)
+  for (const manifest of [...postgres, ...mysql, ...raft, ...diskless]) await assertValid(manifest)
   const misspelt = { ...findManifest(raft, 'PodDisruptionBudget', 'raft'), spec: { max: 1 } }
   await assert.rejects(assertValid(misspelt), /max/)
   await assert.rejects(assertValid({ ...findManifest(raft, 'PodMonitor', 'raft'), spec: {} }))
@@ -145,6 +145,19 @@ test('the nodes and a restore get the partitions, and applications reach their p
   assert.partialDeepStrictEqual(spec.template.spec.containers[0].env, expected)
 })
 
+test('diskless nodes and their restore claim no volume, and keep the messages in the database', () => {
+  assert.ok(diskless.every(({ kind }) => kind !== 'PersistentVolumeClaim'))
+  const nodes = findManifest(diskless, 'StatefulSet', 'diskless')
+  assert.equal(nodes.spec.volumeClaimTemplates, undefined)
+  for (const { spec } of podsOf([nodes, findManifest(diskless, 'Job', 'diskless-restore')])) {
+    assert.partialDeepStrictEqual(spec.volumes, [{ name: 'data', emptyDir: {} }])
+    assert.equal(envOf(diskless, spec.containers[0], 'pod')['SETTEE_MQ_STORE'], 'database')
+  }
+  const expected = { 'observe.max-size': 2 ** 28, 'observe.traces': false }
+  assert.partialDeepStrictEqual(configOf(diskless, 'diskless'), expected)
+  assert.equal(configOf(postgres, 'postgres')['mq.store'], '')
+})
+
 test('the generated certificates have the names by which nodes and applications are called', () => {
   const names = {
     'postgres-tls': ['postgres-2.postgres-nodes.test.svc', 'postgres.test.svc', 'member'],
@@ -217,6 +230,8 @@ test('values that cannot work are refused, with the remedy', async () => {
       { journal: { existingSecret: 'a' }, partitions: { journals: 'postgres://a:secret@db/a' } },
       /^(?!.*secret).*journals must look like/s,
     ],
+    [{ storage: { diskless: true } }, /keeps the journal on the volumes/],
+    [{ ...valueSets.diskless, env: { SETTEE_MQ_STORE: 'folder' } }, /Remove env\.SETTEE_MQ_STORE/],
     [{ replicas: 2 }, /3, 5 or 7/],
     [{ replica: 3 }, /'replica' not allowed/],
     [{ env: { SETTEE_DATA: '/tmp' } }, /env\.SETTEE_DATA is set by the chart/],

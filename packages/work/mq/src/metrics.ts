@@ -58,6 +58,8 @@ export const metrics = defineMetrics({
     summary: 'Calls to the target of a group that got no response in time.' },
   settee_mq_handle_seconds: { type: 'histogram', unit: 'seconds', labels: [...groupLabels, 'outcome'],
     summary: 'Time that a handler took to process a message.' },
+  settee_mq_is_in_database: { type: 'gauge',
+    summary: "1 if the messages are in the journal's database, where they need no replicas, else 0." },
   settee_mq_replicas_in_sync: { type: 'gauge',
     summary: 'Number of in-sync replicas of the queue.' },
   settee_mq_replica_is_in_sync: { type: 'gauge',

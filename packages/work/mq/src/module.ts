@@ -6,7 +6,7 @@ import { assert } from '@settee/kit/internal'
 import type { Secret, Timer } from '@settee/kit/internal'
 import { findLocalConfirms } from '@settee/tx/internal/module'
 import { mqApi } from './api.ts'
-import { measureQueue } from './metrics.ts'
+import { measureQueue, metrics } from './metrics.ts'
 import { showTarget, QueueMonitor } from './admin/queue-monitor.ts'
 import type { Broker } from './server/broker.ts'
 import { storeCarriedMessage } from './server/carried-messages.ts'
@@ -33,6 +33,9 @@ export const mq: Module = defineModule({
       stopTasks: () => periodicTasks.close(),
     })
     const { broker } = storage
+    metrics.register(ctx.meter, {
+      settee_mq_is_in_database: () => Number(storage.choice.isDatabase),
+    })
     const server = createBoltServer(broker, ctx, config.host, config.port)
     ctx.access.onChange(() => broker.endReceives())
     const monitor = new QueueMonitor(broker)

@@ -5,8 +5,11 @@ export interface NodeReport {
   readonly isLeader: boolean
   readonly isFit: boolean
   readonly isInSync: boolean
-  /** The number of in-sync replicas of the queue. Only the leader's count is current. */
-  readonly inSyncCount: number
+  /**
+   * The number of in-sync replicas of the queue; undefined if the messages are in the database. Only
+   * the leader's count is current.
+   */
+  readonly inSyncCount: number | undefined
 }
 
 export interface PodView {
@@ -42,7 +45,7 @@ export function chooseStep(pods: readonly PodView[]): UpgradeStep {
   if (leaders.length !== 1) return wait(`${leaders.length} nodes lead`)
   const leader = leaders[0]!
   const { inSyncCount } = leader.report!
-  if (inSyncCount < pods.length) {
+  if (inSyncCount !== undefined && inSyncCount < pods.length) {
     return wait(`${inSyncCount} of ${pods.length} replicas of the queue are in sync`)
   }
 

@@ -81,10 +81,11 @@ function parseReport(metrics: string): NodeReport {
   // The metrics that applications export have labels, and those of the node itself have none.
   const read = (name: string): number =>
     Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1] ?? 0)
+  const hasReplicas = read('settee_mq_is_in_database') === 0
   return {
     isLeader: read('settee_cluster_leads') === 1,
     isFit: read('settee_cluster_fit') === 1,
-    isInSync: read('settee_mq_replica_is_in_sync') === 1,
-    inSyncCount: read('settee_mq_replicas_in_sync'),
+    isInSync: !hasReplicas || read('settee_mq_replica_is_in_sync') === 1,
+    inSyncCount: hasReplicas ? read('settee_mq_replicas_in_sync') : undefined,
   }
 }

@@ -42,4 +42,13 @@ export const valueSets = {
     podMonitor: { enabled: true, labels: { release: 'prometheus' } },
     prometheusRule: { enabled: true },
   },
+  diskless: {
+    journal: { url: 'postgres://ada@db/settee' },
+    storage: { diskless: true },
+    secrets: { configKey: 'ab'.repeat(32) },
+    tls: { existingSecret: 'own-tls' },
+    backup: { enabled: true, existingClaim: 'backups' },
+    restore: { claim: 'backups' },
+    env: { SETTEE_CLUSTER_REQUIRE_JOURNAL: true, SETTEE_OBSERVE_TRACES: false },
+  },
 } as const

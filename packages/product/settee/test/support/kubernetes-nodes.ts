@@ -1,6 +1,6 @@
-/** Real nodes on Raft behind a fake API server, which restarts a node when its pod is deleted. */
+/** Real nodes behind a fake API server, which restarts a node when its pod is deleted. */
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -36,6 +36,7 @@ export class KubernetesNodes extends AsyncDisposableStack {
   readonly #pods = new Map<string, PodState>()
   readonly #restarts: Promise<void>[] = []
   #journal = ''
+  #isDiskless = false
 
   /** The variables with which a command reaches the nodes. */
   get env(): Record<string, string> {
@@ -43,9 +44,11 @@ export class KubernetesNodes extends AsyncDisposableStack {
     return { SETTEE_URL: urls.join(','), SETTEE_TLS_CA: this.#tls['tls.ca']! }
   }
 
-  async start(): Promise<Nodes> {
+  /** @param databaseUrl gives diskless nodes on this journal. Default: Raft, and volumes. */
+  async start(databaseUrl?: string): Promise<Nodes> {
     writeFileSync(this.passwordPath, `a "password" with $(all) \\ 字 #&%\n`)
-    this.#journal = await createRaftUrl('012')
+    this.#isDiskless = databaseUrl !== undefined
+    this.#journal = databaseUrl ?? (await createRaftUrl('012'))
     await Promise.all([0, 1, 2].map((index) => this.#createPod(`settee-${index}`)))
     this.defer(async () => void (await Promise.all(this.#restarts)))
 
@@ -78,6 +81,7 @@ export class KubernetesNodes extends AsyncDisposableStack {
       'login.admin-password-file': this.passwordPath,
       'admission.max-connects': '0',
       'log.level': 'off',
+      ...(this.#isDiskless && { 'mq.store': 'database', 'cluster.lease': '10s' }),
     })
     pod.node = await this.#nodes.start(name, this.#journal, ...flags)
   }
@@ -100,6 +104,7 @@ export class KubernetesNodes extends AsyncDisposableStack {
     this.deletions.push({ pod: name, wasLeader, readyCount })
     pod.isDeleted = true
     await pod.node?.stop()
+    if (this.#isDiskless) rmSync(this.#nodes.at(name), { recursive: true })
     await this.#createPod(name)
   }
 }
