@@ -11,6 +11,7 @@ import { callWithContext, isSetteeError, messageOf, SetteeError } from '@settee/
 import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
+import { chooseDataFolder } from './data-folder.ts'
 import { chooseInstanceDefaults, followRole, instanceSettings, waitForLeader } from './instances.ts'
 import { schemaSetting } from './schema.ts'
 import {
@@ -43,9 +44,6 @@ export interface EmbeddedControlPlane {
   readonly attach: (application: RunningApp) => void
   readonly stop: () => Promise<void>
 }
-
-/** With a database, messages and traces are still in a folder. */
-const defaultDataDir = 'settee-data'
 
 /** They differ from those of `settee server`. */
 const defaults: Readonly<Record<string, string>> = {
@@ -122,7 +120,7 @@ function chooseStorage({ location, dataDir }: Embedding, given: Embedding['given
     )
   if (!isDatabase && given.has('data'))
     throw badOption('--embedded is a folder already; use --embedded.data only with a database')
-  const data = resolve(isDatabase ? (given.get('data') ?? defaultDataDir) : location)
+  const data = isDatabase ? chooseDataFolder(given) : resolve(location)
   if (dataDir !== '' && resolve(dataDir) === data)
     throw badOption(
       `the application's --data and its embedded control plane both use ${data}; give each its own folder`,

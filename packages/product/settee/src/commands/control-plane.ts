@@ -37,9 +37,11 @@ export const serverOptions = {
 const durable = defineModule({
   name: 'durable',
   summary: 'Requires a folder for state.',
-  create({ dataDir }) {
-    if (dataDir !== null) return {}
-    throw usageError('settee server needs a folder for its state: --data DIR')
+  create({ dataDir, cluster, settings }) {
+    const store = cluster && settings.values['mq.store']
+    if (dataDir !== null || store === 'database') return {}
+    const alternative = store === undefined ? '' : ', or --mq.store database to run without one'
+    throw usageError(`settee server needs a folder for its state: --data DIR${alternative}`)
   },
 })
 
