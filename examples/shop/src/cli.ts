@@ -14,6 +14,7 @@
  *     npm start -- --once --python           a Python service awards points, through its runtime
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
  *     npm start -- --once --nodes 3 --partitions 6    the same with sagas and workflows on all nodes
+ *     npm start -- --once --nodes 3 --diskless        the same, and each kill deletes the node's folder
  *     npm start -- --once --nodes 3 --journal raft    the same without a database for the journal
  *     npm start -- --once --failover         the journal's database fails over; its old primary returns
  */
@@ -104,6 +105,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     nodeCount: nodes,
     partitionCount: config.partitions,
     usesRaft: config.journal === 'raft',
+    isDiskless: config.diskless,
     standby,
     failover,
     wantsNetwork: isOnce && nodes > 1 && !rolling && !isCalm && standby === undefined,

@@ -2,6 +2,7 @@
  * Runs the shop's control plane: one process with local files, or several nodes that share a journal
  * in PostgreSQL or with Raft.
  */
+import { rm } from 'node:fs/promises'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '@settee/databases/free-port'
@@ -17,12 +18,14 @@ export interface ControlPlaneOptions {
   readonly ports: Readonly<Record<'http' | 'tx' | 'registry' | 'observe', number>>
   /** Whether to serve SOFARegistry's Java client, on a free port. Default false. */
   readonly usesJava?: boolean
-  /** Default 1, which needs no PostgreSQL unless it has a standby. */
+  /** Default 1, which needs no PostgreSQL unless it has a standby or is diskless. */
   readonly nodeCount?: number
   /** The number of partitions of the scheduler. More than 1 needs several nodes. Default 1. */
   readonly partitionCount?: number
   /** Whether several nodes replicate their journal with Raft. Default false. */
   readonly usesRaft?: boolean
+  /** Whether the messages are in PostgreSQL, and a node loses its folder when it ends. Default false. */
+  readonly isDiskless?: boolean
   /**
    * Whether to run each node in its own network namespace, if the machine allows it. Default false.
    */
@@ -47,6 +50,8 @@ const failoverArgs = ['--job.evict-after=500ms', '--cluster.checkpoint-size=32Ki
 export class ControlPlane {
   /** The current process of each node. */
   readonly nodes: RunningProcess[] = []
+  /** When each folder of a node was deleted, by `performance.now()`. */
+  readonly deletionTimesMs: number[] = []
   network: Network | undefined
   networkError = ''
   pair: PostgresPair | undefined
@@ -65,6 +70,10 @@ export class ControlPlane {
 
   get partitionCount(): number {
     return this.#options.partitionCount ?? 1
+  }
+
+  get isDiskless(): boolean {
+    return this.#options.isDiskless ?? false
   }
 
   get urls(): readonly string[] {
@@ -88,7 +97,8 @@ export class ControlPlane {
       this.networkError = messageOf(error).trim().split('\n').at(-1)!
     }
     if (this.#options.usesRaft) return this.#startRaftNodes(nodeCount)
-    if (nodeCount > 1 || standby !== undefined) this.#journal = await this.#startJournal()
+    if (nodeCount > 1 || standby !== undefined || this.isDiskless)
+      this.#journal = await this.#startJournal()
     for (let index = 0; index < nodeCount; index++) {
       signal?.throwIfAborted()
       await this.startNode(index)
@@ -112,7 +122,28 @@ export class ControlPlane {
     })
   }
 
-  /** Starts a node. A restarted node keeps its ports and its data. */
+  async killNode(index: number): Promise<void> {
+    await this.nodes[index]!.kill()
+    await this.#deleteFolderIfDiskless(index)
+  }
+
+  async stopNode(index: number, limitMs: number): Promise<void> {
+    await this.nodes[index]!.stop(limitMs)
+    await this.#deleteFolderIfDiskless(index)
+  }
+
+  async #deleteFolderIfDiskless(index: number): Promise<void> {
+    if (!this.isDiskless) return
+    await rm(this.#folderOf(index), { recursive: true })
+    this.deletionTimesMs.push(performance.now())
+    this.#options.onProgress(`✗ the folder of node ${index + 1} is deleted`)
+  }
+
+  #folderOf(index: number): string {
+    return join(this.#folder, `control-plane-${index + 1}`)
+  }
+
+  /** Starts a node. A restarted node keeps its ports, and its folder unless it is diskless. */
   startNode(index: number): Promise<void> {
     if (!this.#isStopped) this.#pendingStart = this.#startNode(index)
     return this.#pendingStart
@@ -124,7 +155,7 @@ export class ControlPlane {
     const networkNode = network?.networkNodes[index]
     const args = [
       'server',
-      `--data=${join(this.#folder, `control-plane-${index + 1}`)}`,
+      `--data=${this.#folderOf(index)}`,
       // Keep the trace of every order, however fast the machine is.
       '--observe.traces-per-second=100000',
       // If the scheduler is killed together with a worker, it never sees the worker disconnect.
@@ -159,6 +190,7 @@ export class ControlPlane {
   #clusterArgsOf(index: number): string[] {
     const { nodeCount = 1, usesRaft, failover } = this.#options
     const args = failover ? [...failoverArgs] : []
+    if (this.isDiskless) args.push('--mq.store=database')
     if (usesRaft) args.push(`--cluster.name=node-${index + 1}`)
     if (nodeCount === 1 && this.#journal !== undefined) args.push('--cluster.single')
     if (this.partitionCount > 1) args.push(`--partitions=${this.partitionCount}`)

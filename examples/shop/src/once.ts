@@ -81,7 +81,7 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  const optional = await checkOptionalParts(workload, audit, faults, failover)
+  const optional = await checkOptionalParts(workload, audit, traces, faults, failover)
   progress.end()
   return report({
     workload,
@@ -152,10 +152,11 @@ async function killPoints(
   await kill('points-runtime')
 }
 
-/** Audits what `--mesh`, `--python`, `--partitions` and `--failover` add. */
+/** Audits what `--mesh`, `--python`, `--partitions`, `--diskless` and `--failover` add. */
 async function checkOptionalParts(
   { shop, killed }: Workload,
   audit: Audit,
+  traces: TraceAudit,
   faults: Faults | undefined,
   failover: Failover | undefined,
 ): Promise<CheckResults> {
@@ -163,11 +164,16 @@ async function checkOptionalParts(
   const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
   const points = shop.points && (await auditPoints(shop.databases, shop.points.databasePath))
   const archive = (await failover?.auditArchive(audit.xidOfOrder)) ?? []
+  const folders = checkFolders(shop, traces)
   const countKills = (victim: Victim): number => killed.filter((one) => one === victim).length
   return {
-    checks: [...[mesh, points, partitions].flatMap((one) => one?.checks ?? []), ...archive],
+    checks: [
+      ...[mesh, points, partitions, folders].flatMap((one) => one?.checks ?? []),
+      ...archive,
+    ],
     counts: {
       ...partitions?.counts,
+      ...folders.counts,
       ...mesh?.counts,
       ...(points && {
         ...points.counts,
@@ -175,6 +181,15 @@ async function checkOptionalParts(
         runtimeKills: countKills('points-runtime'),
       }),
     },
+  }
+}
+
+function checkFolders({ controlPlane }: Shop, { lostCount }: TraceAudit): CheckResults {
+  if (!controlPlane.isDiskless) return { checks: [], counts: {} }
+  const foldersDeleted = controlPlane.deletionTimesMs.length
+  return {
+    checks: [['folders deleted', `${foldersDeleted} (${lostCount} traces lost with them)`, true]],
+    counts: { foldersDeleted, tracesLost: lostCount },
   }
 }
 
@@ -250,7 +265,7 @@ function report(findings: Findings): boolean {
     ...findings.external.checks,
     ...findings.returns.checks,
     ...findings.invoices.checks,
-    ['complete traces', describeTraces(traces), traces.completeCount === purchases],
+    ['complete traces', describeTraces(traces), traces.firstGap === undefined],
     ['killed and restarted', killed.join(', ') || 'nobody', true],
     price,
     [

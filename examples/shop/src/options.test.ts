@@ -24,6 +24,7 @@ test('a refusal names the option that does not fit', () => {
     ['--once --failover --mesh', /--failover and --mesh/],
     ['--once --failover --python', /--failover and --python/],
     ['--once --failover --partitions 6', /--partitions needs --nodes 2/],
+    ['--nodes 3 --journal raft --diskless', /--diskless needs PostgreSQL/],
     ['--once --standby sync', /--standby need --once and --nodes 2/],
   ] as const) {
     assert.match(refusalOf(options) ?? 'accepted', refusal, options)

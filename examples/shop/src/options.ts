@@ -53,6 +53,12 @@ export const schema = {
     default: 'postgres',
     summary: 'Where several nodes keep their journal: postgres, or raft for no database.',
   },
+  diskless: {
+    type: 'boolean',
+    default: false,
+    summary:
+      "Keep the journal and the messages in PostgreSQL, and delete a node's folder whenever the node is killed or restarted.",
+  },
   rolling: {
     type: 'boolean',
     default: false,
@@ -128,10 +134,12 @@ function findJournalConflict({
   journal,
   nodes,
   standby,
+  diskless,
 }: Config<typeof schema>): string | undefined {
   if (journal === 'postgres') return undefined
   if (journal !== 'raft') return '--journal must be postgres or raft'
   if (standby !== '') return '--standby needs PostgreSQL; leave out --journal raft'
+  if (diskless) return '--diskless needs PostgreSQL; leave out --journal raft'
   return nodes < 3 ? '--journal raft needs --nodes 3 or more, to survive a failure' : undefined
 }
 

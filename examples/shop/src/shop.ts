@@ -243,7 +243,7 @@ class RunningShop implements Shop {
     if (victim === 'points' || victim === 'points-runtime')
       return this.points!.killAndRestart(victim)
     if (victim === 'server') {
-      await this.controlPlane.nodes[0]!.kill()
+      await this.controlPlane.killNode(0)
       return this.controlPlane.startNode(0)
     }
     const previous = this.#processes.get(victim)!

@@ -1,6 +1,7 @@
 /**
  * Audits the traces. All work for a purchase, from the first call to the mail, must be in the trace
- * that the buyer started. Only spans of killed processes may be missing.
+ * that the buyer started. Only spans of killed processes may be missing, and spans that may have
+ * been in the deleted folder of a diskless node.
  */
 import { sleep } from '@settee/kit'
 import type { Trace, TraceSpan } from '@settee/observe/internal/api'
@@ -14,6 +15,8 @@ import type { Shop } from './shop.ts'
 export interface Bought {
   readonly orderId: string
   readonly traceId: string
+  /** By `performance.now()`. */
+  readonly begunMs: number
   /** The processes that were killed after the purchase started, or had not restarted by then. */
   readonly killed: string[]
 }
@@ -22,6 +25,8 @@ export interface TraceAudit {
   readonly completeCount: number
   /** The number of complete traces that lack spans of a killed process. */
   readonly cutCount: number
+  /** The number of incomplete traces that began before the last folder of a node was deleted. */
+  readonly lostCount: number
   readonly firstGap: string | undefined
 }
 
@@ -39,13 +44,14 @@ const consumerSpanName = 'process orders'
  * @param onPoll receives the number of incomplete traces.
  */
 export async function auditTraces(
-  { httpUrl, setteeServices }: Pick<Shop, 'httpUrl' | 'setteeServices'>,
+  { httpUrl, setteeServices, controlPlane }: Shop,
   bought: readonly Bought[],
   { xidOfOrder }: Audit,
   onPoll: (count: number) => void,
 ): Promise<TraceAudit> {
   const incompletePurchases = new Set(bought)
-  let cutCount = 0
+  const lastDeletionMs = controlPlane.deletionTimesMs.at(-1) ?? -Infinity
+  let [cutCount, lostCount] = [0, 0]
   let endMs = performance.now() + maxWaitWithoutProgressMs
   for (;;) {
     let firstGap: string | undefined
@@ -54,14 +60,16 @@ export async function auditTraces(
       const spans = await readSpans(httpUrl, one.traceId)
       const gaps = [...findGaps(spans, one.orderId, xidOfOrder.has(one.orderId), setteeServices)]
       const gap = gaps.find(([service]) => !one.killed.includes(service))
-      if (gap === undefined) {
+      if (gap === undefined || one.begunMs < lastDeletionMs) {
         incompletePurchases.delete(one)
-        if (gaps.length > 0) cutCount++
+        if (gap !== undefined) lostCount++
+        else if (gaps.length > 0) cutCount++
         endMs = performance.now() + maxWaitWithoutProgressMs
       } else firstGap ??= `${one.orderId} lacks ${gap[1]} of ${gap[0]}`
     }
     if (incompletePurchases.size === 0 || performance.now() > endMs) {
-      return { completeCount: bought.length - incompletePurchases.size, cutCount, firstGap }
+      const completeCount = bought.length - incompletePurchases.size - lostCount
+      return { completeCount, cutCount, lostCount, firstGap }
     }
     await sleep(pollMs)
   }

@@ -133,7 +133,7 @@ export class Workload implements Target {
     const saleAmount = salePriceOf(purchase.productId) * purchase.quantity
     const begunMs = performance.now()
     const span = shop.tracer.open('internal', 'buy', undefined)!
-    this.bought.push({ orderId: purchase.orderId, traceId: span.traceId, killed: [] })
+    this.bought.push({ orderId: purchase.orderId, traceId: span.traceId, begunMs, killed: [] })
     const response = runWithContext({ span }, () => shop.orders.purchase(purchase, { signal }))
     const outcome = await traceWork(span, response).then(
       ({ amount }) => (isOnSale && amount !== saleAmount ? wrongPrice : 'ok'),

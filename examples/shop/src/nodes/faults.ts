@@ -45,7 +45,7 @@ export class Faults {
     for await (const index of this.#eachNode()) {
       const isFirst = this.counts.nodesKilled === 0
       await this.#injectFault('SIGKILL to', index, async () => {
-        await Promise.all([this.#controlPlane.nodes[index]!.kill(), isFirst && withFirst?.()])
+        await Promise.all([this.#controlPlane.killNode(index), isFirst && withFirst?.()])
         await this.#whenPurchasesSucceed()
         await this.#controlPlane.startNode(index)
       })
@@ -59,7 +59,7 @@ export class Faults {
   async restartEach(): Promise<void> {
     for await (const index of this.#eachNode()) {
       await this.#injectFault('restart of', index, async () => {
-        await this.#controlPlane.nodes[index]!.stop(waitLimitMs)
+        await this.#controlPlane.stopNode(index, waitLimitMs)
         await this.#controlPlane.startNode(index)
       })
       this.counts.restarted++
