@@ -33,7 +33,7 @@ async function assertStopsGracefully({ process }: RunningPod): Promise<void> {
   assert.doesNotMatch(stderr, /"level":"(warn|error)"/)
 }
 
-for (const template of ['minimal', 'fastify', 'nestjs', 'two-services']) {
+for (const template of ['minimal', 'fastify', 'nestjs', 'two-services', 'single']) {
   test(`${template}: the pods are restricted, have time to stop, and agree with the image`, async (t) => {
     const folder = await createProject(t, template)
     const pods = readPods(folder)

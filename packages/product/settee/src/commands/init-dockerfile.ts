@@ -24,6 +24,9 @@ export function createDockerfile(
 ): string {
   const install = isCompiled ? 'npm ci --ignore-scripts' : 'npm ci --ignore-scripts --omit=dev'
   const build = isCompiled ? 'RUN npm run build && npm prune --ignore-scripts --omit=dev\n' : ''
+  const cache = services[0]!.isEmbedded
+    ? '# The user cannot write to /app. This folder need not outlast the container.\nENV SETTEE_EMBEDDED_DATA=/tmp/settee\n'
+    : ''
   return `# docker build -t ${image} .
 ARG BASE=node:26-slim
 
@@ -44,7 +47,7 @@ FROM $BASE
 WORKDIR /app
 COPY --from=build /app /app
 ENV NODE_ENV=production
-USER 10001:10001
+${cache}USER 10001:10001
 # Node is started directly, because npm and a shell do not pass SIGTERM on.
 CMD ["node", "${services[0]!.main}"]
 `

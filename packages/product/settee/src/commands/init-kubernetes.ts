@@ -1,12 +1,9 @@
 /**
- * The Kubernetes manifest of a new project. It expects the control plane that Settee's chart
- * installs as the release `settee` in the namespace `settee`.
+ * The Kubernetes manifest of a new project. A service that embeds no control plane expects the one
+ * that Settee's chart installs as the release `settee` in the namespace `settee`.
  */
+import { profileOf } from './init-kubernetes-profiles.ts'
 import type { Template, TemplateService } from './init-templates.ts'
-
-const controlPlaneUrl = [0, 1, 2]
-  .map((index) => `https://settee-${index}.settee-nodes.settee.svc:7091`)
-  .join(',')
 
 /** The port that answers the probes, by the code that serves it. */
 const probePorts = {
@@ -29,13 +26,15 @@ const probePorts = {
 } as const
 
 export function createKubernetesManifest({ services }: Template, image: string): string {
-  const secrets = services.flatMap(({ name, database }) => [
-    `${name}-settee-token: the key "token", from "settee access create-token ${name}"`,
-    `${name}-settee-tls: the chart creates it with --set applications.${name}.namespace=NAMESPACE`,
-    ...(database === 'postgres' ? [`${name}-database: the key "url", with postgres://…`] : []),
+  const secrets = services.flatMap((service) => [
+    ...profileOf(service).secrets,
+    ...(service.database === 'postgres'
+      ? [`${service.name}-database: the key "url", with postgres://…`]
+      : []),
   ])
-  const header = `# Set the image and SETTEE_URL, create these Secrets, and run: kubectl apply -f kubernetes.yaml
-${secrets.map((secret) => `#   ${secret}\n`).join('')}# The steps are in node_modules/settee/docs/operations/deploy-application.md.
+  const { placeholders, guide } = profileOf(services[0]!)
+  const header = `# Set ${placeholders}, create these Secrets, and run: kubectl apply -f kubernetes.yaml
+${secrets.map((secret) => `#   ${secret}\n`).join('')}# The steps are in node_modules/settee/docs/${guide}.
 `
   const objects = services.flatMap((service) => [
     createWorkload(service, image),
@@ -46,6 +45,7 @@ ${secrets.map((secret) => `#   ${secret}\n`).join('')}# The steps are in node_mo
 
 function createWorkload(service: TemplateService, image: string): string {
   const { name, database } = service
+  const profile = profileOf(service)
   const hasOwnDisk = database === 'sqlite'
   const replicas = hasOwnDisk
     ? `  # A second replica would have its own SQLite database.
@@ -56,7 +56,7 @@ function createWorkload(service: TemplateService, image: string): string {
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 1Gi } }`
-    : `  replicas: 2
+    : `${profile.replicas}
   strategy:
     rollingUpdate: { maxUnavailable: 0 }`
   return `apiVersion: apps/v1
@@ -84,22 +84,18 @@ ${replicas}
       containers:
 ${createContainer(service, image)}
       volumes:
-        # 288 is the mode 0440.
-        - { name: token, secret: { secretName: ${name}-settee-token, defaultMode: 288 } }
-        - { name: tls, secret: { secretName: ${name}-settee-tls, defaultMode: 288 } }
-        # With its cached settings, rules and addresses, a container restarts without the control plane.
-        - { name: cache, emptyDir: { sizeLimit: 256Mi } }
+${profile.volumes}
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }
 `
 }
 
 function createContainer(service: TemplateService, image: string): string {
   const { number, scheme } = probePorts[service.server]
+  const profile = profileOf(service)
   const request = (path: string): string =>
     `httpGet: { port: http, scheme: ${scheme}, path: /actuator/${path} }`
   const mounts = [
-    '{ name: token, mountPath: /etc/settee/token, readOnly: true }',
-    '{ name: tls, mountPath: /etc/settee/tls, readOnly: true }',
+    ...profile.mounts,
     '{ name: cache, mountPath: /var/cache/settee }',
     '{ name: tmp, mountPath: /tmp }',
     ...(service.database === 'sqlite' ? ['{ name: data, mountPath: /var/lib/app }'] : []),
@@ -110,16 +106,15 @@ function createContainer(service: TemplateService, image: string): string {
           env:
 ${formatItems(listVariables(service))}
           ports:
-            - { name: http, containerPort: ${number} }
-            - { name: rpc, containerPort: 12200 }
+${formatItems([`{ name: http, containerPort: ${number} }`, ...profile.ports])}
           startupProbe:
             ${request('health/liveness')}
-            periodSeconds: 2
+            periodSeconds: ${profile.startupPeriodSeconds}
             timeoutSeconds: 5
-            failureThreshold: 150
+            failureThreshold: ${300 / profile.startupPeriodSeconds}
           readinessProbe:
             ${request('readiness')}
-            periodSeconds: 5
+            periodSeconds: ${profile.readinessPeriodSeconds}
             timeoutSeconds: 5
           # It fails only if the process hangs. A restart would not bring a database or the control plane back.
           livenessProbe:
@@ -133,8 +128,8 @@ ${formatItems(listVariables(service))}
               sleep: { seconds: 5 }
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
-            requests: { cpu: 100m, memory: 192Mi }
-            limits: { memory: 512Mi }
+            requests: ${profile.requests}
+            limits: ${profile.limits}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -143,7 +138,8 @@ ${formatItems(listVariables(service))}
 ${formatItems(mounts)}`
 }
 
-function listVariables({ name, server, database }: TemplateService): readonly string[] {
+function listVariables(service: TemplateService): readonly string[] {
+  const { name, server, database } = service
   const databaseVariables = {
     none: [],
     sqlite: ['{ name: DATA_DIR, value: /var/lib/app/data }'],
@@ -152,16 +148,7 @@ function listVariables({ name, server, database }: TemplateService): readonly st
     ],
   }
   return [
-    `{ name: SETTEE_URL, value: '${controlPlaneUrl}' }`,
-    '{ name: SETTEE_TOKEN_FILE, value: /etc/settee/token/token }',
-    '{ name: SETTEE_TLS_CA, value: /etc/settee/tls/ca.crt }',
-    '{ name: SETTEE_TLS_CERT, value: /etc/settee/tls/tls.crt }',
-    '{ name: SETTEE_TLS_KEY, value: /etc/settee/tls/tls.key }',
-    '{ name: SETTEE_TLS_NAME, value: member }',
-    '{ name: SETTEE_CONFIG_COPY_DIR, value: /var/cache/settee }',
-    '{ name: SETTEE_HOST, value: 0.0.0.0 }',
-    '{ name: SETTEE_RPC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }',
-    "{ name: SETTEE_RPC_PORT, value: '12200' }",
+    ...profileOf(service).variables,
     ...probePorts[server].variables,
     ...databaseVariables[database],
   ]

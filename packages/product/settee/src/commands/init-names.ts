@@ -27,7 +27,8 @@ export async function nameApplications(
     const newName = template.services.length === 1 ? name : `${name}-${service.name}`
     const path = join(folder, service.nameFile)
     const source = await readFile(path, 'utf8')
-    await writeFile(path, source.replace(`({ name: '${service.name}'`, `({ name: '${newName}'`))
+    const oldName = new RegExp(String.raw`(?<=\(\{\s+name: )'${service.name}'`)
+    await writeFile(path, source.replace(oldName, `'${newName}'`))
     services.push({ ...service, name: newName })
   }
   return { ...template, services }

@@ -23,6 +23,8 @@ export interface TemplateService {
   /** The code that serves `/actuator/…`. */
   readonly server: 'framework' | 'serveHttp' | 'httpModule'
   readonly database: 'none' | 'sqlite' | 'postgres'
+  /** Whether it runs the control plane itself, on its database. Default false. */
+  readonly isEmbedded?: boolean
 }
 
 const templates: Readonly<Record<string, Template>> = {
@@ -41,7 +43,7 @@ const templates: Readonly<Record<string, Template>> = {
   },
   fastify: {
     contents: 'Fastify, Drizzle and PostgreSQL',
-    shared: ['base', 'esm', 'shop'],
+    shared: ['base', 'esm', 'postgres', 'shop'],
     services: [
       {
         name: 'shop',
@@ -54,7 +56,7 @@ const templates: Readonly<Record<string, Template>> = {
   },
   nestjs: {
     contents: 'NestJS, TypeORM and PostgreSQL',
-    shared: ['base', 'shop'],
+    shared: ['base', 'postgres', 'shop'],
     services: [
       {
         name: 'shop',
@@ -83,6 +85,20 @@ const templates: Readonly<Record<string, Template>> = {
         main: 'src/inventory.ts',
         server: 'httpModule',
         database: 'sqlite',
+      },
+    ],
+  },
+  single: {
+    contents: 'one Fastify process and PostgreSQL, without a separate server or a disk',
+    shared: ['base', 'esm', 'postgres'],
+    services: [
+      {
+        name: 'shop',
+        nameFile: 'src/app.ts',
+        main: 'src/main.ts',
+        server: 'framework',
+        database: 'postgres',
+        isEmbedded: true,
       },
     ],
   },

@@ -86,6 +86,53 @@ async function countRows(connectionString: string, table: string): Promise<numbe
   }
 }
 
+async function runDockerfileSteps(shop: Project): Promise<void> {
+  const env = { ...shop.env, PATH: `${shop.env['PATH']}:/usr/bin:/bin` }
+  const dockerfile = readFileSync(join(shop.folder, 'Dockerfile'), 'utf8')
+  for (const [, step] of dockerfile.matchAll(/^RUN (.*)/gm)) {
+    const { code, stdout, stderr } = await start('sh', ['-c', step!], { cwd: shop.folder, env })
+      .ended
+    assert.equal(code, 0, `${step}\n${stdout}\n${stderr}`)
+  }
+}
+
+/** Follows the README of the template `single`. */
+async function checkSingle(url: string, databaseUrl: string, password: string): Promise<void> {
+  assert.equal(await postJson(`${url}/orders`, { id: 'o1', cents: 500, card: 'valid' }), 202)
+  await until(async () => (await countRows(databaseUrl, 'receipts')) === 1, { intervalMs: 100 })
+  assert.equal((await fetch(`${url}/settee`)).status, 401)
+  const headers = { authorization: `Basic ${btoa(`admin:${password}`)}` }
+  const read = async (path: string) => (await fetch(url + path, { headers })).text()
+  assert.match(await read('/settee'), /<script/)
+  assert.match(await read('/settee/api/v1/workflow/workflows'), /"checkout"/)
+}
+
+test('single: npm start serves the routes and the console', async () => {
+  const project = await initTemplate(installed, 'single')
+  await project.run('npm', 'install')
+  await whileStarted(project, async (run) => {
+    const url = await readOutput(run, /Listening on (http:[\d./:]+)\D/)
+    await checkSingle(url, await readOutput(run, /DATABASE_URL=(\S+)\n/), 'only-for-development')
+  })
+})
+
+test('single: the steps of its Dockerfile build a program that its manifest runs', async (t) => {
+  const shop = await initTemplate(installed, 'single', 'image-single')
+  await runDockerfileSteps(shop)
+  const imageFiles = readdirSync(shop.folder)
+  const database = await sharePostgres()
+  onCleanUp(t, () => database.stop())
+  const runner = await PodRunner.start(t)
+  const env = { ...shop.env, SETTEE_EMBEDDED_HTTP_PORT: '0' }
+  const pod = await runner.run(shop.folder, readPods(shop.folder)[0]!, env, database.url)
+  await checkSingle(`http://${pod.address}`, database.url, 'a-password-for-the-test')
+  await pod.process.kill('SIGTERM')
+  const { code, stderr } = await pod.process.ended
+  assert.equal(code, 0, stderr)
+  assert.match(stderr, /control plane runs in this process/)
+  assert.deepEqual(readdirSync(shop.folder), imageFiles, 'the root file system is read-only')
+})
+
 test('minimal: npm start serves the API', async () => {
   const project = await initTemplate(installed, 'minimal')
   const manifest = JSON.parse(readFileSync(join(project.folder, 'package.json'), 'utf8'))
@@ -165,13 +212,7 @@ for (const template of ['fastify', 'nestjs']) {
 for (const template of ['fastify', 'nestjs']) {
   test(`${template}: the steps of its Dockerfile build a program that its manifest runs`, async (t) => {
     const shop = await initTemplate(installed, template, `image-${template}`)
-    const env = { ...shop.env, PATH: `${shop.env['PATH']}:/usr/bin:/bin` }
-    const dockerfile = readFileSync(join(shop.folder, 'Dockerfile'), 'utf8')
-    for (const [, step] of dockerfile.matchAll(/^RUN (.*)/gm)) {
-      const { code, stdout, stderr } = await start('sh', ['-c', step!], { cwd: shop.folder, env })
-        .ended
-      assert.equal(code, 0, `${step}\n${stdout}\n${stderr}`)
-    }
+    await runDockerfileSteps(shop)
     const database = await sharePostgres()
     onCleanUp(t, () => database.stop())
     const runner = await PodRunner.start(t)
@@ -197,7 +238,7 @@ test('pnpm installs it, and the project that its init writes', async () => {
   assert.match((await shop.run('npm', 'start', '--', '--once')).stdout, /databases agree/)
 })
 
-for (const template of ['fastify', 'minimal']) {
+for (const template of ['fastify', 'minimal', 'single']) {
   test(`${template}: npm installs it, and its type check and its tests pass`, async () => {
     const project = await initTemplate(installed, template, `npm-${template}`)
     await project.run('npm', 'install')

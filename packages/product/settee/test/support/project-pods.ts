@@ -145,6 +145,7 @@ export class PodRunner {
         'ca.crt': this.authority.root.cert,
       },
       [`${name}-database`]: { url: databaseUrl },
+      [`${name}-console`]: { password: 'a-password-for-the-test' },
     }
   }
 

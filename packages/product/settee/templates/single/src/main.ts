@@ -1,0 +1,21 @@
+import { buildApp } from './app.ts'
+import { migrate } from './migrate.ts'
+import { buildServer } from './server.ts'
+
+const defaultHost = process.env['NODE_ENV'] === 'production' ? '0.0.0.0' : '127.0.0.1'
+const { PORT = '3000', HOST = defaultHost } = process.env
+
+// This comes first, so that a failed migration does not interrupt the running instance.
+await migrate()
+
+// The plugin starts the Settee application, and stops it when the server closes.
+const server = await buildServer({ app: buildApp(), start: { argv: process.argv.slice(2) } })
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void server.close())
+try {
+  console.log(`Listening on ${await server.listen({ port: Number(PORT), host: HOST })}`)
+} catch (error) {
+  await server.close()
+  if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+  console.error(`Port ${PORT} of ${HOST} is in use; stop the other program, or set PORT`)
+  process.exitCode = 1
+}

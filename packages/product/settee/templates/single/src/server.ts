@@ -1,0 +1,17 @@
+import Fastify, { type FastifyInstance } from 'fastify'
+import { setteeFastify, type SetteeFastifyOptions } from 'settee/http/fastify'
+import { protectConsole } from './console.ts'
+import { orderRoutes } from './orders.ts'
+
+export async function buildServer(settee: SetteeFastifyOptions): Promise<FastifyInstance> {
+  // A start waits for the previous instance to hand over, which can exceed Fastify's 10 s.
+  const fastify = Fastify({ logger: { level: 'warn' }, pluginTimeout: 0 })
+  await fastify.register(setteeFastify, {
+    ...settee,
+    // Serves /actuator/readiness and /actuator/health/liveness.
+    actuator: true,
+    console: protectConsole(fastify),
+  })
+  await fastify.register(orderRoutes)
+  return fastify
+}
