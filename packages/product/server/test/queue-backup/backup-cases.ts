@@ -78,7 +78,7 @@ export function testBackupUnderLoad(url: string, partitionCount: number): void {
     await sendOrders(node, range(100))
     const { id } = await origin.untilMerged()
     await using shop = await startProducer(node)
-    const bytes = takeOnline(node.context)
+    await using bytes = takeOnline(node.context)
     const [{ value: start }] = await Promise.all([
       bytes.next(),
       sendOrders(node, range(130).slice(100)),

@@ -34,7 +34,12 @@ export class TableDamage {
     this.#machine = machine
     this.#clock = clock
     this.files = {
-      open: (file) => files.open(file, reader),
+      async open(file) {
+        const handle = await files.open(file, reader)
+        // Closing only lets retention delete the rows, which a slow check must not delay.
+        await handle.close()
+        return handle
+      },
       create: (file) => files.create(file),
       list: (dir) => files.list(dir),
       rename: (from, to) => files.rename(from, to),
