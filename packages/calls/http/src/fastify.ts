@@ -18,6 +18,7 @@ import {
   type AdapterOptions,
   type TrustsCaller,
 } from './adapter/options.ts'
+import { withinPluginTimeout } from './adapter/plugin-timeout.ts'
 import { mountConsole, type ConsoleMount } from './console/mount.ts'
 import { errorResponseOf, isFrameworkError } from './route/error-response.ts'
 
@@ -72,9 +73,7 @@ async function register(fastify: FastifyInstance, options: SetteeFastifyOptions)
       'setteeFastify needs either "app" (and optionally "start"), to start an application, or "context", to use one that is running',
     )
   }
-  // As with `run()`, cached settings and addresses let the process start without the control plane.
-  const userDir = start?.env === undefined ? findUserDir() : null
-  const running = await app?.start({ env: process.env, userDir, ...start, opensLater: true })
+  const running = app && (await startApp(fastify, app, start))
   try {
     const ctx = running?.context ?? context!
     const adapter = createAdapter('setteeFastify', { ...otherOptions, context: ctx })
@@ -94,8 +93,26 @@ async function register(fastify: FastifyInstance, options: SetteeFastifyOptions)
   if (running !== undefined) followLifecycle(fastify, running)
 }
 
+function startApp(
+  fastify: FastifyInstance,
+  app: App,
+  options: StartOptions | undefined,
+): Promise<RunningApp> {
+  // As with `run()`, cached settings and addresses let the process start without the control plane.
+  const userDir = options?.env === undefined ? findUserDir() : null
+  const timeout = new AbortController()
+  const signal = AbortSignal.any([timeout.signal, options?.signal ?? []].flat())
+  const started = app.start({ env: process.env, userDir, ...options, signal, opensLater: true })
+  return withinPluginTimeout(fastify, started, async () => {
+    timeout.abort()
+    await (await started).stop()
+  })
+}
+
 function followLifecycle(fastify: FastifyInstance, running: RunningApp): void {
-  fastify.addHook('onReady', () => running.open())
+  fastify.addHook('onReady', () =>
+    withinPluginTimeout(fastify, running.open(), () => running.stop()),
+  )
   // Not awaited, because it waits for responses that a later `preClose` hook may have to end.
   // `stop` waits for it and reports its failure.
   fastify.addHook('preClose', async () => void running.close().catch(() => {}))
