@@ -11,6 +11,7 @@ import {
   Loaded,
   PageHead,
   Panel,
+  suggestControlPlaneUrl,
   useAnswer,
   useMessages,
   useServerNow,
@@ -36,7 +37,9 @@ export function GatewaysPage({ fields: { id } }: PageProps): ReactNode {
         {({ gateways, omittedCount }) =>
           gateways.length === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
-              <CodeSnippet code={`settee gateway run gateway.yaml --url ${location.origin}`} />
+              <CodeSnippet
+                code={`settee gateway run gateway.yaml --url ${suggestControlPlaneUrl()}`}
+              />
             </EmptyState>
           ) : (
             <div className="stack gateway-page">

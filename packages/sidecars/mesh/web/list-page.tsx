@@ -14,6 +14,7 @@ import {
   PageHead,
   RecordTable,
   SearchField,
+  suggestControlPlaneUrl,
   useAnswer,
   useMessages,
 } from '@settee/console/internal/web'
@@ -47,7 +48,9 @@ export function ListPage({ fields }: PageProps): ReactNode {
         {({ sidecars, omittedCount }) =>
           sidecars.length === 0 ? (
             <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
-              <CodeSnippet code={`settee mesh run sidecar.yaml --url ${location.origin}`} />
+              <CodeSnippet
+                code={`settee mesh run sidecar.yaml --url ${suggestControlPlaneUrl()}`}
+              />
             </EmptyState>
           ) : (
             <>

@@ -9,7 +9,13 @@ import {
   NamespaceSwitch,
   PageHead,
 } from '@settee/console/internal/web'
-import { SearchField, useAnswer, useMessages, type PageProps } from '@settee/console/internal/web'
+import {
+  SearchField,
+  suggestControlPlaneUrl,
+  useAnswer,
+  useMessages,
+  type PageProps,
+} from '@settee/console/internal/web'
 import type { ReactNode } from 'react'
 import { groupByApplication } from '../src/api.ts'
 import { runtime } from './api.ts'
@@ -23,7 +29,7 @@ export function ListPage({ fields }: PageProps): ReactNode {
   const query = useAnswer(runtime, 'list', { name })
   const search = (next: string) =>
     follow(linkTo('/runtime', { ...fields, name: next }), { replace: true })
-  const command = `settee runtime run --url ${location.origin} --app-id orders --app-port 8000 -- python app.py`
+  const command = `settee runtime run --url ${suggestControlPlaneUrl()} --app-id orders --app-port 8000 -- python app.py`
   return (
     <>
       <PageHead title={t('nav')} hint={t('hint')} />

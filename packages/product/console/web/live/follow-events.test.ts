@@ -11,8 +11,8 @@ const streamOf = (text: string): ReadableStream<Uint8Array> =>
 const refuse: Attempt = () => Promise.reject(new Error('connection refused'))
 const silent: Attempt = () => Promise.resolve(new ReadableStream())
 
-/** Runs the scripted attempts in order, then stops. Time advances only during waits. */
-async function play(attempts: readonly Attempt[], silenceLimitMs?: number) {
+/** Runs the scripted attempts in order, then stops. Time advances only during waits and attempts. */
+async function play(attempts: readonly Attempt[], silenceLimitMs?: number, attemptMs = 0) {
   const controller = new AbortController()
   const phases: Connection['phase'][] = []
   const topics: string[] = []
@@ -20,7 +20,10 @@ async function play(attempts: readonly Attempt[], silenceLimitMs?: number) {
   let at = 0
   let next = 0
   const ports: EventPorts = {
-    open: (signal) => attempts[next++]!(signal),
+    open: (signal) => {
+      at += attemptMs
+      return attempts[next++]!(signal)
+    },
     now: () => at,
     random: () => 0,
     wait(delayMs) {
@@ -55,6 +58,11 @@ test('a stream that ends is opened again and its events arrive', async () => {
 test('a stream that falls silent counts as lost', async () => {
   const { phases } = await play([silent, refuse], 5)
   assert.deepEqual(phases, ['live', 'waiting', 'waiting'])
+})
+
+test('a stream that the server ends after a minute is renewed without an outage', async () => {
+  const { phases } = await play([async () => streamOf(''), silent, refuse], 200, 60_000)
+  assert.deepEqual(phases, ['live', 'live', 'waiting', 'waiting'])
 })
 
 test('a character that is split across two chunks is reassembled', async () => {
