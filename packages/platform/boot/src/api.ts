@@ -200,6 +200,8 @@ export const Overview = v.object({
   /** @deprecated Use `incidentCount`. */
   needCount: deprecatedField(v.number(), 'incidentCount'),
   hasLogin: v.optional(v.boolean()),
+  /** Set if the control plane runs inside an application. */
+  isEmbedded: v.optional(v.boolean()),
   /** The modules that have an API. Absent in release 6ed8e4b. */
   modules: v.optional(v.array(v.string())),
   /** The modules that nothing uses at present. */

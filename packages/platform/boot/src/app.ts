@@ -145,6 +145,9 @@ function settingsOf({ dataDir = '' }: AppOptions, modules: readonly Module[]): C
 /** The options with which an application was started, by its `ctx.settings`. */
 export const startOptionsOf: WeakMap<object, StartOptions> = new WeakMap()
 
+/** The remedy to suggest if the control plane does not answer, by the options of a start. */
+export const startAdviceOf: WeakMap<StartOptions, string> = new WeakMap()
+
 const adviceWithoutEnv =
   'start it, or pass its address to start(): as --url in `argv`, or as SETTEE_URL in `env`'
 
@@ -183,6 +186,7 @@ async function start(
     userDir,
     env,
     ...(startOptions.env === undefined && { startAdvice: adviceWithoutEnv }),
+    ...(startAdviceOf.has(startOptions) && { startAdvice: startAdviceOf.get(startOptions)! }),
     clock,
     random,
     onFailed,
@@ -277,7 +281,7 @@ const exitDelayMs = 200
 /**
  * Exits instead of continuing: after a failed flush, only a restart can find out what is on disk.
  */
-function exitAfterFailure(error: Error): void {
+export function exitAfterFailure(error: Error): void {
   process.stderr.write(`settee: ${printable(error.message)}; this process exits now\n`)
   // Corrupt files give exit code 1 here, because a restart may help: the node then copies the
   // queue's data from another node.

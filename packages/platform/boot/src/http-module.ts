@@ -7,6 +7,7 @@ import type { Compat } from './http/compat-option.ts'
 import { badOption } from './errors.ts'
 import type { HttpServer, HttpServerOptions } from './http/http-server.ts'
 import { defineModule, type Module } from './module.ts'
+import { flagNamesOf } from './system.ts'
 
 /** The options of {@link http}. */
 export interface HttpModuleOptions {
@@ -45,7 +46,6 @@ export function http(options: HttpModuleOptions): Module {
     },
     create(ctx, settings) {
       const { clock, identity } = ctx
-      const currentSecond = (): number => Math.floor(clock.monotonic() / 1000)
       const serverOptions: HttpServerOptions = {
         ...settings,
         allowRemote: ctx.allowRemote,
@@ -69,13 +69,14 @@ export function http(options: HttpModuleOptions): Module {
           const running = ctx.modules.find(({ module }) => module.name === name && module.api)
           if (running === undefined) return -1
           if (running.leaderProxy) return Infinity
-          return running.instance.version ?? currentSecond()
+          return running.instance.version ?? Math.floor(clock.monotonic() / 1000)
         },
         ...(ctx.cluster && {
           passOn: async (...forwardArguments) =>
             (await import('./http/forward-to-leader.ts')).forwardToLeader(ctx, ...forwardArguments),
         }),
         login: () => ctx.modules.find(({ instance }) => instance.login)?.instance.login,
+        rewordError: (error) => flagNamesOf(ctx)?.inError(error),
         actuate: async (target, showsDetails) =>
           (await import('./actuator.ts')).answerActuator(ctx, target, { showsDetails }),
         onNonHttp(bytes, socket) {

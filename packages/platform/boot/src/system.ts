@@ -62,6 +62,7 @@ export function systemModule({ version = '' }: AppOptions): Module {
               ...(ctx.modules.some(({ instance }) => instance.login) && { hasLogin: true }),
               modules: ctx.modules.flatMap(({ module }) => (module.api ? module.name : [])),
               unusedModules: own ? undefined : unusedModulesOf(ctx),
+              ...(flagNamesOf(ctx) && { isEmbedded: true }),
               defaultOperator: defaultOperatorOf(ctx),
               incidentCount: own ? 0 : incidents().length,
               node: nodeOf(ctx),
@@ -99,6 +100,11 @@ function addDeprecatedFields(
 export interface InternalModuleInstance extends ModuleInstance {
   /** The name that the change log records if a request names no operator. For development only. */
   readonly defaultOperator?: string
+  /** In an embedded control plane: renames the settings in a message that leaves it. */
+  readonly flagNames?: {
+    readonly inIncident: (incident: Incident) => Incident
+    readonly inError: (error: unknown) => unknown
+  }
   /** Whether nothing uses the module at present. The console then folds its section away. */
   isUnused?(): boolean
   /** Suspends an open module while another instance has the embedded control plane. */
@@ -133,6 +139,13 @@ function unusedModulesOf({ modules }: AppContext): string[] {
       ? one.module.name
       : [],
   )
+}
+
+export function flagNamesOf({
+  modules,
+}: Pick<AppContext, 'modules'>): InternalModuleInstance['flagNames'] {
+  const instances = modules.map(({ instance }): InternalModuleInstance => instance)
+  return instances.find((instance) => instance.flagNames)?.flagNames
 }
 
 export function defaultOperatorOf({ modules }: AppContext): string | undefined {
@@ -211,7 +224,11 @@ export function createIncidentReader({ modules, clock }: AppContext): () => read
       return [{ id, module, kind: 'unreadable', message, values, since, page: '/' }]
     }
   }
-  return () => modules.flatMap(read).toSorted((one, other) => one.since - other.since)
+  return () => {
+    const incidents = modules.flatMap(read).toSorted((one, other) => one.since - other.since)
+    const flagNames = flagNamesOf({ modules })
+    return flagNames === undefined ? incidents : incidents.map(flagNames.inIncident)
+  }
 }
 
 async function timelineOf(

@@ -18,6 +18,7 @@ import { createTheme } from './theme.ts'
 import { useAddress } from './use-address.ts'
 import { SectionsContext } from './use-sections.ts'
 import { LanguageProvider } from './messages/language.tsx'
+import { setFlagsPrefixed } from './messages/translate.ts'
 
 const builtInPages: Readonly<Record<string, ComponentType<PageProps>>> = {
   '/': OverviewPage,
@@ -43,7 +44,10 @@ export function App({ sections }: { readonly sections: readonly LoadedSection[] 
 
 /** Omits the sections of modules that the control plane does not run. */
 function RunningSections({ sections }: { readonly sections: readonly LoadedSection[] }): ReactNode {
-  const names = useAnswer(system, 'overview').data?.modules?.join(' ')
+  const { modules, isEmbedded = false } = useAnswer(system, 'overview').data ?? {}
+  const names = modules?.join(' ')
+  // It arrives with the names, which render the pages again.
+  setFlagsPrefixed(isEmbedded)
   const running = useMemo(
     () => sections.filter(({ api }) => names?.split(' ').includes(api.module) ?? true),
     [sections, names],

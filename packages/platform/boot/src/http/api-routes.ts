@@ -25,7 +25,7 @@ import type { ApiCall, Difference, AppContext, RunningModule } from '../module.t
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
 import { readPathFields } from '../path-fields.ts'
-import { defaultOperatorOf } from '../system.ts'
+import { defaultOperatorOf, flagNamesOf } from '../system.ts'
 import { refuseApplication } from './access.ts'
 import { bytesType, explainError } from './responses.ts'
 import { badRequest, readJsonBody } from './json-body.ts'
@@ -74,7 +74,10 @@ const maxReasonLength = 1000
 const verbs = ['GET', 'POST', 'PUT', 'DELETE'] as const
 
 /** Creates a router that has only the handlers for unknown routes and for errors. */
-export function createRoutes(explainMissing: (path: string) => string = () => ''): Hono {
+export function createRoutes(
+  explainMissing: (path: string) => string = () => '',
+  reword: (error: unknown) => unknown = (error) => error,
+): Hono {
   const routes = new Hono()
   routes.notFound((context) => {
     const { path, method } = context.req
@@ -88,7 +91,7 @@ export function createRoutes(explainMissing: (path: string) => string = () => ''
     throw bootError('SETTEE_HTTP_METHOD_NOT_ALLOWED', `${method} is not supported here`)
   })
   routes.onError((error, context) => {
-    const { status, body } = explainError(error)
+    const { status, body } = explainError(reword(error))
     return context.json(body, status)
   })
   return routes
@@ -99,12 +102,13 @@ export function createRoutes(explainMissing: (path: string) => string = () => ''
  * bypasses the check.
  */
 export function createApiRoutes(ctx: AppContext, version: string): Hono {
-  const routes = createRoutes((path) => {
+  const explainMissing = (path: string): string => {
     const [, name] = /^\/api\/v1\/([a-z-]+)\//.exec(path) ?? []
     if (name === undefined || ctx.modules.some(({ module }) => module.name === name && module.api))
       return ''
     return `, because this process does not run the module "${name}"`
-  })
+  }
+  const routes = createRoutes(explainMissing, flagNamesOf(ctx)?.inError)
   const buildDocument = (): object =>
     describeApi(
       ctx.modules.map(({ module }) => module),

@@ -101,6 +101,8 @@ export interface HttpServerOptions {
   readonly login?: () => Login | undefined
   /** Receives the bytes of a client that are not HTTP. Its connection is being closed. */
   readonly onNonHttp?: (bytes: Buffer, socket: Socket) => void
+  /** Returns the error to send in place of one that occurs outside of `routes`, if any. */
+  readonly rewordError?: (error: unknown) => unknown
   readonly site?: StaticSite | Promise<StaticSite | undefined> | undefined
   readonly compat?: Compat | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
@@ -168,7 +170,9 @@ class NodeHttpServer implements HttpServer {
         connectionsCheckingInterval: checkPeriodMs,
       },
       onRequest: (request, response) => {
-        this.#handleRequest(request, response).catch((error: unknown) => sendError(response, error))
+        this.#handleRequest(request, response).catch((error: unknown) =>
+          sendError(response, options.rewordError?.(error) ?? error),
+        )
       },
     })
     this.#listener.server.on('connection', (socket) => reportNonHttp(socket, options))

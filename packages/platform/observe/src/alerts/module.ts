@@ -1,6 +1,7 @@
 /** The `alerts` module of the control plane. */
 import {
   defineModule,
+  flagNamesOf,
   incidentsOf,
   type AppContext,
   type Module,
@@ -100,10 +101,11 @@ async function readSnapshot(
       message: observeCatalog.format('alerts.rulesUnchecked', { error: messageOf(error) }),
     })
   })
+  const rename = flagNamesOf(ctx)?.inIncident ?? ((incident: Incident) => incident)
   for (const runningModule of ctx.modules) {
     const module = runningModule.module.name
     try {
-      incidents.set(module, incidentsOf(runningModule))
+      incidents.set(module, incidentsOf(runningModule).map(rename))
     } catch (error) {
       problems.push({
         module,

@@ -49,6 +49,8 @@ export class Logs implements LogWriter {
   readonly error: LogFunction
   /** Converts a JSON line to the text for stderr. It must escape control characters. */
   format: (json: string) => string = printable
+  /** Changes each message before it is written or exported. */
+  reword: ((message: string) => string) | undefined
   readonly #listeners: ((line: LogLine) => void)[] = []
   readonly #service: string
   readonly #write: (line: string) => void
@@ -121,7 +123,8 @@ export class Logs implements LogWriter {
       const lineFormat = new LineFormat(level, this.#service, name)
       return (entry, extraFields) => {
         if (severity < component.minSeverity) return
-        const { message, fields } = describeEntry(entry, extraFields)
+        const { message: text, fields } = describeEntry(entry, extraFields)
+        const message = this.reword?.(text) ?? text
         const context = currentContext()
         const { span } = context
         const isRepeated =

@@ -106,7 +106,7 @@ export function createTranslate<Key extends string>(
     text: string,
   ): readonly [string, Readonly<Record<string, string>>] | undefined {
     for (const { catalog, zh: inChinese } of messages.catalogs ?? []) {
-      const match = catalog.identify(text)
+      const match = catalog.identify(text) ?? catalog.identify(text.replaceAll('--embedded.', '--'))
       if (match === undefined) continue
       const { code, values } = match
       return [language === 'zh' ? inChinese[code]! : catalog.definitions[code]!.text, values]
@@ -139,12 +139,27 @@ export function createTranslate<Key extends string>(
   return Object.assign(translate, { orElse, text: translateText, said: translateText })
 }
 
+let areFlagsPrefixed = false
+
+/** Sets whether templates name the control plane's settings as an embedding application takes them. */
+export function setFlagsPrefixed(isEmbedded: boolean): void {
+  areFlagsPrefixed = isEmbedded
+}
+
+/** The application shares the TLS files, and the nodes of a key-value store have their own flags. */
+function prefixFlags(template: string): string {
+  return template
+    .replaceAll(/--(?!tls|kv\.max|embedded)(?=\w+\.[\w{])/g, '--embedded.')
+    .replace('--journal', '--embedded')
+}
+
 /** Fills `{name}` from `values` and picks the form that fits `values.count`. */
 export function formatMessage(template: string, values: MessageValues): string {
   const [singular = '', plural = singular] = template.split(' | ')
   const form = values['count'] === 1 ? singular : plural
-  return form.replaceAll(/\{(\w+)\}/g, (placeholder, name: string) =>
-    String(values[name] ?? placeholder),
+  return (areFlagsPrefixed ? prefixFlags(form) : form).replaceAll(
+    /\{(\w+)\}/g,
+    (placeholder, name: string) => String(values[name] ?? placeholder),
   )
 }
 

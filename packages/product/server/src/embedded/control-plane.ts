@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import {
   bootError,
+  exitAfterFailure,
   findMessageStore,
   type RunningApp,
   type StartOptions,
@@ -12,6 +13,7 @@ import { isLoopback } from '@settee/wire/internal'
 import { createControlPlane } from '../index.ts'
 import { serverError } from '../errors.ts'
 import { chooseDataFolder } from './data-folder.ts'
+import { FlagNames } from './flag-names.ts'
 import { chooseInstanceDefaults, followRole, instanceSettings, waitForLeader } from './instances.ts'
 import { schemaSetting } from './schema.ts'
 import {
@@ -68,19 +70,21 @@ export async function startControlPlane(
   const given = withPrefixes(() => readGivenSettings(app.settings, sources))
   const storage = chooseStorage(embedding, given)
   checkAddresses(embedding, given)
+  const flagNames = new FlagNames(Object.keys(app.settings), storage.journal !== undefined)
+  app.use(flagNames.createModule())
   const flags = Object.entries({ ...chooseDefaults(embedding, given, storage), ...storage })
   const options: StartOptions = {
     argv: [...sources.argv, ...flags.map(([key, text]) => `--${key}=${text}`)],
     env: sources.env,
     ...(clock && { clock }),
     ...(random && { random }),
-    ...(onFailed && { onFailed }),
+    onFailed: (error) => (onFailed ?? exitAfterFailure)(flagNames.inError(error)),
     ...(signal && { signal }),
     ...(onFailedStart && { onFailedStart }),
   }
   // Its timers and sockets must not inherit the xid or deadline of the code that starts or stops it.
   const running = await callWithContext({}, () => app.start(options)).catch((error: unknown) => {
-    throw explainFailure(error, storage, given.get('instances'))
+    throw explainFailure(error, storage, flagNames, given.get('instances'))
   })
   const stop = (): Promise<void> => callWithContext({}, () => running.stop())
   await waitForLeader(running, signal).catch(async (error: unknown) => {
@@ -164,9 +168,15 @@ function chooseDefaults(
   )
 }
 
-function explainFailure(error: unknown, { data, journal }: Storage, instances = 'one'): unknown {
+function explainFailure(
+  error: unknown,
+  { data, journal }: Storage,
+  flagNames: FlagNames,
+  instances = 'one',
+): unknown {
   const isLocked = isSetteeError(error, 'SETTEE_JOURNAL_LOCKED')
-  if (!isLocked && !isSetteeError(error, 'SETTEE_CLUSTER_NOT_SINGLE')) return renameSettings(error)
+  if (!isLocked && !isSetteeError(error, 'SETTEE_CLUSTER_NOT_SINGLE'))
+    return renameSettings(error, flagNames.inText)
   const problem = messageOf(error).replace(/; [^;]*$/, '')
   if (instances !== 'one') {
     const message = isLocked
@@ -190,14 +200,14 @@ function withPrefixes<Result>(read: () => Result): Result {
   try {
     return read()
   } catch (error) {
-    throw renameSettings(error)
+    throw renameSettings(error, addPrefixes)
   }
 }
 
-function renameSettings(error: unknown): unknown {
+function renameSettings(error: unknown, rename: (message: string) => string): unknown {
   if (!isSetteeError(error) || error.code === 'SETTEE_BOOT_START_ABORTED') return error
   const { code, retryable, message, details } = error
-  const text = `the embedded control plane cannot start: ${addPrefixes(message)}`
+  const text = `the embedded control plane cannot start: ${rename(message)}`
   return new SetteeError(code, retryable, text, { cause: error, details })
 }
 

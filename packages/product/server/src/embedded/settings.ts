@@ -117,7 +117,7 @@ export const sharedKeys: readonly string[] = [
   'tls.name',
 ]
 
-/** Gives the flags and variables in a message of the control plane the names that they have here. */
+/** Prefixes every flag and variable, also a misspelt one. Other messages need `FlagNames`. */
 export function addPrefixes(message: string): string {
   const isShared = (name: string): boolean => /^(token|tls|help$)/i.test(name)
   return message

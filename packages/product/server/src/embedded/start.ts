@@ -6,7 +6,7 @@
  * The application is an ordinary client over loopback, and the control plane is the same as that of
  * `settee server`. So neither the program nor the data changes when a separate server takes over.
  */
-import type { App, RunningApp, StartOptions } from '@settee/boot/internal'
+import { startAdviceOf, type App, type RunningApp, type StartOptions } from '@settee/boot/internal'
 import { readGivenSettings, splitSources } from './settings.ts'
 
 /**
@@ -49,7 +49,12 @@ export async function startWithEmbedded(
   try {
     // The caches in the user's folder may be those of another control plane at the same address.
     const flags = [...argv, `--url=${plane.url}`]
-    running = await startAlone({ ...ownOptions, argv: flags, userDir: null })
+    const clientOptions = { ...ownOptions, argv: flags, userDir: null }
+    startAdviceOf.set(
+      clientOptions,
+      'it runs in this process, so check this log, and for code that blocks the event loop',
+    )
+    running = await startAlone(clientOptions)
   } catch (error) {
     await plane.stop()
     throw error
