@@ -46,7 +46,7 @@ async function arrange(t: TestContext) {
         DELETE FROM settee_batch WHERE ${own} AND number > 1`),
     empty: () =>
       sql(`DELETE FROM settee_lease WHERE ${own}; DELETE FROM settee_batch WHERE ${own}`),
-    async assertExit(expected: { code: string }) {
+    async assertExit(this: void, expected: { code: string }) {
       const { code } = (await until(() => nodes.failures.shift())) as { code?: string }
       assert.equal(code, expected.code)
     },

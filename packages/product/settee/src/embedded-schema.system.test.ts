@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { postgresUndoLogDdl } from '@settee/at/postgres'
 import { sharePostgres } from '@settee/databases/shared'
 import { createControlPlane } from '@settee/server'
-import { listenerAddressOf } from '@settee/test-support/control-plane'
+import { startControlPlane } from '@settee/test-support/control-plane'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { onCleanUp } from '@settee/test-support/owner'
 import pg from 'pg'
@@ -50,17 +50,11 @@ test('its schema is hidden from AT mode, and a server continues there', async (t
   for (const schema of ['', 'other'])
     await assert.rejects(start(createShop(), `--embedded.schema=${schema}`), refusal)
 
-  const server = await createControlPlane().start({
-    argv: [
-      ...['http', 'tx', 'registry', 'observe', 'cluster'].map((one) => `--${one}.port=0`),
-      '--log.level=error',
-      `--data=${createTemporaryFolder(t)}`,
-      `--journal=${embedded}&settee_schema=settee`,
-    ],
+  const server = await startControlPlane(t, createControlPlane(), {
+    argv: [`--data=${createTemporaryFolder(t)}`, `--journal=${embedded}&settee_schema=settee`],
   })
-  onCleanUp(t, () => server.stop())
   const received = Promise.withResolvers<string>()
   const consumer = consume(orders, async (id) => received.resolve(id))
-  await start(createShop().use(consumer), `--url=${listenerAddressOf(server, 'http')}`)
+  await start(createShop().use(consumer), `--url=${server.url}`)
   assert.equal(await received.promise, 'o-1')
 })

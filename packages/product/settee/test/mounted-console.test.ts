@@ -71,7 +71,7 @@ async function open(
     lastChange: async (headers: object) =>
       (await send('/api/v1/system/changes', headers)).json<{ by: string; why: string }[]>()[0]!,
     /** Resolves after the first event, with a function that waits for the stream's orderly end. */
-    async follow(headers: Record<string, string>) {
+    async follow(this: void, headers: Record<string, string>) {
       const { body } = await fetch(site.url + path + events(), { headers })
       let text = ''
       const ended = body!.pipeTo(

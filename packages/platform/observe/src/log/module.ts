@@ -74,10 +74,3 @@ export function setLogFormat(ctx: AppContext, format: (json: string) => string):
     if (instance.log instanceof Logs) instance.log.format = format
   }
 }
-
-/** Passes each further message of the process's log through `reword`. */
-export function rewordLog(ctx: AppContext, reword: (message: string) => string): void {
-  for (const { instance } of ctx.modules) {
-    if (instance.log instanceof Logs) instance.log.reword = reword
-  }
-}

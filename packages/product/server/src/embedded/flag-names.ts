@@ -5,7 +5,7 @@
 import { defineModule } from '@settee/boot/internal'
 import type { Incident, InternalModuleInstance, Module } from '@settee/boot/internal'
 import { environmentName, isSetteeError, SetteeError } from '@settee/kit/internal'
-import { rewordLog } from '@settee/observe/internal/log'
+import { rewordLog } from '@settee/observe/internal'
 import { sharedKeys } from './settings.ts'
 
 /** A message that names one of these means the setting of the application, or a command's flag. */

@@ -48,7 +48,7 @@ export async function createSite(t: TestContext, serverUrl: string) {
     second,
     usual: isMysql ? name : 'public',
     urlOf: (schema: string) => `${site.url}?settee_schema=${schema}`,
-    async listTables(schema: string): Promise<string[]> {
+    async listTables(this: void, schema: string): Promise<string[]> {
       const text = `SELECT table_name AS name FROM information_schema.tables WHERE table_schema = '${schema}'`
       return (await sql(text)).map((row) => String(row['name'])).sort()
     },

@@ -20,7 +20,7 @@ export const inDatabase = { 'mq.store': 'database' }
 export const range = (count: number) => Array.from({ length: count }, (_, i) => i)
 export const newPath = (t: TestContext) => join(createTemporaryFolder(t), 'new')
 /** 100 of these messages fill rows, and leave some recent writes in the journal. */
-export const padding = 'x'.repeat(30_000)
+const padding = 'x'.repeat(30_000)
 const orders = topic<{ number: number; padding: string }>('orders')
 const argvOf = (node: RunningApp) => [`--url=${listenerAddressOf(node)}`]
 

@@ -22,6 +22,7 @@ interface Leader {
 }
 
 const fileBytes = 4 * blockBytes + 100
+const replacedShare = 0.05
 const names = ['a', 'b']
 
 export function simulateSeed(seed: number): Promise<SeedResult> {
@@ -134,7 +135,7 @@ class Cluster {
     const { files, machine, versions } = leader
     const name = chance.pick(names)
     const stored = machine.files.get(name)
-    if (stored === undefined || chance.happens(0.05)) {
+    if (stored === undefined || chance.happens(replacedShare)) {
       const file = await files.create(pathOf(`${name}.tmp`))
       await writeFully(file, (leader.created = Buffer.alloc(fileBytes)), 0)
       await this.#write(file, leader.created, 0)

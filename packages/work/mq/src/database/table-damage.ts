@@ -85,7 +85,7 @@ export class TableDamage {
     const { details } = error
     return journalError(
       'SETTEE_JOURNAL_CORRUPT',
-      `the queue cannot start, because rows of ${String(details['file'] ?? databaseDir)} in ` +
+      `the queue cannot start, because rows of ${(details['file'] as string | undefined) ?? databaseDir} in ` +
         `${this.#tables.shown} are missing or altered; put them back, or stop all nodes and run ` +
         '`settee repair --journal URL --dry-run`, which lists what a repair would lose',
       { details },

@@ -14,7 +14,7 @@ export interface LogPlace {
 const pieceBytes = 2 ** 18
 const maxRounds = 50
 
-export async function listLog({ files, dir }: LogPlace): Promise<string[]> {
+async function listLog({ files, dir }: LogPlace): Promise<string[]> {
   return (await files.list(dir)).filter(isLogFile).toSorted()
 }
 

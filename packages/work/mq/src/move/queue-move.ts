@@ -93,12 +93,12 @@ export class QueueMove {
       throw refuse('the journal is not in PostgreSQL or MySQL; restore a backup into one first')
     const obstacle = describeEarlierNode(cluster.peers, 4) ?? findDamage()
     if (obstacle !== undefined) throw refuse(obstacle)
-    const needs = to === 'folder' ? '--data and without --mq.store' : 'no --mq.store'
+    const flags = to === 'folder' ? '--data and without --mq.store' : 'no --mq.store'
     if (!choice.allows(to))
-      throw refuse(`first restart the node ${cluster.self.address} with ${needs}`)
+      throw refuse(`first restart the node ${cluster.self.address} with ${flags}`)
     for (const peer of cluster.peers.filter(({ isReachable }) => isReachable)) {
       const socket = await cluster.connect(peer, channelOf(to)).catch((error: unknown) => {
-        throw refuse(`the node ${peer.address} must run with ${needs} (${messageOf(error)})`)
+        throw refuse(`the node ${peer.address} must run with ${flags} (${messageOf(error)})`)
       })
       socket.destroy()
     }
