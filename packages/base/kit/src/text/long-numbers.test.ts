@@ -11,6 +11,16 @@ test('only long numbers outside of strings are converted', () => {
   ])
 })
 
+test('a long number is found wherever a value can begin', () => {
+  const numbers = ['9007199254740993', '-0.12345678901234', '1e200', '-1.2345678901234E-100']
+  for (const place of ['#', ' #', '[#]', '[1,#]', '[1,\r\n\t #]', '{"a":#}', '{"a" : #}']) {
+    for (const number of numbers) {
+      const expected: unknown = JSON.parse(place.replace('#', `"${number}"`))
+      assert.deepEqual(parseWithLongNumbers(place.replace('#', number), String), expected)
+    }
+  }
+})
+
 test('it accepts and refuses the same texts as JSON.parse', () => {
   const unit = fc.constantFrom('12345678901234567', '1e200', ...'0 1 - . e " \\ , [ ]'.split(' '))
   const outcomeOf = (parse: () => unknown) => Promise.try(parse).catch((error: Error) => error.name)

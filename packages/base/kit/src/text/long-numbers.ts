@@ -3,8 +3,11 @@
  * digits too, but it makes `JSON.parse` many times slower, and overflows the stack on deep nesting.
  */
 
-/** Over 15 digits, or an exponent of 100 or more. Every other number is exact, and below 1e115. */
-const longNumberPattern = /\d[\d.]{15}|\d[eE][+-]?\d{3}/
+/**
+ * Over 15 digits, or an exponent of 100 or more. Every other number is exact, and below 1e115. It
+ * matches only where a value can begin, because many UUIDs contain text such as `1e234`.
+ */
+const longNumberPattern = /(?:^|[:,[])\s*-?\d(?:[\d.]{15}|[\d.]{0,14}[eE][+-]?\d{3})/
 const tokenPattern = /"|\\.|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/g
 
 /**
