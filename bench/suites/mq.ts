@@ -12,8 +12,9 @@
  *     delayed    how late a million delayed messages arrive, due over ten minutes
  *     waiting    memory use with a backlog of a million messages
  *     recovery   time from a restart after a kill, with 10 GB, until the oldest message is handled
+ *     database   messages in PostgreSQL, against pg-boss and graphile-worker; runs only alone
  *
- * Without a case the first four run, and with `--quick` all but `remoting-alone`.
+ * Without a case the first four run, and with `--quick` all but `remoting-alone` and `database`.
  */
 import {
   casesOf,
@@ -25,6 +26,7 @@ import {
 } from '@settee/bench'
 import { addRounds, highestOf, inTurns } from '@settee/bench/rounds'
 import { rocketMqVersion } from '../../interop/suites/rocketmq/server.ts'
+import { measureDatabase } from './mq/database/cases.ts'
 import { measureGrpcSends } from './mq/grpc-sends.ts'
 import { measureDelayed, measureRecovery, measureWaiting } from './mq/large-backlogs.ts'
 import { measureRemoting } from './mq/remoting.ts'
@@ -36,10 +38,18 @@ const alone = { delayed: measureDelayed, waiting: measureWaiting, recovery: meas
 const ways = ['gRPC', 'frames'] as const
 
 export async function run(options: BenchOptions): Promise<Row[]> {
+  const report = createReport('mq', options)
+  if (options.cases?.includes('database')) {
+    await measureDatabase(report, options)
+    return report.rows()
+  }
   const usual = [...Object.keys(compared), 'grpc-512', 'remoting']
   const all = [...usual, ...Object.keys(alone)]
-  const wanted = casesOf(options, [...all, 'remoting-alone'], options.quick ? all : usual)
-  const report = createReport('mq', options)
+  const wanted = casesOf(
+    options,
+    [...all, 'remoting-alone', 'database'],
+    options.quick ? all : usual,
+  )
   const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
   const preparations = Object.entries(compared).flatMap(([name, prepare]) =>
     wanted.includes(name) ? [prepare] : [],

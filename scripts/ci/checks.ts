@@ -54,6 +54,7 @@ export function listLongChecks(checkout: Checkout, firstSeed: number): Check[] {
     ...listPrograms(checkout, 'bench').flatMap(({ name }) =>
       divide(`bench ${name}`, npmRun(`bench ${name}`, 'alone', 'bench', name)),
     ),
+    npmRun('bench mq database', 'alone', 'bench', 'mq', 'database'),
   ]
 }
 

@@ -1,11 +1,10 @@
 /** Installs the peers, and starts the application of a system. */
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { startProcess, type NodeProcess } from '@settee/bench'
+import { installPeers } from '@settee/bench/install-peers'
 import { isolateCommand } from '@settee/interop/network'
 import { installConda } from '@settee/test-support/install'
 import type { Ready } from './application.ts'
@@ -21,7 +20,7 @@ const peers = join(import.meta.dirname, '../../peers/workflow')
 
 export async function startSystem(stack: AsyncDisposableStack, name: string): Promise<System> {
   const ours = name === 'settee'
-  if (!ours) installPeers()
+  if (!ours) installPeers(peers)
   const programs = name === 'temporal' ? [await installTemporal()] : []
   const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), `settee-bench-${name}-`)))
   const module = pathToFileURL(join(ours ? import.meta.dirname : peers, `${name}-process.ts`))
@@ -34,18 +33,6 @@ export async function startSystem(stack: AsyncDisposableStack, name: string): Pr
     await application.stop()
   })
   return { ...(application.ready as Ready), ours, application }
-}
-
-function installPeers(): void {
-  const lock = readFileSync(join(peers, 'package-lock.json'), 'utf8')
-  const stamp = join(peers, 'node_modules', '.installed-lock')
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === lock) return
-  console.log(`Installing the peers: npm ci in ${peers}`)
-  // Under `npm run`, npm passes the omit=peer of our .npmrc on. Restate's script would report the
-  // installation.
-  const words = ['ci', '--include=peer', '--ignore-scripts', '--no-audit', '--no-fund']
-  execFileSync('npm', words, { cwd: peers, stdio: ['ignore', 'ignore', 'inherit'] })
-  writeFileSync(stamp, lock)
 }
 
 async function installTemporal(): Promise<string> {
