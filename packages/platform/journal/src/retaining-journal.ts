@@ -32,6 +32,8 @@ export interface RetainingJournal extends Journal {
   readonly last: Omit<RecordPlace, 'sizeBytes'>
   /** Where the durable records end. Defined only for an open file journal. */
   readonly flushedEnd?: Omit<RecordPlace, 'sizeBytes'> | undefined
+  /** The age of the flush in flight; 0 if there is none. Defined only for a file journal. */
+  readonly pendingFlushMs?: number
   /** The oldest segment that a restart reads. A snapshot advances it. */
   readonly firstReplayedSegment: number
   /**

@@ -10,7 +10,7 @@ import { refuseNewerMarker } from '@settee/kit/internal'
 import { ByteReader } from '@settee/wire/internal'
 import { labelName, repairName } from './replication/replica-directory.ts'
 import { InSyncSetMachine } from './replication/in-sync-set-machine.ts'
-import { includes, type InSyncSet, type Label } from './core/in-sync-set.ts'
+import { includes, type Label } from './core/in-sync-set.ts'
 import { mqError } from './errors.ts'
 
 export { blockSchema } from './database/block-table.ts'
@@ -20,19 +20,30 @@ export { draftRepair } from './database/repair-draft.ts'
 export { quarantineDirAt } from './server/quarantine.ts'
 export { repairQueue, type QueueRepair, type QueueRepairProgress } from './server/repair-stopped.ts'
 
-function readInSyncSet(cut: JournalCut): InSyncSet | undefined {
-  if (!cut.has('mq')) return undefined
-  const [machine, { snapshot, packs }] = [new InSyncSetMachine(), cut.of('mq')]
+function replayInSyncSet(cut: JournalCut): InSyncSetMachine {
+  const machine = new InSyncSetMachine()
+  if (!cut.has('mq')) return machine
+  const { snapshot, packs } = cut.of('mq')
   machine.restore(snapshot)
   for (const record of packs.flatMap((pack) => [...unpack(pack)])) {
     machine.apply(machine.decode(new ByteReader(record)))
   }
-  return machine.recorded
+  return machine
+}
+
+/** Lets the nodes of a restored journal tell a backup without messages from a lost folder. */
+export function markRestoredQueue(cut: JournalCut, hasMessages: boolean): JournalCut {
+  const machine = replayInSyncSet(cut)
+  if (machine.recorded === undefined || machine.isLeftOut === !hasMessages) return cut
+  machine.isLeftOut = !hasMessages
+  cut.delete('mq')
+  cut.of('mq').onSnapshot(1, machine.snapshot())
+  return cut
 }
 
 /** Whether a control plane with this journal expects the files of a queue. */
 export function hasRecordedQueue(cut: JournalCut): boolean {
-  return readInSyncSet(cut) !== undefined
+  return replayInSyncSet(cut).recorded !== undefined
 }
 
 /** Makes a control plane with this journal start a new queue. */
@@ -59,7 +70,7 @@ function readReplicaId(label: string): string | undefined {
 
 /** @throws SETTEE_MQ_REFUSED unless the journal lists the directory `dir` as an in-sync replica. */
 export async function checkReplica(dir: string, cut: JournalCut): Promise<void> {
-  const [members, names] = [readInSyncSet(cut)?.members ?? [], await readdir(dir)]
+  const [members, names] = [replayInSyncSet(cut).recorded?.members ?? [], await readdir(dir)]
   if (members.length === 0) return
   if (names.includes(labelName) && !names.includes(repairName)) {
     const label = await readFile(join(dir, labelName), 'utf8')

@@ -17,6 +17,7 @@ import { nodeFiles, type JournalFiles, type RetainingJournal } from '@settee/jou
 import { pageOf } from './admin/queue-monitor.ts'
 import type { InSyncSet } from './core/in-sync-set.ts'
 import { StoreChoice } from './database/store-choice.ts'
+import { isSingleNode, refuseLostFolder } from './lost-folder.ts'
 import type { QueueMove } from './move/queue-move.ts'
 import { InSyncSetMachine, standaloneSet } from './replication/in-sync-set-machine.ts'
 import type { ReplicatedQueue } from './replication/replicated-queue.ts'
@@ -148,7 +149,7 @@ export class QueueStorage {
       clock: ctx.clock,
       log: ctx.log,
       onFailed: (error) => (choice.database?.hasEnded ? undefined : ctx.fail(error)),
-      findStall: () => choice.database?.findStall(),
+      findStall: () => choice.database?.findStall(this.broker.store.journal),
       findEarlierNode: () => describeEarlierNode(ctx.cluster?.peers),
       isProtected: (topic, group) =>
         ctx.access.isEnforced?.('consume', topic) === true ||
@@ -199,9 +200,10 @@ export class QueueStorage {
   }
 
   async #recover(): Promise<RetainingJournal> {
-    await this.broker.start().catch((error: unknown) => {
-      throw this.choice.isDatabase ? this.choice.database!.damage.explain(error) : error
-    })
+    const openLog = () => this.broker.start()
+    if (this.choice.isDatabase)
+      await this.choice.database!.recover(openLog, this.#ctx.startup.signal)
+    else await openLog()
     await this.damage?.attach(this.broker)
     return this.broker.store.journal
   }
@@ -219,7 +221,8 @@ export class QueueStorage {
       start: async () => (hasReplica() ? this.#startReplica() : undefined),
       open: async () => {
         await this.choice.open()
-        this.replicated?.checkFolder()
+        const replica = this.replicated?.localReplica
+        if (replica !== undefined) await refuseLostFolder(this.#ctx, this.#folders, replica)
       },
       stop: async () => {
         // The module is not stopped if its start has failed.
@@ -250,6 +253,7 @@ export class QueueStorage {
       keptSegments: () => damage.keptSegments(),
       recorded: () => this.#folders.recorded,
       record: this.#recordFolders,
+      recordsUnused: isSingleNode(this.#ctx),
     }
     this.#replicated = new ReplicatedQueue(this.#ctx, options, {
       recover: () => this.#recover(),

@@ -12,7 +12,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { isReserved, openCopySession, openEngine } from '@settee/cluster/internal/backup'
 import { reserveJournal, writeCut } from '@settee/cluster/internal/backup'
 import { locateJournals } from '@settee/cluster/internal/partitions'
-import { blockSchema, insertLog } from '@settee/mq/internal/backup'
+import { blockSchema, insertLog, markRestoredQueue } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
 import { inPartition } from './database-snapshot.ts'
 import { readJournalCut } from './format.ts'
@@ -25,6 +25,9 @@ export interface Target {
   readonly secret: string
   readonly status: 'empty' | 'reserved' | 'restored' | 'foreign'
 }
+
+/** Where the messages go; `none` if the backup or the partition has none. */
+type QueuePlace = 'folder' | 'database' | 'none'
 
 /** Returns the address of each partition's journal. */
 export function listJournalUrls(url: string, others: string, partitionCount?: number): string[] {
@@ -94,13 +97,13 @@ export async function reserve({ url, secret, status }: Target): Promise<void> {
 export async function writeDatabases(
   file: FileHandle,
   targets: readonly Target[],
-  includesQueue: boolean,
+  queuePlace: QueuePlace,
 ): Promise<void> {
   const [main, ...others] = targets as [Target, ...Target[]]
   for (const target of [...others, main]) {
     if (target.status !== 'restored')
       await inPartition(target.partition, () =>
-        writeDatabase(file, target, includesQueue && target === main),
+        writeDatabase(file, target, target === main ? queuePlace : 'none'),
       )
   }
 }
@@ -108,9 +111,10 @@ export async function writeDatabases(
 async function writeDatabase(
   file: FileHandle,
   { partition, url, secret }: Target,
-  includesQueue: boolean,
+  queuePlace: QueuePlace,
 ): Promise<void> {
-  const cut = await readJournalCut(file, { partition })
+  const cut = markRestoredQueue(await readJournalCut(file, { partition }), queuePlace !== 'none')
+  const includesQueue = queuePlace === 'database'
   await using session = await openCopySession(url)
   const replaceRows = await prepareRowsInDatabase(file, session.tables, partition)
   if (includesQueue) await session.tables.prepare(blockSchema)

@@ -18,7 +18,7 @@ import { isRaftUrl, writeRaftCut } from '@settee/cluster/internal/backup'
 import { nodeFiles } from '@settee/journal/internal'
 import { writeFileJournalGroup } from '@settee/journal/internal/backup'
 import { several } from '@settee/kit/internal'
-import { hasRecordedQueue } from '@settee/mq/internal/backup'
+import { hasRecordedQueue, markRestoredQueue } from '@settee/mq/internal/backup'
 import { serverError } from '../errors.ts'
 import { restoreArchive } from './archive-files.ts'
 import { checkFile, type CheckOptions, type Summary } from './check.ts'
@@ -98,8 +98,10 @@ async function restoreWithQueueInFolder(plan: Plan, dir: string): Promise<void> 
     await restoreQueue(file, join(dir, 'mq'))
     await fillFolder(file, dir, url === '')
     if (targets.length > 1) await reserve(targets[0]!)
-    if (engineKind === 'database') await writeDatabases(file, targets, false)
-    else if (engineKind === 'raft') await writeRaftCut(dir, url, secret, await readJournalCut(file))
+    const { hasQueue } = summary
+    if (engineKind === 'database') await writeDatabases(file, targets, hasQueue ? 'folder' : 'none')
+    else if (engineKind === 'raft')
+      await writeRaftCut(dir, url, secret, markRestoredQueue(await readJournalCut(file), hasQueue))
     else await writeFileJournalGroup(join(dir, 'journal'), await readJournalCut(file))
   }
   await folder.finish()
@@ -119,7 +121,7 @@ async function restoreWithQueueInDatabase(plan: Plan, dir: string): Promise<void
     await folder.clear()
     await fillFolder(file, dir, false)
   }
-  await writeDatabases(file, targets, true)
+  await writeDatabases(file, targets, 'database')
   if (folder?.isFinished === false) await folder.finish()
 }
 

@@ -4,6 +4,7 @@ import {
   bootError,
   defineModule,
   type AppContext,
+  type InternalModuleInstance,
   type Module,
   type RunningApp,
 } from '@settee/boot/internal'
@@ -109,7 +110,12 @@ export function followRole(plane: RunningApp, ctx: AppContext): void {
   const mode = plane.context.settings.values['instances']
   if (mode === 'one') return
   const notReadyReason = (): string | undefined => {
-    const reason = (plane.context.cluster as EmbeddedNode).notReadyReason
+    const { cluster, modules } = plane.context
+    const reason =
+      (cluster as EmbeddedNode).notReadyReason ??
+      modules
+        .map((one) => (one.instance as InternalModuleInstance).describeOutage?.())
+        .find(Boolean)
     return reason && addPrefixes(reason)
   }
   ctx.share(Symbol('instances'), () => ({

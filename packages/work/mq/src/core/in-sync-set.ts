@@ -27,6 +27,8 @@ export interface InSyncSet {
    * an older disk image, which has a member's id but lacks this record.
    */
   readonly index: number
+  /** The log of the only member is empty. No record is confirmed while the set says so. */
+  readonly isUnused?: true
 }
 
 /**

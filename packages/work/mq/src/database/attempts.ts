@@ -57,9 +57,9 @@ export class Attempts {
     })
   }
 
-  /** Returns the oldest write that has not ended. */
-  findWrite(): Delay | undefined {
-    for (const running of this.#running) if (running.kind === 'write') return running
+  /** Returns the oldest work of this kind that has not ended. */
+  find(kind: WorkKind): Delay | undefined {
+    for (const running of this.#running) if (running.kind === kind) return running
     return undefined
   }
 

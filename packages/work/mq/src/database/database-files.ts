@@ -35,6 +35,8 @@ const maxBlocksPerWrite = 8
 export class DatabaseFiles implements JournalFiles {
   readonly attempts: Attempts
   repair?: (path: string) => Promise<boolean>
+  /** While set, writes do not wait for the table, because other modules wait for the queue's start. */
+  isRecovering = false
   readonly #options: DatabaseFilesOptions
   readonly #reader: FileReader
   readonly #writer: BlockWriter
@@ -133,7 +135,7 @@ export class DatabaseFiles implements JournalFiles {
     const command: FileCommand = { kind: 'written', id: file.id, at, bytes: Buffer.from(part) }
     await this.attempts.run('write', () => {
       this.#writer.mergeIfDue()
-      if (machine.unmergedBytes < maxUnmergedBytes) return propose(command)
+      if (machine.unmergedBytes < maxUnmergedBytes || this.isRecovering) return propose(command)
       const reason = this.attempts.findFailing()?.reason ?? `writes to ${databaseDir} are too slow`
       return Promise.reject(new Error(reason))
     })

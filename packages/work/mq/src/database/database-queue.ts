@@ -1,6 +1,7 @@
 /** The store of a leader whose messages are in the journal's database. */
 import type { AppContext, Incident } from '@settee/boot/internal'
 import { tablesOf } from '@settee/boot/internal/tables'
+import { parseSnapshotName, type RetainingJournal } from '@settee/journal/internal'
 import type { Tables } from '@settee/journal/internal/tables'
 import { systemClock } from '@settee/kit/internal'
 import { mqError } from '../errors.ts'
@@ -56,8 +57,12 @@ export class DatabaseQueue {
   }
 
   /** Why a new record would not become durable soon. */
-  findStall(): string | undefined {
-    const write = this.#ifLong(this.files.attempts.findWrite())
+  findStall(log: RetainingJournal): string | undefined {
+    const { attempts } = this.files
+    const background = this.#ifLong(attempts.find('background'))
+    // A flush may wait for its segment, which is created in the background.
+    const segment = background && log.pendingFlushMs! >= stallMs ? background : undefined
+    const write = this.#ifLong(attempts.find('write')) ?? segment
     if (write === undefined) return undefined
     return `the queue waits for its database: ${write.reason || `${this.#tables.shown} has not confirmed a write`}`
   }
@@ -70,6 +75,34 @@ export class DatabaseQueue {
     const since = Math.round(clock.now() - clock.monotonic() + sinceMs)
     const values = { problem }
     return [{ id: 'mq:tableFails', kind: 'tableFails', values, message, page: pageOf(), since }]
+  }
+
+  /**
+   * Runs `openLog`, which then waits neither for a failing table nor beyond the node's stop.
+   * @throws SETTEE_MQ_REFUSED if a new log cannot be created, and the errors of `openLog`.
+   */
+  async recover(openLog: () => Promise<void>, stopping: AbortSignal): Promise<void> {
+    const { files } = this
+    const isNew = (await files.list(this.dir)).every((one) => parseSnapshotName(one) === undefined)
+    const check = (): void => {
+      timer = clock.after(maxStopMs, check)
+      const failing = this.#ifLong(files.attempts.findFailing())
+      if (stopping.aborted) this.end()
+      else if (isNew && failing !== undefined) {
+        const message = `the queue cannot write its table ${this.dir}: ${failing.reason}`
+        files.attempts.end(mqError('SETTEE_MQ_REFUSED', message))
+      }
+    }
+    let timer = clock.after(maxStopMs, check)
+    files.isRecovering = true
+    try {
+      await openLog()
+    } catch (error) {
+      throw this.damage.explain(error)
+    } finally {
+      files.isRecovering = false
+      timer.cancel()
+    }
   }
 
   /** Rejects all changes, also those in progress. */

@@ -6,7 +6,7 @@ import { tablesOf } from '@settee/boot/internal/tables'
 import { parseSegmentName, type Replica } from '@settee/journal/internal'
 import type { StoreName, StoreView } from '../api.ts'
 import { badOption } from '../errors.ts'
-import { isLossAccepted, logAcceptedLoss, lostFolderError } from '../lost-folder.ts'
+import { logAcceptedLoss, lostFolderError, mayAbandon } from '../lost-folder.ts'
 import type { InSyncSetMachine } from '../replication/in-sync-set-machine.ts'
 import type { DatabaseQueue } from './database-queue.ts'
 import { FileMachine, fileStream, type FileCommand } from './file-machine.ts'
@@ -100,7 +100,7 @@ export class StoreChoice {
           'run `settee mq move --to database`',
       )
     const { recorded } = this.#folders
-    if (recorded !== undefined && !isLossAccepted(this.#ctx, recorded))
+    if (recorded !== undefined && !mayAbandon(this.#ctx, recorded, false))
       throw lostFolderError(this.#ctx, recorded, false)
   }
 
@@ -114,7 +114,7 @@ export class StoreChoice {
 
   /** Only for the leader, after `check`: starts an empty queue in the database. */
   async chooseDatabase(): Promise<void> {
-    if (this.#folders.recorded !== undefined) logAcceptedLoss(this.#ctx)
+    if (this.#folders.recorded !== undefined) logAcceptedLoss(this.#ctx, this.#folders.recorded)
     await this.#removeDatabaseLog()
     await (await this.openDatabase()).files.choose(true)
   }

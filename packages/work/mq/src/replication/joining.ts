@@ -39,7 +39,7 @@ export class Joining {
 
   /** Resolves when the local replica is a member. */
   async run(): Promise<void> {
-    const { clusterId, cluster, recorded, record } = this.#options
+    const { clusterId, cluster, recorded, record, recordsUnused } = this.#options
     let inSyncSet: InSyncSet = this.#recorder.current
     if (!isComplete(await this.#directory.readState(), clusterId, recorded())) {
       const outcome = await this.#waitForReplica()
@@ -47,12 +47,18 @@ export class Joining {
         inSyncSet = { history: `${clusterId}:${cluster.epoch}`, members: [], index: 0 }
     }
     const { history: historyId, index, members } = inSyncSet
-    const { id, history: previousHistoryId } = await this.#directory.readState()
+    const { id, history: previousHistoryId, lastSegment } = await this.#directory.readState()
     this.replicaId = id
     if (!includes(members, id)) {
       const self = { id, address: cluster.self.address }
+      const isUnused = recordsUnused === true && members.length === 0 && lastSegment === 0
       await this.#leadership.retryUntilDone(() =>
-        record({ history: historyId, index, members: [...members, self] }),
+        record({
+          history: historyId,
+          index,
+          members: [...members, self],
+          ...(isUnused && { isUnused }),
+        }),
       )
     }
     if (previousHistoryId !== historyId)

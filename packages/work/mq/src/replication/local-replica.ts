@@ -24,6 +24,8 @@ export interface ReplicationOptions extends ReplicaDirectoryOptions {
   readonly journal: Pick<Journal, 'isCurrent' | 'confirm'>
   readonly recorded: () => InSyncSet | undefined
   readonly record: (inSyncSet: InSyncSet) => Promise<void>
+  /** Whether the in-sync set says that the log is still empty. Default false. */
+  readonly recordsUnused?: boolean
   /** How long a write waits for an unresponsive replica. */
   readonly timeoutMs: number
   readonly scrubber: Pick<Scrubber, 'damage' | 'check'>

@@ -2,7 +2,6 @@
  * The queue on a cluster node: starts and stops it with leadership, and reports the status of its
  * replicas.
  */
-import { hash } from 'node:crypto'
 import path from 'node:path'
 import type { AppContext, Incident } from '@settee/boot/internal'
 import { journalError, nodeFiles, type Journal } from '@settee/journal/internal'
@@ -10,7 +9,7 @@ import type { Timer } from '@settee/kit/internal'
 import type { ReplicaView } from '../api.ts'
 import { includes } from '../core/in-sync-set.ts'
 import { mqError } from '../errors.ts'
-import { isLossAccepted, isSingleNode, logAcceptedLoss, lostFolderError } from '../lost-folder.ts'
+import { clusterIdOf, isSingleNode, logAcceptedLoss, mayAbandon } from '../lost-folder.ts'
 import { metrics } from '../metrics.ts'
 import { pageOf } from '../admin/queue-monitor.ts'
 import { defaultBlockBytes } from '../protocol/replication.ts'
@@ -30,7 +29,7 @@ export interface QueueSteps {
 
 interface ReplicatedQueueOptions extends Pick<
   ReplicationOptions,
-  'dir' | 'recorded' | 'record' | 'timeoutMs' | 'scrubber' | 'keptSegments'
+  'dir' | 'recorded' | 'record' | 'recordsUnused' | 'timeoutMs' | 'scrubber' | 'keptSegments'
 > {
   readonly diskTimeoutMs: number
 }
@@ -61,7 +60,7 @@ export class ReplicatedQueue {
   constructor(ctx: AppContext, queueOptions: ReplicatedQueueOptions, steps: QueueSteps) {
     const { clock, random, log, journal } = ctx
     const cluster = ctx.cluster!
-    const clusterId = hash('sha256', `mq ${cluster.secret.reveal()}`).slice(0, 16)
+    const clusterId = clusterIdOf(ctx)
     const disk = { files: this.#disk.files, blockBytes: defaultBlockBytes }
     const options = { ...queueOptions, ...disk, cluster, clusterId, clock, random, log, journal }
     this.#ctx = ctx
@@ -74,18 +73,6 @@ export class ReplicatedQueue {
       this.#halted = this.#starting.then(() => steps.halt()).catch(log.warn)
     })
     this.#registerMetrics()
-  }
-
-  /**
-   * Call it when the journal has been read.
-   * @throws SETTEE_BOOT_FORGOTTEN_STATE if the queue would wait for a node that cannot exist.
-   */
-  checkFolder(): void {
-    const [ctx, recorded] = [this.#ctx, this.#options.recorded()]
-    const { isBehind, directory } = this.localReplica
-    if (!isBehind || recorded === undefined || directory.known === undefined) return
-    if (isSingleNode(ctx) && !isLossAccepted(ctx, recorded))
-      throw lostFolderError(ctx, recorded, directory.known.lastSegment > 0)
   }
 
   /**
@@ -108,8 +95,9 @@ export class ReplicatedQueue {
    */
   async start(): Promise<void> {
     const recorded = this.#options.recorded()
-    if (this.localReplica.isBehind && recorded && isLossAccepted(this.#ctx, recorded)) {
-      logAcceptedLoss(this.#ctx)
+    const hasLog = this.localReplica.directory.known?.lastSegment !== 0
+    if (this.localReplica.isBehind && recorded && mayAbandon(this.#ctx, recorded, hasLog)) {
+      logAcceptedLoss(this.#ctx, recorded)
       this.replication.acceptLoss()
     }
     const { promise, resolve } = Promise.withResolvers<void>()
