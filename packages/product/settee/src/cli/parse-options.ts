@@ -2,6 +2,7 @@
 import { usageError } from '@settee/boot/internal/cli'
 import { parseConfig, type Config, type ConfigSchema } from '@settee/kit/internal'
 import { createControlPlane, standaloneServerKeys } from '@settee/server/internal'
+import { selectVariables } from './embedded-variables.ts'
 
 export interface ParsedOptions {
   readonly options: Config<ConfigSchema>
@@ -26,7 +27,7 @@ export function parseOptions(schema: ConfigSchema, argv: readonly string[]): Par
   const flagsEnd = argv.includes('--') ? argv.indexOf('--') : argv.length
   const { config, positional } = parseConfig(schema, {
     argv: argv.slice(0, flagsEnd),
-    env,
+    env: selectVariables(schema, env),
     otherKeys,
   })
   checkStrictFlags(schema, argv.slice(0, flagsEnd), config)
