@@ -12,6 +12,13 @@ export async function buildServer(settee: SetteeFastifyOptions): Promise<Fastify
     actuator: true,
     console: protectConsole(fastify),
   })
-  await fastify.register(orderRoutes)
+  try {
+    // Add your routes and plugins here.
+    await fastify.register(orderRoutes)
+  } catch (error) {
+    // Gives the work back, so that the previous instance need not wait for a timeout.
+    await fastify.close()
+    throw error
+  }
   return fastify
 }
