@@ -64,6 +64,8 @@ const Nodes = v.object({
   /** The address of the reporting node. */
   seenBy: v.string(),
   nodes: v.array(NodeRow),
+  /** Present if the node accepts no followers. */
+  isSingle: v.optional(v.boolean()),
   /** Present if the journal is replicated with Raft. */
   raft: v.optional(RaftView),
 })

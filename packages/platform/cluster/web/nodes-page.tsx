@@ -57,7 +57,7 @@ export function NodesPage(): ReactNode {
   )
 }
 
-function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
+function NodeList({ nodes, journal, epoch, seenBy, isSingle, raft }: Nodes): ReactNode {
   const { t } = useMessages(pageMessages)
   const hasLeader = nodes.some(({ role }) => role === 'leader')
   const hasFitFollower = nodes.some(({ role, problem }) => role === 'follower' && problem === '')
@@ -69,7 +69,7 @@ function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
   return (
     <>
       <IncidentNotices fits={({ module }) => module === cluster.module} />
-      {hasLeader && hasFitFollower ? null : (
+      {hasLeader && (hasFitFollower || isSingle) ? null : (
         <p className="toned-notice" data-tone={hasLeader ? 'waiting' : 'bad'}>
           {t(hasLeader ? 'noSpare' : 'noLeader')}
         </p>

@@ -174,6 +174,7 @@ function listNodes(node: NodeView, startedAt: number): Nodes {
     epoch: leader?.epoch ?? 0,
     seenBy: self.address,
     nodes: [...rows.values()].toSorted((a, b) => (a.address < b.address ? -1 : 1)),
+    ...(node.settings.single && { isSingle: true }),
     ...(node.raft && { raft: node.raft.describe() }),
   }
 }

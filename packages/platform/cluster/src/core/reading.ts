@@ -53,7 +53,8 @@ export async function verify(
   throw clusterError(
     'SETTEE_CLUSTER_COMMITS_LOST',
     `the journal's database has lost commits (${loss}), as when an asynchronous standby is ` +
-      'promoted; bring the former primary back, or continue without these decisions with ' +
+      'promoted or an older copy is restored; bring the former primary back, or continue ' +
+      'without these decisions with ' +
       `--cluster.accept-loss ${history + 1} and then check "settee incidents"`,
   )
 }

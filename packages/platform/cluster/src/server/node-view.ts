@@ -11,6 +11,7 @@ import type { RaftMember } from './raft/raft-member.ts'
 
 export interface NodeView {
   readonly self: { readonly id: string; readonly address: string }
+  readonly settings: { readonly single: boolean }
   readonly leader: LeaseHolder | undefined
   readonly epoch: number
   readonly isCurrent: boolean

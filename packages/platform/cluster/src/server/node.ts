@@ -339,6 +339,11 @@ export class Node implements Membership, ClusterWithTables, PeersOwner, NodeView
   }
 
   async tunnel(channel: string, client: Origin): Promise<Socket> {
+    // Such a node has no peers. Other clients wait below, because it may lead again.
+    if (this.succession !== undefined && channel === 'http') {
+      const message = 'this instance does not lead and forwards nothing; use the one that is ready'
+      throw clusterError('SETTEE_CLUSTER_NODE_AWAY', message)
+    }
     const { clock } = this.#options.ctx
     const untilMs = clock.monotonic() + 2 * this.settings.lease
     const trackTunnel = (socket: Socket) =>

@@ -112,6 +112,11 @@ export async function checkTakeover(t: TestContext, url: string): Promise<void> 
   assert.match(second.process.stdout, /did ship held/)
   assert.doesNotMatch(second.process.stdout, /began (message|job|charge) held/)
   await deployment.checkWorks(second, 'second')
+  const refusal = await fetch(`${first.url}/api/v1/system/incidents`)
+  assert.equal(refusal.status, 503)
+  assert.match(await refusal.text(), /use the one that is ready/)
+  // The console must not advise a second node.
+  assert.equal((await (await fetch(`${second.url}/api/v1/cluster/nodes`)).json()).isSingle, true)
 
   await second.process.kill('SIGTERM')
   await deployment.checkWorks(first, 'back')
