@@ -300,7 +300,8 @@ describe('cancellation', () => {
       await arrived
       if (!isTimeout) rpc.close()
       await assert.rejects(call)
-      if (isTimeout) await client.quick(1, { timeoutMs: 60_000 })
+      // The server counts the 50 ms from the arrival, so its deadline is later than the caller's.
+      if (isTimeout) await sleep(60)
       else await server.stop()
       ask()
       const { aborted, reason } = await signal
