@@ -34,6 +34,8 @@ const chineseSummaries = {
   'setting.mq.max-delayed': '延迟消息数量上限；每条都占用内存。',
   'setting.mq.max-remembered':
     '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新消息。',
+  'setting.mq.database-scrub-rate':
+    '主节点检查数据库中的消息是否损坏的速度（字节/秒）；0 表示关闭。',
   'setting.mq.scrub-rate': '每个节点检查文件是否损坏的速度（字节/秒）；0 表示关闭。',
   'setting.remoting.ordered-topics':
     '这些主题的队列顺序对 TypeScript 和 gRPC 消费者同样有效；用逗号分隔，名称可以以 * 结尾。',
