@@ -15,6 +15,7 @@ type NodeRequest = IncomingMessage & { readonly originalUrl?: string; readonly b
 interface WebContext {
   readonly req: { readonly raw: Request; text?(): Promise<string> }
   readonly env: unknown
+  readonly res: Response
 }
 
 /** Returns undefined if there are no options. @throws SETTEE_BOOT_BAD_OPTION. */
@@ -60,8 +61,12 @@ export class ConsoleMount {
     const prefix = fastify.prefix.replace(/\/$/, '')
     if (!this.#path.startsWith(`${prefix}/`))
       throw badOption(`console.path is the whole path, so it must begin with "${prefix}/"`)
-    const handler = (request: FastifyRequest, reply: FastifyReply): Promise<void> =>
-      this.serveNode(request.raw, reply.hijack().raw, request)
+    const handler = (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
+      // Fastify does not send the headers of a hijacked reply, such as a renewed session.
+      for (const [name, value] of Object.entries(reply.getHeaders()))
+        if (value !== undefined) reply.raw.setHeader(name, value)
+      return this.serveNode(request.raw, reply.hijack().raw, request)
+    }
     // Fastify waits for open responses, and an event stream has no end.
     fastify.addHook('preClose', () => this.#close())
     void fastify.register(async (scope) => {
@@ -117,9 +122,11 @@ export class ConsoleMount {
     })
     const { status, cookies = [], body } = answer
     const stream = typeof body === 'string' ? body : (Readable.toWeb(body) as ReadableStream)
-    const allHeaders = new Headers(answer.headers)
+    // Hono lays the headers of its current response over the next one, so they are merged there.
+    const allHeaders = hono.res.headers
+    for (const [name, value] of Object.entries(answer.headers)) allHeaders.set(name, value)
     for (const cookie of cookies) allHeaders.append('set-cookie', cookie)
-    return new Response(stream, { status, headers: allHeaders })
+    return new Response(stream, { status, headers: new Headers(allHeaders) })
   }
 
   #answer(request: ConsoleRequest): Promise<ConsoleResponse> {
