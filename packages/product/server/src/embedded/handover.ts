@@ -74,7 +74,8 @@ export class Handover implements ModuleInstance {
     for (const stage of ['work', 'transactions'] as const) {
       const limitMs = node.succession!.limitMs * limitShares[stage]
       // Workers keep the limit themselves, and then wait a moment for their aborted handlers.
-      const untilMs = stage === 'work' ? Infinity : systemClock.monotonic() + limitMs
+      // Rollbacks get half as long again, because a branch may wait for a row. The successor ends them.
+      const untilMs = stage === 'work' ? Infinity : systemClock.monotonic() + 1.5 * limitMs
       let hasEnded = false
       await Promise.race([
         this.#pause(stage, limitMs),

@@ -1,8 +1,10 @@
 /**
  * One instance of an application with an embedded control plane. It runs the actions that its parent
  * sends, and prints what its handlers do. With HOLDS, work called "held" waits for `release`.
+ * With ACCOUNTS, it has an AT pool for that database.
  */
 import { runUntilStopped } from '@settee/boot'
+import pg from 'pg'
 import { consume, createApp, defineModule, defineWorkflow, job, jobs } from '../../src/index.ts'
 import { orchestrate, producer, schedule, topic, transactions } from '../../src/index.ts'
 import { workflows, type AppContext } from '../../src/index.ts'
@@ -27,7 +29,33 @@ const order = defineWorkflow('order', async (flow, id: string) => {
   await flow.step('ship', () => work('ship', id))
 })
 
+const accountsUrl = process.env['ACCOUNTS']
+const atMode = accountsUrl === undefined ? undefined : await import('@settee/at/postgres')
+let accounts: pg.Pool | undefined
+
+function openAccounts(ctx: AppContext) {
+  accounts = atMode?.at(transactions(ctx), new pg.Pool({ connectionString: accountsUrl }))
+  accounts?.on('error', () => {})
+  // A successor must be able to finish the branches of messages.
+  if (accounts !== undefined) producer(ctx)
+  return {}
+}
+
+/** Takes 10 from the account `id`, and waits for `release` with HOLDS. It fails for the account "declined". */
+function debit(ctx: AppContext, id: string): Promise<void> {
+  const timeoutMs = Number(process.env['TIMEOUT_MS'] ?? 60_000)
+  return transactions(ctx).run({ name: 'debit', timeoutMs }, async () => {
+    await accounts!.query('UPDATE account SET cents = cents - 10 WHERE id = $1', [id])
+    await producer(ctx).send(notes, `debited-${id}`)
+    print(`began debit ${id}`)
+    if (process.env['HOLDS']) await released.promise
+    if (id === 'declined') throw Object.assign(new Error(), { code: id })
+  })
+}
+
 const actions = {
+  debit,
+  block: async (_, ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms)),
   message: (ctx, id) => producer(ctx).send(notes, id),
   job: (ctx, id) => jobs(ctx).enqueue(invoice, id),
   workflow: (ctx, id) => workflows(ctx).start(order, id, { id }),
@@ -50,6 +78,7 @@ const start = async (): Promise<void> => {
 }
 const app = createApp({ name: 'shop', embeddedSettings: { 'mq.store': 'database' } }).use([
   defineModule({ name: 'version', summary: '', create: () => ({ start }) }),
+  defineModule({ name: 'accounts', summary: '', create: openAccounts }),
   consume(notes, (id, { signal }) => work('message', id, signal)),
   schedule(invoice, { maxAttempts: 3 }, ({ payload, signal }) => work('job', payload, signal)),
   schedule('tick', { cron: '* * * * * *', catchUp: 'all' }, (run) =>

@@ -47,7 +47,11 @@ export function transactions(
     }) as SeataTx
     const instance: InternalModuleInstance = {
       stop: () => value.close(),
-      pausing: { stage: 'transactions', pause: () => value.pause(), resume: () => value.resume() },
+      pausing: {
+        stage: 'transactions',
+        pause: (limitMs) => value.pause(limitMs),
+        resume: () => value.resume(),
+      },
     }
     return { value, instance }
   })

@@ -243,6 +243,8 @@ export class SeataTx implements Tx {
   readonly #commitHolds = new Map<string | undefined, Set<{ readonly work: string }>>()
   /** For each transaction that runs here, the branches that its commit will carry. */
   readonly #heldBranches = new Map<string, HeldBranches>()
+  /** The transactions that `pause` has rolled back, while their work still runs. */
+  readonly #earlyRollbacks = new Map<string, Promise<RollbackOutcome>>()
   readonly #forSteps: OpenClient = {
     status: (xid) => readStatus(this.#manager, xid, searchArchive),
     rollback: (xid, reason) => this.rollback(xid, reason),
@@ -386,10 +388,22 @@ export class SeataTx implements Tx {
     return this.#manager.getStatus(xid)
   }
 
-  /** @internal Refuses new transactions until `resume`, and waits for the running ones. */
-  async pause(): Promise<void> {
+  /**
+   * @internal Refuses new transactions until `resume`, and waits for the running ones. Those whose work
+   * outlasts `limitMs` are rolled back, or they would keep their locks until their timeout.
+   */
+  async pause(limitMs: number): Promise<void> {
     this.#isPaused = true
-    await Promise.allSettled(this.#runningWork)
+    const limit = Promise.withResolvers<void>()
+    const timer = this.#clock.after(limitMs, () => limit.resolve())
+    await Promise.race([Promise.allSettled(this.#runningWork), limit.promise])
+    timer.cancel()
+    if (!this.#isPaused) return
+    for (const xid of this.#commitHolds.keys()) {
+      if (!this.#earlyRollbacks.has(xid!))
+        this.#earlyRollbacks.set(xid!, this.#rollBack(xid!, displacedError(xid!), undefined))
+    }
+    await Promise.all(this.#earlyRollbacks.values())
   }
 
   /** @internal */
@@ -474,13 +488,16 @@ export class SeataTx implements Tx {
       const [hold] = this.#commitHolds.get(xid)!
       if (hold !== undefined) throw unfinishedWorkError(xid, hold.work)
       if (beforeCommit !== undefined) await beforeCommit(xid, result)
+      if (this.#earlyRollbacks.has(xid)) throw displacedError(xid)
     } catch (error) {
       held?.close()
-      this.#reportRollback(error, await this.#rollBack(xid, error, span), onRollback)
+      const rollback = this.#earlyRollbacks.get(xid) ?? this.#rollBack(xid, error, span)
+      this.#reportRollback(error, await rollback, onRollback)
       throw error
     } finally {
       this.#commitHolds.delete(xid)
       this.#heldBranches.delete(xid)
+      this.#earlyRollbacks.delete(xid)
     }
     try {
       await (held?.commit((error, outcome) => this.#reportRollback(error, outcome, onRollback)) ??
@@ -537,6 +554,11 @@ function notAwaitedError(name: string, text: string): SetteeError {
 
 function unfinishedWorkError(xid: string, work: string): SetteeError {
   const message = `${xid} was rolled back: ${work} has not succeeded; do not swallow its error`
+  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
+}
+
+function displacedError(xid: string): SetteeError {
+  const message = `${xid} was rolled back: another instance has taken over`
   return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
 }
 
