@@ -9,6 +9,10 @@ const periodMs = 2500
 /** The other hosts and old transactions are checked in one of this many rounds. */
 const roundsPerReview = 2
 const maxNameLength = 300
+/** A stall that makes a statement count as hanging delays a round by at least this much. */
+const minStallMs = 2000
+/** As long as a failure counts. */
+const stallNoteMs = 15_000
 
 export class DatabaseMonitor {
   readonly #owner: DatabaseOwner
@@ -23,6 +27,8 @@ export class DatabaseMonitor {
   #since = new Map<CauseKind, number>()
   /** A session is reported when two checks in a row have found it. */
   #oldTransaction: { name: string; since: number; isConfirmed: boolean } | undefined
+  /** The last time that this process did not run. Its statements then seem to hang. */
+  #stall: { readonly endMs: number; readonly durationMs: number } | undefined
   #logged: readonly Cause[] = []
 
   constructor(owner: DatabaseOwner, getLog: () => Logger) {
@@ -41,7 +47,7 @@ export class DatabaseMonitor {
       .filter(({ kind }) => kind !== conflict?.kind)
       .map((cause) =>
         cause.kind === 'databaseHangs'
-          ? { ...cause, problem: this.#blocker ?? cause.problem }
+          ? { ...cause, problem: this.#addStall(this.#blocker ?? cause.problem) }
           : cause,
       )
     if (conflict !== undefined) {
@@ -63,8 +69,22 @@ export class DatabaseMonitor {
     this.#owner.pool.abort()
   }
 
+  #addStall(problem: string): string {
+    const stall = this.#stall
+    if (stall === undefined || this.#owner.clock.monotonic() - stall.endMs > stallNoteMs)
+      return problem
+    const seconds = Math.floor(stall.durationMs / 1000)
+    return `${problem}, but this process did not run for ${seconds} s or more, so first look for code that blocks its event loop`
+  }
+
   #schedule(): Timer {
-    const timer: SystemTimer = this.#owner.clock.after(periodMs, () => this.#runRound())
+    const { clock } = this.#owner
+    const dueMs = clock.monotonic() + periodMs
+    const timer: SystemTimer = clock.after(periodMs, () => {
+      const endMs = clock.monotonic()
+      if (endMs - dueMs >= minStallMs) this.#stall = { endMs, durationMs: endMs - dueMs }
+      this.#runRound()
+    })
     timer.keepAlive?.(false)
     return timer
   }

@@ -1,23 +1,28 @@
 /** PostgreSQL through `pg`. */
 import { hash53 } from '@settee/kit/internal'
 import pg from 'pg'
-import { hostOf, readTlsOptions, withoutTls } from '@settee/drivers/internal/url'
-import { keepAliveMs, type Dialect, type Profile, type Session } from './dialect.ts'
+import type { Dialect, Profile, Session } from './dialect.ts'
 import { DatabaseFailure, type Problem } from './failure.ts'
 import { findBlocker, findOldTransaction, findRisks } from './postgres-checks.ts'
+import { createClient } from './postgres-client.ts'
 
 /**
  * Overrides the defaults of the role and the database. Without a lock timeout, abandoned statements
  * would pile up behind a commit that waits for its standby, and use all connections. Sequential and
  * bitmap scans are disabled because query plans are made while the tables are small, and then
- * cached.
+ * cached. `transaction_timeout`, which PostgreSQL has since 17, would end a backup or a restore.
+ * The pool closes idle sessions itself, and so never while a statement is on its way.
  */
 const setupSql = `SELECT set_config('default_transaction_isolation', 'read committed', false),
   set_config('client_min_messages', 'warning', false),
   set_config('application_name', 'settee journal', false),
   set_config('enable_seqscan', 'off', false), set_config('enable_bitmapscan', 'off', false),
   set_config('jit', 'off', false), set_config('tcp_keepalives_idle', '60', false),
-  set_config('lock_timeout', '1s', false),
+  set_config('lock_timeout', '1s', false), set_config('bytea_output', 'hex', false),
+  CASE WHEN current_setting('transaction_timeout', true) <> '0'
+    THEN set_config('transaction_timeout', '0', false) END,
+  CASE WHEN current_setting('idle_session_timeout', true) <> '0'
+    THEN set_config('idle_session_timeout', '0', false) END,
   CASE WHEN current_setting('synchronous_commit') <> 'remote_apply'
     THEN set_config('synchronous_commit', 'on', false) END`
 
@@ -158,19 +163,6 @@ function createSession(url: URL, schema: string | undefined): Session {
       probe?.connection.stream.destroy()
     },
   }
-}
-
-function createClient(url: URL): pg.Client {
-  const { searchParams } = url
-  const enableChannelBinding = /^(prefer|require)$/.test(searchParams.get('channel_binding') ?? '')
-  const config = {
-    connectionString: withoutTls(url),
-    ssl: readTlsOptions(url, hostOf(url)),
-    enableChannelBinding,
-    keepAlive: true,
-    keepAliveInitialDelayMillis: keepAliveMs,
-  }
-  return new pg.Client(config)
 }
 
 /**
