@@ -7,6 +7,8 @@
 import { bootError, joinCaller, type AppContext, type IncomingRequest } from '@settee/boot/internal'
 import {
   callWithContext,
+  causesOf,
+  isSetteeError,
   currentContext,
   findSetteeError,
   readSpanPosition,
@@ -225,7 +227,7 @@ export class RouteRequest {
     this.#error = thrown
     const response = errorResponseOf(thrown)
     // The guard logs refusals itself, at most once a minute.
-    if (response.status >= 500 && !isRefusal(findSetteeError(thrown))) {
+    if (response.status >= 500 && !isRefusal(findSetteeError(thrown)) && !isDisplaced(thrown)) {
       const fields = { route: this.#name, status: response.status }
       callWithContext(this.context, () => this.#routes.log.error(thrown, fields))
     }
@@ -322,4 +324,9 @@ function openPublicSpan(tracer: Tracer, name: string, caller: Span | undefined):
 /** Spans show the name of an error. */
 function statusError(status: number): Error {
   return Object.assign(new Error(String(status)), { name: String(status) })
+}
+
+/** Each takeover by a new instance refuses some requests, and is logged once. */
+function isDisplaced(thrown: unknown): boolean {
+  return causesOf(thrown).some((cause) => isSetteeError(cause, 'SETTEE_BOOT_DISPLACED'))
 }

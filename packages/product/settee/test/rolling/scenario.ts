@@ -21,6 +21,7 @@ export const rollOver: Replacement = async (platform, old) => {
   await platform.startInstance()
   await untilWith({ intervalMs: 50 })(async () => !(await isReady(old)))
   assert.equal(await platform.removeInstance(old, 'SIGTERM'), 0, old.process.stderr)
+  assert.doesNotMatch(old.process.stderr, /"level":"error".*has taken over/)
 }
 
 /** As when Kubernetes evicts a pod. */
