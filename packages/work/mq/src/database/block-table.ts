@@ -11,6 +11,13 @@ import {
 } from '@settee/journal/internal/tables'
 import type { Blocks, BlockStore } from './blocks.ts'
 
+const postgresOptions = [
+  // PostgreSQL would compress each block, which costs more than writing it.
+  'ALTER TABLE settee_mq_block ALTER bytes SET STORAGE EXTERNAL',
+  // With its usual pauses, autovacuum falls behind a busy queue, and the table keeps growing.
+  'ALTER TABLE settee_mq_block SET (toast.autovacuum_vacuum_cost_delay = 0)',
+]
+
 export const blockSchema: TableSchema = {
   name: 'messages',
   version: 1,
@@ -20,10 +27,7 @@ export const blockSchema: TableSchema = {
         number BIGINT NOT NULL, version BIGINT NOT NULL, checksum BIGINT NOT NULL,
         bytes ${ddlWords[dialect].bytes} NOT NULL,
         PRIMARY KEY (cluster, file_id, number))${ddlWords[dialect].options}`,
-      // PostgreSQL would compress each block, which costs more than writing it.
-      ...(dialect === 'postgres'
-        ? ['ALTER TABLE settee_mq_block ALTER bytes SET STORAGE EXTERNAL']
-        : []),
+      ...(dialect === 'postgres' ? postgresOptions : []),
     ],
   }),
 }
