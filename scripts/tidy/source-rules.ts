@@ -7,7 +7,11 @@ import { blankNonCode, importsOf } from './source-text.ts'
 const bannedWords: readonly string[] = ['util', 'helper', 'common', 'misc']
 
 /** Names chosen by others: a node of PostgreSQL's grammar, and a field of Envoy's configuration. */
-const foreignIdentifiers: ReadonlySet<string> = new Set(['CommonTableExpr', 'common_tls_context'])
+const foreignIdentifiers: ReadonlySet<string> = new Set([
+  'makeWorkerUtils',
+  'CommonTableExpr',
+  'common_tls_context',
+])
 
 /** File names that have capitals by convention. */
 const conventionalNames: readonly RegExp[] = [

@@ -1,5 +1,5 @@
 /** Lets a command run in the container of an application that embeds the control plane. */
-import { environmentName, type ConfigSchema } from '@settee/kit/internal'
+import { environmentName, readVariable, type ConfigSchema } from '@settee/kit/internal'
 
 type Variables = Readonly<Record<string, string | undefined>>
 
@@ -9,12 +9,13 @@ type Variables = Readonly<Record<string, string | undefined>>
  */
 export function selectVariables(schema: ConfigSchema, env: Variables): Variables {
   if (!Object.keys(env).some((name) => /^SETTEE_EMBEDDED(_|$)/.test(name))) return env
-  const port = Number(env['SETTEE_EMBEDDED_HTTP_PORT'])
-  const all = port > 0 && !env['SETTEE_URL'] ? { ...env, SETTEE_URL: urlOf(port, env) } : env
+  const port = Number(readVariable('SETTEE_EMBEDDED_HTTP_PORT', env))
+  const all =
+    port > 0 && !readVariable('SETTEE_URL', env) ? { ...env, SETTEE_URL: urlOf(port, env) } : env
   const names = new Set(Object.keys(schema).map(environmentName))
   return Object.fromEntries(Object.entries(all).filter(([name]) => names.has(name)))
 }
 
 function urlOf(port: number, env: Variables): string {
-  return `${env['SETTEE_TLS_CERT'] ? 'https' : 'http'}://127.0.0.1:${port}`
+  return `${readVariable('SETTEE_TLS_CERT', env) ? 'https' : 'http'}://127.0.0.1:${port}`
 }
