@@ -6,7 +6,7 @@ import { blankNonCode, importsOf } from './source-text.ts'
 /** Words that do not describe what a thing does. */
 const bannedWords: readonly string[] = ['util', 'helper', 'common', 'misc']
 
-/** Names chosen by others: a node of PostgreSQL's grammar, and a field of Envoy's configuration. */
+/** Names chosen by others: graphile-worker, PostgreSQL's grammar and Envoy's configuration. */
 const foreignIdentifiers: ReadonlySet<string> = new Set([
   'makeWorkerUtils',
   'CommonTableExpr',

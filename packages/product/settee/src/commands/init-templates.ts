@@ -89,7 +89,7 @@ const templates: Readonly<Record<string, Template>> = {
     ],
   },
   single: {
-    contents: 'one Fastify process and PostgreSQL, without a separate server or a disk',
+    contents: 'one Fastify process and PostgreSQL, with no server and no disk',
     shared: ['base', 'esm', 'postgres'],
     services: [
       {
