@@ -5,6 +5,7 @@ import { parseSnapshotName, type RetainingJournal } from '@settee/journal/intern
 import type { Tables } from '@settee/journal/internal/tables'
 import { systemClock } from '@settee/kit/internal'
 import { mqError } from '../errors.ts'
+import { stopping } from '../server/store.ts'
 import { pageOf } from '../admin/queue-monitor.ts'
 import type { Delay } from './attempts.ts'
 import { blockSchema, BlockTable } from './block-table.ts'
@@ -108,7 +109,7 @@ export class DatabaseQueue {
   /** Rejects all changes, also those in progress. */
   end(): void {
     this.damage.stop()
-    this.files.attempts.end(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
+    this.files.attempts.end(stopping())
   }
 
   /** @param halt closes the queue's log. */
