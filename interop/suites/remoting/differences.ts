@@ -1,4 +1,4 @@
-/** Where the servers differ on purpose. docs/java/rocketmq.md lists each of these. */
+/** Where the servers differ on purpose. docs/java/rocketmq-differences.md lists each. */
 import assert from 'node:assert/strict'
 import { bodiesOf, numbered } from './clients.ts'
 import type { Fixture, Scenario, Server } from './fixture.ts'
