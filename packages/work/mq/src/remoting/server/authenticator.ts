@@ -6,11 +6,20 @@ import { parseTrustedNetworks } from '@settee/wire/internal/secure'
 import type { QueueState } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { TopicAccess } from '../../server/topic-access.ts'
+import { requestCodes } from '../protocol/codes.ts'
 import type { Frame } from '../protocol/frame.ts'
 import { isSigned } from '../protocol/signature.ts'
 import type { Client } from './client.ts'
+import { hasLogin } from './operator-access.ts'
 import { refusal } from './refusals.ts'
 import type { RemotingConfig } from './settings.ts'
+
+/** The frequent requests. None of them needs an operator. */
+const messageCodes: ReadonlySet<number> = new Set(
+  (['send', 'sendLongForm', 'sendBatch', 'endTransaction', 'pull', 'litePull'] as const).map(
+    (name) => requestCodes[name],
+  ),
+)
 
 export class Authenticator {
   /** Whether every client is accepted, because there is neither a secret nor a trusted network. */
@@ -45,6 +54,29 @@ export class Authenticator {
   /** Throws unless the sender of the request may use the queue. */
   authenticate(request: Frame, client: Client): void {
     const key = request.fields.AccessKey ?? ''
+    client.findOperator = undefined
+    this.#admit(request, client, key)
+    if (!messageCodes.has(request.code)) this.#identifyOperator(request, client, key)
+  }
+
+  /** As on the HTTP API, an operator has the shared token, unless the server has no credentials. */
+  #identifyOperator(request: Frame, client: Client, key: string): void {
+    if (isServiceToken(key) || hasLogin(this.#ctx)) return
+    const isOperator = this.isOpen || this.#isSignedWith(this.#ctx.token, request)
+    // A trusted address is admitted with any signature, but must not guess the token without limit.
+    const isGuess = !isOperator && client.isTrusted && key === this.#config['access-key']
+    client.findOperator = () => {
+      if (isGuess) this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
+      return isOperator ? 'mqadmin' : undefined
+    }
+  }
+
+  #isSignedWith(secret: Secret, { fields, body }: Frame): boolean {
+    if (secret.isEmpty || fields.AccessKey !== this.#config['access-key']) return false
+    return secret.accepted.some((one) => isSigned(one, fields, body))
+  }
+
+  #admit(request: Frame, client: Client, key: string): void {
     if (this.#admittedKeys.get(client) === key) return
     if (this.#config['tls-only'] && client.origin.isSecure !== true)
       throw refusal('NO_PERMISSION', 'this port requires TLS (--remoting.tls-only)')
@@ -69,7 +101,7 @@ export class Authenticator {
    * A service sends its own token as the access key. As the secret key it could not be verified,
    * because that needs the token itself, and the control plane has only its hash.
    */
-  #verify({ fields, body }: Frame, client: Client, key: string): Authentication | undefined {
+  #verify(request: Frame, client: Client, key: string): Authentication | undefined {
     const { socket } = client.connection
     const context = { token: this.#secret, access: this.#ctx.access }
     if (isServiceToken(key)) return authenticate(context, socket, key)
@@ -79,8 +111,8 @@ export class Authenticator {
       return isNamed ? { caller, hasSharedToken: false } : undefined
     }
     const isValid =
-      key === this.#config['access-key'] &&
-      this.#secret.accepted.some((secret) => isSigned(secret, fields, body))
+      this.#isSignedWith(this.#secret, request) ||
+      (!messageCodes.has(request.code) && this.#isSignedWith(this.#ctx.token, request))
     return isValid ? { caller: callerOfSocket(socket), hasSharedToken: true } : undefined
   }
 

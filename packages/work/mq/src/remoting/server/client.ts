@@ -34,6 +34,8 @@ export class Client {
   access!: TopicAccess
   /** Whether its address needs no credentials. Set by its first request that is authenticated. */
   isTrusted: boolean | undefined
+  /** Names the sender of its last request if that is an operator; see operator-access.ts. */
+  findOperator: (() => string | undefined) | undefined
   /** The `clientID` of its heartbeats; empty before the first. */
   id = ''
   /** The id under which it gets replies: `id`, or before a heartbeat that of its request message. */

@@ -1,0 +1,23 @@
+/** Decides who may change topics, groups and offsets over remoting, as `mqadmin` does. */
+import type { AppContext } from '@settee/boot/internal'
+import type { Client } from './client.ts'
+import { refusal } from './refusals.ts'
+
+/**
+ * Returns the name of the operator for the change log. Call it before the handler's first `await`,
+ * because the next request of the connection may have other keys.
+ * @throws a refusal with code 16.
+ */
+export function requireOperator(client: Client): string {
+  const name = client.findOperator?.()
+  if (name !== undefined) return `${name} at ${client.address}`
+  throw refusal(
+    'NO_PERMISSION',
+    'only an operator may do this; use an imported admin account or, unless the login is enabled, --token as the secret key',
+  )
+}
+
+/** With the login, the shared token does not open the admin API. */
+export function hasLogin({ modules }: Pick<AppContext, 'modules'>): boolean {
+  return modules.some(({ instance }) => instance.login !== undefined)
+}
