@@ -74,7 +74,13 @@ export class Producer {
     }
     if (this.#queues.length === 0 || kind === 'ordered') return message
     const queueId = chance.pick(this.#queues)
-    return placeMessage(message, { queueId, flag: 0, shardingKey: '', isOrderedTopic: false })
+    return placeMessage(message, {
+      queueId,
+      queueCount: 8,
+      flag: 0,
+      shardingKey: '',
+      isOrderedTopic: false,
+    })
   }
 
   /** Returns undefined if it gave up, which it does only after a definite rejection. */

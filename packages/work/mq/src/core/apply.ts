@@ -8,10 +8,10 @@ import type { Task, Work } from '@settee/kit/internal'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
 import { exportKeyOf } from './position.ts'
-import type { Commit } from './queue-progress.ts'
+import { fromChanges, resizeProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
 import { endOf, nameOf, type QueueState } from './state.ts'
-import { Subscription } from './subscription.ts'
+import { progressOf, Subscription } from './subscription.ts'
 import { isLossReason } from './suspects.ts'
 import { Topic } from './topic.ts'
 
@@ -52,6 +52,12 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     for (const page of topic.pages.values()) state.unwritten.delete(page)
     state.topics.delete(topic.name)
     state.topicsById.delete(topicId)
+  },
+  queuesSet(state, { topic: name, count, keptKeys }) {
+    const topic = state.topics.get(name)!
+    topic.queues.resize(count, topic.end, keptKeys)
+    for (const one of topic.subscriptions.values())
+      one.progress &&= resizeProgress(count, one.progress)
   },
 
   // ---- publishing ------------------------------------------------------------------------------
@@ -129,6 +135,10 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     }
     subscription.cursor = cursor
     for (const one of work) subscription.leases.add(one)
+  },
+  committed(state, { id, cursor, work, changes }, at, place) {
+    const commit = fromChanges(progressOf(state.subscriptions.get(id)!), changes)
+    effects.admitted(state, { id, cursor, work, commit }, at, place)
   },
   leased(state, terms, at) {
     const { id, leases, totals } = state.subscriptions.get(terms.id)!

@@ -3,7 +3,6 @@
  * backlog is limited by rejecting new messages.
  */
 import { entryBytes, weightOf } from './entry.ts'
-import { queueCount } from './queue-id.ts'
 import type { Topic } from './topic.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
@@ -33,8 +32,8 @@ export function backlogBytesOf(topic: Topic, firstSegment: number): number {
 }
 
 /** By queue, the offset before which every group has finished the messages that have no task. */
-function finishedEndsOf({ subscriptions, end }: Topic): number[] {
-  return Array.from({ length: queueCount }, (_, queue) =>
+function finishedEndsOf({ subscriptions, end, queues }: Topic): number[] {
+  return Array.from({ length: queues.count }, (_, queue) =>
     subscriptions.values().reduce((min, one) => Math.min(min, one.finishedEndOf(queue)), end),
   )
 }
@@ -59,7 +58,7 @@ function uncommittedBytesOf(topic: Topic, page: Page, ends: readonly number[]): 
 
 /** @param starts by queue, the first offset that counts. */
 function weighQueues(page: Page, pageEnd: number, starts: readonly number[]): number[] {
-  const weights = Array.from({ length: queueCount }, () => 0)
+  const weights = Array.from({ length: page.queues.count }, () => 0)
   for (let offset = page.offset; offset < pageEnd; offset++) {
     const queue = queueAt(page, offset)
     if (offset >= (starts[queue] ?? 0)) weights[queue]! += weightOf(entryAt(page, offset))

@@ -3,9 +3,8 @@
  * memory, so the caller loads the page that a step needs, and repeats it.
  */
 import { rememberQueueWeights } from './backlog.ts'
-import { queueCount } from './queue-id.ts'
-import { noProgress, toCommit, type Commit } from './queue-progress.ts'
-import type { Subscription } from './subscription.ts'
+import { toCommit, type Commit } from './queue-progress.ts'
+import { progressOf, type Subscription } from './subscription.ts'
 import { entryAt, queueAt } from './topic-index.ts'
 
 export interface CommitStep {
@@ -30,7 +29,8 @@ export function planCommit(
   { queue, offset: target, consumer, filtered }: QueueCommit,
   firstSegment: number,
 ): CommitStep {
-  const { topic, progress = noProgress } = subscription
+  const { topic } = subscription
+  const progress = progressOf(subscription)
   const acknowledged: number[] = []
   let { aheadCount } = progress
   let acknowledgedBytes = 0
@@ -59,7 +59,7 @@ export function planCommit(
 
 /** Moves the cursor towards the first message that is neither committed nor a task. */
 export function planAdvance(subscription: Subscription, firstSegment: number): CommitStep {
-  const { progress = noProgress } = subscription
+  const progress = progressOf(subscription)
   const { offsets } = progress
   const advanced = advanceCursor(subscription, offsets, progress.aheadCount, firstSegment)
   const commit = toCommit({ ...progress, aheadCount: advanced.aheadCount })
@@ -68,8 +68,9 @@ export function planAdvance(subscription: Subscription, firstSegment: number): C
 
 /** Makes the messages of one queue from `offset` on unfinished. The caller must count again. */
 export function planRewind(subscription: Subscription, queue: number, offset: number): CommitStep {
-  const { cursor, progress = noProgress } = subscription
-  const offsets = Array.from({ length: queueCount }, (_, one) =>
+  const { cursor } = subscription
+  const progress = progressOf(subscription)
+  const offsets = progress.offsets.map((_, one) =>
     one === queue ? offset : subscription.finishedEndOf(one),
   )
   const commit = toCommit({ ...progress, offsets, aheadCount: 0 })

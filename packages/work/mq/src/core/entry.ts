@@ -10,7 +10,8 @@
 import type { RecordPlace } from '@settee/journal/internal'
 import { hash32, hash53 } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
-import { chosenQueueOf, orderOf, selectQueue } from './queue-id.ts'
+import { chosenQueueOf, orderOf } from './queue-id.ts'
+import type { QueueLayout } from './queue-layout.ts'
 
 export interface Entry extends RecordPlace {
   /** Hash of the order key, 0 for none. A collision only makes the two keys wait for each other. */
@@ -98,9 +99,11 @@ export function readTime(view: DataView, at: number): number {
 }
 
 /** @param offset the offset of the message in its topic. */
-export function readQueue(view: DataView, at: number, offset: number): number {
+export function readQueue(view: DataView, at: number, offset: number, queues: QueueLayout): number {
   const order = view.getUint32(at + 12)
-  return order >= chosenQueueBase ? order - chosenQueueBase : selectQueue(order, undefined, offset)
+  return order >= chosenQueueBase
+    ? order - chosenQueueBase
+    : queues.select(order, undefined, offset)
 }
 
 export function readEntry(view: DataView, at: number): Entry {

@@ -1,18 +1,11 @@
-/**
- * The queue of a message. A topic has no partitions, but clients of RocketMQ's remoting protocol
- * expect some, so each message belongs to one of a fixed number of queues:
- *
- *     it has an order key          the queue of that key
- *     its sender chose a queue     that queue
- *     otherwise                    its offset modulo the number of queues
- *
- * Committed offsets depend on these rules, so they must never change.
- */
+/** What a message says about its queue. The topic's part is in queue-layout.ts. */
 import { hash32 } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
 
-/** The number of queues of every topic. @format */
-export const queueCount = 8
+/** The number of queues of a topic for which none was set. @format */
+export const defaultQueueCount = 8
+/** @format */
+export const maxQueueCount = 256
 
 /** The trace header that holds the queue which the sender chose. @format */
 export const queueHeader = 'settee-queue'
@@ -33,10 +26,9 @@ export function isPlacementHeader(name: string): boolean {
 
 /** The order keys that stand for whole queues, by queue. @format */
 export const queueOrderKeys: readonly string[] = Array.from(
-  { length: queueCount },
+  { length: maxQueueCount },
   (_, queue) => `queue-${queue}`,
 )
-const queuesByOrder = new Map(queueOrderKeys.map((key, queue) => [orderOf(key), queue]))
 
 /** The hash of an order key: 1 to 2²⁹, or 0 for none. */
 export function orderOf(orderKey: string): number {
@@ -48,16 +40,7 @@ export function chosenQueueOf({ orderKey, trace }: Envelope): number | undefined
   for (const { name, value } of trace) {
     if (name !== queueHeader) continue
     const queue = Number(value)
-    return Number.isInteger(queue) && queue >= 0 && queue < queueCount ? queue : undefined
+    return Number.isInteger(queue) && queue >= 0 && queue < maxQueueCount ? queue : undefined
   }
   return undefined
-}
-
-export function selectQueue(
-  order: number,
-  chosenQueue: number | undefined,
-  offset: number,
-): number {
-  if (order !== 0) return queuesByOrder.get(order) ?? order % queueCount
-  return chosenQueue ?? offset % queueCount
 }

@@ -10,17 +10,25 @@
  * Release 0.2.0 ignores all of this, and delivers the messages ahead of the cursor again. It would
  * add a second task for a message that has one there, so it is made to refuse such a state.
  */
-import { formatVersion, list, struct, text, uint, type Field } from '@settee/kit/internal/fields'
-import { queueCount } from './queue-id.ts'
+import {
+  flag,
+  formatVersion,
+  list,
+  struct,
+  text,
+  uint,
+  type Field,
+  type ValueOf,
+} from '@settee/kit/internal/fields'
+import { defaultQueueCount, maxQueueCount } from './queue-id.ts'
 
 export interface QueueProgress {
-  readonly format: number
   /** The committed offsets, by queue. */
   readonly offsets: readonly number[]
   /** How many messages from the cursor on lie before the offset of their queue. */
   readonly aheadCount: number
-  /** One bit for each queue that an operator has moved, until a consumer has started there. */
-  readonly movedQueues: number
+  /** By queue, whether an operator has moved it, and no consumer has started there yet. */
+  readonly movedQueues: readonly boolean[]
   /** The topic's end at the last replay. A client may still hold an earlier position up to there. */
   readonly replayedEnd: number
   /** The ids of the clients that have locked the queues, by queue; empty for none. */
@@ -37,14 +45,34 @@ export interface Commit {
   readonly leavesTaskAhead?: boolean
 }
 
-export const queueProgress: Field<QueueProgress> = struct({
-  format: formatVersion('the committed offsets of a group', 1),
-  offsets: list(uint, queueCount),
+const storedProgress = struct({
+  format: formatVersion('the committed offsets of a group', 2),
+  offsets: list(uint, maxQueueCount),
   aheadCount: uint,
-  movedQueues: uint,
+  movedBits: uint,
   replayedEnd: uint,
-  lockHolders: list(text, queueCount),
+  lockHolders: list(text, maxQueueCount),
 })
+const movedList = list(flag, maxQueueCount)
+
+/** Version 2 is for more than 8 queues. A list then follows, which replaces the bits. */
+export const queueProgress: Field<QueueProgress> = {
+  write(writer, progress) {
+    const { movedQueues } = progress
+    const isList = hasManyQueues(progress)
+    const movedBits = isList ? 0 : movedQueues.reduceRight((bits, one) => 2 * bits + Number(one), 0)
+    storedProgress.write(writer, { ...progress, format: isList ? 2 : 1, movedBits })
+    if (isList) movedList.write(writer, movedQueues)
+  },
+  read(reader) {
+    const { format, movedBits, ...progress } = storedProgress.read(reader)
+    const movedQueues =
+      format === 2
+        ? movedList.read(reader)
+        : progress.offsets.map((_, queue) => (movedBits & (1 << queue)) !== 0)
+    return { ...progress, movedQueues }
+  },
+}
 
 export const commit: Field<Omit<Commit, 'leavesTaskAhead'>> = struct({
   progress: queueProgress,
@@ -53,13 +81,63 @@ export const commit: Field<Omit<Commit, 'leavesTaskAhead'>> = struct({
   acknowledgedBytes: uint,
 })
 
-export const noProgress: QueueProgress = {
-  format: 1,
-  offsets: Array.from({ length: queueCount }, () => 0),
-  aheadCount: 0,
-  movedQueues: 0,
-  replayedEnd: 0,
-  lockHolders: Array.from({ length: queueCount }, () => ''),
+/** A {@link Commit} with only the queues that it changes. All of 256 can take more than 10 KiB. */
+export const commitChanges = struct({
+  queues: list(struct({ queue: uint, offset: uint, isMoved: flag, lockHolder: text })),
+  aheadCount: uint,
+  replayedEnd: uint,
+  consumer: text,
+  acknowledged: list(uint),
+  acknowledgedBytes: uint,
+})
+
+export function hasManyQueues({ offsets }: QueueProgress): boolean {
+  return offsets.length > defaultQueueCount
+}
+
+export function toChanges(
+  before: QueueProgress,
+  { progress, consumer, acknowledged, acknowledgedBytes }: Commit,
+): ValueOf<typeof commitChanges> {
+  const { offsets, movedQueues, lockHolders, aheadCount, replayedEnd } = progress
+  const queues = []
+  for (let queue = 0; queue < offsets.length; queue++) {
+    const [offset, isMoved, lockHolder] = [
+      offsets[queue]!,
+      movedQueues[queue]!,
+      lockHolders[queue]!,
+    ]
+    const isSame =
+      offset === before.offsets[queue] &&
+      isMoved === before.movedQueues[queue] &&
+      lockHolder === before.lockHolders[queue]
+    if (!isSame) queues.push({ queue, offset, isMoved, lockHolder })
+  }
+  return { queues, aheadCount, replayedEnd, consumer, acknowledged, acknowledgedBytes }
+}
+
+export function fromChanges(
+  before: QueueProgress,
+  { queues, aheadCount, replayedEnd, ...rest }: ValueOf<typeof commitChanges>,
+): Commit {
+  let { offsets, movedQueues, lockHolders } = before
+  for (const { queue, offset, isMoved, lockHolder } of queues) {
+    if (offset !== offsets[queue]) offsets = offsets.with(queue, offset)
+    if (isMoved !== movedQueues[queue]) movedQueues = movedQueues.with(queue, isMoved)
+    if (lockHolder !== lockHolders[queue]) lockHolders = lockHolders.with(queue, lockHolder)
+  }
+  return { ...rest, progress: { offsets, aheadCount, movedQueues, replayedEnd, lockHolders } }
+}
+
+/** The progress in `length` queues. Nothing is committed in those that `progress` lacks. */
+export function resizeProgress(length: number, progress?: QueueProgress): QueueProgress {
+  return {
+    offsets: Array.from({ length }, (_, queue) => progress?.offsets[queue] ?? 0),
+    aheadCount: progress?.aheadCount ?? 0,
+    movedQueues: Array.from({ length }, (_, queue) => progress?.movedQueues[queue] ?? false),
+    replayedEnd: progress?.replayedEnd ?? 0,
+    lockHolders: Array.from({ length }, (_, queue) => progress?.lockHolders[queue] ?? ''),
+  }
 }
 
 /** A change that acknowledges nothing. */
@@ -73,5 +151,5 @@ export function toCommit(progress: QueueProgress): Commit {
  */
 export function moveProgress(progress: QueueProgress, maxOffset: number): QueueProgress {
   const offsets = progress.offsets.map((offset) => Math.min(offset, maxOffset))
-  return { ...progress, offsets, aheadCount: 0, movedQueues: 2 ** queueCount - 1 }
+  return { ...progress, offsets, aheadCount: 0, movedQueues: offsets.map(() => true) }
 }

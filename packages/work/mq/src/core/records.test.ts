@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { storedPosition } from './position.ts'
-import { noProgress, toCommit } from './queue-progress.ts'
+import { resizeProgress, toCommit } from './queue-progress.ts'
 import { decodeRecord, encodeRecord, type Content } from './records.ts'
 import { goldenRecords } from '../../test/support/core/golden.ts'
 import { appendEveryKind } from '../../test/support/core/state.ts'
@@ -27,13 +27,44 @@ it('the outcomes of dead letters keep their stored numbers', () => {
   }
 })
 
+/** The kinds that release 0.4.0 added: their bytes after the header, and their content. */
+const laterKinds = {
+  queuesSet: ['00016f8002020102', { topic: 'o', count: 256, keptKeys: Buffer.of(1, 2) }],
+  committed: [
+    '02030001ff010401000161050600016201070a',
+    {
+      id: 2,
+      cursor: 3,
+      work: [],
+      changes: {
+        queues: [{ queue: 255, offset: 4, isMoved: true, lockHolder: 'a' }],
+        aheadCount: 5,
+        replayedEnd: 6,
+        consumer: 'b',
+        acknowledged: [7],
+        acknowledgedBytes: 10,
+      },
+    },
+  ],
+} as const
+
+it('the records of topics with other than 8 queues keep their stored form', () => {
+  for (const [i, [kind, [hex, content]]] of Object.entries(laterKinds).entries()) {
+    const record = decode((0x15 + i).toString(16) + goldenRecords.tick.slice(2) + hex)
+    assert.deepEqual(
+      [record.kind, structuredClone(record.content)],
+      [kind, structuredClone(content)],
+    )
+  }
+})
+
 it('a record kind without golden bytes is treated as one of a newer release', () => {
-  const next = Object.keys(goldenRecords).length.toString(16)
+  const next = Object.keys({ ...goldenRecords, ...laterKinds }).length.toString(16)
   assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_FIELD_FORMAT' })
 })
 
 it('a commit follows a position that release 0.2.0 reads, or refuses if a task is ahead', () => {
-  const commit = { ...toCommit(noProgress), acknowledged: [3], consumer: 'ann' }
+  const commit = { ...toCommit(resizeProgress(8)), acknowledged: [3], consumer: 'ann' }
   const encode = (content: Content<'admitted'>): Buffer => {
     const writer = new ByteWriter()
     encodeRecord(writer, { kind: 'admitted', at: 1, steadyMs: 2, content })

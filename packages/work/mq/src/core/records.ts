@@ -20,7 +20,7 @@ import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
 import { blankPosition, storedPosition, type StoredPosition } from './position.ts'
-import { commit, type Commit } from './queue-progress.ts'
+import { commit, commitChanges, type Commit } from './queue-progress.ts'
 import type { Selection } from './selection.ts'
 
 export const policy = struct({
@@ -50,7 +50,8 @@ function withPosition<Value extends object>(
   }
 }
 
-const admission = struct({ id: uint, cursor: uint, work: list(struct(workFields)) })
+const admissionFields = { id: uint, cursor: uint, work: list(struct(workFields)) }
+const admission = struct(admissionFields)
 
 /** It may end with a position, or with a blank position and a commit, which 0.2.0 ignores. */
 const admitted: Field<
@@ -149,6 +150,9 @@ const fields = {
   delayedMoved: struct({ row: uint, place }),
   halfMoved: struct({ name: text, place }),
   segmentDropped: struct({}),
+  queuesSet: struct({ topic: text, count: uint, keptKeys: bytes }),
+  /** Replaces an `admitted` record with a commit, in a topic with more than 8 queues. */
+  committed: struct({ ...admissionFields, changes: commitChanges }),
 }
 
 export type RecordKind = keyof typeof fields

@@ -31,7 +31,7 @@ it('a snapshot holds all of the state but the entries of written pages', () => {
 })
 
 it('a snapshot of a newer release is refused', () => {
-  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
+  assert.throws(() => restore(`02${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })
 
 it('the finished counts of removed groups are appended after the bytes that earlier releases read', () => {

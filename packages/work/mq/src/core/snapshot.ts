@@ -16,6 +16,7 @@ import {
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
 import { blankPosition, storedPosition } from './position.ts'
+import { storedLayout } from './queue-layout.ts'
 import { queueProgress } from './queue-progress.ts'
 import { place, policy, storedFilters, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
@@ -76,7 +77,7 @@ const topic = struct({
 })
 
 const snapshot = struct({
-  format: formatVersion('the snapshot of the queue', 1),
+  format: formatVersion('the snapshot of the queue', 2),
   counts: struct({ lastId: uint, steadyMs: uint, firstSegment: uint, segmentTimes: list(uint) }),
   topics: list(topic),
   subscriptions: list(subscription),
@@ -85,6 +86,9 @@ const snapshot = struct({
   recent: list(bytes),
   delayed: struct({ firstFree: uint, rows: bytes }),
 })
+
+/** Follows the snapshot in version 2, which is used only if a topic has other than 8 queues. */
+const layouts = list(struct({ id: uint, queues: storedLayout }))
 
 /**
  * Additional data that is written after the snapshot, and is omitted if it would be empty. Release
@@ -107,8 +111,9 @@ const groupFilters = list(struct({ id: uint, stored: storedFilters }))
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
+  const resized = [...state.topics.values()].filter(({ queues }) => !queues.isDefault)
   snapshot.write(writer, {
-    format: 1,
+    format: resized.length > 0 ? 2 : 1,
     counts: state,
     topics: Array.from(state.topics.values(), saveTopic),
     subscriptions: Array.from(state.subscriptions.values(), saveSubscription),
@@ -121,6 +126,7 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     recent: state.recent.save(),
     delayed: state.delayed.save(),
   })
+  if (resized.length > 0) layouts.write(writer, resized)
   const topics = [...state.topics.values()].filter(({ finishedCount }) => finishedCount > 0)
   const filtered = [...state.subscriptions.values()].flatMap(({ id, policy: { filters } }) =>
     filters === undefined ? [] : [{ id, stored: { format: 1 as const, filters } }],
@@ -144,6 +150,8 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   const saved = snapshot.read(reader)
   Object.assign(state, saved.counts)
   for (const one of saved.topics) restoreTopic(state, one)
+  for (const { id, queues } of saved.format === 2 ? layouts.read(reader) : [])
+    state.topicsById.get(id)!.queues.restore(queues)
   for (const one of saved.subscriptions) restoreSubscription(state, one)
   for (const { name, topicId, id, entry, checkAtMs } of saved.halves) {
     const half = { id, checkAtMs, entry: readEntry(copyToView(entry), 0) }
@@ -188,13 +196,15 @@ function restoreTopic(state: QueueState, saved: ValueOf<typeof topic>): void {
     new Topic(saved.id, saved.name, saved.pageLength),
     saved.counts,
   )
+  const { queues } = liveTopic
   state.addTopic(liveTopic)
   for (const savedPage of saved.pages) {
     const isWritten = savedPage.entries.length === 0
     const restoredPage = isWritten
-      ? { ...savedPage, entries: undefined }
+      ? { ...savedPage, queues, entries: undefined }
       : {
           ...savedPage,
+          queues,
           entries: copyToView(savedPage.entries, liveTopic.pageLength * entryBytes),
           place: undefined,
         }

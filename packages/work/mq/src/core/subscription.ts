@@ -13,7 +13,13 @@ import { hash53, Leases, type Task, type Work } from '@settee/kit/internal'
 import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, maxLeaseOrDelayMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
-import { moveProgress, toCommit, type Commit, type QueueProgress } from './queue-progress.ts'
+import {
+  moveProgress,
+  resizeProgress,
+  toCommit,
+  type Commit,
+  type QueueProgress,
+} from './queue-progress.ts'
 import type { Selection } from './selection.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
@@ -217,6 +223,11 @@ export class Subscription {
     }
     throw leaseLost(this.topic.name, this.group)
   }
+}
+
+/** The progress of a group, or the one with which it starts to commit offsets. */
+export function progressOf({ progress, topic }: Subscription): QueueProgress {
+  return progress ?? resizeProgress(topic.queues.count)
 }
 
 export function leaseLost(topic: string, group: string): Error {

@@ -6,10 +6,13 @@
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import { entryBytes, readEntry, readQueue, weightOf, writeEntry, type Entry } from './entry.ts'
+import { QueueLayout } from './queue-layout.ts'
 
 export interface Page {
   /** The offset of the first entry. */
   readonly offset: number
+  /** Those of its topic. */
+  readonly queues: QueueLayout
   /** Undefined while the entries are only in the log. */
   entries: DataView | undefined
   /** Undefined until the page is full and written. */
@@ -27,6 +30,7 @@ export class TopicIndex {
   readonly pageLength: number
   /** By offset, ascending. Pages without any retained message are removed. */
   readonly pages = new Map<number, Page>()
+  readonly queues: QueueLayout = new QueueLayout()
   /** Offset of the next message. */
   end = 0
   /** The bytes of all messages ever published. */
@@ -45,13 +49,22 @@ export class TopicIndex {
   append(entry: Entry): Page {
     const offset = this.end++
     const page = this.pageOf(offset) ?? this.#openPage(offset)
-    writeEntry(page.entries!, (offset - page.offset) * entryBytes, entry)
+    // A message from another site may name a queue that this topic does not have.
+    const { chosenQueue = 0 } = entry
+    const { count } = this.queues
+    const placed = chosenQueue < count ? entry : { ...entry, chosenQueue: chosenQueue % count }
+    writeEntry(page.entries!, (offset - page.offset) * entryBytes, placed)
     page.oldestSegment = Math.min(page.oldestSegment, entry.segment)
     page.newestSegment = Math.max(page.newestSegment, entry.segment)
     page.newestAt = Math.max(page.newestAt, entry.at)
     page.weightBytes += weightOf(entry)
     this.totalBytes += entry.sizeBytes
     return page
+  }
+
+  /** Only a topic that has never had a message can shrink. */
+  mayResize(queueCount: number): boolean {
+    return queueCount >= this.queues.count || this.end + this.heldBytes === 0
   }
 
   pageOf(offset: number): Page | undefined {
@@ -76,6 +89,7 @@ export class TopicIndex {
   #openPage(offset: number): Page {
     const page: Page = {
       offset,
+      queues: this.queues,
       entries: new DataView(new ArrayBuffer(this.pageLength * entryBytes)),
       place: undefined,
       oldestSegment: Infinity,
@@ -95,5 +109,5 @@ export function entryAt(page: Page, offset: number): Entry {
 
 /** The page's entries must be in memory. */
 export function queueAt(page: Page, offset: number): number {
-  return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset)
+  return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset, page.queues)
 }

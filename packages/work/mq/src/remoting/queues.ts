@@ -1,13 +1,16 @@
 /** How queues, flags and physical offsets of the remoting protocol map onto Settee's messages. */
 import { hash } from 'node:crypto'
-import { chosenQueueOf, flagHeader, orderOf, queueCount, queueHeader } from '../core/queue-id.ts'
-import { queueOrderKeys, selectQueue } from '../core/queue-id.ts'
+import { chosenQueueOf, flagHeader, defaultQueueCount, orderOf } from '../core/queue-id.ts'
+import { queueHeader, queueOrderKeys } from '../core/queue-id.ts'
+import type { QueueState } from '../core/state.ts'
+import type { QueueLayout } from '../core/queue-layout.ts'
 import { isValid, type Envelope } from '../protocol/message.ts'
 
 /** What a send says about the place of its message. */
 export interface Placement {
   /** A negative number leaves the choice to the server. */
   readonly queueId: number
+  readonly queueCount: number
   readonly flag: number
   /** The property `__SHARDINGKEY` (Java) or `SHARDING_KEY` (Go); empty if there is none. */
   readonly shardingKey: string
@@ -31,8 +34,8 @@ export function groupOfRetryTopic(topic: string): string | undefined {
   return topic.startsWith(retryPrefix) ? topic.slice(retryPrefix.length) : undefined
 }
 
-export function queueCountOf(topic: string): number {
-  return topic.startsWith(retryPrefix) ? 1 : queueCount
+export function queueCountOf({ topics }: QueueState, topic: string): number {
+  return topic.startsWith(retryPrefix) ? 1 : (topics.get(topic)?.queues.count ?? defaultQueueCount)
 }
 
 /**
@@ -40,7 +43,7 @@ export function queueCountOf(topic: string): number {
  * cannot have an order key.
  */
 export function placeMessage(message: Envelope, placement: Placement): Envelope {
-  const { queueId, flag } = placement
+  const { queueId, queueCount, flag } = placement
   const orderKey = message.deliverAt + message.delayMs > 0 ? '' : orderKeyOf(placement)
   const trace = [...message.trace]
   if (orderKey === '' && queueId >= 0)
@@ -49,14 +52,14 @@ export function placeMessage(message: Envelope, placement: Placement): Envelope 
   return { ...message, orderKey, trace }
 }
 
-function orderKeyOf({ queueId, shardingKey, isOrderedTopic }: Placement): string {
+function orderKeyOf({ queueId, queueCount, shardingKey, isOrderedTopic }: Placement): string {
   if (shardingKey === '')
     return isOrderedTopic && queueId >= 0 ? queueOrderKeys[queueId % queueCount]! : ''
   return isValid('orderKey', shardingKey) ? shardingKey : hash('md5', shardingKey)
 }
 
-export function queueOf(message: Envelope, offset: number): number {
-  return selectQueue(orderOf(message.orderKey), chosenQueueOf(message), offset)
+export function queueOf(queues: QueueLayout, message: Envelope, offset: number): number {
+  return queues.select(orderOf(message.orderKey), chosenQueueOf(message), offset)
 }
 
 export function flagOf({ trace }: Envelope): number {

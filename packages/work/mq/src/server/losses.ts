@@ -8,7 +8,6 @@ import type { LostMessage } from '../api.ts'
 import { bytesOf, copyToView, entryBytes, entryOf, missingPlace, readEntry } from '../core/entry.ts'
 import { writeEntry, writePlace, type Entry } from '../core/entry.ts'
 import { decodeRecord, type Content, type LogRecord } from '../core/records.ts'
-import { selectQueue } from '../core/queue-id.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Page } from '../core/topic-index.ts'
 import { mqMessages } from '../message-catalog.ts'
@@ -167,7 +166,7 @@ export class Losses {
 
 function groupsWaitingFor(topic: Topic, offset: number, entry: Entry): string[] {
   const { segment, tag, order, chosenQueue } = entry
-  const queue = selectQueue(order, chosenQueue, offset)
+  const queue = topic.queues.select(order, chosenQueue, offset)
   return [...topic.subscriptions.values()]
     .filter(
       (one) =>

@@ -135,7 +135,7 @@ export class SalvageReplay {
       const page = topic.pageOf(offset)
       return offset < topic.end && (!page?.entries || entryAt(page, offset).sizeBytes === sizeBytes)
     }
-    if (kind === 'admitted') {
+    if (kind === 'admitted' || kind === 'committed') {
       const { id, cursor, work } = content as Content<'admitted'>
       const { topic } = subscriptions.get(id)!
       return (
@@ -170,6 +170,10 @@ export class SalvageReplay {
     else if (kind === 'message') {
       this.#topicOf((content as Content<'message'>).message.topic, place)
       this.#apply(kind, content as Content<'message'>, place)
+    } else if (kind === 'queuesSet') {
+      const fields = content as Content<'queuesSet'>
+      if (this.#topicOf(fields.topic, place).mayResize(fields.count))
+        this.#apply(kind, fields, place)
     } else if (kind === 'subscribed') {
       const fields = content as Content<'subscribed'>
       if (fields.topicId <= this.#lastCertainTopicId) this.#apply(kind, fields, place)

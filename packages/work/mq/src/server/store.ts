@@ -15,11 +15,12 @@ import { isSetteeError, Queue, sizeRange, type Clock } from '@settee/kit/interna
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { applyRecord } from '../core/apply.ts'
 import { bytesOf, copyToView, type Entry } from '../core/entry.ts'
+import { hasManyQueues, toChanges } from '../core/queue-progress.ts'
 import { decodeRecord, encodeRecord } from '../core/records.ts'
 import type { Content, LogRecord, RecordKind } from '../core/records.ts'
 import { encodeSnapshot, restoreSnapshot } from '../core/snapshot.ts'
 import { QueueState } from '../core/state.ts'
-import type { Subscription } from '../core/subscription.ts'
+import { progressOf, type Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { entryAt, type Page } from '../core/topic-index.ts'
 import { mqError } from '../errors.ts'
@@ -164,6 +165,13 @@ export class Store {
     mayLinger = false,
   ): RecordPlace {
     if (this.#failure !== undefined) throw this.#failure
+    if (kind === 'admitted') {
+      const { id, cursor, work, commit } = content as Content<'admitted'>
+      if (commit !== undefined && hasManyQueues(commit.progress)) {
+        const changes = toChanges(progressOf(this.state.subscriptions.get(id)!), commit)
+        return this.append('committed', { id, cursor, work, changes }, mayLinger)
+      }
+    }
     const record = { kind, at: Math.floor(this.clock.now()), steadyMs: this.steadyMs, content }
     const writer = this.#writer
     writer.reset()

@@ -2,12 +2,15 @@
  * A model of a group of remoting consumers. Duplicates are allowed, because the protocol has them
  * whenever a queue changes its owner before a commit.
  */
+import { QueueLayout } from '../../../src/core/queue-layout.ts'
 import type { Subscription } from '../../../src/core/subscription.ts'
 import type { Envelope } from '../../../src/protocol/message.ts'
 import type { PulledMessage } from '../../../src/remoting/groups/pull-result.ts'
 import { queueOf } from '../../../src/remoting/queues.ts'
 import type { TopicModel } from '../topic-model.ts'
 import type { World } from '../world.ts'
+
+const queues = new QueueLayout()
 
 export class PulledGroup {
   readonly topic: TopicModel
@@ -56,9 +59,9 @@ export class PulledGroup {
     this.#note(offset, 'is handled')
     this.done.add(offset)
     if (!this.isOrderly) return
-    const queue = queueOf(message, offset)
+    const queue = queueOf(queues, message, offset)
     for (const [other, earlier] of this.#listKnown()) {
-      if (other < offset && queueOf(earlier, other) === queue)
+      if (other < offset && queueOf(queues, earlier, other) === queue)
         this.#check(this.done.has(other), 'a queue is handled in order', other)
     }
   }

@@ -2,7 +2,7 @@
  * A model of one process with the Java client's push consumer: it rebalances, locks, pulls, drops
  * what its tags do not match, sends failed messages back, and commits the lowest offset it holds.
  */
-import { queueCount } from '../../../src/core/queue-id.ts'
+import { defaultQueueCount } from '../../../src/core/queue-id.ts'
 import { PullFilter, type Member } from '../../../src/remoting/groups/member.ts'
 import type { PulledMessage, PullResult } from '../../../src/remoting/groups/pull-result.ts'
 import { retryTopicOf } from '../../../src/remoting/queues.ts'
@@ -80,20 +80,20 @@ export class PushConsumer {
     const ids = answer.value
     const balance = async (key: number): Promise<void> => {
       const owned = this.#owned.get(key)
-      if (ids[(key % queueCount) % ids.length] !== this.#id || owned?.isDropped)
+      if (ids[(key % defaultQueueCount) % ids.length] !== this.#id || owned?.isDropped)
         return this.#drop(key)
       if (owned === undefined) return this.#add(key)
       await this.#lock(owned)
       await this.#persist(owned)
     }
-    await Promise.all(Array.from({ length: queueCount + 1 }, (_, key) => balance(key)))
+    await Promise.all(Array.from({ length: defaultQueueCount + 1 }, (_, key) => balance(key)))
   }
 
   async #add(key: number): Promise<void> {
     const { name, topic } = this.#group
     const owned: OwnedQueue = {
-      topic: key === queueCount ? retryTopicOf(name) : topic.name,
-      queue: key % queueCount,
+      topic: key === defaultQueueCount ? retryTopicOf(name) : topic.name,
+      queue: key % defaultQueueCount,
       held: new Map(),
       end: 0,
       committed: 0,

@@ -3,8 +3,7 @@
  * those commits are collected, and stored once a second or before anything depends on them.
  */
 import { planAdvance, planCommit, planRewind, type CommitStep } from '../../core/commit-steps.ts'
-import { noProgress } from '../../core/queue-progress.ts'
-import type { Subscription } from '../../core/subscription.ts'
+import { progressOf, type Subscription } from '../../core/subscription.ts'
 import { ack, release } from '../../protocol/engine.ts'
 import type { Broker } from '../../server/broker.ts'
 import { recountAhead } from '../../server/recount-ahead.ts'
@@ -205,8 +204,8 @@ export class Committer {
  * bring a position from before a replay, so it must follow too until the queue has caught up.
  */
 export function isOutdated(subscription: Subscription, reader: QueueReader): boolean {
-  const { movedQueues, replayedEnd } = subscription.progress ?? noProgress
+  const { movedQueues, replayedEnd } = progressOf(subscription)
   const isReplaying = subscription.finishedEndOf(reader.queue) < replayedEnd
   reader.moveCount ??= isReplaying ? -1 : subscription.moveCount
-  return reader.moveCount !== subscription.moveCount || (movedQueues & (1 << reader.queue)) !== 0
+  return reader.moveCount !== subscription.moveCount || movedQueues[reader.queue] === true
 }

@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { full, startBroker, type BrokerFixture } from '../../../test/support/broker-fixture.ts'
 import { messageWith } from '../../../test/support/core/state.ts'
 import { backlogBytesOf } from '../../core/backlog.ts'
-import { queueCount } from '../../core/queue-id.ts'
+import { defaultQueueCount } from '../../core/queue-id.ts'
 import { maxReasonLength } from '../../protocol/engine.ts'
 import { placeMessage, retryTopicOf } from '../queues.ts'
 import { ConsumerGroups } from './consumer-groups.ts'
@@ -41,7 +41,7 @@ function join({ broker }: BrokerFixture) {
 async function sendAll({ broker }: BrokerFixture, queues: readonly number[], bodyBytes = 1) {
   const sends = queues.map((queueId, i) => {
     const message = messageWith(`m${i}`, { body: Buffer.alloc(bodyBytes) })
-    const placement = { queueId, flag: 0, shardingKey: '', isOrderedTopic: false }
+    const placement = { queueId, queueCount: 8, flag: 0, shardingKey: '', isOrderedTopic: false }
     return broker.send(placeMessage(message, placement))
   })
   await Promise.all(sends)
@@ -104,7 +104,7 @@ it('a new group of a topic that has lost its first message starts where its clie
   const { end } = f.broker.topicOf('orders')
   assert.equal(await ann.readOffset(0), undefined)
   await f.send('a')
-  assert.deepEqual([await ann.pull(end % queueCount, end), f.group.lag], [[end], 1])
+  assert.deepEqual([await ann.pull(end % defaultQueueCount, end), f.group.lag], [[end], 1])
 })
 
 it('with evenly used queues a client can hold 250 messages within its span of 2000 offsets', async () => {

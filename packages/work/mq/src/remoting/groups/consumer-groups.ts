@@ -150,7 +150,7 @@ export class ConsumerGroups implements PullContext {
     const { moveCount } = subscription
     const offset = await this.committer.startOf(subscription, queue)
     const finishedEnd = subscription.finishedEndOf(queue)
-    reader.queues[queue]!.onAnswer({ offset, finishedEnd, moveCount })
+    reader.queueOf(queue).onAnswer({ offset, finishedEnd, moveCount })
     await this.broker.store.durable()
     return offset
   }
@@ -161,7 +161,7 @@ export class ConsumerGroups implements PullContext {
    */
   distrustPosition(member: Member, topic: string, queue: number): void {
     if (this.broker.state.subscriptionOf(topic, member.group) !== undefined)
-      member.readerOf(topic).queues[queue]!.moveCount = -1
+      member.readerOf(topic).queueOf(queue).moveCount = -1
   }
 
   /** Resolves when the offset is on disk. */
@@ -172,7 +172,7 @@ export class ConsumerGroups implements PullContext {
       const filter = member.announcement?.filters.get(topicName)
       const subscription = topic.subscriptions.get(member.group) ?? this.#create(reader, filter, 0)
       this.broker.pullers.refuseIfLeased(subscription)
-      this.committer.add(subscription, reader.queues[queue]!, offset)
+      this.committer.add(subscription, reader.queueOf(queue), offset)
       await this.committer.flush(subscription)
     }
     await this.broker.store.durable()
@@ -191,7 +191,7 @@ export class ConsumerGroups implements PullContext {
     if (this.#isRetryTopic(member, request.topic)) return this.#retryQueueOf(member).pull(request)
     const { offset, commitOffset, followsSeek } = request
     const { reader, topic } = this.#open(member, request.topic)
-    const queueReader = reader.queues[request.queue]!
+    const queueReader = reader.queueOf(request.queue)
     const subscription = this.#subscribe(reader, topic, request)
     const isOutside = offset < 0 || offset > topic.end
     reader.pulledMs = this.broker.store.steadyMs
@@ -264,7 +264,7 @@ export class ConsumerGroups implements PullContext {
       const hasGroup = reader.choosesStart || (announcement?.isPush && !announcement.isBroadcast)
       this.#leaveTopic(reader)
       if (!hasGroup) return undefined
-      const isFirstPull = reader.queues[request.queue]!.lastOffset < 0
+      const isFirstPull = reader.queueOf(request.queue).lastOffset < 0
       const start = reader.choosesStart && isFirstPull && offset <= topic.end ? offset : 0
       subscription = this.#create(reader, filter, start)
     }
@@ -312,14 +312,14 @@ export class ConsumerGroups implements PullContext {
     this.committer.flushInBackground(subscription)
     this.broker.pullers.leave(subscription, reader.member)
     if (this.broker.state.subscriptions.has(subscription.id)) return
-    for (const queueReader of reader.queues) queueReader.moveCount = undefined
+    for (const queueReader of reader.queues.values()) queueReader.moveCount = undefined
   }
 
   /** Records that a reader is at the position to which an operator has moved its queue. */
   #follow(subscription: Subscription, reader: QueueReader): void {
     const { id, cursor, progress, moveCount } = subscription
-    const movedQueues = (progress?.movedQueues ?? 0) & ~(1 << reader.queue)
-    if (progress !== undefined && movedQueues !== progress.movedQueues) {
+    if (progress?.movedQueues[reader.queue]) {
+      const movedQueues = progress.movedQueues.with(reader.queue, false)
       const commit = toCommit({ ...progress, movedQueues })
       if (this.broker.state.subscriptions.has(id))
         this.broker.store.append('admitted', { id, cursor, work: [], commit })

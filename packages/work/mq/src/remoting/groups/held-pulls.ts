@@ -21,19 +21,30 @@ interface TopicWaiters {
   isScheduled: boolean
 }
 
-const allQueues = -1
 const maxCheckedCount = 1024
 
-/** One bit for each queue that may have a message from `from` on. */
-export function queuesWithMessages(topic: Topic, from: number): number {
-  if (topic.end - from > maxCheckedCount) return allQueues
-  let queues = 0
+/** The queues that have a message from `from` on; undefined if any queue may have one. */
+function queuesWithMessages(topic: Topic, from: number): Set<number> | undefined {
+  if (topic.end - from > maxCheckedCount) return undefined
+  const queues = new Set<number>()
   for (let offset = from; offset < topic.end;) {
     const page = topic.pageOf(offset)
-    if (page?.entries === undefined) return allQueues
-    for (const end = topic.endOf(page); offset < end; offset++) queues |= 1 << queueAt(page, offset)
+    if (page?.entries === undefined) return undefined
+    for (const end = topic.endOf(page); offset < end; offset++) queues.add(queueAt(page, offset))
   }
   return queues
+}
+
+/** False if the queue certainly has no message from `from` on. */
+export function mayHaveMessages(topic: Topic, queue: number, from: number): boolean {
+  if (topic.end - from > maxCheckedCount) return true
+  for (let offset = from; offset < topic.end;) {
+    const page = topic.pageOf(offset)
+    if (page?.entries === undefined) return true
+    for (const end = topic.endOf(page); offset < end; offset++)
+      if (queueAt(page, offset) === queue) return true
+  }
+  return false
 }
 
 export class HeldPulls {
@@ -91,7 +102,7 @@ export class HeldPulls {
     waiters.checkedEnd = topic.end
     waiters.isScheduled = false
     for (const waiter of waiters.resolvers.keys()) {
-      if ((queues & (1 << waiter.queue)) !== 0) this.#wake(waiters, waiter)
+      if (queues?.has(waiter.queue) ?? true) this.#wake(waiters, waiter)
     }
   }
 

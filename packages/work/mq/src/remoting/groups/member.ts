@@ -1,6 +1,5 @@
 /** One connection's consumer in one group, and what it has read from each queue. */
 import { hash53, type Task } from '@settee/kit/internal'
-import { queueCount } from '../../core/queue-id.ts'
 import type { Selection } from '../../core/selection.ts'
 import type { Policy, Subscription } from '../../core/subscription.ts'
 import { pullerSuffix, type Puller } from '../../server/pullers.ts'
@@ -76,7 +75,8 @@ export class Member implements Puller {
 export class TopicReader {
   readonly member: Member
   readonly topic: string
-  readonly queues = Array.from({ length: queueCount }, (_, queue) => new QueueReader(this, queue))
+  /** The queues that it has used. */
+  readonly queues = new Map<number, QueueReader>()
   /** The subscription that it has joined, with the filter and the policy of that moment. */
   joined: { subscription: Subscription; filter: PullFilter; policy: Policy } | undefined
   /** Whether it was told that the group has no offset, so that its first pull is the start. */
@@ -90,6 +90,12 @@ export class TopicReader {
   constructor(member: Member, topic: string) {
     this.member = member
     this.topic = topic
+  }
+
+  queueOf(queue: number): QueueReader {
+    let reader = this.queues.get(queue)
+    if (reader === undefined) this.queues.set(queue, (reader = new QueueReader(this, queue)))
+    return reader
   }
 }
 

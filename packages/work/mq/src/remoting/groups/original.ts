@@ -4,7 +4,6 @@
  */
 import { hash53 } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
-import { queueCount } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Envelope } from '../../protocol/message.ts'
@@ -50,7 +49,7 @@ async function* listCandidates(
   }
   const tagHash = hash53(tag)
   const accepts = (entry: Entry): boolean => entry.tag === tagHash
-  for (let queue = 0; queue < queueCount; queue++) {
+  for (let queue = 0; queue < topic.queues.count; queue++) {
     let offset = subscription.finishedEndOf(queue)
     for (let count = 0; count < maxComparedCount && offset < topic.end;) {
       const { items, next } = await readTopic(store, topic, {

@@ -3,9 +3,8 @@
  * are stored with the group's offsets: after a restart or a failover each holder keeps its queues,
  * and goes on at once.
  */
-import { queueCount } from '../../core/queue-id.ts'
-import { noProgress, toCommit } from '../../core/queue-progress.ts'
-import type { Subscription } from '../../core/subscription.ts'
+import { toCommit } from '../../core/queue-progress.ts'
+import { progressOf, type Subscription } from '../../core/subscription.ts'
 import type { Broker } from '../../server/broker.ts'
 import { checkCount } from '../../server/capacity.ts'
 
@@ -60,9 +59,9 @@ export class QueueLocks {
   /** Stores the holders if they have changed. A client locks a queue before its group exists. */
   save(subscription: Subscription | undefined): void {
     if (subscription === undefined) return
-    const { id, cursor, group, topic, progress = noProgress } = subscription
-    const lockHolders = Array.from(
-      { length: queueCount },
+    const { id, cursor, group, topic } = subscription
+    const progress = progressOf(subscription)
+    const lockHolders = progress.offsets.map(
       (_, queue) => this.holderOf(group, topic.name, queue) ?? '',
     )
     const isSame = lockHolders.every((holder, queue) => holder === progress.lockHolders[queue])

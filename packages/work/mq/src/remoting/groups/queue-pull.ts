@@ -18,7 +18,7 @@ import { describeMismatch } from '../../server/dispatcher.ts'
 import type { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf, readTopic, type ReadItem } from '../../server/topic-reader.ts'
 import { isOutdated, type Committer } from './committer.ts'
-import { queuesWithMessages, type HeldPulls, type Waiter } from './held-pulls.ts'
+import { mayHaveMessages, type HeldPulls, type Waiter } from './held-pulls.ts'
 import type { QueueReader } from './member.ts'
 import { toPlain, type PulledMessage, type PullRequest, type PullResult } from './pull-result.ts'
 import type { QueueLocks } from './queue-locks.ts'
@@ -109,7 +109,7 @@ export class QueuePull implements Waiter {
   }
 
   get #mayHaveMessages(): boolean {
-    return (queuesWithMessages(this.#topic, this.#next) & (1 << this.queue)) !== 0
+    return mayHaveMessages(this.#topic, this.queue, this.#next)
   }
 
   /** False for the held pull of a client that has sent another one since, as after a seek. */

@@ -3,7 +3,6 @@
  * in the log, so one read serves all queues that are at about the same offset.
  */
 import type { Entry } from '../../core/entry.ts'
-import { selectQueue } from '../../core/queue-id.ts'
 import type { Topic } from '../../core/topic.ts'
 import type { MessageCache } from '../../server/message-cache.ts'
 import type { Store } from '../../server/store.ts'
@@ -26,13 +25,15 @@ export function readAhead(
   const { aheadLength } = parent
   if (parent.readingAhead !== undefined || startOf(reader) >= topic.end) return
   if (reader.aheadEnd - reader.next > aheadLength / 2) return
-  const starts = parent.queues.map((one) => {
+  const starts = Array.from({ length: topic.queues.count }, (_, queue) => {
+    const one = parent.queues.get(queue)
+    if (one === undefined) return Infinity
     const isNear = one.next >= 0 && startOf(one) >= startOf(reader) - aheadLength / 2
     const isFollowing = startOf(one) - one.next <= maxUnusedReads * aheadLength
     return isNear && isFollowing ? startOf(one) : Infinity
   })
   const accepts = ({ order, chosenQueue, tag }: Entry, offset: number): boolean =>
-    offset >= starts[selectQueue(order, chosenQueue, offset)]! && filter.mayMatch(tag)
+    offset >= starts[topic.queues.select(order, chosenQueue, offset)]! && filter.mayMatch(tag)
   const read = async (offset: number): Promise<void> => {
     const { items, next } = await readTopic(store, topic, { ...limits, offset, accepts })
     for (const { offset: at, entry, message } of items) {
@@ -40,7 +41,7 @@ export function readAhead(
         cache.add(topic, at, { message, sizeBytes: entry.sizeBytes, isForOne: true })
     }
     parent.aheadLength = next - offset
-    for (const one of parent.queues) if (starts[one.queue]! < next) one.aheadEnd = next
+    for (const one of parent.queues.values()) if (starts[one.queue]! < next) one.aheadEnd = next
   }
   // An error is left to the pull that needs the message.
   parent.readingAhead = read(Math.min(...starts))

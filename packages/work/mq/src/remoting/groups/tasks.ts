@@ -10,9 +10,8 @@
  */
 import type { Task } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
-import { queueCount, selectQueue } from '../../core/queue-id.ts'
-import { noProgress, toCommit } from '../../core/queue-progress.ts'
-import type { Subscription } from '../../core/subscription.ts'
+import { toCommit } from '../../core/queue-progress.ts'
+import { progressOf, type Subscription } from '../../core/subscription.ts'
 import { maxLeaseOrDelayMs, maxReasonLength, type Outcome } from '../../protocol/engine.ts'
 import { isPullerName } from '../../server/pullers.ts'
 import type { Store } from '../../server/store.ts'
@@ -38,7 +37,8 @@ export function openTask(
 ): Task | undefined {
   const task = subscription.taskAt(offset)
   if (task !== undefined || store.taskCapacityFor(subscription, 1) <= 0) return task
-  const { id, cursor, progress = noProgress } = subscription
+  const { id, cursor } = subscription
+  const progress = progressOf(subscription)
   const work = [{ offset, order: 0, sizeBytes, at }]
   const commit = { ...toCommit(progress), leavesTaskAhead: offset >= cursor }
   store.append('admitted', { id, cursor, work, commit })
@@ -86,7 +86,7 @@ export async function listQueuedTasks(
   for (const [i, task] of unknown.entries()) {
     const { offset } = task
     const entry = entries[i]
-    const found = entry ? selectQueue(entry.order, entry.chosenQueue, offset) : offset % queueCount
+    const found = subscription.topic.queues.select(entry?.order ?? 0, entry?.chosenQueue, offset)
     queuesOfTasks.set(task, found)
   }
   return tasks

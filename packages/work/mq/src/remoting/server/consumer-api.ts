@@ -117,7 +117,7 @@ export class ConsumerApi implements RequestApi {
   async #pull({ fields }: Frame, client: Client): Promise<Command> {
     this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
-    const { topic, queue } = readQueue(fields)
+    const { topic, queue } = readQueue(this.#context, fields)
     const flags = readInteger(fields, 'sysFlag', 0)
     const filter = this.#filterOf(member, client, fields, (flags & pullFlags.hasFilter) !== 0)
     // This is usual after a reconnect. The client tries again, and sends a heartbeat meanwhile.
@@ -169,7 +169,7 @@ export class ConsumerApi implements RequestApi {
 
   async #readOffset({ fields }: Frame, client: Client): Promise<Command> {
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
-    const { topic, queue } = readQueue(fields)
+    const { topic, queue } = readQueue(this.#context, fields)
     const offset = await this.#groups.readOffset(member, topic, queue).catch((error: unknown) => {
       this.#groups.distrustPosition(member, topic, queue)
       throw error
@@ -181,7 +181,7 @@ export class ConsumerApi implements RequestApi {
   async #writeOffset({ fields }: Frame, client: Client): Promise<Command> {
     this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
-    const { topic, queue } = readQueue(fields)
+    const { topic, queue } = readQueue(this.#context, fields)
     await this.#groups.commit(member, topic, queue, readInteger(fields, 'commitOffset'))
     return success
   }
@@ -189,7 +189,7 @@ export class ConsumerApi implements RequestApi {
   /** The first and the last offset, and the offset by time, are those of the whole topic. */
   async #findOffset({ code, fields }: Frame, client: Client): Promise<Command> {
     const { store, state } = this.#context.broker
-    const { topic: name, queue } = readQueue(fields)
+    const { topic: name, queue } = readQueue(this.#context, fields)
     if (groupOfRetryTopic(name) !== undefined) return offsetResponse(0)
     client.access.require('consume', name)
     const topic = state.topics.get(name)
@@ -237,7 +237,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #lock(request: Frame, client: Client): Promise<Command> {
-    const { consumerGroup, clientId, mqSet } = decodeLocks(request, client)
+    const { consumerGroup, clientId, mqSet } = decodeLocks(this.#context, request, client)
     // The retry queue needs no lock, because its messages are leased.
     const lockOKMQSet = mqSet.filter(
       ({ topic, queueId }) =>
@@ -249,7 +249,7 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #unlock(request: Frame, client: Client): Promise<Command> {
-    const { consumerGroup, clientId, mqSet } = decodeLocks(request, client)
+    const { consumerGroup, clientId, mqSet } = decodeLocks(this.#context, request, client)
     for (const { topic, queueId } of mqSet)
       this.#groups.unlock(consumerGroup, topic, queueId, clientId)
     await this.#context.broker.store.durable()
@@ -257,15 +257,19 @@ export class ConsumerApi implements RequestApi {
   }
 }
 
-function readQueue(fields: Fields): { topic: string; queue: number } {
+function readQueue({ broker }: ServerContext, fields: Fields): { topic: string; queue: number } {
   const topic = readText(fields, 'topic')
   const queue = readInteger(fields, 'queueId')
-  checkRange('queueId', queue, 0, queueCountOf(topic) - 1)
+  checkRange('queueId', queue, 0, queueCountOf(broker.state, topic) - 1)
   return { topic, queue }
 }
 
 /** Leaves out the queues that do not exist or that the client may not read. */
-function decodeLocks(request: Frame, { access }: Client): v.InferOutput<typeof lockSchema> {
+function decodeLocks(
+  { broker }: ServerContext,
+  request: Frame,
+  { access }: Client,
+): v.InferOutput<typeof lockSchema> {
   const result = v.safeParse(lockSchema, decodeJsonBody(request), { abortEarly: true })
   if (!result.success)
     throw badOption(`the request has no valid ${v.getDotPath(result.issues[0]) ?? 'body'}`)
@@ -274,7 +278,7 @@ function decodeLocks(request: Frame, { access }: Client): v.InferOutput<typeof l
   checkText('client', clientId)
   access.requireGroup(consumerGroup)
   const isAllowed = ({ topic, queueId }: (typeof mqSet)[number]): boolean => {
-    if (queueId < 0 || queueId >= queueCountOf(topic)) return false
+    if (queueId < 0 || queueId >= queueCountOf(broker.state, topic)) return false
     const group = groupOfRetryTopic(topic)
     if (group !== undefined) return group === consumerGroup
     checkText('topic', topic)

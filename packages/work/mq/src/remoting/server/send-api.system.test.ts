@@ -16,6 +16,7 @@ import { createCaller, names } from '../../../test/support/rocketmq-fixture.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
 import { requestCodes, responseCodes } from '../protocol/codes.ts'
 import { senderIdOf } from '../protocol/properties.ts'
+import { QueueLayout } from '../../core/queue-layout.ts'
 import { flagOf, queueOf } from '../queues.ts'
 
 type Fixture = Awaited<ReturnType<typeof startRemotingFixture>>
@@ -95,7 +96,10 @@ test('all forms of a send are stored in order, in their queue, and decompressed'
   )
   const messages = await readAll(fixture)
   assert.deepEqual(messages.map(textOf), ['one-way', 'long', 'a', 'b', 'zlib', 'zstd', '"short"'])
-  assert.deepEqual(new Set(messages.map(queueOf)), new Set([3]))
+  assert.deepEqual(
+    new Set(messages.map((one, i) => queueOf(new QueueLayout(), one, i))),
+    new Set([3]),
+  )
 })
 
 test('the queue is an order key only for the listed topics', async (t) => {
@@ -185,7 +189,11 @@ test('delayed messages get an offset at the end when they are due, unless they a
   fixture.clock.advance(6000)
   await until(() => fixture.broker().topicOf('orders').end === 5)
   assert.deepEqual(
-    (await readAll(fixture)).map((one, i) => [one.id, queueOf(one, i), one.deliverAt - 1e12]),
+    (await readAll(fixture)).map((one, i) => [
+      one.id,
+      queueOf(new QueueLayout(), one, i),
+      one.deliverAt - 1e12,
+    ]),
     [
       ['past', 5, 1 - 1e12],
       ['time', 5, 2000],

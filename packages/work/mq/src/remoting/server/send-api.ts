@@ -12,7 +12,7 @@ import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handl
 import { decodeSend, readNumber, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
 import { formatOffsetId } from '../protocol/stored-message.ts'
-import { groupOfRetryTopic, noOffset, placeMessage, queueOf } from '../queues.ts'
+import { groupOfRetryTopic, noOffset, placeMessage, queueCountOf, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import { checkNodesForSend } from './earlier-nodes.ts'
 import { chooseId, type IncomingMessage } from './message-ids.ts'
@@ -95,6 +95,7 @@ export class SendApi implements RequestApi {
     const unplaced = toEnvelope(send, item, client.producerNameOf(send.producerGroup))
     let message = placeMessage(unplaced, {
       queueId: send.queueId,
+      queueCount: queueCountOf(this.#context.broker.state, send.topic),
       flag: item.flag,
       shardingKey: system.get('__SHARDINGKEY') ?? system.get('SHARDING_KEY') ?? '',
       isOrderedTopic: this.#isOrdered(send.topic),
@@ -188,7 +189,7 @@ export class SendApi implements RequestApi {
     const offset = Math.max(location, 0)
     const fields = {
       msgId,
-      queueId: String(queueOf(message, offset)),
+      queueId: String(queueOf(topic.queues, message, offset)),
       queueOffset: String(offset),
       // The Go client traces a send only with this.
       TRACE_ON: 'true',

@@ -150,7 +150,7 @@ function createCheck(
     topicId: topic.id,
     offset: noOffset,
     topic: topic.name,
-    queueId: queueOf(message, 0),
+    queueId: queueOf(topic.queues, message, 0),
     queueOffset: 0,
     storedAt: entry.at,
     storeHost,
