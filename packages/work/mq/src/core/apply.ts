@@ -5,6 +5,7 @@
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import type { Task, Work } from '@settee/kit/internal'
+import { wholeQueue, type Attribute } from './attributes.ts'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
 import { exportKeyOf } from './position.ts'
@@ -52,6 +53,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     for (const page of topic.pages.values()) state.unwritten.delete(page)
     state.topics.delete(topic.name)
     state.topicsById.delete(topicId)
+    state.attributes.values.delete(topicId)
   },
   queuesSet(state, { topic: name, count, keptKeys }) {
     const topic = state.topics.get(name)!
@@ -83,7 +85,8 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
       publish(state, topic, entry)
     }
   },
-  due(state, { rows }, at) {
+  due(state, { rows, attributes }, at) {
+    applyAttributes(state, attributes)
     for (const row of rows) {
       const { topic, entry } = takeDelayed(state, row)
       publish(state, topic, { ...entry, at })
@@ -113,7 +116,9 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     topic.subscriptions.get(group)!.policy = policy
     topic.version++
   },
-  unsubscribed(state, { id }) {
+  unsubscribed(state, { id, attributes }) {
+    applyAttributes(state, attributes)
+    state.attributes.values.delete(id)
     const { topic, group, lag, leases } = state.subscriptions.get(id)!
     topic.finishedCount = Math.max(topic.finishedCount, topic.end - lag - leases.dead.size)
     state.subscriptions.delete(id)
@@ -257,6 +262,14 @@ function applyCommit(
   totals.acknowledged += acknowledged.length
   const step: Step = { kind: 'acknowledged', at, note: consumer }
   for (const offset of acknowledged) state.history.add(id, offset, step)
+}
+
+function applyAttributes(state: QueueState, attributes: readonly Attribute[] = []): void {
+  for (const attribute of attributes) {
+    const { id } = attribute
+    if (id === wholeQueue || state.topicsById.has(id) || state.subscriptions.has(id))
+      state.attributes.apply(attribute)
+  }
 }
 
 function publish(state: QueueState, topic: Topic, entry: Entry): void {

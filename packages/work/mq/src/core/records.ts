@@ -19,6 +19,7 @@ import {
 import type { Field, ValueOf } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
 import { envelope } from '../protocol/message.ts'
+import { withAttributes } from './attributes.ts'
 import { blankPosition, storedPosition, type StoredPosition } from './position.ts'
 import { commit, commitChanges, type Commit } from './queue-progress.ts'
 import type { Selection } from './selection.ts'
@@ -119,11 +120,12 @@ const fields = {
   topicAdded: struct({ name: text }),
   topicRemoved: struct({ topicId: uint }),
   message,
-  due: struct({ rows: list(uint) }),
+  /** Without rows, it only carries attributes, and has no effect in earlier releases. */
+  due: withAttributes(struct({ rows: list(uint) })),
   recalled: struct({ row: uint, id: text }),
   halfEnded: struct({ name: text, isCommit: flag }),
   subscribed,
-  unsubscribed: struct({ id: uint }),
+  unsubscribed: withAttributes(struct({ id: uint })),
   admitted,
   leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
   settled: struct({

@@ -14,6 +14,7 @@ import {
   type ValueOf,
 } from '@settee/kit/internal/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire/internal'
+import { storedAttributes } from './attributes.ts'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
 import { blankPosition, storedPosition } from './position.ts'
 import { storedLayout } from './queue-layout.ts'
@@ -134,15 +135,18 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   const committed = [...state.subscriptions.values()].flatMap(({ id, progress }) =>
     progress === undefined ? [] : { id, progress },
   )
-  const laterCount = state.positions.size + committed.length + filtered.length
+  const attributes = state.attributes.save()
+  const laterCount = state.positions.size + committed.length + filtered.length + attributes.length
   if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
   const hasTaskAhead = state.subscriptions
     .values()
     .some((one) => one.progress !== undefined && one.hasTaskFrom(one.cursor))
   const guards = hasTaskAhead ? [blankPosition(true)] : []
   if (laterCount > 0) positions.write(writer, [...state.positions.values(), ...guards])
-  if (committed.length + filtered.length > 0) progresses.write(writer, committed)
-  if (filtered.length > 0) groupFilters.write(writer, filtered)
+  if (committed.length + filtered.length + attributes.length > 0)
+    progresses.write(writer, committed)
+  if (filtered.length + attributes.length > 0) groupFilters.write(writer, filtered)
+  if (attributes.length > 0) storedAttributes.write(writer, attributes)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -170,6 +174,8 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
     const liveSubscription = state.subscriptions.get(id)!
     liveSubscription.policy = { ...liveSubscription.policy, filters: stored.filters }
   }
+  if (reader.remaining > 0)
+    storedAttributes.read(reader).forEach((one) => state.attributes.apply(one))
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

@@ -1,6 +1,7 @@
 /** The in-memory state of the queue. Only records change it; see apply.ts. */
 import { InternalRecentIds } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
+import { Attributes } from './attributes.ts'
 import { DelayTable } from './delay-table.ts'
 import type { Entry } from './entry.ts'
 import { History } from './history.ts'
@@ -33,6 +34,7 @@ export class QueueState {
   readonly recent: InternalRecentIds
   /** The positions of transfers between sites, by their keys. */
   readonly positions = new Map<string, StoredPosition>()
+  readonly attributes: Attributes = new Attributes()
   readonly history = new History()
   /** The number of entries in a page. */
   readonly pageLength: number

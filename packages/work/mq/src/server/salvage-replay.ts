@@ -178,6 +178,10 @@ export class SalvageReplay {
       const fields = content as Content<'subscribed'>
       if (fields.topicId <= this.#lastCertainTopicId) this.#apply(kind, fields, place)
       else this.unsubscribed.add(fields.group)
+    } else if (kind === 'due') {
+      const { attributes = [] } = content as Content<'due'>
+      const certain = attributes.filter(({ id }) => id <= this.#lastCertainTopicId)
+      this.#apply(kind, { rows: [], attributes: certain }, place)
     } else if (kind === 'halfEnded') {
       const fields = content as Content<'halfEnded'>
       if (state.halves.has(fields.name)) this.#apply(kind, fields, place)

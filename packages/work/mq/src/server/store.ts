@@ -195,6 +195,12 @@ export class Store {
     }
   }
 
+  /** Appends a change of an attribute, unless it has that value. An empty value removes it. */
+  setAttribute(id: number, name: string, value: string): void {
+    if ((this.state.attributes.get(id, name) ?? '') !== value)
+      this.append('due', { rows: [], attributes: [{ id, name, value }] })
+  }
+
   /**
    * Resolves when everything in the current state is on disk.
    * @param mayLinger true starts no flush for the records that linger.
