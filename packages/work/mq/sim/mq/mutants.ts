@@ -20,7 +20,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]', { knownSeeds: [12] }],
   'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this'],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined"],
-  'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'member, request)\n    await this.broker.store.durable()', 'member, request)'],
+  'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)'],
   'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false', { knownSeeds: [540] }],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)', { knownSeeds: [16] }],
 })

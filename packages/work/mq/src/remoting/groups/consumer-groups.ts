@@ -11,6 +11,7 @@ import { badOption } from '../../errors.ts'
 import type { Broker } from '../../server/broker.ts'
 import { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf } from '../../server/topic-reader.ts'
+import { defaultDelayLevels, parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { groupOfRetryTopic } from '../queues.ts'
 import { Committer, isOutdated } from './committer.ts'
 import { HeldPulls } from './held-pulls.ts'
@@ -35,17 +36,19 @@ export class ConsumerGroups implements PullContext {
   readonly locks: QueueLocks
   readonly cache = new MessageCache()
   readonly #log: (message: string) => void
+  readonly #delayLevels: DelayLevels
   readonly #members = new Set<Member>()
   readonly #retryQueues = new Map<Member, RetryQueue>()
   readonly #nextWarningMs = new Map<string, number>()
   #tickCount = 0
 
-  constructor(broker: Broker, log: (message: string) => void) {
+  constructor(broker: Broker, log: (message: string) => void, delayLevels = defaultDelayLevels) {
     this.broker = broker
     this.committer = new Committer(broker)
     this.heldPulls = new HeldPulls(broker)
     this.locks = new QueueLocks(broker)
     this.#log = log
+    this.#delayLevels = parseDelayLevels(delayLevels)
     broker.pullers.onPublish(this.heldPulls.onPublish)
     broker.pullers.onAppend = (topic, offset, sent, sizeBytes) => {
       if (sizeBytes > maxCachedBytes || !this.heldPulls.isFollowed(topic)) return
@@ -219,7 +222,8 @@ export class ConsumerGroups implements PullContext {
   /** Resolves when the retry or the dead letter is on disk. */
   async sendBack(member: Member, topic: string, request: SendBack): Promise<void> {
     member.client.access.requireSubscription(topic, member.group)
-    await sendBack(this.broker, this.broker.subscriptionOf(topic, member.group), member, request)
+    const subscription = this.broker.subscriptionOf(topic, member.group)
+    await sendBack(this.broker, subscription, member, request, this.#delayLevels)
     await this.broker.store.durable()
   }
 

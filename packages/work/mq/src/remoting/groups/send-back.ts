@@ -4,7 +4,7 @@ import { mqError } from '../../errors.ts'
 import { mqMessages } from '../../message-catalog.ts'
 import type { Outcome } from '../../protocol/engine.ts'
 import type { Broker } from '../../server/broker.ts'
-import { delayOfLevel } from '../protocol/delay-levels.ts'
+import { delayOfLevel, type DelayLevels } from '../protocol/delay-levels.ts'
 import type { Member } from './member.ts'
 import { isRetryTask, leaseTask, openTask, settleTask } from './tasks.ts'
 
@@ -25,6 +25,7 @@ export async function sendBack(
   subscription: Subscription,
   member: Member,
   { offset, delayLevel, maxRetries }: SendBack,
+  levels: DelayLevels,
 ): Promise<void> {
   const { store, state } = broker
   const { topic, group } = subscription
@@ -48,12 +49,12 @@ export async function sendBack(
   if (delayLevel >= 0 && maxRetries >= 0 && maxAttempts !== subscription.policy.maxAttempts)
     broker.appendSubscription(topic.name, group, { maxAttempts }, false)
   if (task.phase !== 'leased') leaseTask(store, subscription, task, member)
-  settleTask(store, subscription, task, member, outcomeOf(delayLevel, task.attempt))
+  settleTask(store, subscription, task, member, outcomeOf(levels, delayLevel, task.attempt))
 }
 
-function outcomeOf(delayLevel: number, attempt: number): Outcome {
+function outcomeOf(levels: DelayLevels, delayLevel: number, attempt: number): Outcome {
   if (delayLevel < 0)
     return { kind: 'dead', afterMs: 0, reason: mqMessages.format('mq.rejectedByConsumer') }
-  const afterMs = delayOfLevel(delayLevel || firstRetryLevel + attempt - 1)
+  const afterMs = delayOfLevel(levels, delayLevel || firstRetryLevel + attempt - 1)
   return { kind: 'retry', afterMs, reason: mqMessages.format('mq.listenerFailed') }
 }

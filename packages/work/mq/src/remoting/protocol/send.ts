@@ -10,7 +10,7 @@ import { badOption, mqError } from '../../errors.ts'
 import { decompress } from '../../protocol/compression.ts'
 import { latestTime, maxBodyBytes, type Envelope } from '../../protocol/message.ts'
 import { requestCodes, sysFlags } from './codes.ts'
-import { delayOfLevel } from './delay-levels.ts'
+import { delayOfLevel, type DelayLevels } from './delay-levels.ts'
 import { readInteger, readText, type Frame } from './frame.ts'
 import { decodeProperties, type DecodedProperties } from './properties.ts'
 
@@ -103,9 +103,14 @@ function decodeBatch(bytes: Uint8Array): SentMessage[] {
  * The envelope has no queue yet; see `placeMessage`. It is not validated.
  * @throws SETTEE_MQ_BAD_OPTION for an invalid delay.
  */
-export function toEnvelope(send: Send, item: SentMessage, producer: string): Envelope {
+export function toEnvelope(
+  send: Send,
+  item: SentMessage,
+  producer: string,
+  levels: DelayLevels,
+): Envelope {
   const { system } = item
-  const delayMs = readDelayMs(system)
+  const delayMs = readDelayMs(system, levels)
   return {
     topic: send.topic,
     // The Go client gives no id to the messages of a batch.
@@ -127,9 +132,9 @@ export function toEnvelope(send: Send, item: SentMessage, producer: string): Env
 }
 
 /** The precedence is RocketMQ's. */
-function readDelayMs(system: SentMessage['system']): number | undefined {
+function readDelayMs(system: SentMessage['system'], levels: DelayLevels): number | undefined {
   const level = readNumber(system, 'DELAY') ?? 0
-  if (level > 0) return delayOfLevel(level)
+  if (level > 0) return delayOfLevel(levels, level)
   const seconds = readNumber(system, 'TIMER_DELAY_SEC')
   return seconds === undefined ? readNumber(system, 'TIMER_DELAY_MS') : seconds * 1000
 }

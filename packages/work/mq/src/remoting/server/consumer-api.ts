@@ -69,9 +69,9 @@ export class ConsumerApi implements RequestApi {
   }
 
   constructor(context: ServerContext) {
-    const { broker, ctx, clients } = context
+    const { broker, ctx, clients, config } = context
     this.#context = context
-    this.#groups = new ConsumerGroups(broker, (message) => ctx.log.warn(message))
+    this.#groups = new ConsumerGroups(broker, (text) => ctx.log.warn(text), config['delay-levels'])
     this.#members = new Members(this.#groups, clients)
   }
 

@@ -6,6 +6,7 @@ import { badOption, mqError } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
 import { isIdTaken } from '../../server/duplicates.ts'
 import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
+import { parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { findRequester, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
@@ -48,6 +49,7 @@ export class SendApi implements RequestApi {
   readonly #context: ServerContext
   readonly #transactions: TransactionApi
   readonly #sendToRetry: RetrySender
+  readonly #delayLevels: DelayLevels
   readonly #waiting = new Map<Client, WaitingSends>()
   #orderedTopics = { setting: '', names: [] as string[] }
 
@@ -62,6 +64,7 @@ export class SendApi implements RequestApi {
     this.#context = context
     this.#transactions = transactions
     this.#sendToRetry = sendToRetry
+    this.#delayLevels = parseDelayLevels(context.config['delay-levels'])
   }
 
   #send(request: Frame, client: Client): Command | Promise<Command> {
@@ -92,7 +95,12 @@ export class SendApi implements RequestApi {
   /** Validates a message, so that a batch is refused before any of its messages is stored. */
   #prepare(send: Send, item: SentMessage, client: Client): IncomingMessage {
     const { system } = item
-    const unplaced = toEnvelope(send, item, client.producerNameOf(send.producerGroup))
+    const unplaced = toEnvelope(
+      send,
+      item,
+      client.producerNameOf(send.producerGroup),
+      this.#delayLevels,
+    )
     let message = placeMessage(unplaced, {
       queueId: send.queueId,
       queueCount: queueCountOf(this.#context.broker.state, send.topic),

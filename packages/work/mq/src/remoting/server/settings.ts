@@ -3,6 +3,7 @@ import type { Config, ConfigSchema } from '@settee/kit/internal'
 import { hostSetting } from '@settee/kit/internal'
 import * as v from 'valibot'
 import { settings as grpcSettings } from '../../rocketmq/server/settings.ts'
+import { areDelayLevels, defaultDelayLevels } from '../protocol/delay-levels.ts'
 
 /** A setting that both RocketMQ listeners have. It defaults to that of the gRPC listener. */
 function inherit<Key extends keyof typeof grpcSettings>(key: Key): (typeof grpcSettings)[Key] {
@@ -27,6 +28,15 @@ export const settings = {
     schema: v.pipe(v.string(), v.regex(/^(?:[^\s,"]+:\d{1,5})?$/, 'must be HOST:PORT')),
     summary:
       'HOST:PORT that routes give as the broker, such as a load balancer; if empty, the address that the client has reached.',
+  },
+  'delay-levels': {
+    type: 'string',
+    default: defaultDelayLevels,
+    schema: v.pipe(
+      v.string(),
+      v.check(areDelayLevels, 'must be delays of at most 3650d, such as "1s 5m 2h 1d"'),
+    ),
+    summary: "Delays of the levels for sends and retries, as in RocketMQ's messageDelayLevel.",
   },
   'ordered-topics': {
     type: 'string',
