@@ -47,6 +47,10 @@ export const queueMessages = defineMessages(
     'incident.full': '队列已拒收消息：“{shortage}”',
     'incident.topicFull':
       '{topic} 已拒收消息：堆积达到 --mq.retention-size 的四分之一；请加快消费，或取消已弃用的订阅',
+    'incident.limitNear':
+      '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；请清理（“{remedy}”）或调高上限',
+    'incident.limitReached':
+      '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，已无法新增；请清理（“{remedy}”）或调高上限',
     'incident.problem': '队列故障：“{problem}”；排除原因后会自动恢复',
     'incident.oneCopy':
       '队列仅剩 {nodes} 上的一个同步副本，该磁盘故障将导致消息丢失；请再启动一个节点，或用 --cluster.single 运行单机服务端',
