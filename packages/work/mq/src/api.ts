@@ -88,6 +88,8 @@ export const TopicView = v.object({
   topic: string,
   /** The number of messages ever published, which is also the next offset. */
   messageTotal: number,
+  /** The queues that remoting clients see. Servers before 0.4.0 omit it, and have 8. */
+  queueCount: v.optional(number),
   groupCount: number,
   delayedCount: number,
   halfCount: number,
@@ -433,6 +435,12 @@ export const mqApi = defineContract('settee.Mq', {
     summary: 'Remove a topic that has no groups, and delete its messages.',
     request: v.object(topicFields),
     response: v.object({ topic: string }),
+  }),
+  setQueues: method({
+    http: 'POST /topics/:topic/queues',
+    summary: "Create or grow a topic with a number of queues for RocketMQ's remoting clients.",
+    request: v.object({ ...topicFields, count: whole('Number of queues, from 1 to 256.') }),
+    response: v.object({ queueCount: number, previousCount: v.nullable(number) }),
   }),
   store: method({
     http: 'GET /store',

@@ -106,6 +106,13 @@ export const cli: ModuleCli<Methods> = {
         ].join('\n'),
     },
     remove: { render: ({ topic }) => `Removed the topic ${quoteName(toWrittenTopic(topic))}.` },
+    setQueues: {
+      render: ({ queueCount, previousCount }, { topic }) =>
+        `The topic ${quoteName(topic)} has ${several(queueCount, 'queue')}.` +
+        (queueCount > (previousCount ?? queueCount)
+          ? '\nOrder keys with stored messages keep their queues.'
+          : ''),
+    },
     store: { render: renderStore },
     move: moveCommand,
     replicas: { render: renderReplicas },

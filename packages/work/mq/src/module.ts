@@ -65,7 +65,7 @@ export const mq: Module = defineModule({
         const { address, connectionCount } = server
         return listenerGroup.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
       },
-      ...createAdminApi(storage, monitor),
+      ...createAdminApi(ctx, storage, monitor),
     }
   },
 })
@@ -157,6 +157,7 @@ function createPeriodicTasks(
 }
 
 function createAdminApi(
+  ctx: AppContext,
   storage: QueueStorage,
   monitor: QueueMonitor,
 ): ModuleInstance<typeof mqApi.methods> & DurableReads {
@@ -168,6 +169,7 @@ function createAdminApi(
       monitor,
       storage.replicated,
       storage.damage,
+      ctx.cluster,
     ),
   })
   return {

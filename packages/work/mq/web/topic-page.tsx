@@ -81,6 +81,7 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
       <Facts
         facts={[
           [t('messageTotal'), format.count(detail.messageTotal)],
+          [t('queueCount'), format.count(detail.queueCount ?? 8)],
           [t('delayedCount'), format.count(delayedCount)],
           [t('backlogBytes'), format.bytes(detail.backlogBytes)],
         ]}

@@ -399,3 +399,20 @@ test('a topic without a group is no incident while a broadcast consumer reads it
   await queue.pass(incidentDelayMs)
   assert.deepEqual(await queue.incidents(), ['unsubscribed'])
 })
+
+test('an operator creates and grows a topic, and the change log says so', async () => {
+  await using q = await open()
+  assert.deepEqual(await q.post('orders/queues', { count: 2 }), {
+    queueCount: 2,
+    previousCount: null,
+  })
+  await q.send()
+  assert.deepEqual(await q.post('orders/queues', { count: 64 }), {
+    queueCount: 64,
+    previousCount: 2,
+  })
+  assert.equal(await q.post('orders/queues', { count: 1 }), 409)
+  like(await q.get('mq/topics/orders'), { queueCount: 64 })
+  const changes = JSON.stringify(await q.get('system/changes'))
+  assert.ok(changes.includes('with 2 queues') && changes.includes('64 queues'), changes)
+})

@@ -1,6 +1,6 @@
 /** Handlers of the admin API and the timeline. Loaded on the first admin request. */
 import { randomBytes } from 'node:crypto'
-import type { AdminHandlers } from '@settee/boot/internal'
+import type { AdminHandlers, AppContext } from '@settee/boot/internal'
 import { oneLine, several } from '@settee/kit/internal'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
@@ -12,6 +12,7 @@ import type { Broker } from '../server/broker.ts'
 import type { DamageMonitor } from '../server/damage-monitor.ts'
 import { countAhead } from '../server/recount-ahead.ts'
 import { detailOf, listMessages, offsetOf, readAt } from './messages.ts'
+import { queueHandlers } from './queue-handlers.ts'
 import { Search } from './search.ts'
 import { timelineOf } from './timeline.ts'
 import { subscriptionHandlers } from './subscriptions.ts'
@@ -26,11 +27,13 @@ export function createHandlers(
   monitor: QueueMonitor,
   replicated?: ReplicatedQueue,
   damage?: DamageMonitor,
+  cluster?: AppContext['cluster'],
 ): Handlers {
   const handlers = {
     ...topicHandlers(broker, monitor),
     ...messageHandlers(broker),
     ...topicActions(broker),
+    ...queueHandlers(broker, cluster),
     ...groupActions(broker),
     ...subscriptionHandlers(broker, monitor),
     ...quarantineHandler(damage),
@@ -111,6 +114,7 @@ function topicHandlers(
   const viewOf = (topic: Topic, halfCount = 0): TopicView => ({
     topic: topic.name,
     messageTotal: topic.end,
+    queueCount: topic.queues.count,
     groupCount: topic.subscriptions.size,
     delayedCount: topic.delayedCount,
     halfCount,

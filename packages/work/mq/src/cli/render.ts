@@ -27,6 +27,7 @@ export function renderTopic(topic: Answer<'topic'>): string {
     renderFields({
       topic: toWrittenTopic(topic.topic),
       messages: topic.messageTotal,
+      queues: topic.queueCount ?? '',
       delayed: topic.delayedCount,
       half: topic.halfCount,
       'last message': formatInstant(topic.lastAt),

@@ -1,0 +1,29 @@
+/** The handler that sets the number of a topic's queues. */
+import type { AdminHandlers, AppContext } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
+import type { mqApi } from '../api.ts'
+import type { Broker } from '../server/broker.ts'
+import { setQueueCount } from '../server/topic-queues.ts'
+
+export function queueHandlers(
+  broker: Broker,
+  cluster: AppContext['cluster'],
+): Pick<AdminHandlers<typeof mqApi.methods>, 'setQueues'> {
+  return {
+    async setQueues({ topic, count }, { describe }) {
+      const previousCount = broker.state.topics.get(topic)?.queues.count ?? null
+      await setQueueCount(broker, cluster?.peers, topic, count)
+      const queues = several(count, 'queue')
+      describe(
+        previousCount === null
+          ? { message: `created topic "${topic}" with ${queues}` }
+          : {
+              message: `gave topic "${topic}" ${queues}`,
+              before: `${previousCount}`,
+              after: `${count}`,
+            },
+      )
+      return { queueCount: count, previousCount }
+    },
+  }
+}
