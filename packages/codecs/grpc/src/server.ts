@@ -138,6 +138,12 @@ export class GrpcServer {
         ALPNProtocols: ['h2'],
       })
     this.#tls?.on('secureConnection', (socket) => {
+      // If another node has forwarded the connection, only the inner socket names the client.
+      const { remoteAddress, remotePort } = (socket as { _parent?: Socket })['_parent'] ?? socket
+      Object.defineProperties(socket, {
+        remoteAddress: { value: remoteAddress, configurable: true },
+        remotePort: { value: remotePort, configurable: true },
+      })
       if (socket.alpnProtocol === 'h2' || !options.onFirstBytes) this.#serve(socket, true)
       else this.#onSocket(socket, true)
     })
