@@ -5,6 +5,7 @@ import type { Suite } from '@settee/interop/suite'
 export const testSets: Suite['testSets'] = {
   settee: () => import('./remoting/on-settee.ts'),
   rocketmq: () => import('./remoting/on-rocketmq.ts'),
+  accounts: () => import('./remoting/with-accounts.ts'),
   cluster: () => import('./remoting/on-cluster.ts'),
 }
 export const shortTestSets = ['settee']

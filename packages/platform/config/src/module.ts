@@ -71,6 +71,7 @@ export const config: Module = defineModule({
     }
     return {
       documents: createDocuments(components),
+      vault: components.vault,
       accessResources: describeResources(allDocuments),
       connectedInstances: () => tracker.allSessions,
       leaderPorts: [{ name: 'config', host, port }],

@@ -23,6 +23,7 @@ const streams = [
   'tx',
   'job',
   'mq',
+  'mq-accounts',
   'config',
   'login',
   'alerts',

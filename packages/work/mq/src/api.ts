@@ -8,6 +8,7 @@ import {
 } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { accountMethods } from './accounts/api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
@@ -404,6 +405,7 @@ export const mqApi = defineContract('settee.Mq', {
     }),
     response: countResponse,
   }),
+  ...accountMethods,
   subscribe: method({
     http: 'POST /topics/:topic/groups/:group/subscribe',
     role: 'admin',

@@ -2,6 +2,7 @@
 import { formatInstant, quoteName, renderFields, renderKeyChanges } from '@settee/boot/internal/cli'
 import { renderTable, type MethodCommand, type ModuleCli } from '@settee/boot/internal/cli'
 import { several } from '@settee/kit/internal'
+import { accountCommands, importCommand } from './accounts/cli.ts'
 import type { mqApi } from './api.ts'
 import { completeRequests } from './cli/complete-requests.ts'
 import { moveCommand, renderStore } from './cli/move.ts'
@@ -113,6 +114,7 @@ export const cli: ModuleCli<Methods> = {
           ? '\nOrder keys with stored messages keep their queues.'
           : ''),
     },
+    ...accountCommands,
     store: { render: renderStore },
     move: moveCommand,
     replicas: { render: renderReplicas },
@@ -133,5 +135,5 @@ export const cli: ModuleCli<Methods> = {
             ].join('\n'),
     },
   },
-  commands: [tailCommand],
+  commands: [tailCommand, importCommand],
 }

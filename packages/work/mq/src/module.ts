@@ -5,6 +5,7 @@ import type { AppContext, DurableReads, Module, ModuleInstance } from '@settee/b
 import { assert } from '@settee/kit/internal'
 import type { Secret, Timer } from '@settee/kit/internal'
 import { findLocalConfirms } from '@settee/tx/internal/module'
+import { AccountStore } from './accounts/account-store.ts'
 import { mqApi } from './api.ts'
 import { measureQueue, metrics } from './metrics.ts'
 import { showTarget, QueueMonitor } from './admin/queue-monitor.ts'
@@ -38,6 +39,7 @@ export const mq: Module = defineModule({
     })
     const server = createBoltServer(broker, ctx, config.host, config.port)
     ctx.access.onChange(() => broker.endReceives())
+    const accounts = new AccountStore(ctx)
     const monitor = new QueueMonitor(broker)
     const periodicTasks = createPeriodicTasks(broker, ctx, monitor, config['target-token'])
     const listenerGroup: ListenerGroup = new ListenerGroup(server)
@@ -46,6 +48,8 @@ export const mq: Module = defineModule({
     )
     return {
       broker,
+      accounts,
+      cannotLeadReason: () => accounts.incidents()[0]?.message,
       listenerGroup,
       storage,
       accessResources: describeResources(broker),
@@ -65,7 +69,7 @@ export const mq: Module = defineModule({
         const { address, connectionCount } = server
         return listenerGroup.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
       },
-      ...createAdminApi(ctx, storage, monitor),
+      ...createAdminApi(ctx, storage, monitor, accounts),
     }
   },
 })
@@ -160,9 +164,11 @@ function createAdminApi(
   ctx: AppContext,
   storage: QueueStorage,
   monitor: QueueMonitor,
+  accounts: AccountStore,
 ): ModuleInstance<typeof mqApi.methods> & DurableReads {
   const { broker } = storage
   const create = async () => ({
+    ...(await import('./accounts/handlers.ts')).createAccountHandlers(ctx, accounts, broker),
     ...(await import('./admin/store-handlers.ts')).createStoreHandlers(storage),
     ...(await import('./admin/handlers.ts')).createHandlers(
       broker,
@@ -175,8 +181,8 @@ function createAdminApi(
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
     whenDurable: () => (broker.store.hasLingeringRecords ? broker.store.durable() : undefined),
-    incidents: () => [...storage.incidents(), ...monitor.incidents()],
-    recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
+    incidents: () => [...storage.incidents(), ...monitor.incidents(), ...accounts.incidents()],
+    recordOf({ body: _body, values: _values, accounts: _secrets, dryRun, target, ...rest }) {
       if (dryRun === true) return null
       return typeof target === 'string' ? { ...rest, target: showTarget(target) } : rest
     },

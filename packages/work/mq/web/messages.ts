@@ -67,6 +67,10 @@ export const queueMessages = defineMessages(
       '已隔离损坏的消息，但尚无人查看清单（{dirs}）；请执行 settee mq quarantine 查看清单并关闭此事件',
     'change.quarantine': '隔离了队列中损坏的数据',
     'change.move': '请求把消息迁移到 {to}',
+    'incident.accountKeys':
+      '{count} 个 RocketMQ 账号无法解密；请使用原来的 --config.key 启动，或重新执行 settee mq import-accounts',
+    'change.importAccounts': '导入了 RocketMQ 账号',
+    'change.removeAccount': '删除了 RocketMQ 账号 {account}',
     'change.acceptLoss': '接受了队列所等待副本的丢失',
     'change.acceptLossOfCopies': '接受了队列所等待副本的丢失',
     'timeline.stored': '{producer} 已发送',

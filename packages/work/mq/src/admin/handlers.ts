@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import type { AdminHandlers, AppContext } from '@settee/boot/internal'
 import { oneLine, several } from '@settee/kit/internal'
+import type { accountMethods } from '../accounts/api.ts'
 import type { mqApi, TopicView } from '../api.ts'
 import type { ReplicatedQueue } from '../replication/replicated-queue.ts'
 import { checkRange } from '../core/subscription.ts'
@@ -18,7 +19,10 @@ import { timelineOf } from './timeline.ts'
 import { subscriptionHandlers } from './subscriptions.ts'
 import type { QueueMonitor } from './queue-monitor.ts'
 
-type Handlers = Omit<AdminHandlers<typeof mqApi.methods>, 'store' | 'move'>
+type Handlers = Omit<
+  AdminHandlers<typeof mqApi.methods>,
+  'store' | 'move' | keyof typeof accountMethods
+>
 
 const maxListedHalves = 100
 

@@ -7,14 +7,23 @@ import { checkText, deadLetterTopicOf } from '../protocol/message.ts'
 
 const deadLetterPrefix = deadLetterTopicOf('')
 
+export type QueueAction = 'send' | 'consume' | 'consumeGroup'
+
+/** What a client's imported account or address allows. The access rules apply in addition. */
+export interface Grant {
+  check(action: QueueAction, name: string): SetteeError | undefined
+}
+
 /** The rights of one client. */
 export class TopicAccess {
   readonly caller: Caller | undefined
+  readonly grant: Grant | undefined
   readonly #access: Access
   readonly #state: QueueState
 
-  constructor(access: Access, state: QueueState, caller: Caller | undefined) {
+  constructor(access: Access, state: QueueState, caller: Caller | undefined, grant?: Grant) {
     this.caller = caller
+    this.grant = grant
     this.#access = access
     this.#state = state
   }
@@ -28,7 +37,7 @@ export class TopicAccess {
 
   /** @throws SETTEE_ACCESS_DENIED. */
   requireGroup(group: string): void {
-    const denial = this.#checkGroup(group)
+    const denial = this.checkGroup(group)
     if (denial !== undefined) throw denial
   }
 
@@ -38,19 +47,27 @@ export class TopicAccess {
     this.requireGroup(group)
   }
 
-  #checkGroup(group: string): SetteeError | undefined {
+  checkGroup(group: string): SetteeError | undefined {
+    return this.grant?.check('consumeGroup', group) ?? this.#checkGroupRules(group)
+  }
+
+  #checkGroupRules(group: string): SetteeError | undefined {
     return this.#access.permission('consumeGroup', group).check(this.caller)
+  }
+
+  check(action: 'send' | 'consume', topic: string): SetteeError | undefined {
+    return this.grant?.check(action, topic) ?? this.checkRules(action, topic)
   }
 
   /**
    * `%DLQ%GROUP` holds messages of all topics of that group, so it also needs their rights. Consuming
    * it also needs the right to that group.
    */
-  check(action: 'send' | 'consume', topic: string): SetteeError | undefined {
+  checkRules(action: 'send' | 'consume', topic: string): SetteeError | undefined {
     let denial = this.#access.permission(action, topic).check(this.caller)
     if (!topic.startsWith(deadLetterPrefix)) return denial
     const group = topic.slice(deadLetterPrefix.length)
-    if (action === 'consume') denial ??= this.#checkGroup(group)
+    if (action === 'consume') denial ??= this.#checkGroupRules(group)
     for (const one of this.#state.subscriptions.values()) {
       if (one.group === group)
         denial ??= this.#access.permission(action, one.topic.name).check(this.caller)

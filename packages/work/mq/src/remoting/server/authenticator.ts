@@ -1,11 +1,13 @@
 /** Checks the ACL signature of each request, and gives a connection the rights of its caller. */
 import type { AppContext } from '@settee/boot/internal'
-import { isServiceToken, type Secret } from '@settee/kit/internal'
+import { isServiceToken, type Caller, type Secret } from '@settee/kit/internal'
 import { authenticate, callerOfSocket, type Authentication } from '@settee/wire/internal'
 import { parseTrustedNetworks } from '@settee/wire/internal/secure'
+import { accountsOf, type AccountStore } from '../../accounts/account-store.ts'
+import { admitAccount, admitAddress, type AccountGrant } from '../../accounts/grants.ts'
 import type { QueueState } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
-import { TopicAccess } from '../../server/topic-access.ts'
+import { TopicAccess, type Grant } from '../../server/topic-access.ts'
 import { requestCodes } from '../protocol/codes.ts'
 import type { Frame } from '../protocol/frame.ts'
 import { isSigned } from '../protocol/signature.ts'
@@ -13,6 +15,7 @@ import type { Client } from './client.ts'
 import { hasLogin } from './operator-access.ts'
 import { refusal } from './refusals.ts'
 import type { RemotingConfig } from './settings.ts'
+import { SharedAccess } from './shared-access.ts'
 
 /** The frequent requests. None of them needs an operator. */
 const messageCodes: ReadonlySet<number> = new Set(
@@ -21,8 +24,22 @@ const messageCodes: ReadonlySet<number> = new Set(
   ),
 )
 
+/** What is known about the senders on one connection. */
+interface Session {
+  readonly isTrusted: boolean
+  /** The rights of each account by its name in the rules, and under '' those of any other sender. */
+  readonly senders: Map<string, TopicAccess>
+  /** The access key of the last request, and the version of the accounts at that time. */
+  readonly key: string
+  readonly version: number
+  /** Set if that key needs no signature at this address, because of the accounts. */
+  addressGrant?: Grant | undefined
+  /** Set if that key is not checked again. The revocation of a token closes the connection. */
+  admitted?: TopicAccess | undefined
+}
+
 export class Authenticator {
-  /** Whether every client is accepted, because there is neither a secret nor a trusted network. */
+  /** Whether there is neither a secret nor a trusted network. Imported accounts may still close it. */
   readonly isOpen: boolean
   readonly #secret: Secret
   /** Whether the client at an address needs no credentials. */
@@ -30,11 +47,8 @@ export class Authenticator {
   readonly #ctx: AppContext
   readonly #config: RemotingConfig
   readonly #state: QueueState
-  /**
-   * The access key that each connection from a trusted address was admitted with. Such a key
-   * is checked once, because its revocation closes the connection.
-   */
-  readonly #admittedKeys = new WeakMap<Client, string>()
+  readonly #accounts: AccountStore
+  readonly #sessions = new WeakMap<Client, Session>()
 
   /** @throws SETTEE_MQ_BAD_OPTION. */
   constructor(ctx: AppContext, config: RemotingConfig, state: QueueState) {
@@ -45,7 +59,8 @@ export class Authenticator {
     )
     this.#secret = config.secret.isEmpty ? ctx.token : config.secret
     this.isOpen = this.#secret.isEmpty && isInTrustedNetwork === undefined
-    this.#isTrusted = isInTrustedNetwork ?? (() => this.isOpen)
+    this.#isTrusted = isInTrustedNetwork ?? (() => false)
+    this.#accounts = accountsOf(ctx)
     this.#ctx = ctx
     this.#config = config
     this.#state = state
@@ -55,20 +70,53 @@ export class Authenticator {
   authenticate(request: Frame, client: Client): void {
     const key = request.fields.AccessKey ?? ''
     client.findOperator = undefined
-    this.#admit(request, client, key)
-    if (!messageCodes.has(request.code)) this.#identifyOperator(request, client, key)
+    const session = this.#sessionOf(client, key)
+    client.access = session.admitted ?? this.#admit(request, client, session)
+    if (!messageCodes.has(request.code)) this.#identifyOperator(request, client, session)
+    if (session.senders.size > 1) this.#shareAfterRequest(client, session)
   }
 
-  /** As on the HTTP API, an operator has the shared token, unless the server has no credentials. */
-  #identifyOperator(request: Frame, client: Client, key: string): void {
-    if (isServiceToken(key) || hasLogin(this.#ctx)) return
-    const isOperator = this.isOpen || this.#isSignedWith(this.#ctx.token, request)
-    // A trusted address is admitted with any signature, but must not guess the token without limit.
-    const isGuess = !isOperator && client.isTrusted && key === this.#config['access-key']
+  /** A handler begins with the rights of its request. Later work must not depend on the next one. */
+  #shareAfterRequest(client: Client, { senders }: Session): void {
+    queueMicrotask(() => (client.access = new SharedAccess(this.#state, [...senders.values()])))
+  }
+
+  #sessionOf(client: Client, key: string): Session {
+    const { version } = this.#accounts.table
+    const ip = client.origin.remoteAddress
+    let session = this.#sessions.get(client)
+    if (session?.key === key && session.version === version) return session
+    const isTrusted = session?.isTrusted ?? this.#isTrusted(ip)
+    session = { isTrusted, senders: session?.senders ?? new Map(), key, version }
+    if (!isTrusted) session.addressGrant = admitAddress(this.#accounts, ip, key, this.isOpen)
+    this.#sessions.set(client, session)
+    return session
+  }
+
+  #identifyOperator(request: Frame, client: Client, { key, admitted }: Session): void {
+    const name = isServiceToken(key) ? undefined : this.#findOperator(request, key)
+    // A trusted address is admitted with any signature, but must not guess secrets without limit.
+    const isGuess =
+      name === undefined &&
+      admitted !== undefined &&
+      (key === this.#config['access-key'] || this.#accounts.find(key)?.stored.isAdmin)
     client.findOperator = () => {
       if (isGuess) this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
-      return isOperator ? 'mqadmin' : undefined
+      return name
     }
+  }
+
+  /** An admin account, or as on the HTTP API the shared token, or anyone if there are no credentials. */
+  #findOperator(request: Frame, key: string): string | undefined {
+    const account = this.#accounts.find(key)?.stored.isAdmin && this.#verifyAccount(request, key)
+    if (account) return account.caller.name
+    const isOpen = this.isOpen && !this.#accounts.table.isEnforced
+    const hasToken = isOpen || this.#isSignedWith(this.#ctx.token, request)
+    return hasToken && !hasLogin(this.#ctx) ? 'mqadmin' : undefined
+  }
+
+  #verifyAccount({ fields, body }: Frame, key: string): AccountGrant | undefined {
+    return admitAccount(this.#accounts, key, (secret) => isSigned(secret, fields, body))
   }
 
   #isSignedWith(secret: Secret, { fields, body }: Frame): boolean {
@@ -76,25 +124,35 @@ export class Authenticator {
     return secret.accepted.some((one) => isSigned(one, fields, body))
   }
 
-  #admit(request: Frame, client: Client, key: string): void {
-    if (this.#admittedKeys.get(client) === key) return
+  #admit(request: Frame, client: Client, session: Session): TopicAccess {
     if (this.#config['tls-only'] && client.origin.isSecure !== true)
       throw refusal('NO_PERMISSION', 'this port requires TLS (--remoting.tls-only)')
-    const isTrusted = (client.isTrusted ??= this.#isTrusted(client.origin.remoteAddress))
-    const authentication =
-      isTrusted && !isServiceToken(key)
-        ? { caller: callerOfSocket(client.connection.socket) }
-        : this.#verify(request, client, key)
+    const { key, addressGrant } = session
+    const isTrusted = session.isTrusted || addressGrant !== undefined
+    const account = isTrusted ? undefined : this.#verifyAccount(request, key)
+    const needsNoKey = isTrusted && !isServiceToken(key)
+    const authentication = needsNoKey
+      ? { caller: callerOfSocket(client.connection.socket) }
+      : (account ?? this.#verify(request, client, key))
     if (authentication === undefined) {
       this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
       throw refusal('NO_PERMISSION', this.#describeFailure(key))
     }
-    const { caller } = authentication
-    client.access ??= new TopicAccess(this.#ctx.access, this.#state, caller)
-    if (client.access.caller?.name !== caller?.name)
-      throw refusal('NO_PERMISSION', 'another service uses this connection; set an instanceName')
+    const grant = needsNoKey ? addressGrant : account
+    const access = this.#accessOf(session, account?.caller.name ?? '', authentication.caller, grant)
     client.connection.isKnown = true
-    if (isTrusted) this.#admittedKeys.set(client, key)
+    if (isTrusted) session.admitted = access
+    return access
+  }
+
+  #accessOf({ senders }: Session, sender: string, caller?: Caller, grant?: Grant): TopicAccess {
+    const known = senders.get(sender)
+    if (known !== undefined && known.caller?.name !== caller?.name)
+      throw refusal('NO_PERMISSION', 'another service uses this connection; set an instanceName')
+    if (known !== undefined && known.grant === grant) return known
+    const access = new TopicAccess(this.#ctx.access, this.#state, caller, grant)
+    senders.set(sender, access)
+    return access
   }
 
   /**
@@ -118,6 +176,12 @@ export class Authenticator {
 
   #describeFailure(key: string): string {
     if (isServiceToken(key)) return "the access key is not a service's valid token"
+    if (this.#accounts.table.isEnforced) {
+      const account = this.#accounts.find(key)
+      if (account !== undefined && account.secret === undefined)
+        return 'the server cannot decrypt the account; see settee incidents'
+      return `access key or secret key is ${key === '' ? 'missing' : 'wrong'}; see settee mq accounts`
+    }
     if (this.#secret.isEmpty) return "the client's address is not in --remoting.trusted-networks"
     return key === ''
       ? 'the client has no access key and secret key (--remoting.access-key, --remoting.secret), and its address is not in --remoting.trusted-networks'

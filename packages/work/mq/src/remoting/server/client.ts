@@ -32,8 +32,6 @@ export class Client {
   readonly signal: AbortSignal
   /** Set before the first handler runs, except for requests to the name server. */
   access!: TopicAccess
-  /** Whether its address needs no credentials. Set by its first request that is authenticated. */
-  isTrusted: boolean | undefined
   /** Names the sender of its last request if that is an operator; see operator-access.ts. */
   findOperator: (() => string | undefined) | undefined
   /** The `clientID` of its heartbeats; empty before the first. */

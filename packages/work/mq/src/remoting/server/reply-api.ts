@@ -12,7 +12,9 @@ const replyTopic = `${clusterName}_REPLY_TOPIC`
 
 export function createReplyApi({ clients, ctx }: ServerContext): RequestApi {
   function passOn(request: Frame, client: Client): Command {
-    client.access.require('send', replyTopic)
+    // As in RocketMQ, every account may reply.
+    const denial = client.access.checkRules('send', replyTopic)
+    if (denial !== undefined) throw denial
     const send = decodeSend(request)
     const { properties, propertyText, flag, body } = send.items[0]!
     const requester = findRequester(properties)

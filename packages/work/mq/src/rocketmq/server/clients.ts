@@ -9,10 +9,12 @@ import type { GrpcStream } from '@settee/grpc/internal'
 import type { GrpcCall, GrpcConnection } from '@settee/grpc/internal/server'
 import { hash53, isServiceToken, type Caller } from '@settee/kit/internal'
 import { authenticate, callerOfSocket, type Authentication } from '@settee/wire/internal'
+import { accountsOf, type AccountStore } from '../../accounts/account-store.ts'
+import { admitAccount, admitAddress } from '../../accounts/grants.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import { checkText } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
-import { TopicAccess } from '../../server/topic-access.ts'
+import { TopicAccess, type Grant } from '../../server/topic-access.ts'
 import { accessKeyOf, isSigned, type Credentials } from '../protocol/signature.ts'
 import { refusal } from './status-codes.ts'
 import type { RocketMqConfig } from './settings.ts'
@@ -20,7 +22,7 @@ import type { RocketMqConfig } from './settings.ts'
 export interface Client {
   readonly id: string
   readonly idHash: number
-  readonly access: TopicAccess
+  access: TopicAccess
   /** In queue time. */
   seenMs: number
   /** Whether the client has made a consumer call since it last lost a connection. */
@@ -39,6 +41,8 @@ interface LastResponse {
   readonly receipts: readonly string[]
 }
 
+type Admitted = Authentication & { readonly grant?: Grant }
+
 /** The state of one gRPC connection. */
 interface ConnectionState {
   readonly clients: Set<Client>
@@ -47,7 +51,7 @@ interface ConnectionState {
    * call. The headers change once a second.
    */
   signed: string
-  authentication?: Authentication
+  authentication?: Admitted
 }
 
 /**
@@ -60,30 +64,32 @@ export class Clients {
   readonly all = new Map<string, Client>()
   readonly #connections = new Map<GrpcConnection, ConnectionState>()
   readonly #broker: Broker
-  readonly #ctx: Pick<AppContext, 'admission' | 'access'>
+  readonly #ctx: Pick<AppContext, 'admission' | 'access' | 'modules'>
   readonly #config: RocketMqConfig
   readonly #credentials: Credentials
+  readonly #accounts: AccountStore
 
   constructor(
     broker: Broker,
     config: RocketMqConfig,
     credentials: Credentials,
-    ctx: Pick<AppContext, 'admission' | 'access'>,
+    ctx: Pick<AppContext, 'admission' | 'access' | 'modules'>,
   ) {
     this.#ctx = ctx
+    this.#accounts = accountsOf(ctx)
     this.#broker = broker
     this.#config = config
     this.#credentials = credentials
   }
 
   /** Throws unless the caller may use the queue. */
-  authenticate({ metadata, connection }: GrpcCall): Authentication {
+  authenticate({ metadata, connection }: GrpcCall): Admitted {
     if (!connection.isEncrypted && this.#config['tls-only']) {
       throw refusal('FORBIDDEN', 'this port requires TLS (--rocketmq.tls-only)')
     }
     const { authorization = '' } = metadata
     const dateTime = String(metadata['x-mq-date-time'])
-    const signed = `${dateTime}\n${authorization}`
+    const signed = `${this.#accounts.table.version}\n${dateTime}\n${authorization}`
     const state = this.#stateOf(connection)
     if (state.signed === signed) return state.authentication!
     const authentication = this.#verify(connection, dateTime, authorization)
@@ -91,7 +97,7 @@ export class Clients {
       this.#ctx.admission.countFailure('rocketmq', connection.ip)
       throw refusal(
         'UNAUTHORIZED',
-        "access key or secret key is wrong (--rocketmq.access-key, --rocketmq.secret), or the access key is not a service's valid token",
+        "access key or secret key is wrong (--rocketmq.access-key, --rocketmq.secret, settee mq accounts), or the access key is not a service's valid token",
       )
     }
     state.signed = signed
@@ -106,15 +112,23 @@ export class Clients {
     connection: GrpcConnection,
     dateTime: string,
     authorization: string,
-  ): Authentication | undefined {
+  ): Admitted | undefined {
     const { access } = this.#ctx
     const socket = connection.socket!
     const { accessKey, secret: token } = this.#credentials
     const key = accessKeyOf(authorization)
     if (isServiceToken(key)) return authenticate({ token, access }, socket, key)
-    if (token.isEmpty || authorization === '') return authenticate({ token, access }, socket, '')
+    const grant = admitAddress(this.#accounts, connection.ip, key, token.isEmpty)
+    const caller = callerOfSocket(socket)
+    if (grant !== undefined) return { caller, hasSharedToken: true, grant }
+    const account = admitAccount(this.#accounts, key, (secret) =>
+      isSigned({ accessKey: key, secret }, dateTime, authorization),
+    )
+    if (account) return { caller: account.caller, hasSharedToken: false, grant: account }
+    if (token.isEmpty || authorization === '')
+      return caller && access.isNamed(caller) ? { caller, hasSharedToken: false } : undefined
     return token.accepted.some((secret) => isSigned({ accessKey, secret }, dateTime, authorization))
-      ? { caller: callerOfSocket(socket), hasSharedToken: true }
+      ? { caller, hasSharedToken: true }
       : undefined
   }
 
@@ -128,6 +142,9 @@ export class Clients {
     const client = this.all.get(id) ?? this.#add(id, authentication.caller)
     if (client.access.caller?.name !== authentication.caller?.name)
       throw refusal('FORBIDDEN', 'another service is connected with this client id')
+    const { caller, grant } = authentication
+    if (client.access.grant !== grant)
+      client.access = new TopicAccess(this.#ctx.access, this.#broker.state, caller, grant)
     client.seenMs = this.#broker.store.steadyMs
     this.#stateOf(connection).clients.add(client)
     return client
