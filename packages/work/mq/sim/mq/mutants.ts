@@ -22,5 +22,10 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined"],
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)'],
   'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false', { knownSeeds: [540] }],
+  'remoting-retry-offset-ends-with-lease': ['core/apply', "if (kind !== 'release') subscription.retries", 'subscription.retries'],
+  'remoting-retry-offsets-miss-snapshot': ['core/snapshot', 'retries.add(stored.places)', 'void stored'],
+  'remoting-commit-covers-passed-retry': ['remoting/groups/retry-queue', 'if (!place.isReserved)', 'if (place === null)'],
+  'remoting-growth-moves-keys': ['core/queue-layout', 'offset < end : hasKey(keptKeys, order)', 'offset < end : offset < end'],
+  'remoting-growth-misses-keys': ['server/topic-queues', 'keys.add(entryAt(loaded, offset).order)', 'void entryAt'],
   'remoting-retention-drops-uncommitted': ['core/backlog', 'ends[queueAt(page, offset)]!', 'Math.max(...ends)', { knownSeeds: [16] }],
 })

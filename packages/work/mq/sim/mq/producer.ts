@@ -76,7 +76,7 @@ export class Producer {
     const queueId = chance.pick(this.#queues)
     return placeMessage(message, {
       queueId,
-      queueCount: 8,
+      queueCount: this.#world.queueCounts[0]!,
       flag: 0,
       shardingKey: '',
       isOrderedTopic: false,

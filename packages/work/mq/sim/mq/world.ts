@@ -19,14 +19,22 @@ const faults = [
   'deployments',
 ] as const
 
+const queueCountPlans = [[8], [1, 3, 12], [3, 5], [8, 10], [2]]
+
 const stormMs = 12_000
 
 export class World extends SeededWorld<(typeof faults)[number]> {
   /** True in every fourth seed, because these runs take longer. */
   readonly hasRemotingConsumers: boolean
+  /** The number of queues of their topic at the start, and after each growth. */
+  readonly queueCounts: readonly number[]
+  /** Whether their first retries take long, and they do not pull meanwhile. */
+  readonly hasLongJobs: boolean
 
   constructor(seed: number) {
     super(seed, 'mq', faults, stormMs)
     this.hasRemotingConsumers = seed % 4 === 0
+    this.queueCounts = queueCountPlans[seed % 7] ?? [8]
+    this.hasLongJobs = seed % 3 === 2
   }
 }

@@ -119,9 +119,11 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
   unsubscribed(state, { id, attributes }) {
     applyAttributes(state, attributes)
     state.attributes.values.delete(id)
-    const { topic, group, lag, leases } = state.subscriptions.get(id)!
+    const { topic, group, lag, leases, retries } = state.subscriptions.get(id)!
     topic.finishedCount = Math.max(topic.finishedCount, topic.end - lag - leases.dead.size)
     state.subscriptions.delete(id)
+    for (const other of retries.end > 0 ? state.subscriptions.values() : [])
+      if (other.group === group) other.retries.end = Math.max(other.retries.end, retries.end)
     state.positions.delete(exportKeyOf(id))
     topic.subscriptions.delete(group)
     topic.version++
@@ -146,7 +148,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     effects.admitted(state, { id, cursor, work, commit }, at, place)
   },
   leased(state, terms, at) {
-    const { id, leases, totals } = state.subscriptions.get(terms.id)!
+    const { id, leases, totals, retries } = state.subscriptions.get(terms.id)!
     const step: Step = { kind: 'delivered', at, note: terms.consumer }
     for (const offset of terms.offsets) {
       const task = leases.open.get(offset)!
@@ -154,13 +156,16 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
       totals.delivered++
       totals.deliveredBytes += task.sizeBytes
       state.history.add(id, offset, step)
+      retries.remove(offset)
     }
+    if (terms.places !== undefined) retries.add(terms.places)
   },
   settled(state, outcome, at) {
     const { id, offset, kind, reason } = outcome
     const subscription = state.subscriptions.get(id)!
     const task = subscription.taskAt(offset)!
     subscription.leases.settle(task, outcome, state.steadyMs, subscription.policy.maxAttempts)
+    if (kind !== 'release') subscription.retries.remove(offset)
     if (kind === 'ack') {
       subscription.totals.acknowledged++
       state.history.add(id, offset, { kind: 'acknowledged', at, note: task.consumer })
@@ -175,6 +180,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const subscription = state.subscriptions.get(id)!
     const task = subscription.taskAt(offset)!
     subscription.leases.expire(task, state.steadyMs, subscription.policy.maxAttempts)
+    subscription.retries.remove(offset)
     recordFailure(state, subscription, task, { kind: 'expired', at, note: task.consumer })
   },
   deadEnded(state, { id, offsets, how }, at) {

@@ -22,6 +22,7 @@ import { envelope } from '../protocol/message.ts'
 import { withAttributes } from './attributes.ts'
 import { blankPosition, storedPosition, type StoredPosition } from './position.ts'
 import { commit, commitChanges, type Commit } from './queue-progress.ts'
+import { withPlaces } from './retry-places.ts'
 import type { Selection } from './selection.ts'
 
 export const policy = struct({
@@ -127,7 +128,9 @@ const fields = {
   subscribed,
   unsubscribed: withAttributes(struct({ id: uint })),
   admitted,
-  leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
+  leased: withPlaces(
+    struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
+  ),
   settled: struct({
     id: uint,
     offset: uint,

@@ -20,6 +20,7 @@ import { blankPosition, storedPosition } from './position.ts'
 import { storedLayout } from './queue-layout.ts'
 import { queueProgress } from './queue-progress.ts'
 import { place, policy, storedFilters, workFields } from './records.ts'
+import { storedPlaces } from './retry-places.ts'
 import type { QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
 import { Topic } from './topic.ts'
@@ -109,6 +110,9 @@ const progresses = list(struct({ id: uint, progress: queueProgress }))
 /** Follows the progresses if a group has filters. Releases up to 0.2.0 ignore it. */
 const groupFilters = list(struct({ id: uint, stored: storedFilters }))
 
+/** Follows the attributes if a group has used its retry queue. Releases up to 0.3.0 ignore it. */
+const retryQueues = list(struct({ id: uint, end: uint, stored: storedPlaces }))
+
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
@@ -136,17 +140,21 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     progress === undefined ? [] : { id, progress },
   )
   const attributes = state.attributes.save()
-  const laterCount = state.positions.size + committed.length + filtered.length + attributes.length
+  const retried = [...state.subscriptions.values()].flatMap(({ id, retries: { end, places } }) =>
+    end === 0 ? [] : [{ id, end, stored: { format: 1 as const, places: [...places.values()] } }],
+  )
+  const lastCount = attributes.length + retried.length
+  const laterCount = state.positions.size + committed.length + filtered.length + lastCount
   if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
   const hasTaskAhead = state.subscriptions
     .values()
     .some((one) => one.progress !== undefined && one.hasTaskFrom(one.cursor))
   const guards = hasTaskAhead ? [blankPosition(true)] : []
   if (laterCount > 0) positions.write(writer, [...state.positions.values(), ...guards])
-  if (committed.length + filtered.length + attributes.length > 0)
-    progresses.write(writer, committed)
-  if (filtered.length + attributes.length > 0) groupFilters.write(writer, filtered)
-  if (attributes.length > 0) storedAttributes.write(writer, attributes)
+  if (committed.length + filtered.length + lastCount > 0) progresses.write(writer, committed)
+  if (filtered.length + lastCount > 0) groupFilters.write(writer, filtered)
+  if (lastCount > 0) storedAttributes.write(writer, attributes)
+  if (retried.length > 0) retryQueues.write(writer, retried)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -176,6 +184,15 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   }
   if (reader.remaining > 0)
     storedAttributes.read(reader).forEach((one) => state.attributes.apply(one))
+  restoreRetryQueues(reader, state)
+}
+
+function restoreRetryQueues(reader: ByteReader, state: QueueState): void {
+  for (const { id, end, stored } of reader.remaining > 0 ? retryQueues.read(reader) : []) {
+    const { retries } = state.subscriptions.get(id)!
+    retries.end = end
+    retries.add(stored.places)
+  }
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

@@ -20,6 +20,7 @@ import {
   type Commit,
   type QueueProgress,
 } from './queue-progress.ts'
+import { RetryPlaces } from './retry-places.ts'
 import type { Selection } from './selection.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
@@ -96,6 +97,7 @@ export class Subscription {
   readonly topic: SubscribedTopic
   readonly group: string
   readonly leases = new Leases()
+  readonly retries = new RetryPlaces()
   cursor = 0
   /** Defined once a consumer that commits offsets has joined. */
   progress: QueueProgress | undefined
@@ -145,6 +147,8 @@ export class Subscription {
   onMoved(maxOffset: number): void {
     this.progress &&= moveProgress(this.progress, maxOffset)
     this.#moveCount++
+    for (const offset of this.retries.places.keys())
+      if (!this.leases.open.has(offset)) this.retries.remove(offset)
   }
 
   /** The messages of `queue` before this offset are finished, unless they have a task. */

@@ -260,7 +260,9 @@ export class Dispatcher {
     for (let task; (task = leases.takeExpired(store.steadyMs));) {
       const { offset } = task
       unsentTasks ??= new Set([...this.#unsentTasks].flat())
-      if (unsentTasks.has(task)) store.append('settled', { ...release, id, offset })
+      // The consumer of a retry queue may still commit the message.
+      if (unsentTasks.has(task) || subscription.retries.places.has(offset))
+        store.append('settled', { ...release, id, offset })
       else if (this.#isolator.isLost(task) && this.#isolator.spares(subscription, task)) {
         const reason = mqMessages.format('mq.consumerLostWithOthers')
         store.append('settled', { ...release, id, offset, reason })

@@ -10,8 +10,6 @@ import { queueOf } from '../../../src/remoting/queues.ts'
 import type { TopicModel } from '../topic-model.ts'
 import type { World } from '../world.ts'
 
-const queues = new QueueLayout()
-
 export class PulledGroup {
   readonly topic: TopicModel
   readonly name: string
@@ -20,10 +18,19 @@ export class PulledGroup {
   isReplayed = false
   /** The offsets that need no further delivery: handled, or shown to an operator as dead letters. */
   readonly done = new Set<number>()
+  /** The topic's queues at the last pull. */
+  queues = new QueueLayout()
   readonly #world: World
   readonly #now: () => number
   readonly #delivered = new Set<number>()
+  /** By offset. */
+  readonly #queueIds = new Map<number, number>()
+  readonly #sendBackCounts = new Map<number, number>()
+  /** When the commit of each handled retry was confirmed, by offset and attempt. */
+  readonly #committedRetries = new Map<string, number>()
   /** By queue. */
+  readonly #highestCommits = new Map<number, number>()
+  readonly #resets = new Map<number, number>()
   readonly #locks = new Map<number, { readonly id: string; readonly untilMs: number }>()
   readonly #confirmed = new Map<number, number>()
 
@@ -59,14 +66,59 @@ export class PulledGroup {
     this.#note(offset, 'is handled')
     this.done.add(offset)
     if (!this.isOrderly) return
-    const queue = queueOf(queues, message, offset)
+    const queue = queueOf(this.queues, message, offset)
     for (const [other, earlier] of this.#listKnown()) {
-      if (other < offset && queueOf(queues, earlier, other) === queue)
+      if (other < offset && message.orderKey !== '' && earlier.orderKey === message.orderKey)
+        this.#check(this.done.has(other), 'an order key is handled in order', other)
+      if (other < offset && queueOf(this.queues, earlier, other) === queue)
         this.#check(this.done.has(other), 'a queue is handled in order', other)
     }
   }
 
+  onPulledFrom(queue: number, offset: number): void {
+    this.#check(
+      (this.#queueIds.get(offset) ?? queue) === queue,
+      'a message keeps its queue',
+      offset,
+    )
+    this.#queueIds.set(offset, queue)
+  }
+
+  /**
+   * @param earlier what this owner of the retry queue has received before.
+   * @param askedMs when it sent the pull.
+   */
+  onRetry(
+    { message, offset, retryCount }: PulledMessage,
+    earlier: readonly PulledMessage[],
+    askedMs: number,
+  ): void {
+    // A replay or a repeated send-back makes a new retry, and only some consumers want other tags.
+    if (
+      this.isReplayed ||
+      this.#sendBackCounts.get(offset) !== retryCount ||
+      message.tag !== 'paid'
+    )
+      return
+    const isRepeated = earlier.some((one) => one.offset === offset && one.retryCount === retryCount)
+    this.#check(!isRepeated, 'an owner gets a retry once', offset)
+    const committedMs = this.#committedRetries.get(`${offset} ${retryCount}`) ?? Infinity
+    this.#check(askedMs <= committedMs, 'a committed retry does not come again', offset)
+  }
+
+  onRetryCommitted({ offset, retryCount }: PulledMessage): void {
+    const key = `${offset} ${retryCount}`
+    if (!this.#committedRetries.has(key)) this.#committedRetries.set(key, this.#world.nowMs)
+  }
+
+  /** Without a heartbeat, a lower commit for a group without consumers is taken for a script's. */
+  onScriptCommit(queue: number, offset: number): void {
+    if (offset < (this.#highestCommits.get(queue) ?? 0))
+      this.#resets.set(queue, Math.min(this.#resets.get(queue) ?? offset, offset))
+  }
+
   onSendBack(offset: number): void {
+    this.#sendBackCounts.set(offset, (this.#sendBackCounts.get(offset) ?? 0) + 1)
     this.#note(offset, 'is sent back')
   }
 
@@ -83,12 +135,15 @@ export class PulledGroup {
 
   /** Returns the callback for the response. */
   onCommit(queue: number, offset: number): () => void {
+    this.#highestCommits.set(queue, Math.max(this.#highestCommits.get(queue) ?? 0, offset))
     return () => this.#confirmed.set(queue, Math.max(this.#confirmed.get(queue) ?? 0, offset))
   }
 
   checkCommits(subscription: Subscription): void {
     for (const [queue, confirmed] of this.isReplayed ? [] : this.#confirmed) {
-      const isKept = subscription.finishedEndOf(queue) >= confirmed
+      const isKept =
+        subscription.finishedEndOf(queue) >=
+        Math.min(confirmed, this.#resets.get(queue) ?? Infinity)
       this.#world.check(isKept, 'a confirmed commit is kept', `queue ${queue} of ${this.name}`)
     }
   }

@@ -2,7 +2,7 @@
  * A model of one process with the Java client's push consumer: it rebalances, locks, pulls, drops
  * what its tags do not match, sends failed messages back, and commits the lowest offset it holds.
  */
-import { defaultQueueCount } from '../../../src/core/queue-id.ts'
+import { mqError } from '../../../src/errors.ts'
 import { PullFilter, type Member } from '../../../src/remoting/groups/member.ts'
 import type { PulledMessage, PullResult } from '../../../src/remoting/groups/pull-result.ts'
 import { retryTopicOf } from '../../../src/remoting/queues.ts'
@@ -17,6 +17,7 @@ interface OwnedQueue {
   readonly queue: number
   /** By queue offset. */
   readonly held: Map<number, PulledMessage>
+  readonly received: PulledMessage[]
   /** The offset after the highest message that it has received. */
   end: number
   committed: number
@@ -28,6 +29,9 @@ interface OwnedQueue {
 /** The Java client trusts a lock for this long. */
 const lockTrustMs = 30_000
 const maxRetries = 1
+const retryKey = -1
+/** Longer than any lease of a consumer that is silent. */
+const longJobMs = 18_000
 
 export class PushConsumer {
   /** When the queue first served one of its pulls. */
@@ -38,9 +42,10 @@ export class PushConsumer {
   readonly #tags: readonly string[]
   readonly #connection: Connection
   readonly #filters: ReadonlyMap<string, PullFilter>
-  /** By queue; the retry queue is the last. */
+  /** By queue, or {@link retryKey}. */
   readonly #owned = new Map<number, OwnedQueue>()
   #isDead = false
+  #hasHadLongJob = false
 
   constructor(world: World, machine: Machine, group: PulledGroup, id: string, tags: string[]) {
     this.#world = world
@@ -74,27 +79,31 @@ export class PushConsumer {
       const filters = this.#filters
       groups.announce(member, { isBroadcast: false, isPush: true, startsAtTime: false, filters })
       const others = [...members.add(member)].filter(({ group }) => group === member.group)
-      return others.map(({ client }) => client.id).toSorted()
+      const { count } = groups.broker.topicOf(this.#group.topic.name).queues
+      return { count, ids: others.map(({ client }) => client.id).toSorted() }
     })
     if (answer === undefined) return
-    const ids = answer.value
+    const { ids, count } = answer.value
     const balance = async (key: number): Promise<void> => {
       const owned = this.#owned.get(key)
-      if (ids[(key % defaultQueueCount) % ids.length] !== this.#id || owned?.isDropped)
+      if (ids[Math.max(key, 0) % ids.length] !== this.#id || owned?.isDropped)
         return this.#drop(key)
       if (owned === undefined) return this.#add(key)
       await this.#lock(owned)
       await this.#persist(owned)
     }
-    await Promise.all(Array.from({ length: defaultQueueCount + 1 }, (_, key) => balance(key)))
+    await Promise.all(
+      Array.from({ length: count + 1 }, (_, key) => balance(key < count ? key : retryKey)),
+    )
   }
 
   async #add(key: number): Promise<void> {
     const { name, topic } = this.#group
     const owned: OwnedQueue = {
-      topic: key === defaultQueueCount ? retryTopicOf(name) : topic.name,
-      queue: key % defaultQueueCount,
+      topic: key === retryKey ? retryTopicOf(name) : topic.name,
+      queue: Math.max(key, 0),
       held: new Map(),
+      received: [],
       end: 0,
       committed: 0,
       lockedUntilMs: 0,
@@ -102,7 +111,7 @@ export class PushConsumer {
       isDropped: false,
     }
     if (!(await this.#lock(owned))) return
-    const answer = await this.#connection.call(({ groups }, member) =>
+    const answer = await this.#callQueue(owned, ({ groups }, member) =>
       groups.readOffset(member, owned.topic, owned.queue),
     )
     if (answer?.value === undefined) return this.#forgetLock(owned)
@@ -129,7 +138,7 @@ export class PushConsumer {
   async #lock(owned: OwnedQueue): Promise<boolean> {
     if (!this.#group.isOrderly) return true
     const askedMs = this.#world.nowMs
-    const answer = await this.#connection.call(async ({ groups }) => {
+    const answer = await this.#callQueue(owned, async ({ groups }) => {
       const isLocked = groups.locks.lock(this.#group.name, owned.topic, owned.queue, this.#id)
       await groups.broker.store.durable()
       return isLocked
@@ -149,16 +158,41 @@ export class PushConsumer {
   async #persist(owned: OwnedQueue): Promise<void> {
     const { topic, queue, committed } = owned
     const onAnswer = this.#isMain(owned) ? this.#group.onCommit(queue, committed) : undefined
-    const answer = await this.#connection.call(async ({ groups }, member) => {
-      this.#group.checkCommits(groups.broker.subscriptionOf(this.#group.topic.name, member.group))
+    const answer = await this.#callQueue(owned, async ({ groups }, member) => {
+      const subscription = groups.broker.subscriptionOf(this.#group.topic.name, member.group)
+      this.#group.checkCommits(subscription)
+      if (this.#isMain(owned) && !member.announcement && !groups.broker.findRunning(subscription))
+        this.#group.onScriptCommit(queue, committed)
       await groups.commit(member, topic, queue, committed)
     })
-    if (answer !== undefined) onAnswer?.()
+    if (answer === undefined) return
+    onAnswer?.()
+    for (const one of this.#isMain(owned) ? [] : owned.received)
+      if (one.queueOffset < committed) this.#group.onRetryCommitted(one)
+  }
+
+  /** The listener refuses a queue that does not exist, as after a crash during the topic's growth. */
+  #callQueue<Value>(
+    { queue }: OwnedQueue,
+    work: (listener: Listener, member: Member) => Promise<Value>,
+  ): Promise<{ value: Value } | undefined> {
+    return this.#connection.call((listener, member) => {
+      const { queues } = listener.groups.broker.topicOf(this.#group.topic.name)
+      this.#group.queues = queues
+      return queue < queues.count
+        ? work(listener, member)
+        : Promise.reject(mqError('SETTEE_MQ_NOT_FOUND', `there is no queue ${queue}`))
+    })
   }
 
   async #pullAll(owned: OwnedQueue, start: number): Promise<void> {
     for (let offset = start; this.#isActive(owned);) {
-      const answer = await this.#connection.call((listener, member) =>
+      if (this.#world.hasLongJobs && !this.#isMain(owned) && owned.held.size > 0) {
+        await this.#world.pause(1000)
+        continue
+      }
+      const askedMs = this.#world.nowMs
+      const answer = await this.#callQueue(owned, (listener, member) =>
         this.#pull(listener, member, owned, offset),
       )
       if (!this.#isActive(owned)) return
@@ -173,7 +207,7 @@ export class PushConsumer {
         this.#world.count('moved pullers')
         this.#note(owned, `is moved to ${next}`)
         Object.assign(owned, { committed: next, isDropped: true })
-      } else if (status === 'found') this.#accept(owned, messages)
+      } else if (status === 'found') this.#accept(owned, messages, askedMs)
       else if (owned.held.size === 0) owned.committed = Math.max(owned.committed, next)
     }
   }
@@ -198,10 +232,13 @@ export class PushConsumer {
     })
   }
 
-  #accept(owned: OwnedQueue, messages: readonly PulledMessage[]): void {
+  #accept(owned: OwnedQueue, messages: readonly PulledMessage[], askedMs: number): void {
     const tags = this.#isMain(owned) ? this.#tags : []
     for (const one of messages) {
       this.#group.onDelivery(one, this.#id, this.#tags)
+      if (this.#isMain(owned)) this.#group.onPulledFrom(owned.queue, one.offset)
+      else this.#group.onRetry(one, owned.received, askedMs)
+      owned.received.push(one)
       if (tags.length > 0 && !tags.includes(one.message.tag)) continue
       owned.held.set(one.queueOffset, one)
       owned.end = one.queueOffset + 1
@@ -212,6 +249,11 @@ export class PushConsumer {
 
   async #consume(owned: OwnedQueue, one: PulledMessage): Promise<void> {
     const world = this.#world
+    if (world.hasLongJobs && one.retryCount > 0 && !this.#hasHadLongJob) {
+      this.#hasHadLongJob = true
+      world.count('long jobs')
+      await new Promise<void>((resolve) => world.queue.after(longJobMs, resolve))
+    }
     for (let isDone = false; !isDone;) {
       await world.pause(world.strikes('slow consumers', 0.1) ? 5000 : 100)
       if (!this.#isActive(owned)) return

@@ -5,8 +5,10 @@
  *     clearing    concurrent, with retries and dead letters. A consumer of another protocol may have
  *                 it first, a version with more tags replaces the first, and an operator replays it.
  */
+import { defaultQueueCount } from '../../../src/core/queue-id.ts'
 import { ack, release } from '../../../src/protocol/engine.ts'
 import type { Envelope } from '../../../src/protocol/message.ts'
+import { setQueueCount } from '../../../src/server/topic-queues.ts'
 import type { Machine } from '../machine.ts'
 import { Producer } from '../producer.ts'
 import { TopicModel } from '../topic-model.ts'
@@ -40,6 +42,7 @@ export class Trading {
   async run(): Promise<void> {
     const world = this.#world
     const { name } = this.topic
+    if (world.queueCounts[0] !== defaultQueueCount) await this.#setQueueCount(world.queueCounts[0]!)
     await this.#machine.retryUntilDone((broker) => broker.admin.subscribe(name, 'journal', {}))
     await this.#machine.retryUntilDone((broker) =>
       broker.admin.subscribe(name, 'clearing', { tags: oldTags }),
@@ -49,7 +52,7 @@ export class Trading {
     world.spawn(this.#supervise(this.#journal, 'a', [], () => world.nowMs > secondLeavesMs))
     world.spawn(this.#runOperator())
     const producer = new Producer(world, this.#machine, this.topic, [0, 1, 2])
-    await Promise.all([producer.run('t'), this.#deploy(), this.#replay()])
+    await Promise.all([producer.run('t'), this.#deploy(), this.#replay(), this.#grow()])
   }
 
   checkEnd(end: number): void {
@@ -60,6 +63,22 @@ export class Trading {
 
   readonly #isOwed = ({ tag }: Envelope, offset: number): boolean =>
     (offset >= this.#newTagFrom ? newTags : oldTags).includes(tag)
+
+  async #grow(): Promise<void> {
+    for (const count of this.#world.queueCounts.slice(1)) {
+      await this.#world.pause(5000)
+      await this.#setQueueCount(count)
+      this.#world.count('grown topics')
+    }
+  }
+
+  async #setQueueCount(count: number): Promise<void> {
+    const { name } = this.topic
+    await this.#machine.retryUntilDone((broker) =>
+      setQueueCount(broker, undefined, name, count).catch(refuseExpected),
+    )
+    this.#world.trace.add('', `${name} has ${count} queues`)
+  }
 
   async #deploy(): Promise<void> {
     const world = this.#world

@@ -8,6 +8,7 @@ import { ack, release } from '../../protocol/engine.ts'
 import type { Broker } from '../../server/broker.ts'
 import { recountAhead } from '../../server/recount-ahead.ts'
 import type { QueueReader } from './member.ts'
+import { hasMessageBetween } from './queue-search.ts'
 import { isRetryTask, listQueuedTasks, settleTask } from './tasks.ts'
 
 interface PendingCommit {
@@ -27,15 +28,20 @@ export class Committer {
     this.#broker = broker
   }
 
-  /** Ignores an offset that the client cannot have reached since the last replay or skip. */
-  add(subscription: Subscription, reader: QueueReader, offset: number): void {
-    if (offset < 0 || offset > subscription.topic.end || isOutdated(subscription, reader)) return
-    if (reader.wasMoved && offset > reader.next && !reader.hasSought) return
+  /**
+   * Returns false for an offset that the client cannot have reached since the last replay or skip.
+   * @param isReset whether a lower offset moves the group back.
+   */
+  add(subscription: Subscription, reader: QueueReader, offset: number, isReset = false): boolean {
+    if (offset < 0 || offset > subscription.topic.end || isOutdated(subscription, reader))
+      return false
+    if (reader.wasMoved && offset > reader.next && !reader.hasSought) return false
     const commits = this.#pending.get(subscription) ?? new Map<QueueReader, PendingCommit>()
     const previous = commits.get(reader)
     // The commits of a push consumer can overtake each other. A pull consumer means a lower one.
     const isPullConsumer = reader.parent.member.announcement?.isPush === false
     const isRewind =
+      isReset ||
       reader.mayRewind ||
       (isPullConsumer && offset < reader.lastCommit) ||
       previous?.isRewind === true
@@ -47,6 +53,7 @@ export class Committer {
     const floor = isRewind || previous?.moveCount !== moveCount ? 0 : previous.offset
     commits.set(reader, { offset: Math.max(extended, floor), isRewind, moveCount })
     this.#pending.set(subscription, commits)
+    return true
   }
 
   /** Appends the commits of a subscription. Call `store.durable()` to wait for the disk. */
@@ -114,14 +121,22 @@ export class Committer {
   ): Promise<void> {
     const isValid = (): boolean =>
       commit.moveCount === subscription.moveCount && this.#exists(subscription)
-    if (commit.isRewind && isValid()) await this.#rewind(subscription, reader, commit.offset)
+    if (commit.isRewind && isValid())
+      await this.#rewind(subscription, reader, commit.offset, isValid)
     await this.#raise(subscription, reader, commit.offset, isValid)
     if (subscription.leases.open.size > 0)
       await this.#finishTasks(subscription, reader, commit.offset, isValid)
   }
 
-  async #rewind(subscription: Subscription, reader: QueueReader, offset: number): Promise<void> {
-    if (offset >= subscription.finishedEndOf(reader.queue)) return
+  async #rewind(
+    subscription: Subscription,
+    reader: QueueReader,
+    offset: number,
+    isValid: () => boolean,
+  ): Promise<void> {
+    const range = { from: offset, to: subscription.finishedEndOf(reader.queue) }
+    const isNeeded = await hasMessageBetween(this.#broker.store, subscription.topic, reader, range)
+    if (!isNeeded || !isValid()) return
     this.#append(subscription, planRewind(subscription, reader.queue, offset))
     await recountAhead(this.#broker.store, subscription)
   }

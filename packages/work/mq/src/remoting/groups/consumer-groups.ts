@@ -13,12 +13,15 @@ import { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf } from '../../server/topic-reader.ts'
 import { defaultDelayLevels, parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { groupOfRetryTopic } from '../queues.ts'
+import { applyCommit, type CommitTerms } from './commit-request.ts'
 import { Committer, isOutdated } from './committer.ts'
 import { HeldPulls } from './held-pulls.ts'
 import type { Announcement, Member, PullFilter, QueueReader, TopicReader } from './member.ts'
 import type { PullRequest, PullResult } from './pull-result.ts'
 import { QueueLocks } from './queue-locks.ts'
 import { QueuePull, resultOf, type PullContext } from './queue-pull.ts'
+import { Reconnects } from './reconnects.ts'
+import { RetryPull } from './retry-pull.ts'
 import { RetryQueue } from './retry-queue.ts'
 import { sendBack, type SendBack } from './send-back.ts'
 
@@ -38,7 +41,9 @@ export class ConsumerGroups implements PullContext {
   readonly #log: (message: string) => void
   readonly #delayLevels: DelayLevels
   readonly #members = new Set<Member>()
-  readonly #retryQueues = new Map<Member, RetryQueue>()
+  /** By group. */
+  readonly #retryQueues = new Map<string, RetryQueue>()
+  readonly #reconnects = new Reconnects()
   readonly #nextWarningMs = new Map<string, number>()
   #tickCount = 0
 
@@ -76,6 +81,7 @@ export class ConsumerGroups implements PullContext {
       }
     }
     this.heldPulls.review()
+    this.#reconnects.review(steadyMs)
     this.locks.review()
     for (const retryQueue of this.#retryQueues.values()) retryQueue.review()
   }
@@ -90,6 +96,7 @@ export class ConsumerGroups implements PullContext {
   announce(member: Member, announcement: Announcement): void {
     const previous = member.announcement
     member.announcement = announcement
+    if (previous === undefined) this.#reconnects.onJoin(member)
     this.#members.add(member)
     if (announcement.isPush) {
       const { filters, isBroadcast } = announcement
@@ -116,8 +123,10 @@ export class ConsumerGroups implements PullContext {
   leave(member: Member): void {
     member.hasLeft = true
     this.#members.delete(member)
-    this.#retryQueues.get(member)?.leave()
-    this.#retryQueues.delete(member)
+    this.#reconnects.onLeave(member, this.broker.store.steadyMs)
+    const retryQueue = this.#retryQueues.get(member.group)
+    retryQueue?.leave(member)
+    if (retryQueue?.readers.size === 0) this.#retryQueues.delete(member.group)
     for (const reader of member.readers.values()) this.#leaveTopic(reader)
     this.heldPulls.review()
   }
@@ -132,9 +141,9 @@ export class ConsumerGroups implements PullContext {
    */
   async readOffset(member: Member, topicName: string, queue: number): Promise<number | undefined> {
     if (this.#isRetryTopic(member, topicName)) {
-      for (const [other, retryQueue] of this.#retryQueues)
-        if (other.group === member.group) retryQueue.interrupt()
-      return this.#retryQueueOf(member).restart()
+      const start = this.#retryQueueOf(member).handOver(member)
+      await this.broker.store.durable()
+      return start
     }
     const { reader, topic } = this.#open(member, topicName)
     let subscription = topic.subscriptions.get(member.group)
@@ -167,18 +176,38 @@ export class ConsumerGroups implements PullContext {
       member.readerOf(topic).queueOf(queue).moveCount = -1
   }
 
-  /** Resolves when the offset is on disk. */
-  async commit(member: Member, topicName: string, queue: number, offset: number): Promise<void> {
-    if (this.#isRetryTopic(member, topicName)) this.#retryQueueOf(member).commit(offset)
-    else {
-      const { reader, topic } = this.#open(member, topicName)
-      const filter = member.announcement?.filters.get(topicName)
-      const subscription = topic.subscriptions.get(member.group) ?? this.#create(reader, filter, 0)
-      this.broker.pullers.refuseIfLeased(subscription)
-      this.committer.add(subscription, reader.queueOf(queue), offset)
-      await this.committer.flush(subscription)
-    }
+  /** Resolves when the offset is on disk, or else with the reason why it does not count. */
+  async commit(
+    member: Member,
+    topic: string,
+    queue: number,
+    offset: number,
+    terms: CommitTerms = { isOneWay: true, followsSearch: false },
+  ): Promise<string | undefined> {
+    const problem = this.#isRetryTopic(member, topic)
+      ? this.#retryQueueOf(member).commit(member, offset, terms.isOneWay)
+      : await this.#commitQueue(member, topic, queue, offset, terms)
     await this.broker.store.durable()
+    return problem
+  }
+
+  async #commitQueue(
+    member: Member,
+    topicName: string,
+    queue: number,
+    offset: number,
+    terms: CommitTerms,
+  ): Promise<string | undefined> {
+    const { reader, topic } = this.#open(member, topicName)
+    const queueReader = reader.queueOf(queue)
+    // The Go client repeats the answer that its group has no offset.
+    if (offset === -1 && terms.isOneWay && (reader.choosesStart || queueReader.hasPulled))
+      return undefined
+    if (offset < 0 || offset > topic.end) return 'the offset lies outside the topic'
+    const filter = reader.filter ?? member.announcement?.filters.get(topicName)
+    const subscription = topic.subscriptions.get(member.group) ?? this.#create(reader, filter, 0)
+    this.broker.pullers.refuseIfLeased(subscription)
+    return applyCommit(this, subscription, queueReader, offset, terms)
   }
 
   /** Stores the queue's last commit first, so that its next owner starts there. */
@@ -191,12 +220,14 @@ export class ConsumerGroups implements PullContext {
   // ---- messages --------------------------------------------------------------------------------
 
   async pull(member: Member, request: PullRequest): Promise<PullResult> {
-    if (this.#isRetryTopic(member, request.topic)) return this.#retryQueueOf(member).pull(request)
+    if (this.#isRetryTopic(member, request.topic))
+      return new RetryPull(this.#retryQueueOf(member), member, request).run()
     const { offset, commitOffset, followsSeek } = request
     const { reader, topic } = this.#open(member, request.topic)
     const queueReader = reader.queueOf(request.queue)
     const subscription = this.#subscribe(reader, topic, request)
     const isOutside = offset < 0 || offset > topic.end
+    reader.filter = request.filter
     reader.pulledMs = this.broker.store.steadyMs
     member.starts.close(request.topic, request.queue)
     if (subscription === undefined) {
@@ -246,8 +277,9 @@ export class ConsumerGroups implements PullContext {
   }
 
   #retryQueueOf(member: Member): RetryQueue {
-    const retryQueue = this.#retryQueues.get(member) ?? new RetryQueue(this.broker, member)
-    this.#retryQueues.set(member, retryQueue)
+    const { group } = member
+    const retryQueue = this.#retryQueues.get(group) ?? new RetryQueue(this.broker, group)
+    this.#retryQueues.set(group, retryQueue)
     this.#members.add(member)
     return retryQueue
   }

@@ -65,6 +65,15 @@ export class Member implements Puller {
     return this.announcement?.filters.has(retryTopicOf(this.group)) ?? false
   }
 
+  mayConsume(topic: string): boolean {
+    try {
+      this.client.access.requireSubscription(topic, this.group)
+      return true
+    } catch {
+      return false
+    }
+  }
+
   readerOf(topic: string): TopicReader {
     let reader = this.readers.get(topic)
     if (reader === undefined) this.readers.set(topic, (reader = new TopicReader(this, topic)))
@@ -79,6 +88,8 @@ export class TopicReader {
   readonly queues = new Map<number, QueueReader>()
   /** The subscription that it has joined, with the filter and the policy of that moment. */
   joined: { subscription: Subscription; filter: PullFilter; policy: Policy } | undefined
+  /** The filter of its last pull. */
+  filter: PullFilter | undefined
   /** Whether it was told that the group has no offset, so that its first pull is the start. */
   choosesStart = false
   /** When it last pulled, in queue time. */
@@ -134,19 +145,50 @@ export class QueueReader {
   deliveredEnd = 0
   omittedEnd = 0
   /** The tasks whose messages it has received. A redrive makes a new task, which is not in here. */
-  readonly deliveredTasks = new WeakSet<Task>()
+  deliveredTasks = new WeakSet<Task>()
   /** The uncommitted messages that its SQL filter has left out. */
   readonly filtered = new Set<number>()
+  /** The last answer until the next pull, and the same without that limit. */
   #answer: Answer | undefined
+  #lastAnswer: Answer | undefined
 
   constructor(parent: TopicReader, queue: number) {
     this.parent = parent
     this.queue = queue
   }
 
+  get hasPulled(): boolean {
+    return this.lastOffset >= 0
+  }
+
+  /** Takes over what the client's previous connection knew. */
+  resume(previous: QueueReader): void {
+    if (this.hasPulled) return
+    this.deliveredTasks = previous.deliveredTasks
+    this.next = previous.next
+    this.deliveredEnd = previous.deliveredEnd
+    this.omittedEnd = previous.omittedEnd
+    if (this.parent.member.announcement?.isPush) this.finishedEnd = previous.finishedEnd
+    if (this.moveCount !== undefined && this.moveCount >= 0) return
+    this.moveCount = previous.moveCount
+    this.wasMoved = previous.wasMoved
+  }
+
+  /** A client commits every offset that it has read, also if it only watches the group. */
+  repeatsAnswer(offset: number): boolean {
+    return offset === this.#lastAnswer?.offset && offset === this.lastCommit
+  }
+
+  /** A client that starts at a task commits offsets among messages that were finished before. */
+  skipFinished(offset: number): number {
+    const answer = this.#lastAnswer
+    if (answer === undefined || offset < Math.max(answer.offset, this.lastCommit)) return offset
+    return Math.max(offset, answer.finishedEnd)
+  }
+
   /** Records the answer to its question for the committed offset. */
   onAnswer(answer: Answer): void {
-    this.#answer = answer
+    this.#answer = this.#lastAnswer = answer
     this.lastCommit = answer.offset
   }
 

@@ -33,17 +33,17 @@ export async function findOriginal(
   return withSameId
 }
 
-/** The client has not committed the message, so it is leased or near its queue's offset. */
+/** The client has not committed the message, so it is a retry, or near its queue's offset. */
 async function* listCandidates(
   store: Store,
   subscription: Subscription,
   { id, tag }: Copy,
 ): AsyncGenerator<{ offset: number; message: Envelope | Error }> {
-  const { topic, leases } = subscription
+  const { topic, retries } = subscription
   const remembered = store.state.recent.find(nameOf(topic, id)) ?? -1
-  const leased = Array.from(leases.leased, ({ offset }) => offset)
+  const retried = [...retries.places.keys()]
   await store.durable()
-  for (const offset of remembered < 0 ? leased : [remembered, ...leased]) {
+  for (const offset of remembered < 0 ? retried : [remembered, ...retried]) {
     const [message] = await store.messagesAt(topic, [offset])
     yield { offset, message: message! }
   }

@@ -33,6 +33,13 @@ export class QueueLocks {
     return lock && lock.untilMs > this.#broker.store.steadyMs ? lock.clientId : undefined
   }
 
+  /** Whether the group consumes the topic in order. */
+  hasAny({ group, topic }: Subscription): boolean {
+    for (let queue = 0; queue < topic.queues.count; queue++)
+      if (this.holderOf(group, topic.name, queue) !== undefined) return true
+    return false
+  }
+
   /**
    * Takes or renews a lock. Wait for `store.durable()` before telling the client.
    * @throws SETTEE_MQ_FULL.
@@ -75,8 +82,11 @@ export class QueueLocks {
     this.#restore()
     const { steadyMs } = this.#broker.store
     for (const [key, locks] of this.#locks) {
-      if (!locks.some((lock) => lock !== undefined && lock.untilMs > steadyMs))
-        this.#locks.delete(key)
+      if (locks.some((lock) => lock !== undefined && lock.untilMs > steadyMs)) continue
+      this.#locks.delete(key)
+      // Otherwise each restart would give the queues to their last holders again.
+      const [group, topic] = key.split(' ') as [string, string]
+      this.save(this.#broker.state.subscriptionOf(topic, group))
     }
   }
 

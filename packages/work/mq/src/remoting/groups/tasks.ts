@@ -11,13 +11,14 @@
 import type { Task } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
 import { toCommit } from '../../core/queue-progress.ts'
+import type { RetryPlace } from '../../core/retry-places.ts'
 import { progressOf, type Subscription } from '../../core/subscription.ts'
 import { maxLeaseOrDelayMs, maxReasonLength, type Outcome } from '../../protocol/engine.ts'
 import { isPullerName } from '../../server/pullers.ts'
 import type { Store } from '../../server/store.ts'
 import type { Member } from './member.ts'
 
-/** After a restart of the queue, a consumer may send its retries back for this long. */
+/** How long a lease outlasts a restart of the queue. */
 const graceMs = 15_000
 const queuesOfTasks = new WeakMap<Task, number>()
 
@@ -46,7 +47,7 @@ export function openTask(
 }
 
 /**
- * @param isHeld whether a retry queue holds the lease, and ends it. Any other lease is settled by the
+ * @param place given if a retry queue holds the lease, and ends it. Any other lease is settled by the
  * next record, and must expire soon if the log refuses that record.
  */
 export function leaseTask(
@@ -54,10 +55,11 @@ export function leaseTask(
   { id }: Subscription,
   task: Task,
   member: Member,
-  { isHeld = false } = {},
+  place?: RetryPlace,
 ): void {
-  const dueMs = store.steadyMs + (isHeld ? maxLeaseOrDelayMs : graceMs)
-  store.append('leased', { id, offsets: [task.offset], consumer: member.name, dueMs, graceMs })
+  const dueMs = store.steadyMs + (place ? maxLeaseOrDelayMs : graceMs)
+  const terms = { consumer: member.name, dueMs, graceMs, places: place && [place] }
+  store.append('leased', { id, offsets: [task.offset], ...terms })
 }
 
 /** Leases the task first unless it is leased. It must be open, and not blocked. */

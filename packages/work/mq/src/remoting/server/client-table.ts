@@ -119,9 +119,9 @@ export class ClientTable implements RequestApi {
 }
 
 /** Omits `subVersion`, which a client changes at every rebalance. */
-function describeSubscriptions({ subscriptions }: ConsumerData): string {
+function describeSubscriptions({ subscriptions, consumeType, isBroadcast }: ConsumerData): string {
   const lines = subscriptions.map((one) => `${one.topic} ${one.expressionType} ${one.subString}`)
-  return lines.toSorted().join('\n')
+  return [consumeType, isBroadcast, ...lines.toSorted()].join('\n')
 }
 
 function addMember(groups: Map<string, Set<Client>>, group: string, client: Client): void {

@@ -279,10 +279,11 @@ it('a retry that its consumer has not committed goes to the next owner of the re
   // Ann has dropped the queue, and says nothing.
   f.pass(16)
   assert.equal((await bob.take(0, topic)).ids, 'x')
-  await ann.commit(0, lost.next, topic)
   await bob.leave()
   const last = await eve.take(0, topic)
   assert.deepEqual([last.ids, last.messages[0]!.reconsumeTimes], ['x', 1])
+  await ann.commit(0, lost.next, topic)
+  assert.equal(f.group().lag, 0)
 })
 
 it("an orderly consumer's copy makes the original a dead letter, which %DLQ% consumers get", async (t) => {

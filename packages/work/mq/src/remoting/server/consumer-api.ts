@@ -1,6 +1,7 @@
 /** The requests of remoting consumers. Their meaning is in ../groups. */
 import type { ByteWriter } from '@settee/wire/internal'
 import * as v from 'valibot'
+import { selectsAll } from '../../core/selection.ts'
 import { checkRange } from '../../core/subscription.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { maxReceiveCount } from '../../protocol/engine.ts'
@@ -10,9 +11,12 @@ import { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { Member, PullFilter } from '../groups/member.ts'
 import { findOriginal } from '../groups/original.ts'
 import type { PullRequest, PullResult } from '../groups/pull-result.ts'
+import { findLastMessage } from '../groups/queue-search.ts'
+import { RetryQueue } from '../groups/retry-queue.ts'
 import { brokerName, requestCodes, responseCodes } from '../protocol/codes.ts'
 import { decodeJsonBody, encodeJsonBody, readInteger, readText } from '../protocol/frame.ts'
-import type { Command, Fields, Frame } from '../protocol/frame.ts'
+import { frameFlags, type Command, type Fields, type Frame } from '../protocol/frame.ts'
+import type { SubscriptionData } from '../protocol/heartbeat.ts'
 import { encodeProperty, senderIdOf } from '../protocol/properties.ts'
 import type { Send } from '../protocol/send.ts'
 import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
@@ -20,7 +24,7 @@ import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.
 import type { Client, RequestApi } from './client.ts'
 import { checkNodesForPull } from './earlier-nodes.ts'
 import { describeConflict } from './member-conflicts.ts'
-import { Members, toFilter } from './members.ts'
+import { Members } from './members.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
 
@@ -33,6 +37,10 @@ const pullCodes = {
 } as const
 const maxWaitMs = 60_000
 const success: Command = { code: responseCodes.SUCCESS }
+const noOffset: Command = {
+  code: responseCodes.QUERY_NOT_FOUND,
+  remark: 'the group has no offset yet',
+}
 
 const lockSchema = v.object({
   consumerGroup: v.string(),
@@ -108,7 +116,10 @@ export class ConsumerApi implements RequestApi {
     if (offset === undefined)
       throw mqError('SETTEE_MQ_NOT_FOUND', `group "${group}" has not received the message ${id}`)
     const { reconsumeTimes, maxReconsumeTimes: maxRetries = -1 } = send
-    const delayLevel = maxRetries >= 0 && reconsumeTimes >= maxRetries ? -1 : 0
+    // The copy counts the coming retry. An orderly consumer sends one only when it gives up.
+    const isDead =
+      (maxRetries >= 0 && reconsumeTimes > maxRetries) || this.#groups.locks.hasAny(subscription)
+    const delayLevel = isDead ? -1 : Math.max(Math.trunc(Number(system.get('DELAY'))) || 0, 0)
     await this.#groups.sendBack(member, subscription.topic.name, { offset, delayLevel, maxRetries })
     const msgId = formatOffsetId(client.storeHost, subscription.topic.id, offset)
     return { code: responseCodes.SUCCESS, fields: { msgId, queueId: '0', queueOffset: '0' } }
@@ -123,6 +134,15 @@ export class ConsumerApi implements RequestApi {
     // This is usual after a reconnect. The client tries again, and sends a heartbeat meanwhile.
     if (filter === undefined)
       return { code: responseCodes.SUBSCRIPTION_NOT_EXIST, remark: 'no heartbeat names this topic' }
+    if (
+      (flags & pullFlags.hasFilter) === 0 &&
+      !selectsAll(filter.selection) &&
+      hasNewerFilter(client, fields)
+    )
+      return {
+        code: responseCodes.SUBSCRIPTION_NOT_LATEST,
+        remark: 'the heartbeat has an older filter',
+      }
     const waitMs =
       (flags & pullFlags.wait) === 0 ? 0 : readInteger(fields, 'suspendTimeoutMillis', 0)
     const request: PullRequest = {
@@ -151,46 +171,64 @@ export class ConsumerApi implements RequestApi {
     isInline: boolean,
   ): PullFilter | undefined {
     const topic = fields.topic!
-    const subscriptionOf = () =>
-      client.consumers.get(member.group)?.subscriptions.find((one) => one.topic === topic)
     if (isInline) {
       // The Go push consumer calls every filter TAG here, and states the type in its heartbeat.
       const subString = fields.subscription ?? '*'
-      const announced = subscriptionOf()
+      const announced = findAnnounced(client, fields)
       const type = announced?.subString === subString ? announced.expressionType : undefined
       const expressionType = type ?? (fields.expressionType || 'TAG')
       return this.#members.inlineFilterOf(member, topic, { subString, expressionType })
     }
     const filter = member.announcement?.filters.get(topic)
     if (filter !== undefined) return filter
-    const invalid = subscriptionOf()
-    return invalid && toFilter(invalid)
+    const announced = findAnnounced(client, fields)
+    return announced && this.#members.inlineFilterOf(member, topic, announced)
   }
 
   async #readOffset({ fields }: Frame, client: Client): Promise<Command> {
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(this.#context, fields)
+    if (fields.setZeroIfNotFound === 'false' && groupOfRetryTopic(topic) === undefined) {
+      client.access.requireSubscription(topic, member.group)
+      if (!this.#context.broker.state.subscriptionOf(topic, member.group)) return noOffset
+    }
     const offset = await this.#groups.readOffset(member, topic, queue).catch((error: unknown) => {
       this.#groups.distrustPosition(member, topic, queue)
       throw error
     })
-    if (offset !== undefined) return offsetResponse(offset)
-    return { code: responseCodes.QUERY_NOT_FOUND, remark: 'the group has no offset yet' }
+    return offset === undefined ? noOffset : offsetResponse(offset)
   }
 
-  async #writeOffset({ fields }: Frame, client: Client): Promise<Command> {
+  async #writeOffset({ fields, flag }: Frame, client: Client): Promise<Command> {
     this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(this.#context, fields)
-    await this.#groups.commit(member, topic, queue, readInteger(fields, 'commitOffset'))
+    const offset = readInteger(fields, 'commitOffset')
+    if (groupOfRetryTopic(topic) === undefined && !this.#context.broker.state.topics.has(topic)) {
+      client.access.requireSubscription(topic, member.group)
+      throw refusal('TOPIC_NOT_EXIST', 'the topic of the commit does not exist')
+    }
+    const problem = await this.#groups.commit(member, topic, queue, offset, {
+      isOneWay: (flag & frameFlags.oneWay) !== 0,
+      followsSearch: this.#members.takeSearch(client, topic, queue, offset),
+    })
+    if (problem !== undefined)
+      throw refusal('SYSTEM_ERROR', `the group does not continue at this offset: ${problem}`)
     return success
   }
 
-  /** The first and the last offset, and the offset by time, are those of the whole topic. */
+  /** The first and the last offset are those of the whole topic. */
   async #findOffset({ code, fields }: Frame, client: Client): Promise<Command> {
     const { store, state } = this.#context.broker
     const { topic: name, queue } = readQueue(this.#context, fields)
-    if (groupOfRetryTopic(name) !== undefined) return offsetResponse(0)
+    const group = groupOfRetryTopic(name)
+    if (group !== undefined) {
+      client.access.requireGroup(group)
+      const { start, end } = new RetryQueue(this.#context.broker, group)
+      await store.durable()
+      if (code === requestCodes.firstOffset) return offsetResponse(0)
+      return offsetResponse(code === requestCodes.lastOffset ? end : start)
+    }
     client.access.require('consume', name)
     const topic = state.topics.get(name)
     if (topic === undefined) return offsetResponse(0)
@@ -199,7 +237,9 @@ export class ConsumerApi implements RequestApi {
     if (code === requestCodes.offsetByTime) {
       const isUpper = fields.boundaryType?.toUpperCase() === 'UPPER'
       offset = await offsetAtTime(store, topic, readInteger(fields, 'timestamp') + Number(isUpper))
-      if (isUpper) offset = Math.max(offset - 1, 0)
+      if (isUpper)
+        offset = (await findLastMessage(store, topic, queue, { from: 0, to: offset })) ?? 0
+      this.#members.onSearch(client, name, queue, offset)
     }
     if (code !== requestCodes.lastOffset) this.#members.onSeek(client, name, queue)
     await store.durable()
@@ -255,6 +295,18 @@ export class ConsumerApi implements RequestApi {
     await this.#context.broker.store.durable()
     return success
   }
+}
+
+function findAnnounced({ consumers }: Client, fields: Fields): SubscriptionData | undefined {
+  return consumers
+    .get(fields.consumerGroup!)
+    ?.subscriptions.find((one) => one.topic === fields.topic)
+}
+
+/** Whether a pull has overtaken the heartbeat with its filter, and so could miss messages. */
+function hasNewerFilter(client: Client, fields: Fields): boolean {
+  const announced = findAnnounced(client, fields)?.subVersion ?? 0
+  return announced > 0 && Number(fields.subVersion) > announced
 }
 
 function readQueue({ broker }: ServerContext, fields: Fields): { topic: string; queue: number } {

@@ -23,6 +23,8 @@ export class Members {
   readonly #clients: ClientTable
   readonly #members = new WeakMap<Client, Map<string, Member>>()
   readonly #seeks = new WeakMap<Client, Set<string>>()
+  /** The result of each client's last search by time, by topic and queue. */
+  readonly #searches = new WeakMap<Client, Map<string, number>>()
   /** The last filter that each member has sent with a pull, by topic. */
   readonly #inlineFilters = new WeakMap<Member, Map<string, InlineFilter>>()
 
@@ -59,6 +61,18 @@ export class Members {
 
   takeSeek(client: Client, topic: string, queue: number): boolean {
     return this.#seeks.get(client)?.delete(`${topic} ${queue}`) ?? false
+  }
+
+  /** `resetOffsetByTimeStamp` of a push consumer commits the result of a search 10 s later. */
+  onSearch(client: Client, topic: string, queue: number, offset: number): void {
+    const searches = this.#searches.get(client) ?? new Map<string, number>()
+    if (searches.size >= maxSeeksPerClient) searches.clear()
+    this.#searches.set(client, searches.set(`${topic} ${queue}`, offset))
+  }
+
+  takeSearch(client: Client, topic: string, queue: number, offset: number): boolean {
+    const searches = this.#searches.get(client)
+    return searches?.get(`${topic} ${queue}`) === offset && searches.delete(`${topic} ${queue}`)
   }
 
   /** The request for the end names no group either. Returns Infinity if no member is starting. */
@@ -112,8 +126,11 @@ export class Members {
 
   #announce(member: Member, consumer: ConsumerData): void {
     const filters = new Map<string, PullFilter>()
+    const isPush = consumer.consumeType === 'CONSUME_PASSIVELY'
     for (const subscription of consumer.subscriptions) {
-      const { topic } = subscription
+      const { topic, subString, subVersion } = subscription
+      // `DefaultMQPullConsumer` announces all tags without a version, whatever its pulls ask for.
+      if (!isPush && subString === '*' && subVersion === 0) continue
       try {
         filters.set(topic, reuseAnnounced(member, topic, toFilter(subscription)))
       } catch {
@@ -122,7 +139,7 @@ export class Members {
     }
     this.#groups.announce(member, {
       isBroadcast: consumer.isBroadcast,
-      isPush: consumer.consumeType === 'CONSUME_PASSIVELY',
+      isPush,
       startsAtTime: consumer.consumeFromWhere === 'CONSUME_FROM_TIMESTAMP',
       filters,
     })
@@ -137,7 +154,7 @@ export function sharedTopicsOf({ consumers }: Client, group: string): string[] {
 }
 
 /** Throws SETTEE_MQ_BAD_FILTER, or a refusal. */
-export function toFilter({ subString, expressionType }: Expression): PullFilter {
+function toFilter({ subString, expressionType }: Expression): PullFilter {
   if (expressionType === 'SQL92') {
     parseFilter(subString)
     return new PullFilter({ tags: [], filters: [subString] })

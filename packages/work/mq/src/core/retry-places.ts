@@ -1,0 +1,59 @@
+/**
+ * The offsets of delivered retries in their group's retry queue. A client commits such an offset
+ * when it has finished, perhaps hours later and on another connection, so a place outlasts the lease
+ * of its task. It ends with an outcome, or with a lease that names no place.
+ *
+ * Releases up to 0.3.0 ignore places, and deliver these retries again.
+ */
+import { flag, formatVersion, list, struct, uint, type Field } from '@settee/kit/internal/fields'
+import type { ByteReader } from '@settee/wire/internal'
+
+export interface RetryPlace {
+  /** The offset in the message's topic. */
+  readonly offset: number
+  readonly queueOffset: number
+  /** Whether a consumer has passed it unseen, so that only its last receiver may commit it. */
+  readonly isReserved: boolean
+}
+
+export const storedPlaces = struct({
+  format: formatVersion('the offsets of retries', 1),
+  places: list(struct({ offset: uint, queueOffset: uint, isReserved: flag })),
+})
+
+/** Adds places as the optional last field of a record. */
+export function withPlaces<Value extends object>(
+  field: Field<Value>,
+): Field<Value & { readonly places?: readonly RetryPlace[] | undefined }> {
+  return {
+    write(writer, value) {
+      const { places } = value
+      field.write(writer, value)
+      if (places !== undefined) storedPlaces.write(writer, { format: 1, places })
+    },
+    read(reader) {
+      const value = field.read(reader)
+      if ((reader as ByteReader).remaining === 0) return value
+      return { ...value, places: storedPlaces.read(reader).places }
+    },
+  }
+}
+
+/** The places of one subscription. All topics of a group share one sequence of offsets. */
+export class RetryPlaces {
+  /** By the offset of an open task. */
+  readonly places = new Map<number, RetryPlace>()
+  /** No offset from this one on has been used. */
+  end = 0
+
+  add(places: readonly RetryPlace[]): void {
+    for (const place of places) {
+      this.places.set(place.offset, place)
+      this.end = Math.max(this.end, place.queueOffset + 1)
+    }
+  }
+
+  remove(offset: number): void {
+    if (this.places.size > 0) this.places.delete(offset)
+  }
+}

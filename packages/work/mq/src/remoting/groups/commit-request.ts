@@ -1,0 +1,89 @@
+/**
+ * A commit that is a request of its own. RocketMQ stores any offset, so the late commit of a queue's
+ * previous owner delivers finished messages again. Here a lower offset counts only if it is meant
+ * as a reset, and a commit that does not count is refused.
+ */
+import type { Subscription } from '../../core/subscription.ts'
+import type { Broker } from '../../server/broker.ts'
+import type { QueueReader } from './member.ts'
+import type { PullContext } from './queue-pull.ts'
+import { findLastMessage, hasMessageBetween } from './queue-search.ts'
+
+export interface CommitTerms {
+  /** Clients send their periodic commits one-way. */
+  readonly isOneWay: boolean
+  /** Whether the client has got this offset from a search by time. */
+  readonly followsSearch: boolean
+}
+
+/** Returns the reason if the commit does not count. Does not wait for the disk. */
+export async function applyCommit(
+  { broker, committer }: PullContext,
+  subscription: Subscription,
+  reader: QueueReader,
+  offset: number,
+  terms: CommitTerms,
+): Promise<string | undefined> {
+  const { queue, hasPulled } = reader
+  const differs = (from: number, to: number): Promise<boolean> =>
+    hasMessageBetween(broker.store, subscription.topic, reader, { from, to })
+  const reached = Math.max(reader.extend(offset), reader.skipFinished(offset))
+  const finishedEnd = subscription.finishedEndOf(queue)
+  const isUsual = goesOn(reader, offset) && reached >= (subscription.progress?.offsets[queue] ?? 0)
+  const isPeriodic = terms.isOneWay && (goesOn(reader, offset) || reader.repeatsAnswer(offset))
+  const isReset =
+    terms.followsSearch ||
+    (!isUsual && !isPeriodic && setsOffsets(broker, subscription, reader, terms))
+  const mayRewind = isReset && reader.skipFinished(offset) === offset
+  if (terms.followsSearch) reader.wasMoved = false
+  if (!committer.add(subscription, reader, offset, mayRewind)) {
+    const start = await committer.startOf(subscription, queue)
+    if (!(await differs(Math.min(offset, start), Math.max(offset, start)))) return undefined
+    return 'an operator has moved the group, and the client has not read the queue from there'
+  }
+  await committer.flush(subscription)
+  await recoverOmissions(broker, subscription, reader, offset)
+  if (isReset && !hasPulled && (await committer.startOf(subscription, queue)) < reader.lastCommit)
+    return 'redriven or returned messages remain before the offset; use `settee mq skip`'
+  if (isUsual || isReset) return undefined
+  if (!(await differs(reached, Math.min(finishedEnd, subscription.finishedEndOf(queue)))))
+    return undefined
+  return 'the group has finished later messages, as is usual after a rebalance; to repeat them, use `settee mq replay`'
+}
+
+function goesOn({ hasPulled, lastCommit }: QueueReader, offset: number): boolean {
+  return hasPulled && lastCommit >= 0 && offset >= lastCommit
+}
+
+/**
+ * A pull consumer commits only what it has received, and its new connection does not know which
+ * messages were left out since. They would stay unfinished until the next one with its tags.
+ */
+async function recoverOmissions(
+  { store }: Broker,
+  subscription: Subscription,
+  reader: QueueReader,
+  offset: number,
+): Promise<void> {
+  const { deliveredEnd, queue, parent } = reader
+  const { topic, policy } = subscription
+  if (offset >= deliveredEnd || policy.tags.length === 0 || parent.member.hasRetryQueue) return
+  const range = { from: offset, to: deliveredEnd }
+  const wanted = await findLastMessage(store, topic, queue, range, (tag) => subscription.takes(tag))
+  if (wanted !== undefined || reader.deliveredEnd !== deliveredEnd) return
+  reader.deliveredEnd = offset
+  reader.omittedEnd = Math.max(reader.omittedEnd, deliveredEnd)
+}
+
+/** Whether the application chooses the offsets of this client. */
+function setsOffsets(
+  broker: Broker,
+  subscription: Subscription,
+  { parent, hasPulled }: QueueReader,
+  { isOneWay }: CommitTerms,
+): boolean {
+  const { announcement } = parent.member
+  if (announcement !== undefined) return !announcement.isPush || (!isOneWay && !hasPulled)
+  // Before its first heartbeat, a script looks like a consumer that has reconnected.
+  return !isOneWay || hasPulled || broker.findRunning(subscription) === undefined
+}

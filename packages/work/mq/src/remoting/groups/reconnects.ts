@@ -1,0 +1,42 @@
+/**
+ * Lets a client that reconnects go on where it was. Otherwise it would have to follow a running
+ * replay once more, and its commits would not cover the redriven messages that it holds.
+ */
+import type { Member } from './member.ts'
+
+/** Clients send a heartbeat every 30 s. */
+const keepMs = 300_000
+const maxDepartedCount = 1000
+
+export class Reconnects {
+  /** The newest member of each client in each group. */
+  readonly #members = new Map<string, Member>()
+  /** When members have left, in queue time, oldest first. */
+  readonly #departed = new Map<Member, number>()
+  readonly #keys = new WeakMap<Member, string>()
+
+  /** Call this for a member's first heartbeat, which names its client. */
+  onJoin(member: Member): void {
+    const key = `${member.group} ${member.client.id}`
+    for (const { topic, queues } of this.#members.get(key)?.readers.values() ?? []) {
+      for (const previous of queues.values())
+        if (previous.next >= 0) member.readerOf(topic).queueOf(previous.queue).resume(previous)
+    }
+    this.#members.set(key, member)
+    this.#keys.set(member, key)
+  }
+
+  onLeave(member: Member, nowMs: number): void {
+    if (this.#keys.has(member)) this.#departed.set(member, nowMs)
+  }
+
+  /** Call this every second. */
+  review(nowMs: number): void {
+    for (const [member, leftMs] of this.#departed) {
+      if (nowMs - leftMs < keepMs && this.#departed.size <= maxDepartedCount) break
+      const key = this.#keys.get(member)!
+      if (this.#members.get(key) === member) this.#members.delete(key)
+      this.#departed.delete(member)
+    }
+  }
+}
