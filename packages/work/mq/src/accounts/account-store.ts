@@ -42,7 +42,9 @@ interface Vault {
 
 /** Returns the accounts of this process, which must have the module `mq`. */
 export function accountsOf({ modules }: Pick<AppContext, 'modules'>): AccountStore {
-  const { instance } = modules.find(({ module }) => module.name === 'mq')!
+  const { instance } = modules.find(
+    (one) => one.module.name === 'mq' && 'accounts' in one.instance,
+  )!
   return (instance as { accounts: AccountStore }).accounts
 }
 
@@ -143,7 +145,10 @@ export class AccountStore extends JsonCommands<AccountTable> {
   }
 
   #findVault(): Vault | undefined {
-    const config = this.#ctx.modules.find(({ module }) => module.name === 'config')
+    // What a module shares is listed under the same name.
+    const config = this.#ctx.modules.find(
+      (one) => one.module.name === 'config' && 'vault' in one.instance,
+    )
     return (config?.instance as { vault?: Vault } | undefined)?.vault
   }
 }
