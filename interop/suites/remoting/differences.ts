@@ -1,6 +1,6 @@
 /** Where the servers differ on purpose. docs/java/rocketmq-differences.md lists each. */
 import assert from 'node:assert/strict'
-import { bodiesOf, numbered } from './clients.ts'
+import { bodiesOf } from './clients.ts'
 import type { Fixture, Scenario, Server } from './fixture.ts'
 import type { Feature } from './peers.ts'
 
@@ -20,18 +20,6 @@ const known: readonly Difference[] = [
       for (const queue of [0, 1, 0]) await producer.sendToQueue(queue, [{ body: `${queue}` }])
       const messages = await (await fixture.startPushConsumer({ isOrderly: true })).waitFor(3)
       return messages.filter(({ body }) => body === '0').map(({ offset }) => offset)
-    },
-  },
-  {
-    subject: 'a repeated send',
-    feature: 'Java API',
-    expected: { RocketMQ: ['twice', 'twice', 'last'], Settee: ['twice', 'last'] },
-    async observe(fixture) {
-      const producer = await fixture.startProducer()
-      await producer.send({ body: 'twice' }, 'twice')
-      await producer.sendToQueue(0, [{ body: 'last' }])
-      const consumer = await fixture.startPushConsumer({ isOrderly: true })
-      return bodiesOf(await consumer.waitForBodies(['last']))
     },
   },
   {
@@ -58,18 +46,6 @@ const known: readonly Difference[] = [
       const from = new Date(startMs).toISOString().replaceAll(/\D/g, '').slice(0, 14)
       const consumer = await fixture.startPushConsumer({ from, isOrderly: true })
       return bodiesOf(await consumer.waitForBodies(['late']))
-    },
-  },
-  {
-    subject: 'a message with 200 properties',
-    expected: { RocketMQ: 'SEND_OK', Settee: 'too large' },
-    async observe(fixture) {
-      const properties = Object.fromEntries(numbered(200, 'name').map(({ body }) => [body, 'x']))
-      const producer = await fixture.startProducer()
-      return producer.send({ body: 'many', properties }).then(
-        ({ status }) => status,
-        (error: unknown) => /too large/.exec(String(error))?.[0] ?? error,
-      )
     },
   },
 ]

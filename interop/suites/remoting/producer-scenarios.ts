@@ -33,6 +33,28 @@ export const producerScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'a message object that is sent twice arrives twice',
+    feature: 'Java API',
+    isLong: true,
+    async play(fixture) {
+      const [producer, consumer] = await startPair(fixture, { isOrderly: true })
+      await producer.send({ body: 'twice' }, 'twice')
+      await producer.sendToQueue(0, [{ body: 'last' }])
+      assert.deepEqual(bodiesOf(await consumer.waitForBodies(['last'])), ['twice', 'twice', 'last'])
+    },
+  },
+  {
+    name: 'an odd tag and 200 properties with line breaks arrive unchanged',
+    isLong: true,
+    async play(fixture) {
+      const [producer, consumer] = await startPair(fixture)
+      const pairs = numbered(200, 'name').map(({ body }) => [body, 'a\n\tb'] as const)
+      const sent = { body: 'many', tag: 'order|paid ', properties: Object.fromEntries(pairs) }
+      await producer.send(sent)
+      assert.partialDeepStrictEqual(await consumer.waitFor(1), [sent])
+    },
+  },
+  {
     name: 'asynchronous and one-way sends arrive',
     async play(fixture) {
       const [producer, consumer] = await startPair(fixture)

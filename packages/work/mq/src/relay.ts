@@ -18,7 +18,14 @@ export { OutcomeError } from './client/consumer.ts'
 export { toPlainJson } from './client/exact-json.ts'
 export { isSamePosition, noPosition, position, siteGroupPrefix } from './core/position.ts'
 export type { Position } from './core/position.ts'
-export { blankEnvelope, checkEnvelope, isValid, type Envelope } from './protocol/message.ts'
+export { checkImported, toStrict } from './protocol/lenient-message.ts'
+export {
+  blankEnvelope,
+  checkEnvelope,
+  envelope,
+  isValid,
+  type Envelope,
+} from './protocol/message.ts'
 export { transferItems, type ExportBatch, type TransferItem } from './protocol/transfer.ts'
 
 export type Transfers = Pick<FrameEngine, 'exportMessages' | 'importMessages'>

@@ -1,8 +1,17 @@
 /** What crosses a link for a topic: the format of a batch, and the parts of a message that may cross. */
 import { hash } from 'node:crypto'
 import { messageOf, readTrace, Span, writeTrace } from '@settee/kit/internal'
-import { formatVersion, struct, text, type Field } from '@settee/kit/internal/fields'
-import { blankEnvelope, position, transferItems } from '@settee/mq/internal/relay'
+import {
+  flag,
+  formatVersion,
+  list,
+  struct,
+  text,
+  uint,
+  type Field,
+} from '@settee/kit/internal/fields'
+import { blankEnvelope, checkEnvelope, envelope, position } from '@settee/mq/internal/relay'
+import { toStrict, transferItems } from '@settee/mq/internal/relay'
 import type { Envelope, Position, TransferItem } from '@settee/mq/internal/relay'
 import { ByteReader, ByteWriter } from '@settee/wire/internal'
 import type { SiteConfig } from '../config/model.ts'
@@ -21,12 +30,59 @@ export interface Batch {
   readonly items: readonly TransferItem[]
 }
 
-export const batchField: Field<Batch> = struct({
+const strictBatch: Field<Batch> = struct({
   format: formatVersion('a batch of messages', 1),
   topic: text,
   expected: position,
   items: transferItems,
 })
+
+/** The messages as they were sent, without their bodies, by their index in the batch. @format */
+const originals = list(struct({ index: uint, message: envelope, hasBody: flag }))
+
+/**
+ * Releases up to 0.3.0 refuse some messages of remoting clients, which would stop the whole topic. So
+ * the items have a form that they accept, and the originals follow in a field that they ignore.
+ */
+export const batchField: Field<Batch> = {
+  write(writer, batch) {
+    const items = [...batch.items]
+    const changed = []
+    for (const [index, item] of batch.items.entries()) {
+      const { message } = item
+      if (message === undefined || isStrict(message)) continue
+      items[index] = { ...item, message: toStrict(message) }
+      const hasBody = message.body.length > 0
+      changed.push({ index, message: { ...message, body: blankEnvelope.body }, hasBody })
+    }
+    strictBatch.write(writer, { ...batch, items })
+    if (changed.length > 0) originals.write(writer, changed)
+  },
+  read(reader) {
+    const batch = strictBatch.read(reader)
+    if ((reader as ByteReader).remaining === 0) return batch
+    const items = [...batch.items]
+    for (const { index, message, hasBody } of originals.read(reader)) {
+      const item = items[index]
+      if (item?.message === undefined) throw new Error(`it has no message ${index}`)
+      items[index] = {
+        ...item,
+        message: hasBody ? { ...message, body: item.message.body } : message,
+      }
+    }
+    return { ...batch, items }
+  },
+}
+
+function isStrict(message: Envelope): boolean {
+  try {
+    // An exported message has no topic.
+    checkEnvelope({ ...message, topic: 'any' })
+    return true
+  } catch {
+    return false
+  }
+}
 
 export function encode<Value>(field: Field<Value>, value: Value): Uint8Array {
   const writer = new ByteWriter()

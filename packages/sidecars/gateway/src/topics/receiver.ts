@@ -1,6 +1,6 @@
 /** Stores the batches of other sites in the local queue, as far as imports and quotas allow. */
 import { findSetteeError, messageOf } from '@settee/kit/internal'
-import { checkEnvelope, isSamePosition, position, transfersOf } from '@settee/mq/internal/relay'
+import { checkImported, isSamePosition, position, transfersOf } from '@settee/mq/internal/relay'
 import type { Position, TransferItem } from '@settee/mq/internal/relay'
 import type { SiteConfig } from '../config/model.ts'
 import { gatewayError } from '../errors.ts'
@@ -150,7 +150,7 @@ function selectItems(
   for (const item of offered.slice(0, messagesPerSecond)) {
     try {
       const message = item.message && toImported(item.message, site, topic)
-      if (message !== undefined) checkEnvelope(message)
+      if (message !== undefined) checkImported(message)
       if (message !== undefined && message.body.length > maxRequestBytes)
         throw new Error(`its body exceeds the quota maxRequestSize of ${maxRequestBytes} bytes`)
       items.push({ ...item, message })

@@ -154,12 +154,18 @@ export class Callbacks {
   }
 }
 
+const ownHeader = /^(?:pubsubname|settee-idempotency-key|settee-attempt)$/
+
 /** Leaves out what cannot be a header. */
 function toHeaders(metadata: Delivery['metadata']): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(metadata)
-      .map(([name, value]) => [name.toLowerCase(), value.trim()] as const)
-      .filter(([name]) => /^[\w.-]+$/.test(name) && !reservedHeader.test(name))
-      .filter(([, value]) => /^[ -~]*$/.test(value)),
-  )
+  const headers = Object.entries(metadata)
+    .map(([name, value]) => [name.toLowerCase(), value.trim()] as const)
+    .filter(([name]) => /^[\w.-]+$/.test(name) && !reservedHeader.test(name))
+    .filter(([, value]) => /^[ -~]*$/.test(value))
+  const properties = headers.filter(([name]) => !ownHeader.test(name))
+  if (properties.length <= 128 && properties.flat().join('').length <= 16 * 1024)
+    return Object.fromEntries(headers)
+  // Only a remoting client of RocketMQ can send so much. The application's server would refuse it.
+  const short = properties.filter(([name, value]) => name.length + value.length <= 128).slice(0, 32)
+  return Object.fromEntries([...short, ...headers.filter(([name]) => ownHeader.test(name))])
 }

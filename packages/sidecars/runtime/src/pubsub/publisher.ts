@@ -2,7 +2,7 @@
 import { hash, randomUUID } from 'node:crypto'
 import { callWithContext, currentContext, isSetteeError, messageOf } from '@settee/kit/internal'
 import { producer, type Producer, type SendOptions, type Topic } from '@settee/mq/internal'
-import { hasMessage, isValid } from '@settee/mq/internal/relay'
+import { blankEnvelope, hasMessage, isValid, toStrict } from '@settee/mq/internal/relay'
 import { readXid } from '../api/context.ts'
 import type { ComponentMap } from '../config/components.ts'
 import { badRequest, runtimeError } from '../errors.ts'
@@ -39,6 +39,9 @@ const optionPattern =
 const overridePattern = /^cloudevent\.(id|source|type|subject|traceid|traceparent|tracestate)$/
 
 const maxWarningCount = 100
+
+/** The share of a message's limits that is left for its trace headers. */
+const traceShare = 1 / 8
 
 export class Publisher {
   readonly #runtime: BlockHost
@@ -112,12 +115,26 @@ export class Publisher {
    * @param topic its name in the queue.
    */
   async forward(topic: string, event: CloudEvent, metadata: Metadata, key: string): Promise<void> {
-    const properties = { ...metadata }
+    const properties: Record<string, string> = {}
     const attributes = new Map(event.attributes)
     // With its expiration, the event could be discarded by the subscriber of the dead letters.
     for (const name of ['expiration', 'topic', 'pubsubname']) attributes.delete(name)
     const body = storeEvent({ ...event, attributes }, properties)
-    await this.#producer.send(topicOf(topic), body, { properties, id: hash('sha1', key) })
+    const send = (all: Metadata): Promise<unknown> =>
+      this.#producer.send(topicOf(topic), body, { properties: all, id: hash('sha1', key) })
+    try {
+      await send({ ...metadata, ...properties })
+    } catch (error) {
+      // A remoting client of RocketMQ can send properties that no other producer can.
+      const field = isSetteeError(error) ? error.details?.['field'] : undefined
+      if (field !== 'property' && field !== 'properties') throw error
+      const pairs = Object.entries({ ...properties, ...metadata }).map(([name, value]) => ({
+        name,
+        value,
+      }))
+      const strict = toStrict({ ...blankEnvelope, properties: pairs }, traceShare).properties
+      await send(Object.fromEntries(strict.map(({ name, value }) => [name, value])))
+    }
   }
 
   #findComponent(pubsubName: string, topic: string): PubsubComponent {

@@ -90,6 +90,7 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
   if (policyChanges.tags?.includes('*')) policy.tags = []
   if (policyChanges.target === 'none') policy.target = ''
   checkText('group', group)
+  for (const tag of policy.tags) if (!before?.tags.includes(tag)) checkText('tag', tag)
   checkPolicy(policy)
   const changedFields = (Object.keys(defaultPolicy) as (keyof Policy)[]).filter(
     (name) => before === undefined || formatValue(before[name]) !== formatValue(policy[name]),

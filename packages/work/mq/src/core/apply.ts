@@ -8,6 +8,7 @@ import type { Task, Work } from '@settee/kit/internal'
 import { wholeQueue, type Attribute } from './attributes.ts'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
+import { removeSuffix, reuseKeyOf } from './message-id.ts'
 import { exportKeyOf } from './position.ts'
 import { fromChanges, resizeProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
@@ -73,6 +74,8 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     // The id of a recalled message is being reused, and the earlier recall does not apply to this
     // message.
     if (state.recent.find(name) !== undefined) state.recent.set(endOf(name), notEnded)
+    const sentId = removeSuffix(id)
+    if (sentId !== id) state.recent.set(reuseKeyOf(topic.id, sentId), 1)
     if (checkAfterMs > 0) {
       state.halves.set(name, { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs })
       topic.heldBytes += weightOf(entry)

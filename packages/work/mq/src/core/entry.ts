@@ -10,6 +10,7 @@
 import type { RecordPlace } from '@settee/journal/internal'
 import { hash32, hash53 } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
+import { removeSuffix } from './message-id.ts'
 import { chosenQueueOf, orderOf } from './queue-id.ts'
 import type { QueueLayout } from './queue-layout.ts'
 
@@ -49,7 +50,9 @@ export function searchTermsOf({
   keys,
   xid,
 }: Pick<Envelope, 'id' | 'keys' | 'xid'>): readonly string[] {
-  return xid === '' ? [id, ...keys] : [id, xid, ...keys]
+  const terms = xid === '' ? [id, ...keys] : [id, xid, ...keys]
+  const sentId = removeSuffix(id)
+  return sentId === id ? terms : [...terms, sentId]
 }
 
 export function termsOf(searchStrings: readonly string[]): Terms {

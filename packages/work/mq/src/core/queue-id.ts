@@ -15,13 +15,19 @@ export const flagHeader = 'settee-flag'
 /** The trace header that holds the producer group of a remoting client's half message. @format */
 export const producerGroupHeader = 'settee-producer-group'
 
+/** The trace headers that hold `UNIQ_KEY` and `KEYS`, if `id` and `keys` cannot restore them. @format */
+export const idHeader = 'settee-id'
+export const keysHeader = 'settee-keys'
+
+const ownHeaders = [queueHeader, flagHeader, producerGroupHeader, idHeader, keysHeader]
+
 export function producerGroupOf({ trace }: Envelope): string | undefined {
   return trace.find(({ name }) => name === producerGroupHeader)?.value
 }
 
 /** Whether a trace header is the queue's own, and not one for consumers. */
 export function isPlacementHeader(name: string): boolean {
-  return name === queueHeader || name === flagHeader || name === producerGroupHeader
+  return ownHeaders.includes(name)
 }
 
 /** The order keys that stand for whole queues, by queue. @format */

@@ -6,7 +6,7 @@ import { StateFixture, appendEveryKind } from '../../test/support/core/state.ts'
 it('a policy is accepted up to each limit, and rejected beyond it with the name of the field', () => {
   const address = (length: number) => 'http://a/'.padEnd(length, 'x')
   const cases: [Partial<Policy>, Partial<Policy>][] = [
-    [{ tags: ['a b'] }, { tags: ['a|b'] }],
+    [{ tags: ['a b', 'a|b'] }, { tags: ['a||b'] }],
     [{ tags: ['a'.repeat(16_384)] }, { tags: ['a'.repeat(16_384), 'b'] }],
     [{ maxAttempts: 1 }, { maxAttempts: 0 }],
     [{ maxAttempts: 1e6 }, { maxAttempts: 1e6 + 1 }],

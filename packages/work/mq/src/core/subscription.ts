@@ -58,7 +58,9 @@ export function checkPolicy({
   maxBackoffMs,
   target,
 }: Policy): void {
-  for (const tag of tags) checkText('tag', tag)
+  // A remoting consumer may subscribe to every tag that its expression can contain.
+  for (const tag of tags)
+    if (tag === '' || tag.includes('||') || !tag.isWellFormed()) checkText('tag', tag)
   if (tags.join('').length > maxPropertyBytes) throw badOption('there are too many tags', 'tag')
   if (filters !== undefined && target !== '')
     throw badOption('a group with a target cannot have a filter; set its tags instead', 'target')

@@ -40,11 +40,36 @@ export interface Property {
 export const maxBodyBytes = 4 * 2 ** 20
 /** The limit for keys, properties and trace headers together. */
 export const maxPropertyBytes = 16 * 1024
-const maxPropertyCount = 128
+export const maxPropertyCount = 128
 /** The end of the year 9999. */
 export const latestTime = 253_402_300_799_999
 
-const properties = list(struct({ name: text, value: text }), maxPropertyCount)
+const last = maxPropertyCount - 1
+const storedList = list(struct({ name: text, value: text }), maxPropertyCount)
+
+/**
+ * The stored form of a message's properties. Releases up to 0.3.0 cannot read more than 128, so the
+ * last item of a longer list holds all the rest. It uses the separators of RocketMQ's remoting
+ * protocol, so that the remoting clients of such a release still get each property. @format
+ */
+const properties: Field<readonly Property[]> = {
+  write(writer, all) {
+    if (all.length <= maxPropertyCount) return storedList.write(writer, all)
+    const rest = all.slice(last).map(({ name, value }) => `\u0002${name}\u0001${value}`)
+    storedList.write(writer, [...all.slice(0, last), { name: 'settee-more', value: rest.join('') }])
+  },
+  read(reader) {
+    const stored = storedList.read(reader)
+    // No property contains this separator.
+    if (stored.length <= last || !stored[last]!.value.startsWith('\u0002')) return stored
+    const all = stored.slice(0, last)
+    for (const item of stored[last]!.value.slice(1).split('\u0002')) {
+      const middle = item.indexOf('\u0001')
+      all.push({ name: item.slice(0, middle), value: item.slice(middle + 1) })
+    }
+    return all
+  },
+}
 
 const keyList = list(text, maxPropertyBytes)
 
@@ -139,12 +164,21 @@ export function checkText(field: keyof typeof rules, value: unknown): void {
 
 /** @throws SETTEE_MQ_BAD_OPTION or SETTEE_MQ_TOO_LARGE, with `details.field`. */
 export function checkEnvelope(message: Envelope): void {
-  const { topic, tag, orderKey, deliverAt, delayMs, body } = message
+  const { topic, tag, body } = message
+  checkHead(message)
+  if (tag !== '') checkText('tag', tag)
+  if (body.length === 0) throw badOption(`a message for topic "${topic}" has no body`, 'body')
+  checkSize('body', body.length, maxBodyBytes, 'bytes')
+  checkProperties(message)
+}
+
+/** Checks the fields that have the same rules in all protocols. */
+export function checkHead(message: Envelope): void {
+  const { topic, orderKey, deliverAt, delayMs } = message
   checkText('topic', topic)
   checkText('id', message.id)
   checkText('client', message.producer + message.xid)
   if (message.originTopic !== '') checkText('topic', message.originTopic)
-  if (tag !== '') checkText('tag', tag)
   if (orderKey !== '') checkText('orderKey', orderKey)
   const time = deliverAt + delayMs
   if (!Number.isInteger(time) || Math.min(deliverAt, delayMs) !== 0 || time > latestTime) {
@@ -162,9 +196,6 @@ export function checkEnvelope(message: Envelope): void {
   if (!Number.isSafeInteger(message.bornAt) || message.bornAt < 0) {
     throw badOption(`bornAt must be whole milliseconds since 1970, not ${message.bornAt}`, 'bornAt')
   }
-  if (body.length === 0) throw badOption(`a message for topic "${topic}" has no body`, 'body')
-  checkSize('body', body.length, maxBodyBytes, 'bytes')
-  checkProperties(message)
 }
 
 function checkProperties({ tag, keys, properties: userProperties, trace }: Envelope): void {
@@ -183,7 +214,7 @@ function checkProperties({ tag, keys, properties: userProperties, trace }: Envel
   checkSize('properties', Buffer.byteLength(combinedText), maxPropertyBytes, 'bytes')
 }
 
-function checkSize(field: string, size: number, limit: number, unit: string): void {
+export function checkSize(field: string, size: number, limit: number, unit: string): void {
   if (size <= limit) return
   throw mqError(
     'SETTEE_MQ_TOO_LARGE',

@@ -4,7 +4,7 @@ import { chosenQueueOf, flagHeader, defaultQueueCount, orderOf } from '../core/q
 import { queueHeader, queueOrderKeys } from '../core/queue-id.ts'
 import type { QueueState } from '../core/state.ts'
 import type { QueueLayout } from '../core/queue-layout.ts'
-import { isValid, type Envelope } from '../protocol/message.ts'
+import { isValid, type Envelope, type Property } from '../protocol/message.ts'
 
 /** What a send says about the place of its message. */
 export interface Placement {
@@ -45,10 +45,12 @@ export function queueCountOf({ topics }: QueueState, topic: string): number {
 export function placeMessage(message: Envelope, placement: Placement): Envelope {
   const { queueId, queueCount, flag } = placement
   const orderKey = message.deliverAt + message.delayMs > 0 ? '' : orderKeyOf(placement)
-  const trace = [...message.trace]
+  // They come first, because release 0.3.0 reads only the first 127 of a longer list.
+  const trace: Property[] = []
   if (orderKey === '' && queueId >= 0)
     trace.push({ name: queueHeader, value: String(queueId % queueCount) })
   if (flag !== 0) trace.push({ name: flagHeader, value: String(flag) })
+  trace.push(...message.trace)
   return { ...message, orderKey, trace }
 }
 

@@ -1,6 +1,7 @@
 /** Detects sends whose id the queue already knows. */
+import { createHash } from 'node:crypto'
 import { entryBytes, mayContainTerms, termsOf } from '../core/entry.ts'
-import { endOf, type QueueState } from '../core/state.ts'
+import { endOf, nameOf, type QueueState } from '../core/state.ts'
 import type { Topic } from '../core/topic.ts'
 import { mqError } from '../errors.ts'
 import type { Envelope } from '../protocol/message.ts'
@@ -45,10 +46,42 @@ export async function refuseOtherContent(
   )
 }
 
+/** Properties are sorted, because the Go client writes them in a random order. */
+export function digestContent({ tag, keys, orderKey, properties, body }: Envelope): string {
+  const pairs = properties.map(({ name, value }) => `${name}\u0001${value}`).toSorted()
+  const head = JSON.stringify([tag, keys, orderKey, pairs])
+  return createHash('sha256').update(head).update(body).digest('hex')
+}
+
+/**
+ * Reads the message that a send with this id may repeat. A half message can repeat only an open half
+ * message, and any other only one that was never a half message.
+ */
+export async function readRepeatable(
+  store: Store,
+  topic: Topic,
+  id: string,
+  isHalf: boolean,
+): Promise<Envelope | undefined> {
+  const { halves, recent } = store.state
+  const name = nameOf(topic, id)
+  if (!isIdTaken(store.state, name)) return undefined
+  await store.durable()
+  const half = halves.get(name)
+  if (half !== undefined && isHalf) {
+    const [content] = await store.read([half.entry])
+    return content instanceof Error ? undefined : content!.message
+  }
+  const location = recent.find(name)
+  if (half || isHalf || location === undefined || recent.find(endOf(name)) === 1) return undefined
+  const message = await readOriginalMessage(store, topic, id, location)
+  return message?.id === id ? message : undefined
+}
+
 /**
  * Reads the original message with this id. Returns undefined if that message is no longer stored.
  */
-export async function readOriginalMessage(
+async function readOriginalMessage(
   store: Store,
   topic: Topic,
   id: string,

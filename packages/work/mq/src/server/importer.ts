@@ -4,7 +4,8 @@ import { nameOf } from '../core/state.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import { badOption } from '../errors.ts'
-import { checkEnvelope, checkText, type Envelope } from '../protocol/message.ts'
+import { checkImported } from '../protocol/lenient-message.ts'
+import { checkText, type Envelope } from '../protocol/message.ts'
 import type { ImportRequest, TransferItem } from '../protocol/transfer.ts'
 import type { Broker } from './broker.ts'
 import { checkCount } from './capacity.ts'
@@ -103,7 +104,7 @@ function listIds(id: string, sites: readonly string[]): string[] {
 }
 
 function check(topic: Topic, message: Envelope): Envelope {
-  checkEnvelope(message)
+  checkImported(message)
   const { deliverAt, delayMs, xid, originTopic } = message
   if (message.topic === topic.name && deliverAt + delayMs === 0 && xid + originTopic === '')
     return message

@@ -224,7 +224,10 @@ export function decodeMessages(bytes: Uint8Array) {
     const topic = reader.utf8(reader.u8())
     const items = reader.utf8(reader.i16()).split('\u0002').slice(0, -1)
     const properties = Object.fromEntries(
-      items.map((item) => item.split('\u0001') as [string, string]),
+      items.map((item) => {
+        const [name, ...value] = item.split('\u0001')
+        return [name!, value.join('\u0001')] as const
+      }),
     )
     const position = { topic, queueId, queueOffset, physicalOffset }
     messages.push({ ...position, flag, bornAt, storedAt, reconsumeTimes, body, properties })

@@ -4,6 +4,8 @@
  * (`undefined`): the message is not selected, whatever the remaining conditions are.
  */
 import type { Envelope } from '../../protocol/message.ts'
+import { sentIdOf } from '../message-id.ts'
+import { keysHeader } from '../queue-id.ts'
 import type { Filter } from './parse.ts'
 import type { Node, Ordering, Search } from './syntax.ts'
 import { compareValues, type Value } from './values.ts'
@@ -49,8 +51,11 @@ function evaluate(node: Node, message: Filterable): Result {
 /** The upper-case names are those of RocketMQ's system properties. */
 function propertyOf(message: Filterable, name: string): string | null {
   if (name === 'TAGS') return message.tag || null
-  if (name === 'KEYS') return message.keys.join(' ') || null
-  if (name === 'UNIQ_KEY') return message.id
+  if (name === 'KEYS') {
+    const sent = message.trace.find((header) => header.name === keysHeader)
+    return sent?.value ?? (message.keys.join(' ') || null)
+  }
+  if (name === 'UNIQ_KEY') return sentIdOf(message)
   for (const property of message.properties) if (property.name === name) return property.value
   for (const property of message.trace) if (property.name === name) return property.value
   return name === '__SHARDINGKEY' ? message.orderKey || null : null

@@ -4,33 +4,54 @@
  */
 import { hash53 } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
+import { sentIdOf } from '../../core/message-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Envelope } from '../../protocol/message.ts'
 import type { Store } from '../../server/store.ts'
 import { readTopic } from '../../server/topic-reader.ts'
-import { senderIdOf } from '../protocol/properties.ts'
+import { queueOf } from '../queues.ts'
 import { toPlain } from './pull-result.ts'
 
-export type Copy = Pick<Envelope, 'id' | 'tag' | 'body'>
+export type Copy = Pick<Envelope, 'id' | 'tag' | 'keys' | 'properties' | 'body'>
 
 /** How many messages of each queue are compared. A client holds at most 1000 by default. */
 const maxComparedCount = 2048
 
-/** Several messages can have one id, so the first with the same body is preferred. */
+/** Several messages can have one id, so the first unfinished one with equal content is preferred. */
 export async function findOriginal(
   store: Store,
   subscription: Subscription,
   copy: Copy,
 ): Promise<number | undefined> {
+  let withSameBody: number | undefined
   let withSameId: number | undefined
   for await (const { offset, message } of listCandidates(store, subscription, copy)) {
-    if (message instanceof Error || senderIdOf(message.id) !== copy.id) continue
+    if (message instanceof Error || sentIdOf(message) !== copy.id) continue
     const plain = toPlain(message)
-    if (!(plain instanceof Error) && Buffer.compare(plain.body, copy.body) === 0) return offset
     withSameId ??= offset
+    if (plain instanceof Error || Buffer.compare(plain.body, copy.body) !== 0) continue
+    const task = subscription.taskAt(offset)
+    const queue = queueOf(subscription.topic.queues, message, offset)
+    const isOpen =
+      task === undefined
+        ? offset >= subscription.finishedEndOf(queue)
+        : task.phase === 'leased' || (task.phase === 'waiting' && task.dueMs <= store.steadyMs)
+    const isEqual = hasSameFields(message, copy)
+    if (isOpen && isEqual) return offset
+    if (withSameBody === undefined || (isEqual && task !== undefined)) withSameBody = offset
   }
-  return withSameId
+  return withSameBody ?? withSameId
+}
+
+/** The consumer may have added properties. */
+function hasSameFields({ tag, keys, properties }: Envelope, copy: Copy): boolean {
+  const values = new Map(copy.properties.map(({ name, value }) => [name, value]))
+  return (
+    tag === copy.tag &&
+    keys.join(' ') === copy.keys.join(' ') &&
+    properties.every(({ name, value }) => (values.get(name) ?? value) === value)
+  )
 }
 
 /** The client has not committed the message, so it is a retry, or near its queue's offset. */

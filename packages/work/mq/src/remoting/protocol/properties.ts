@@ -2,9 +2,11 @@
  * The properties of a remoting message: a list of `name 0x01 value 0x02`, which RocketMQ's own
  * properties share with those of the application.
  */
-import { isPlacementHeader } from '../../core/queue-id.ts'
+import { removeSuffix, sentIdOf } from '../../core/message-id.ts'
+import { isPlacementHeader, keysHeader } from '../../core/queue-id.ts'
 import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
-import type { Envelope, Property } from '../../protocol/message.ts'
+import { maxListBytes } from '../../protocol/lenient-message.ts'
+import { isValid, type Envelope, type Property } from '../../protocol/message.ts'
 import { clusterName } from './codes.ts'
 
 /** The properties that the protocol itself uses. They are never stored as an application's. */
@@ -12,16 +14,17 @@ const systemNames = `UNIQ_KEY TAGS KEYS WAIT DELAY TIMER_DELAY_SEC TIMER_DELAY_M
   __STARTDELIVERTIME TIMER_ENQUEUE_MS TIMER_DEQUEUE_MS TIMER_OUT_MS TIMER_ROLL_TIMES TRAN_MSG PGROUP
   CHECK_IMMUNITY_TIME_IN_SECONDS TRANSACTION_CHECK_TIMES __transactionId__ __SHARDINGKEY
   SHARDING_KEY INSTANCE_ID MIN_OFFSET MAX_OFFSET CONSUME_START_TIME REAL_TOPIC REAL_QID RETRY_TOPIC
-  RECONSUME_TIME MAX_RECONSUME_TIMES ORIGIN_MESSAGE_ID MSG_REGION TRACE_ON`
+  RECONSUME_TIME MAX_RECONSUME_TIMES ORIGIN_MESSAGE_ID MSG_REGION TRACE_ON POP_CK INNER_NUM
+  TIMER_DEL_UNIQKEY`
 const systemNameSet = new Set(systemNames.split(/\s+/))
 /** Java's name and Go's. They are stored as properties if the order key cannot restore them. */
 export const shardingKeyNames: readonly string[] = ['__SHARDINGKEY', 'SHARDING_KEY']
 /** The id of the client that waits for the reply to a request message. */
 const requesterName = 'REPLY_TO_CLIENT'
-/** Marks a message that is stored under another id than its sender's; see server/message-ids.ts. */
-const idSuffixPattern = /~[\da-f]{16}$/
 /** The stored form has a signed 16-bit length. The rest is for what a pull adds. */
 const maxEncodedBytes = 31 * 1024
+/** It shares 300 characters with the name of the producer. */
+const maxXidLength = 128
 
 export interface DecodedProperties {
   /** The protocol's own properties. */
@@ -31,7 +34,10 @@ export interface DecodedProperties {
   readonly xid: string
 }
 
-/** Like RocketMQ, it skips an item without a name or a separator. */
+/**
+ * Like RocketMQ, it skips an item without a name or a separator. A trace header or an xid that could
+ * not be passed on in a call stays an ordinary property.
+ */
 export function decodeProperties(text: string): DecodedProperties {
   const system = new Map<string, string>()
   const properties: Property[] = []
@@ -46,8 +52,8 @@ export function decodeProperties(text: string): DecodedProperties {
     const name = text.slice(start, middle)
     const value = text.slice(middle + 1, end)
     if (systemNameSet.has(name)) system.set(name, value)
-    else if (name === xidName) xid = value
-    else if (isTraceProperty(name)) trace.push({ name, value })
+    else if (name === xidName && value.length <= maxXidLength && isValid('key', value)) xid = value
+    else if (isTraceProperty(name) && isValid('property', name + value)) trace.push({ name, value })
     else properties.push({ name, value })
   }
   return { system, properties, trace, xid }
@@ -59,12 +65,12 @@ export function encodeProperty(name: string, value: string | number): string {
 }
 
 /**
- * The properties with which remoting clients receive a message. No text of an envelope contains a
- * separator, because control characters are refused when it is sent.
+ * The properties with which remoting clients receive a message. No text of an envelope contains the
+ * separator of items, because no protocol can send it.
  */
 export function encodeProperties(message: Envelope): string {
   const { tag, keys, orderKey, xid } = message
-  let text = encodeProperty('UNIQ_KEY', senderIdOf(message.id))
+  let text = encodeProperty('UNIQ_KEY', sentIdOf(message))
   if (tag !== '') text += encodeProperty('TAGS', tag)
   if (orderKey !== '') text += encodeProperty('__SHARDINGKEY', orderKey)
   if (xid !== '') text += encodeProperty(xidName, xid)
@@ -75,10 +81,24 @@ export function encodeProperties(message: Envelope): string {
   // A client makes the topic of its reply from this.
   if (findRequester(message.properties) !== undefined)
     text += encodeProperty('CLUSTER', clusterName)
+  let keyText: string | undefined
   for (const { name, value } of message.trace) {
-    if (!isPlacementHeader(name)) text += encodeProperty(name, value)
+    if (name === keysHeader) keyText = value
+    else if (!isPlacementHeader(name)) text += encodeProperty(name, value)
   }
-  return keys.length === 0 ? text : text + encodeProperty('KEYS', joinKeys(keys, text))
+  if (keys.length > 0) keyText ??= joinKeys(keys, text)
+  return keyText === undefined ? text : text + encodeProperty('KEYS', keyText)
+}
+
+/**
+ * Adds the properties of a delivery. A send has left room for the one that a retry needs, so the last
+ * ones are left out if the list is too long.
+ */
+export function joinLists(own: string, extra: string): string {
+  const text = own + extra
+  if (text.length * 3 <= maxListBytes) return text
+  const bytes = Buffer.from(text)
+  return bytes.toString('utf8', 0, bytes.lastIndexOf(2, maxListBytes - 1) + 1)
 }
 
 /** Thousands of one-letter keys would not fit with their separators; the last ones are left out. */
@@ -86,7 +106,7 @@ function joinKeys(keys: readonly string[], otherText: string): string {
   const text = keys.join(' ')
   if ((text.length + otherText.length) * 3 <= maxEncodedBytes) return text
   const bytes = Buffer.from(text)
-  const freeBytes = maxEncodedBytes - Buffer.byteLength(otherText)
+  const freeBytes = Math.max(maxEncodedBytes - Buffer.byteLength(otherText), 0)
   return bytes.length <= freeBytes
     ? text
     : bytes.toString('utf8', 0, bytes.lastIndexOf(' ', freeBytes))
@@ -98,7 +118,5 @@ export function findRequester(properties: readonly Property[]): string | undefin
   return undefined
 }
 
-/** The id that the producer gave to a message. */
-export function senderIdOf(id: string): string {
-  return id.includes('~') ? id.replace(idSuffixPattern, '') : id
-}
+/** The id that the producer gave to a message, if that was a usual one; see `sentIdOf`. */
+export const senderIdOf: (id: string) => string = removeSuffix

@@ -8,8 +8,12 @@ export function encodeRecallHandle(topic: string, row: number, id: string): stri
   return Buffer.from(`v1 ${topic} ${brokerName} ${row} ${id}`).toString('base64url')
 }
 
-/** The parts are not validated. */
-export function decodeRecallHandle(handle: string): { row: string; id: string } {
-  const [row = '', id = ''] = Buffer.from(handle, 'base64url').toString().split(' ').slice(3)
-  return { row, id }
+/** Returns undefined unless it is a handle for this topic. */
+export function decodeRecallHandle(
+  handle: string,
+  topic: string,
+): { row: string; id: string } | undefined {
+  const text = Buffer.from(handle, 'base64url').toString()
+  const [, start, row, id] = /^(\S+ \S+ \S+) (\d{1,10}) ([!-~]{1,128})$/.exec(text) ?? []
+  return start === `v1 ${topic} ${brokerName}` ? { row: row!, id: id! } : undefined
 }

@@ -4,15 +4,20 @@
  *
  *     int32 size, int32 0, int32 0, int32 flag, int32 + body, int16 + properties
  */
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { ByteReader } from '@settee/wire/internal'
+import { maxPrefixLength, removeSuffix } from '../../core/message-id.ts'
+import { idHeader, keysHeader } from '../../core/queue-id.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { decompress } from '../../protocol/compression.ts'
-import { latestTime, maxBodyBytes, type Envelope } from '../../protocol/message.ts'
+import { maxListBytes } from '../../protocol/lenient-message.ts'
+import { checkHead, checkSize, isValid, latestTime, maxBodyBytes } from '../../protocol/message.ts'
+import type { Envelope } from '../../protocol/message.ts'
 import { requestCodes, sysFlags } from './codes.ts'
 import { delayOfLevel, type DelayLevels } from './delay-levels.ts'
-import { readInteger, readText, type Frame } from './frame.ts'
-import { decodeProperties, type DecodedProperties } from './properties.ts'
+import { frameFlags, readInteger, readText, type Frame } from './frame.ts'
+import { decodeProperties, encodeProperties, encodeProperty } from './properties.ts'
+import type { DecodedProperties } from './properties.ts'
 
 export interface Send {
   readonly producerGroup: string
@@ -23,6 +28,7 @@ export interface Send {
   readonly reconsumeTimes: number
   readonly maxReconsumeTimes: number | undefined
   readonly isBatch: boolean
+  readonly isOneWay: boolean
   readonly items: readonly SentMessage[]
 }
 
@@ -52,10 +58,12 @@ const longNames = Object.fromEntries(
 
 /** More messages than the Java client can fit into its 4 MiB. */
 const maxBatchCount = 65_536
+/** A list of this many characters fits its limit, whatever a delivery adds. */
+export const maxShortListLength = 4096
 const noKeys: readonly string[] = []
 
 /** @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE. */
-export function decodeSend({ code, fields, body: sentBody }: Frame): Send {
+export function decodeSend({ code, flag, fields, body: sentBody }: Frame): Send {
   const isLongForm = code === requestCodes.sendLongForm || code === requestCodes.replyLongForm
   const names = isLongForm ? longNames : shortNames
   const isBatch = code === requestCodes.sendBatch || fields[names.batch] === 'true'
@@ -71,6 +79,7 @@ export function decodeSend({ code, fields, body: sentBody }: Frame): Send {
     maxReconsumeTimes:
       maximum === undefined ? undefined : readInteger(fields, names.maxReconsumeTimes),
     isBatch,
+    isOneWay: (flag & frameFlags.oneWay) !== 0,
     items: isBatch
       ? decodeBatch(body)
       : [toItem(readInteger(fields, names.flag, 0), body, fields[names.properties] ?? '')],
@@ -78,7 +87,7 @@ export function decodeSend({ code, fields, body: sentBody }: Frame): Send {
 }
 
 function toItem(flag: number, body: Uint8Array, propertyText: string): SentMessage {
-  const { system, properties, trace, xid } = decodeProperties(propertyText)
+  const { system, properties, trace, xid } = decodeProperties(propertyText.toWellFormed())
   return { system, properties, trace, xid, flag, body, propertyText }
 }
 
@@ -111,17 +120,26 @@ export function toEnvelope(
 ): Envelope {
   const { system } = item
   const delayMs = readDelayMs(system, levels)
+  // The Go client gives no id to the messages of a batch.
+  const sentId = system.get('UNIQ_KEY') || randomUUID().replaceAll('-', '').toUpperCase()
+  const id = isValid('id', sentId) ? sentId : hash('sha256', sentId)
+  const keyText = system.get('KEYS')
+  const keys = keyText ? keyText.split(' ') : noKeys
+  let { trace } = item
+  if (id.length > maxPrefixLength || removeSuffix(id) !== sentId)
+    trace = [{ name: idHeader, value: sentId }, ...trace]
+  if (keyText && (keys.includes('') || item.propertyText.length > maxShortListLength))
+    trace = [{ name: keysHeader, value: keyText }, ...trace]
   return {
     topic: send.topic,
-    // The Go client gives no id to the messages of a batch.
-    id: system.get('UNIQ_KEY') || randomUUID().replaceAll('-', '').toUpperCase(),
+    id,
     tag: system.get('TAGS') ?? '',
-    keys: system.get('KEYS')?.split(' ').filter(Boolean) ?? noKeys,
+    keys: keys.includes('') ? keys.filter(Boolean) : keys,
     orderKey: '',
     deliverAt: delayMs === undefined ? readDeliverAt(system) : 0,
     delayMs: delayMs ?? 0,
     properties: item.properties,
-    trace: item.trace,
+    trace,
     xid: item.xid,
     producer,
     bornAt: send.bornAt,
@@ -129,6 +147,26 @@ export function toEnvelope(
     isGzip: false,
     body: item.body,
   }
+}
+
+/** @throws SETTEE_MQ_BAD_OPTION, _TOO_LARGE. */
+export function checkSent(
+  send: Send,
+  { system, propertyText }: SentMessage,
+  message: Envelope,
+): void {
+  const { topic, body } = message
+  checkHead(message)
+  if (body.length === 0 && !send.isBatch)
+    throw badOption(`a message for topic "${topic}" has no body`, 'body')
+  checkSize('body', body.length, maxBodyBytes, 'bytes')
+  if (system.get('TIMER_DEL_UNIQKEY'))
+    throw badOption('TIMER_DEL_UNIQKEY is not supported; use recallMessage', 'property')
+  if (system.get('INNER_NUM')) throw badOption('inner batches are not supported', 'property')
+  if (propertyText.length <= maxShortListLength) return
+  const retried = encodeProperties(message) + encodeProperty('RETRY_TOPIC', topic)
+  const sizeBytes = Math.max(Buffer.byteLength(propertyText), Buffer.byteLength(retried))
+  checkSize('properties', sizeBytes, maxListBytes, 'bytes')
 }
 
 /** The precedence is RocketMQ's. */
@@ -149,8 +187,8 @@ function readDeliverAt(system: SentMessage['system']): number {
  */
 export function readNumber(system: SentMessage['system'], name: string): number | undefined {
   const text = system.get(name)
-  if (text === undefined) return undefined
-  if (/^-?\d{1,19}$/.test(text)) return Math.max(Number(text), 0)
+  if (!text) return undefined
+  if (/^[+-]?\d{1,19}$/.test(text)) return Math.max(Number(text), 0)
   const shownText = JSON.stringify(text.slice(0, 40))
   throw badOption(`the property ${name} must be a whole number, not ${shownText}`, 'delay')
 }

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib'
 import type { ByteWriter } from '@settee/wire/internal'
 import type { Envelope } from '../../protocol/message.ts'
 import { flagOf, physicalOffsetHigh } from '../queues.ts'
-import { encodeProperties } from './properties.ts'
+import { encodeProperties, joinLists } from './properties.ts'
 
 /** An IPv4 address as a 32-bit number, and a port. */
 export interface Host {
@@ -24,7 +24,7 @@ export interface StoredMessage {
   readonly storedAt: number
   readonly storeHost: Host
   readonly reconsumeTimes: number
-  /** Results of `encodeProperty`, at most 1 KiB. */
+  /** Results of `encodeProperty`, the most important first. */
   readonly extraProperties: string
 }
 
@@ -78,7 +78,8 @@ export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): 
   writer.utf8(topic)
   const propertiesStart = writer.length
   writer.u16(0)
-  writer.patchU16(propertiesStart, writer.utf8(encodeProperties(message) + stored.extraProperties))
+  const properties = joinLists(encodeProperties(message), stored.extraProperties)
+  writer.patchU16(propertiesStart, writer.utf8(properties))
   writer.patchU32(start, writer.length - start)
 }
 

@@ -2,6 +2,7 @@
 import type { ByteWriter } from '@settee/wire/internal'
 import * as v from 'valibot'
 import { selectsAll } from '../../core/selection.ts'
+import { sentIdOf } from '../../core/message-id.ts'
 import { checkRange } from '../../core/subscription.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { maxReceiveCount } from '../../protocol/engine.ts'
@@ -17,7 +18,7 @@ import { brokerName, requestCodes, responseCodes } from '../protocol/codes.ts'
 import { decodeJsonBody, encodeJsonBody, readInteger, readText } from '../protocol/frame.ts'
 import { frameFlags, type Command, type Fields, type Frame } from '../protocol/frame.ts'
 import type { SubscriptionData } from '../protocol/heartbeat.ts'
-import { encodeProperty, senderIdOf } from '../protocol/properties.ts'
+import { encodeProperty } from '../protocol/properties.ts'
 import type { Send } from '../protocol/send.ts'
 import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
@@ -96,7 +97,7 @@ export class ConsumerApi implements RequestApi {
     this.#checkNodes()
     const { broker } = this.#context
     const group = groupOfRetryTopic(send.topic)!
-    const { system, body } = send.items[0]!
+    const { system, properties, body } = send.items[0]!
     const topic = system.get('RETRY_TOPIC')
     if (topic === undefined || send.isBatch)
       throw refusal(
@@ -111,7 +112,8 @@ export class ConsumerApi implements RequestApi {
     client.access.requireSubscription(name ?? topic, group)
     const subscription = broker.subscriptionOf(name ?? topic, group)
     const id = system.get('ORIGIN_MESSAGE_ID') ?? system.get('UNIQ_KEY') ?? ''
-    const copy = { id, tag: system.get('TAGS') ?? '', body }
+    const keys = system.get('KEYS')?.split(' ').filter(Boolean) ?? []
+    const copy = { id, tag: system.get('TAGS') ?? '', keys, properties, body }
     const offset = await findOriginal(broker.store, subscription, copy)
     if (offset === undefined)
       throw mqError('SETTEE_MQ_NOT_FOUND', `group "${group}" has not received the message ${id}`)
@@ -384,7 +386,6 @@ function describeOrigin(message: Envelope, pulledTopic: string): string {
   const origin = message.topic === pulledTopic ? message.originTopic : message.topic
   if (origin === '') return ''
   return (
-    encodeProperty('RETRY_TOPIC', origin) +
-    encodeProperty('ORIGIN_MESSAGE_ID', senderIdOf(message.id))
+    encodeProperty('RETRY_TOPIC', origin) + encodeProperty('ORIGIN_MESSAGE_ID', sentIdOf(message))
   )
 }

@@ -3,7 +3,10 @@
  * leader may never have heard from a lost node, and that alone must not stop running clients.
  */
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
+import { isPlacementHeader } from '../../core/queue-id.ts'
 import type { QueueState } from '../../core/state.ts'
+import type { Envelope } from '../../protocol/message.ts'
+import { encodeProperties } from '../protocol/properties.ts'
 import { refusal } from './refusals.ts'
 
 type Peers = NonNullable<Parameters<typeof describeEarlierNode>[0]>
@@ -11,6 +14,18 @@ type Peers = NonNullable<Parameters<typeof describeEarlierNode>[0]>
 /** Release 0.2.0 can read these messages, but as leader it would index them in other queues. */
 export function checkNodesForSend(peers: Peers | undefined): void {
   if (peers !== undefined) refuseEarlierNode(peers.filter(hasStatedRelease), 'send')
+}
+
+/** As leader, release 0.3.0 could deliver more properties than the protocol can carry. */
+export function checkNodesForProperties(peers: Peers | undefined, message: Envelope): void {
+  if (peers === undefined) return
+  // It takes the headers that it does not know for properties.
+  const headers = message.trace.filter(({ name }) => isPlacementHeader(name))
+  const text = encodeProperties(message) + headers.map(({ value }) => value).join('')
+  if (Buffer.byteLength(text) <= 30 * 1024) return
+  const problem = describeEarlierNode(peers.filter(hasStatedRelease), 4)
+  if (problem !== undefined)
+    throw refusal('MESSAGE_ILLEGAL', `the properties are too large while ${problem}`)
 }
 
 /** Release 0.2.0 cannot read committed offsets. If some are stored, all nodes were upgraded. */

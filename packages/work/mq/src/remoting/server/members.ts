@@ -161,8 +161,16 @@ function toFilter({ subString, expressionType }: Expression): PullFilter {
   }
   if (expressionType !== 'TAG')
     throw refusal('SUBSCRIPTION_PARSE_FAILED', 'the type of a filter must be TAG or SQL92')
-  const tags = subString.trim() === '*' ? [] : subString.split('||').map((tag) => tag.trim())
+  const tags = subString.trim() === '*' ? [] : subString.split('||').map(trimAsJava)
   return new PullFilter({ tags: [...new Set(tags.filter((tag) => tag !== ''))] })
+}
+
+/** Java removes control characters too, but keeps spaces beyond ASCII. */
+function trimAsJava(text: string): string {
+  let [start, end] = [0, text.length]
+  while (start < end && text[start]! <= ' ') start++
+  while (start < end && text[end - 1]! <= ' ') end--
+  return text.slice(start, end)
 }
 
 /** A new object would end the member's waiting pulls. */

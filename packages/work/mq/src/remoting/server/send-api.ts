@@ -1,22 +1,28 @@
 /** Stores the messages of producers, in the order in which each connection has sent them. */
+import { removeSuffix, sentIdOf } from '../../core/message-id.ts'
 import { producerGroupHeader } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Topic } from '../../core/topic.ts'
 import { badOption, mqError } from '../../errors.ts'
-import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
-import { isIdTaken } from '../../server/duplicates.ts'
+import { checkText, type Envelope } from '../../protocol/message.ts'
 import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { findRequester, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
-import { decodeSend, readNumber, toEnvelope } from '../protocol/send.ts'
+import {
+  checkSent,
+  decodeSend,
+  maxShortListLength,
+  readNumber,
+  toEnvelope,
+} from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
 import { formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, noOffset, placeMessage, queueCountOf, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
-import { checkNodesForSend } from './earlier-nodes.ts'
-import { chooseId, type IncomingMessage } from './message-ids.ts'
+import { checkNodesForProperties, checkNodesForSend } from './earlier-nodes.ts'
+import { MessageIds, type IncomingMessage } from './message-ids.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
 import type { TransactionApi } from './transaction-api.ts'
@@ -33,11 +39,23 @@ interface WaitingSends {
 interface Appended {
   readonly topic: Topic
   readonly message: Envelope
+  readonly send: Send
   readonly isHalf: boolean
   /** The offset, or `-1 - row` for a delayed message. */
   readonly location: number
 }
 
+/** RocketMQ's own topics, in which a message would have an effect that Settee does not give it. */
+const systemTopics: ReadonlySet<string> = new Set([
+  templateTopic,
+  'SCHEDULE_TOPIC_XXXX',
+  'RMQ_SYS_TRANS_HALF_TOPIC',
+  'RMQ_SYS_TRANS_OP_HALF_TOPIC',
+  'TRANS_CHECK_MAX_TIME_TOPIC',
+  'SELF_TEST_TOPIC',
+  'OFFSET_MOVED_EVENT',
+  'rmq_sys_wheel_timer',
+])
 const traceTopic = 'RMQ_SYS_TRACE_TOPIC'
 /** The start of the groups that send a client's own traces, to any topic. */
 const traceGroupPrefix = '_INNER_TRACE_PRODUCER'
@@ -50,6 +68,7 @@ export class SendApi implements RequestApi {
   readonly #transactions: TransactionApi
   readonly #sendToRetry: RetrySender
   readonly #delayLevels: DelayLevels
+  readonly #ids: MessageIds
   readonly #waiting = new Map<Client, WaitingSends>()
   #orderedTopics = { setting: '', names: [] as string[] }
 
@@ -64,6 +83,7 @@ export class SendApi implements RequestApi {
     this.#context = context
     this.#transactions = transactions
     this.#sendToRetry = sendToRetry
+    this.#ids = new MessageIds(context.broker.store, context.clients)
     this.#delayLevels = parseDelayLevels(context.config['delay-levels'])
   }
 
@@ -71,11 +91,17 @@ export class SendApi implements RequestApi {
     const { broker, ctx, clients } = this.#context
     const send = decodeSend(request)
     if (groupOfRetryTopic(send.topic) !== undefined) return this.#sendToRetry(send, client)
-    if (!broker.state.topics.has(send.topic) && isTrace(send)) return this.#dropTrace(client)
-    if (send.topic === templateTopic)
-      throw refusal('NO_PERMISSION', `${templateTopic} is only a template; send to another topic`)
+    if (!broker.state.topics.has(send.topic) && isTrace(send)) return this.#refuseTrace()
+    if (systemTopics.has(send.topic))
+      throw refusal('NO_PERMISSION', `${send.topic} is a system topic; send to another topic`)
     client.access.require('send', send.topic)
     checkNodesForSend(ctx.cluster?.peers)
+    const queueCount = queueCountOf(broker.state, send.topic)
+    if (send.queueId >= queueCount)
+      throw refusal(
+        'INVALID_PARAMETER',
+        `the topic has no queue ${send.queueId}, only 0 to ${queueCount - 1}`,
+      )
     // After a failover, a producer's first heartbeat may be 30 s away.
     clients.addProducer(client, send.producerGroup)
     const requester = client.id === '' ? findRequester(send.items[0]!.properties) : undefined
@@ -86,10 +112,9 @@ export class SendApi implements RequestApi {
     }
     const incoming = this.#prepare(send, send.items[0]!, client)
     const topic = broker.openTopic(send.topic)
-    const name = nameOf(topic, incoming.message.id)
-    if (broker.isBusy || this.#waiting.has(client) || isIdTaken(broker.state, name))
+    if (broker.isBusy || this.#waiting.has(client) || !this.#ids.isUnused(topic, incoming.message))
       return this.#storeInOrder([incoming], client)
-    return this.#confirm([this.#append(topic, name, incoming, client)], client)
+    return this.#confirm([this.#append(topic, incoming, client)], client)
   }
 
   /** Validates a message, so that a batch is refused before any of its messages is stored. */
@@ -101,11 +126,12 @@ export class SendApi implements RequestApi {
       client.producerNameOf(send.producerGroup),
       this.#delayLevels,
     )
+    const shardingKey = system.get('__SHARDINGKEY') || system.get('SHARDING_KEY') || ''
     let message = placeMessage(unplaced, {
       queueId: send.queueId,
       queueCount: queueCountOf(this.#context.broker.state, send.topic),
       flag: item.flag,
-      shardingKey: system.get('__SHARDINGKEY') ?? system.get('SHARDING_KEY') ?? '',
+      shardingKey: this.#context.config['sharding-keys'] ? shardingKey : '',
       isOrderedTopic: this.#isOrdered(send.topic),
     })
     message = keepShardingKey(message, item)
@@ -117,11 +143,13 @@ export class SendApi implements RequestApi {
       checkText('client', group)
       const immunitySeconds = readNumber(system, 'CHECK_IMMUNITY_TIME_IN_SECONDS') ?? 0
       checkAfterMs = Math.max(immunitySeconds * 1000 || this.#context.config['check-after'], 1)
-      const trace = [...message.trace, { name: producerGroupHeader, value: group }]
+      const trace = [{ name: producerGroupHeader, value: group }, ...message.trace]
       message = { ...message, trace }
     }
-    checkEnvelope(message)
-    return { message, item, checkAfterMs }
+    checkSent(send, item, message)
+    if (item.propertyText.length > maxShortListLength)
+      checkNodesForProperties(this.#context.ctx.cluster?.peers, message)
+    return { message, send, item, checkAfterMs }
   }
 
   #isOrdered(topic: string): boolean {
@@ -160,39 +188,45 @@ export class SendApi implements RequestApi {
   async #appendAll(messages: readonly IncomingMessage[], client: Client): Promise<Appended[]> {
     const { broker } = this.#context
     const appended: Appended[] = []
-    for (let incoming of messages) {
-      const { topic: topicName, id: senderId } = incoming.message
-      let topic = broker.openTopic(topicName)
-      let chosenId: string | undefined
-      for (;;) {
-        if (broker.isBusy) await broker.store.durable()
-        else if (chosenId === undefined && isIdTaken(broker.state, nameOf(topic, senderId)))
-          chosenId = await chooseId(broker.store, topic, incoming)
-        else break
-        topic = broker.openTopic(topicName)
+    try {
+      for (const incoming of messages) {
+        let { message } = incoming
+        let topic = broker.openTopic(message.topic)
+        let candidates: Envelope[] | undefined
+        for (;;) {
+          if (broker.isBusy) await broker.store.durable()
+          else if (candidates === undefined && !this.#ids.isUnused(topic, message))
+            candidates = await this.#ids.readCandidates(topic, incoming)
+          else break
+          topic = broker.openTopic(message.topic)
+        }
+        if (candidates !== undefined) message = this.#ids.choose(topic, incoming, candidates)
+        appended.push(this.#append(topic, { ...incoming, message }, client))
       }
-      const id = chosenId ?? senderId
-      if (id !== senderId) incoming = { ...incoming, message: { ...incoming.message, id } }
-      appended.push(this.#append(topic, nameOf(topic, id), incoming, client))
+    } catch (error) {
+      this.#expectRepetition(appended)
+      throw error
     }
     return appended
   }
 
-  #append(topic: Topic, name: string, incoming: IncomingMessage, client: Client): Appended {
+  #append(topic: Topic, incoming: IncomingMessage, client: Client): Appended {
     const { broker } = this.#context
-    const { message, checkAfterMs } = incoming
+    const { message, send, checkAfterMs } = incoming
+    const name = nameOf(topic, message.id)
     broker.appendMessage(topic, name, message, checkAfterMs)
     const isHalf = checkAfterMs > 0
     if (isHalf) this.#transactions.onHalf(name, message, client)
-    return { topic, message, isHalf, location: isHalf ? 0 : broker.state.recent.find(name)! }
+    const location = isHalf ? 0 : broker.state.recent.find(name)!
+    return { topic, message, send, isHalf, location }
   }
 
-  async #confirm(appended: readonly Appended[], { storeHost }: Client): Promise<Command> {
-    const { topic, message, isHalf, location } = appended[0]!
+  async #confirm(appended: readonly Appended[], client: Client): Promise<Command> {
+    const { topic, message, send, isHalf, location } = appended[0]!
     let msgId = ''
     for (const one of appended) {
       const offset = one.isHalf || one.location < 0 ? noOffset : one.location
-      msgId += (msgId && ',') + formatOffsetId(storeHost, topic.id, offset)
+      msgId += (msgId && ',') + formatOffsetId(client.storeHost, topic.id, offset)
     }
     const offset = Math.max(location, 0)
     const fields = {
@@ -201,28 +235,49 @@ export class SendApi implements RequestApi {
       queueOffset: String(offset),
       // The Go client traces a send only with this.
       TRACE_ON: 'true',
-      transactionId: isHalf ? message.id : undefined,
+      transactionId: isHalf ? message.id : send.isBatch ? undefined : sentIdOf(message),
       recallHandle:
-        location < 0 ? encodeRecallHandle(topic.name, -1 - location, message.id) : undefined,
+        location < 0 && !send.isBatch
+          ? encodeRecallHandle(topic.name, -1 - location, message.id)
+          : undefined,
     }
-    await this.#context.broker.store.durable()
+    let isConfirmed = false
+    try {
+      await this.#context.broker.store.durable()
+      isConfirmed = client.isOpen
+    } finally {
+      if (!isConfirmed) this.#expectRepetition(appended)
+    }
     return { code: responseCodes.SUCCESS, fields }
   }
 
-  /** Traces are stored only if their topic exists, so that they fill no disk unread. */
-  #dropTrace({ storeHost }: Client): Command {
+  #expectRepetition(appended: readonly Appended[]): void {
+    for (const { topic, message, send } of appended)
+      if (!send.isOneWay) this.#ids.onUnconfirmed(topic, message)
+  }
+
+  /**
+   * Traces are stored only if their topic exists, so that they fill no disk unread. The refusal is not
+   * logged, because some clients trace by default.
+   */
+  #refuseTrace(): Command {
     this.#context.counts.droppedTraces++
-    const msgId = formatOffsetId(storeHost, 0, noOffset)
-    return { code: responseCodes.SUCCESS, fields: { msgId, queueId: '0', queueOffset: '0' } }
+    const remark = 'the topic for traces does not exist; create it, or turn enableMsgTrace off'
+    return { code: responseCodes.TOPIC_NOT_EXIST, remark }
   }
 
   async #recall({ fields }: Frame, client: Client): Promise<Command> {
     const topic = readText(fields, 'topic')
     client.access.require('send', topic)
-    const { row, id } = decodeRecallHandle(readText(fields, 'recallHandle'))
+    if (!this.#context.broker.state.topics.has(topic))
+      throw refusal('TOPIC_NOT_EXIST', 'the topic does not exist')
+    const handle = decodeRecallHandle(readText(fields, 'recallHandle'), topic)
+    if (handle === undefined)
+      throw refusal('ILLEGAL_OPERATION', `the handle was not issued for topic "${topic}"`)
+    const { row, id } = handle
     if (!(await this.#context.broker.recall(topic, `${row}:${id}`)))
       throw refusal('ILLEGAL_OPERATION', `it is too late to recall ${id}`)
-    return { code: responseCodes.SUCCESS, fields: { msgId: id } }
+    return { code: responseCodes.SUCCESS, fields: { msgId: removeSuffix(id) } }
   }
 }
 
@@ -232,8 +287,7 @@ function keepShardingKey(message: Envelope, { system }: SentMessage): Envelope {
   for (const name of shardingKeyNames) {
     const value = system.get(name)
     const isRestored = name === '__SHARDINGKEY' && value === message.orderKey
-    if (value && !isRestored && isValid('property', value))
-      properties = [...properties, { name, value }]
+    if (value && !isRestored) properties = [...properties, { name, value }]
   }
   return properties === message.properties ? message : { ...message, properties }
 }

@@ -45,6 +45,12 @@ export const settings = {
     summary:
       'Topics whose queues also keep their order for TypeScript and gRPC consumers, separated by commas; a name may end in *.',
   },
+  'sharding-keys': {
+    type: 'boolean',
+    default: true,
+    summary:
+      "Whether a sharding key is the order key, and so replaces the sender's choice of a queue.",
+  },
   'access-key': inherit('access-key'),
   secret: inherit('secret'),
   'trusted-networks': {

@@ -30,6 +30,14 @@ test('a repeated send is stored once, but the same id from another client is ano
   assert.deepEqual(offsets, [0, 0, 1, 1])
 })
 
+test('another message with the same id from the same client is stored too', async (t) => {
+  const ada = (await startRocketMqFixture(t)).connect('ada')
+  const offsets = []
+  for (const body of ['on', 'off', 'on'])
+    offsets.push((await ada.send('1', {}, Buffer.from(body))).offset)
+  assert.deepEqual(offsets, [0, 1, 2])
+})
+
 test("an invalid request gets RocketMQ's status code, and stores nothing", async (t) => {
   const server = await startRocketMqFixture(t)
   const ada = server.connect('ada')

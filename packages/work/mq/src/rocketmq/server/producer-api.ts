@@ -1,12 +1,15 @@
 /**
  * The calls of RocketMQ producers, and the transaction checks that ask them about half messages.
  */
+import { randomBytes } from 'node:crypto'
 import { RecentIds } from '@settee/kit/internal'
+import { addSuffix, reuseKeyOf } from '../../core/message-id.ts'
 import { producerGroupOf } from '../../core/queue-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
 import { parseRecallHandle, type Broker } from '../../server/broker.ts'
+import { digestContent, readRepeatable } from '../../server/duplicates.ts'
 import { digestOf, toEnvelope, toMessage } from '../protocol/mapping.ts'
 import { calls, type RequestOf, type ResponseDraft } from '../protocol/messages.ts'
 import { isReservedProperty } from '../protocol/reserved.ts'
@@ -202,10 +205,28 @@ export class ProducerApi {
       : `${id}-${idHash.toString(36)}`
   }
 
+  /** RocketMQ's clients generate an id for each send, but the protocol does not demand that. */
+  async #isRepetition(message: Envelope, isHalf: boolean, client: Client): Promise<boolean> {
+    if (setteeProducerPattern.test(client.id)) return true
+    const { store, state } = this.#broker
+    const topic = this.#broker.topicOf(message.topic)
+    const original = await readRepeatable(store, topic, message.id, isHalf)
+    return (
+      original?.deliverAt === message.deliverAt &&
+      digestContent(original) === digestContent(message) &&
+      state.recent.find(reuseKeyOf(topic.id, message.id)) === undefined
+    )
+  }
+
   async #store({ message, checkAfterMs }: SendRequest, client: Client) {
-    const { id: messageId } = message
+    let messageId = message.id
     try {
-      const { offset, recallHandle } = await this.#broker.send(message, checkAfterMs)
+      let stored = await this.#broker.send(message, checkAfterMs)
+      if (stored.isDuplicate && !(await this.#isRepetition(message, checkAfterMs > 0, client))) {
+        messageId = addSuffix(messageId, randomBytes(8).toString('hex'))
+        stored = await this.#broker.send({ ...message, id: messageId }, checkAfterMs)
+      }
+      const { offset, recallHandle } = stored
       if (checkAfterMs === 0) return { status: ok, messageId, offset, recallHandle }
       const half = this.#broker.state.halves.get(
         nameOf(this.#broker.topicOf(message.topic), messageId),
