@@ -29,8 +29,12 @@ const chineseSummaries = {
   'setting.mq.retention': '消息的保留时长；仍有消费组未处理完的消息不会删除。',
   'setting.mq.retention-size':
     '队列可用的磁盘空间；未处理完的消息最多占一半，每个主题最多占四分之一。',
+  'setting.mq.keep-retired-groups':
+    '是否宁可拒绝生产者，也不释放超过保留时长没有消费者的 remoting 消费组。',
+  'setting.mq.expire-unfinished':
+    '消费组未读取的消息超过此时长后可被清理，与 RocketMQ 相同；0 表示永不清理。',
   'setting.mq.min-free': '磁盘剩余空间低于此值时队列拒收消息；至少保留 64MiB。',
-  'setting.mq.max-topics': '主题数量上限；订阅数量上限为其两倍。',
+  'setting.mq.max-topics': '主题达到此数量后，只有较小的名称族还能新增；订阅数量上限为其两倍。',
   'setting.mq.max-delayed': '延迟消息数量上限；每条都占用内存。',
   'setting.mq.max-remembered':
     '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新消息。',

@@ -9,6 +9,7 @@ import {
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { accountMethods } from './accounts/api.ts'
+import { leftoverMethods } from './admin/leftover-api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
@@ -444,6 +445,7 @@ export const mqApi = defineContract('settee.Mq', {
     request: v.object({ ...topicFields, count: whole('Number of queues, from 1 to 256.') }),
     response: v.object({ queueCount: number, previousCount: v.nullable(number) }),
   }),
+  ...leftoverMethods,
   store: method({
     http: 'GET /store',
     summary: 'Show where the messages are, and the progress of a move.',

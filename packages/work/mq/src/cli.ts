@@ -5,6 +5,7 @@ import { several } from '@settee/kit/internal'
 import { accountCommands, importCommand } from './accounts/cli.ts'
 import type { mqApi } from './api.ts'
 import { completeRequests } from './cli/complete-requests.ts'
+import { pruneCommand } from './cli/leftovers.ts'
 import { moveCommand, renderStore } from './cli/move.ts'
 import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
 import { renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
@@ -115,6 +116,8 @@ export const cli: ModuleCli<Methods> = {
           : ''),
     },
     ...accountCommands,
+    prune: pruneCommand,
+    dismiss: { render: ({ count }) => `Closed ${several(count, 'incident')}.` },
     store: { render: renderStore },
     move: moveCommand,
     replicas: { render: renderReplicas },

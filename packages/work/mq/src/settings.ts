@@ -52,6 +52,20 @@ export const settings = {
     schema: v.pipe(v.number(), v.minValue(minRetentionBytes, 'must be at least 256MiB')),
     summary: 'Disk space for the queue; unfinished messages may use half, and a quarter per topic.',
   },
+  'keep-retired-groups': {
+    type: 'boolean',
+    default: false,
+    isDynamic: true,
+    summary:
+      'Whether to refuse producers instead of releasing a remoting group that has had no consumer for the retention time.',
+  },
+  'expire-unfinished': {
+    type: 'durationMs',
+    default: 0,
+    isDynamic: true,
+    summary:
+      'Age after which retention may remove a message that a group has not read, as in RocketMQ; 0 means never.',
+  },
   'min-free': {
     type: 'sizeBytes',
     default: defaultLimits.minFreeBytes,
@@ -62,7 +76,8 @@ export const settings = {
     type: 'integer',
     default: defaultLimits.maxTopics,
     isDynamic: true,
-    summary: 'Maximum number of topics; twice as many subscriptions are allowed.',
+    summary:
+      'Number of topics from which only small families of names may add more; twice as many subscriptions are allowed.',
   },
   'max-delayed': {
     type: 'integer',
@@ -133,6 +148,8 @@ export function limitsOf(
     retentionBytes:
       dataDir === null && !isInDatabase ? minRetentionBytes : config['retention-size'],
     minFreeBytes: Math.max(config['min-free'], minReservedBytes),
+    keepsRetiredGroups: config['keep-retired-groups'],
+    expiryMs: config['expire-unfinished'],
     maxTopics: config['max-topics'],
     maxSubscriptions: 2 * config['max-topics'],
     maxDelayed: config['max-delayed'],

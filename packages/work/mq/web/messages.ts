@@ -46,7 +46,19 @@ export const queueMessages = defineMessages(
       '{topic} 的 {count} 条事务消息尚未被生产者提交或回滚；请启动生产者，或执行 settee mq end-half 手动处理',
     'incident.full': '队列已拒收消息：“{shortage}”',
     'incident.topicFull':
-      '{topic} 已拒收消息：堆积达到 --mq.retention-size 的四分之一；请加快消费，或取消已弃用的订阅',
+      '{topic} 已拒收消息：堆积已达到它在 --mq.retention-size 中的份额；“{remedy}”',
+    'incident.topicNearlyFull': '{topic} 的堆积接近上限，即将拒收消息；“{remedy}”',
+    'incident.diskNearlyFull': '堆积即将占满磁盘，{topic} 占用最多；“{remedy}”',
+    'incident.released':
+      '{topic} 的闲置消费组 {group} 已被释放，{count} 条消息及后续消息不再为其保留；确认后请执行 settee mq dismiss',
+    'incident.releasedFailures':
+      '{topic} 的闲置消费组 {group} 有 {count} 条重试和死信已被丢弃；确认后请执行 settee mq dismiss',
+    'incident.returned':
+      '{topic} 的消费组 {group} 在释放后恢复，最多缺少 {count} 条消息；确认后请执行 settee mq dismiss',
+    'incident.expired':
+      '{topic} 的消费组 {group} 最多有 {count} 条消息已过期；确认后请执行 settee mq dismiss',
+    'incident.evicted':
+      '闲置的 {topic}（消费组 {group}）已被删除，含 {count} 条消息；确认后请执行 settee mq dismiss',
     'incident.limitNear':
       '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；请清理（“{remedy}”）或调高上限',
     'incident.limitReached':
@@ -102,6 +114,8 @@ export const queueMessages = defineMessages(
     'change.subscribe': '为 {group} 订阅了 {topic}',
     'change.unsubscribe': '取消了 {group} 对 {topic} 的订阅',
     'change.declare': '声明了主题 {topic}',
+    'change.prune': '清理了 {family} 的闲置消费组和主题',
+    'change.dismiss': '关闭了消息释放的事件',
     'change.remove': '删除了主题 {topic}',
     'change.endHalf': '决议了 {topic} 的未提交消息 {id}：{outcome}',
   },

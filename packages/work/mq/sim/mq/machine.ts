@@ -263,6 +263,8 @@ function drawLimits(chance: Chance): QueueLimits {
     maxTasks: chance.pick([3, 8, 50]),
     maxTotalTasks: chance.pick([16, 1000]),
     maxSubscriptions: 10,
+    // The model expects every message, and its retention times are shorter than a reconnect.
+    keepsRetiredGroups: true,
     recentIdCount: 512,
     maxUnflushedBytes: chance.pick([600, 100_000]),
     maxReceiveBytes: chance.pick([400, 100_000]),

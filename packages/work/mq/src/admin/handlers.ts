@@ -12,6 +12,7 @@ import { blankEnvelope } from '../protocol/message.ts'
 import type { Broker } from '../server/broker.ts'
 import type { DamageMonitor } from '../server/damage-monitor.ts'
 import { countAhead } from '../server/recount-ahead.ts'
+import { leftoverHandlers } from './leftover-handlers.ts'
 import { detailOf, listMessages, offsetOf, readAt } from './messages.ts'
 import { queueHandlers } from './queue-handlers.ts'
 import { Search } from './search.ts'
@@ -40,6 +41,7 @@ export function createHandlers(
     ...queueHandlers(broker, cluster),
     ...groupActions(broker),
     ...subscriptionHandlers(broker, monitor),
+    ...leftoverHandlers(broker),
     ...quarantineHandler(damage),
   }
   const replicas: Handlers['replicas'] = () => replicated?.views() ?? []

@@ -9,6 +9,7 @@ import { rpcTarget, type Policy, type Subscription } from '../core/subscription.
 import type { Topic } from '../core/topic.ts'
 import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
+import { describeRemedy, leftoverIncidents } from './leftover-incidents.ts'
 
 type QueueIncident = Omit<Incident, 'module'>
 
@@ -124,6 +125,7 @@ export class QueueMonitor {
       ...this.#queueIncidents(),
       ...this.#halfMessageIncidents(),
       ...this.#topicIncidents(),
+      ...leftoverIncidents(this.#broker),
       ...groupIncidents,
     ].map((incident) => ({
       ...incident,
@@ -156,10 +158,11 @@ export class QueueMonitor {
     for (const topic of state.topics.values()) {
       const topicShortage = retention.shortageOf(topic)
       if (topicShortage === undefined) continue
+      const remedy = describeRemedy(this.#broker, topic)
       yield this.#incident(
         'topicFull',
-        { topic: topic.name },
-        `the topic rejects new messages: ${topicShortage}`,
+        { topic: topic.name, remedy },
+        `the topic rejects new messages: ${topicShortage} (${remedy})`,
       )
     }
   }
@@ -232,6 +235,7 @@ export class QueueMonitor {
       const sinceMs = this.#broker.overdueSince(overdueTask)
       yield this.#incident('overdue', { topic, group, offset, consumer }, message, sinceMs)
     }
+    if (subscription.heldFrom === Infinity) return
     const { atMs } = this.#samplesOf(subscription).served
     if (steadyMs - atMs >= incidentDelayMs && this.groupOf(subscription).readyCount > 0) {
       const message =

@@ -10,6 +10,7 @@ import { checkPolicy, defaultPolicy, type Policy } from '../core/subscription.ts
 import { mqError } from '../errors.ts'
 import { checkText } from '../protocol/message.ts'
 import type { Broker } from '../server/broker.ts'
+import { hasRoomForGroups } from '../server/leftovers/name-limits.ts'
 import { showTarget, type QueueMonitor } from './queue-monitor.ts'
 
 type Handlers = ApiHandlers<typeof mqApi.methods>
@@ -66,8 +67,10 @@ export function subscriptionHandlers(
       }
       const plans = Object.entries(values.groups).map((one) => planOf(broker, topic, ...one))
       const { maxSubscriptions } = store.limits
-      const newCount = plans.filter(({ before }) => before === undefined).length
-      if (newCount > 0 && state.subscriptions.size + newCount > maxSubscriptions) {
+      const newGroups = Object.keys(values.groups).filter(
+        (one) => !state.subscriptionOf(topic, one),
+      )
+      if (!hasRoomForGroups(store, newGroups)) {
         throw refusalError(`the queue would exceed its limit of ${maxSubscriptions} subscriptions`)
       }
       const changes = plans.flatMap((plan) => plan.changes)

@@ -5,7 +5,6 @@
  */
 import type { RecordPlace } from '@settee/journal/internal'
 import type { Task, Work } from '@settee/kit/internal'
-import { wholeQueue, type Attribute } from './attributes.ts'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
 import { removeSuffix, reuseKeyOf } from './message-id.ts'
@@ -88,8 +87,8 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
       publish(state, topic, entry)
     }
   },
-  due(state, { rows, attributes }, at) {
-    applyAttributes(state, attributes)
+  due(state, { rows, attributes = [] }, at) {
+    for (const attribute of attributes) state.applyAttribute(attribute)
     for (const row of rows) {
       const { topic, entry } = takeDelayed(state, row)
       publish(state, topic, { ...entry, at })
@@ -119,8 +118,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     topic.subscriptions.get(group)!.policy = policy
     topic.version++
   },
-  unsubscribed(state, { id, attributes }) {
-    applyAttributes(state, attributes)
+  unsubscribed(state, { id }) {
     state.attributes.values.delete(id)
     const { topic, group, lag, leases, retries } = state.subscriptions.get(id)!
     topic.finishedCount = Math.max(topic.finishedCount, topic.end - lag - leases.dead.size)
@@ -143,6 +141,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
         state.revivalCount++
       applyCommit(state, subscription, commit, at)
     }
+    if (work.length > 0 && subscription.cursor < subscription.heldFrom) state.revivalCount++
     subscription.cursor = cursor
     for (const one of work) subscription.leases.add(one)
   },
@@ -271,14 +270,6 @@ function applyCommit(
   totals.acknowledged += acknowledged.length
   const step: Step = { kind: 'acknowledged', at, note: consumer }
   for (const offset of acknowledged) state.history.add(id, offset, step)
-}
-
-function applyAttributes(state: QueueState, attributes: readonly Attribute[] = []): void {
-  for (const attribute of attributes) {
-    const { id } = attribute
-    if (id === wholeQueue || state.topicsById.has(id) || state.subscriptions.has(id))
-      state.attributes.apply(attribute)
-  }
 }
 
 function publish(state: QueueState, topic: Topic, entry: Entry): void {

@@ -14,6 +14,9 @@ import type { ByteReader } from '@settee/wire/internal'
 /** The id under which the queue's own attributes are kept. No topic or subscription has it. */
 export const wholeQueue = 0
 
+/** The attribute that stores `Subscription.heldFrom`. @format */
+export const heldFromName = 'held-from'
+
 export interface Attribute {
   /** The id of a topic or a subscription, or {@link wholeQueue}. */
   readonly id: number

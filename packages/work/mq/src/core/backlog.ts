@@ -3,18 +3,22 @@
  * backlog is limited by rejecting new messages.
  */
 import { entryBytes, weightOf } from './entry.ts'
+import type { Subscription } from './subscription.ts'
 import type { Topic } from './topic.ts'
 import { entryAt, queueAt, type Page, type TopicIndex } from './topic-index.ts'
 
 /** The weight of a full page's messages by queue, kept from when the page was in memory. */
 const queueWeights = new WeakMap<Page, readonly number[]>()
 
+/** The groups whose unread messages, and those whose tasks, are not counted. */
+type Omitted = Readonly<Record<'unread' | 'tasks', ReadonlySet<Subscription>>>
+
 /** An upper estimate of the size, in bytes, of a topic's unfinished, delayed and half messages. */
-export function backlogBytesOf(topic: Topic, firstSegment: number): number {
-  const cursor = topic.slowestCursor
-  const ends = finishedEndsOf(topic)
+export function backlogBytesOf(topic: Topic, firstSegment: number, omitted?: Omitted): number {
+  const cursor = firstHeldOf(topic, omitted)
+  const ends = finishedEndsOf(topic, omitted)
   const highestEnd = Math.max(...ends)
-  let sum = topic.heldBytes + taskBytesBefore(topic, highestEnd)
+  let sum = topic.heldBytes + taskBytesBefore(topic, highestEnd, omitted)
   for (let page = topic.pageFrom(cursor); page; page = topic.pageFrom(topic.endOf(page))) {
     if (highestEnd > cursor && page.offset < highestEnd) {
       sum += uncommittedBytesOf(topic, page, ends)
@@ -31,10 +35,20 @@ export function backlogBytesOf(topic: Topic, firstSegment: number): number {
   return sum
 }
 
+/** The first offset that is kept for a group without a task, in one queue or in all. */
+function firstHeldOf({ subscriptions, end }: Topic, omitted?: Omitted, queue?: number): number {
+  let first = end
+  for (const one of subscriptions.values()) {
+    const finishedEnd = queue === undefined ? one.cursor : one.finishedEndOf(queue)
+    if (!omitted?.unread.has(one)) first = Math.min(first, Math.max(finishedEnd, one.heldFrom))
+  }
+  return first
+}
+
 /** By queue, the offset before which every group has finished the messages that have no task. */
-function finishedEndsOf({ subscriptions, end, queues }: Topic): number[] {
-  return Array.from({ length: queues.count }, (_, queue) =>
-    subscriptions.values().reduce((min, one) => Math.min(min, one.finishedEndOf(queue)), end),
+function finishedEndsOf(topic: Topic, omitted?: Omitted): number[] {
+  return Array.from({ length: topic.queues.count }, (_, queue) =>
+    firstHeldOf(topic, omitted, queue),
   )
 }
 
@@ -71,12 +85,12 @@ function weighQueues(page: Page, pageEnd: number, starts: readonly number[]): nu
  * once, even if several groups hold it. The index entries of the pages that contain these messages
  * are added.
  */
-function taskBytesBefore(topic: Topic, cursor: number): number {
+function taskBytesBefore(topic: Topic, cursor: number, omitted?: Omitted): number {
   const { pageLength } = topic
   const offsets = new Set<number>()
   const pages = new Set<number>()
   let sum = 0
-  for (const { leases } of topic.subscriptions.values()) {
+  for (const { leases } of topic.subscriptions.values().filter((one) => !omitted?.tasks.has(one))) {
     for (const { offset, sizeBytes } of [...leases.open.values(), ...leases.dead.values()]) {
       if (offset >= cursor || offsets.has(offset)) continue
       offsets.add(offset)
@@ -93,7 +107,7 @@ function taskBytesBefore(topic: Topic, cursor: number): number {
  * count only if the page is in memory.
  */
 export function neededOffsets(topic: Topic, page: Page): number[] {
-  const cursor = topic.slowestCursor
+  const cursor = firstHeldOf(topic)
   const subscriptionsWithTasks = [...topic.subscriptions.values()].filter(
     ({ leases }) => leases.size > 0,
   )

@@ -90,7 +90,7 @@ function advanceCursor(
   let [cursor, aheadCount] = [subscription.cursor, aheadCountBefore]
   for (let isBlocked = false; cursor < limit && !isBlocked;) {
     const page = topic.pageFrom(cursor)
-    // Retention removes a page only if all its messages are finished.
+    // Retention removes a page only if all its messages are finished or released.
     const removedCount = Math.max(Math.min(page?.offset ?? highest, highest) - cursor, 0)
     cursor += removedCount
     aheadCount -= removedCount

@@ -126,7 +126,7 @@ const fields = {
   recalled: struct({ row: uint, id: text }),
   halfEnded: struct({ name: text, isCommit: flag }),
   subscribed,
-  unsubscribed: withAttributes(struct({ id: uint })),
+  unsubscribed: struct({ id: uint }),
   admitted,
   leased: withPlaces(
     struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),

@@ -183,7 +183,7 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
     liveSubscription.policy = { ...liveSubscription.policy, filters: stored.filters }
   }
   if (reader.remaining > 0)
-    storedAttributes.read(reader).forEach((one) => state.attributes.apply(one))
+    storedAttributes.read(reader).forEach((one) => state.applyAttribute(one))
   restoreRetryQueues(reader, state)
 }
 

@@ -1,7 +1,7 @@
 /** The in-memory state of the queue. Only records change it; see apply.ts. */
 import { InternalRecentIds } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
-import { Attributes } from './attributes.ts'
+import { Attributes, heldFromName, wholeQueue, type Attribute } from './attributes.ts'
 import { DelayTable } from './delay-table.ts'
 import type { Entry } from './entry.ts'
 import { History } from './history.ts'
@@ -69,6 +69,17 @@ export class QueueState {
   addSubscription(subscription: Subscription): void {
     this.subscriptions.set(subscription.id, subscription)
     subscription.topic.subscriptions.set(subscription.group, subscription)
+  }
+
+  /** Ignores an attribute of a topic or subscription that has been removed. */
+  applyAttribute(attribute: Attribute): void {
+    const { id, name, value } = attribute
+    const subscription = this.subscriptions.get(id)
+    if (id === wholeQueue || this.topicsById.has(id) || subscription)
+      this.attributes.apply(attribute)
+    if (subscription === undefined || name !== heldFromName) return
+    subscription.heldFrom = Number(value)
+    this.revivalCount++
   }
 
   subscriptionOf(topic: string, group: string): Subscription | undefined {

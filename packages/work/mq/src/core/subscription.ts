@@ -101,6 +101,8 @@ export class Subscription {
   readonly leases = new Leases()
   readonly retries = new RetryPlaces()
   cursor = 0
+  /** Retention keeps no unread message before this offset for the group; Infinity if released. */
+  heldFrom = 0
   /** Defined once a consumer that commits offsets has joined. */
   progress: QueueProgress | undefined
   /** Counters since the subscription was created. */

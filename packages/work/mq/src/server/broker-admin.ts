@@ -1,4 +1,5 @@
 /** Operator actions on topics and groups. Each method resolves when its change is on disk. */
+import { heldFromName } from '../core/attributes.ts'
 import type { Content } from '../core/records.ts'
 import { checkRange, type Policy, type Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -13,6 +14,7 @@ import type { Store } from './store.ts'
 interface AdminHost {
   readonly store: Store
   readonly retention: RetentionManager
+  readonly leftovers: { onUse(subscription: Subscription): void }
   topicOf(name: string): Topic
   subscriptionOf(topic: string, group: string): Subscription
   appendSubscription(
@@ -64,11 +66,15 @@ export class BrokerAdmin {
    * subscription again.
    */
   async unsubscribe(topic: string, group: string): Promise<void> {
-    const subscription = this.#broker.subscriptionOf(topic, group)
+    this.appendUnsubscribe(this.#broker.subscriptionOf(topic, group))
+    await this.#broker.store.durable()
+  }
+
+  /** Like {@link unsubscribe}, without waiting for the flush. */
+  appendUnsubscribe(subscription: Subscription): void {
     this.#broker.store.append('unsubscribed', { id: subscription.id })
     this.#loop.dispatcher.forget(subscription)
     this.#broker.retention.forget(stalledProblem(subscription))
-    await this.#broker.store.durable()
   }
 
   /**
@@ -84,6 +90,8 @@ export class BrokerAdmin {
   ): Promise<void> {
     const subscription = this.#broker.subscriptionOf(topic, group)
     checkRange('offset', offset, 0, subscription.topic.end)
+    this.#broker.leftovers.onUse(subscription)
+    if (action === 'replayed') this.#broker.store.setAttribute(subscription.id, heldFromName, '')
     this.#broker.store.append(action, { id: subscription.id, offset })
     this.#broker.retention.forget(stalledProblem(subscription))
     this.#loop.wake(subscription)

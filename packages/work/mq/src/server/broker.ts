@@ -25,10 +25,12 @@ import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
 import { DispatchLoop } from './dispatch-loop.ts'
 import type { Dispatcher, Receiver } from './dispatcher.ts'
 import { Exporter } from './exporter.ts'
+import { Leftovers } from './leftovers/leftovers.ts'
+import { admitSubscription, admitTopic } from './leftovers/name-limits.ts'
 import { NewGroups } from './new-groups.ts'
 import { Pullers } from './pullers.ts'
 import { isIdTaken, refuseOtherContent } from './duplicates.ts'
-import { checkCount, checkCapacity, isBusy } from './capacity.ts'
+import { checkCapacity, isBusy } from './capacity.ts'
 import { stopping, Store, type StoreOptions } from './store.ts'
 import { RetentionManager } from './retention-manager.ts'
 
@@ -48,6 +50,7 @@ export class Broker {
   readonly store: Store
   readonly state: QueueState
   readonly retention: RetentionManager
+  readonly leftovers: Leftovers
   readonly admin: BrokerAdmin
   readonly exporter: Exporter
   readonly pullers: Pullers
@@ -65,12 +68,14 @@ export class Broker {
     this.store = new Store(options)
     this.state = this.store.state
     this.retention = new RetentionManager(this.store, log, readFreeBytes)
+    this.leftovers = new Leftovers(this, log)
     this.#log = log
     this.#isProtected = options.isProtected ?? (() => false)
     this.#findEarlierNode = options.findEarlierNode
     const wake = (subscription: Subscription): void => this.#loop.wake(subscription)
     this.#forwarder = new DeadLetterForwarder(this, wake, this.#isProtected)
     this.#loop = new DispatchLoop(this.store, this.retention, log, () => {
+      this.leftovers.tick()
       this.newGroups.review()
       this.#forwarder.forwardAll()
     })
@@ -110,7 +115,7 @@ export class Broker {
    */
   async send(message: Envelope, checkAfterMs = 0): Promise<Stored> {
     checkEnvelope(message)
-    const topic = this.openTopic(message.topic)
+    const topic = this.openTopic(message.topic, true)
     const name = nameOf(topic, message.id, message.originTopic)
     const isNew = this.appendMessage(topic, name, message, checkAfterMs)
     const location = this.state.recent.find(name) ?? 0
@@ -182,6 +187,7 @@ export class Broker {
     checkRange('leaseMs', request.leaseMs, 1, maxLeaseOrDelayMs)
     checkRange('waitMs', request.waitMs, 0, maxWaitMs)
     const subscription = this.#join(request, receiver.consumer)
+    this.leftovers.onUse(subscription, 'other')
     this.#forwarder.onReceive(request.topic)
     const deliveries = await this.#dispatcher.receive(subscription, request, receiver, signal)
     if (deliveries.length === 0) await this.store.durable()
@@ -270,11 +276,11 @@ export class Broker {
   }
 
   /** Returns a topic, and creates it if needed. Throws SETTEE_MQ_BAD_OPTION, _FULL. */
-  openTopic(name: string): Topic {
+  openTopic(name: string, isForProducer = false): Topic {
     const { topics } = this.state
     if (!topics.has(name)) {
       checkText('topic', name)
-      checkCount(topics.size, this.store.limits.maxTopics, 'topics (--mq.max-topics)')
+      admitTopic(this, name, isForProducer)
       this.store.append('topicAdded', { name })
     }
     return topics.get(name)!
@@ -293,6 +299,7 @@ export class Broker {
 
   /** Like {@link appendMessage}, but also if the id is known. */
   appendNew(topic: Topic, content: Content<'message'>): void {
+    if (this.retention.refusalOf(topic) !== undefined) this.leftovers.makeRoom(topic)
     checkCapacity(this.store, this.retention, topic, content)
     const { end } = topic
     const sizeBytes = weightOf(this.store.append('message', content))
@@ -351,9 +358,7 @@ export class Broker {
     if (change.tags !== undefined && change.filters === undefined) delete policy.filters
     checkText('group', group)
     checkPolicy(policy)
-    if (previousPolicy === undefined) {
-      checkCount(state.subscriptions.size, store.limits.maxSubscriptions, 'subscriptions')
-    }
+    if (previousPolicy === undefined) admitSubscription(this, group)
     store.append('subscribed', { topicId: this.openTopic(topic).id, group, policy, startsAtEnd })
     const subscription = state.subscriptionOf(topic, group)!
     // Whoever waits for the group's dead letters now also needs the right on this topic.

@@ -70,7 +70,9 @@ export class DeadLetterForwarder {
     if (this.#isProtected(topic.name, group) && !this.#requested.has(subscription)) return false
     const { subscriptions, topics } = this.#broker.store.state
     if (!subscriptions.has(id) || topic.name.startsWith(deadLetterPrefix)) return false
-    return Boolean(topics.get(deadLetterTopicOf(group))?.subscriptions.size)
+    // Retention would not keep them for a released group.
+    const readers = topics.get(deadLetterTopicOf(group))?.subscriptions.values()
+    return readers?.some(({ heldFrom }) => heldFrom !== Infinity) ?? false
   }
 
   async #forwardDead(subscription: Subscription): Promise<void> {

@@ -13,6 +13,10 @@ export interface QueueLimits {
    * coordinator needs the remaining space.
    */
   readonly minFreeBytes: number
+  /** True forbids the release of retired remoting groups, and the removal of unused topics. */
+  readonly keepsRetiredGroups?: boolean
+  /** The age from which unread messages are no longer kept. Default: 0, which means never. */
+  readonly expiryMs?: number
   readonly maxTopics: number
   readonly maxSubscriptions: number
   readonly maxDelayed: number

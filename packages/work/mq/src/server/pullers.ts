@@ -21,6 +21,7 @@ export interface Puller {
 
 /** What pullers need from the broker. */
 interface Host {
+  readonly leftovers: { onUse(subscription: Subscription, kind: 'remoting'): void }
   checkNewFilter(filter: string): void
 }
 
@@ -55,6 +56,7 @@ export class Pullers {
       if (!subscription.policy.filters?.includes(filter)) this.#broker.checkNewFilter(filter)
     }
     rollouts.join(subscription, puller.name, selection)
+    this.#broker.leftovers.onUse(subscription, 'remoting')
     pullers.set(subscription, (pullers.get(subscription) ?? new Set()).add(puller))
   }
 

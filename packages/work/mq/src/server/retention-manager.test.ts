@@ -36,7 +36,7 @@ it('a problem that does not recur is resolved after a minute', async () => {
   assert.equal(fixture.problems, '')
 })
 
-it('a quarter of the space may be unfinished in one topic and half in all, until it is consumed', async () => {
+it('a quarter of the space may be unfinished in one topic and little more than half in all, until it is consumed', async () => {
   const fixture = await startBroker()
   for (const topic of ['orders', 'offers']) await fixture.subscribe('billing', topic)
   await fixture.send('a')
@@ -44,6 +44,8 @@ it('a quarter of the space may be unfinished in one topic and half in all, until
   await fixture.send('bcdefghij')
   await assert.rejects(fixture.send('k'), { ...full, message: /in topic "orders" are unfinished/ })
   await fixture.send('abcdefghij', { topic: 'offers' })
+  await fixture.subscribe('billing', 'other')
+  await fixture.send('ab', { topic: 'other' })
   await assert.rejects(fixture.send('k', { topic: 'other' }), { ...full, message: /half of/ })
   await fixture.settle(await fixture.take(), 'ack')
   await fixture.pass(1000)

@@ -9,6 +9,7 @@ import { messageOf, type Logger } from '@settee/kit/internal'
 import { backlogBytesOf } from '../core/backlog.ts'
 import type { Topic } from '../core/topic.ts'
 import { dropFirstSegment, removeDropped, UnmovableError } from './retention.ts'
+import { capacityOf, warningRatio, type Usage } from './shares.ts'
 import type { Store } from './store.ts'
 
 /** A background job that currently fails. */
@@ -30,6 +31,8 @@ const problemExpiryMs = 60_000
 const minCopyPeriodMs = 24 * 3_600_000
 /** A round runs early once this fraction of `retentionBytes` has been stored since the last one. */
 const maxUnmeasuredShare = 1 / 16
+/** Beyond the half, topics with little backlog may use this fraction of `retentionBytes`. */
+const reserveShare = 1 / 8
 
 export class RetentionManager {
   /**
@@ -39,11 +42,18 @@ export class RetentionManager {
   readonly problems = new Map<string, Problem>()
   /** Quarantines the damage at a log position. If this is unset, retention stops at damage. */
   quarantineDamaged: ((place: RecordPlace) => Promise<void>) | undefined
+  /** While this is set, producers may use half of `minFreeBytes` if retention can win it back. */
+  hasRetiredGroups = false
   readonly #store: Store
   readonly #log: Logger
   readonly #readFreeBytes: () => Promise<number>
   readonly #backlogs = new Map<Topic, number>()
   #backlogBytes = 0
+  /**
+   * The backlog without what exceeds a topic's quarter. A replay or a new group can cause such an
+   * excess, and it must not use up the room of other topics.
+   */
+  #sharedBytes = 0
   #freeBytes = Infinity
   #removedBefore = 1
   #unmeasuredBytes = 0
@@ -62,16 +72,57 @@ export class RetentionManager {
     return this.#backlogs.get(topic) ?? 0
   }
 
+  /** The unfinished bytes that the topics share. */
+  get usage(): Required<Usage> {
+    const { retentionBytes } = this.#store.limits
+    return {
+      limit: retentionBytes / 2,
+      reserve: retentionBytes * reserveShare,
+      total: this.#sharedBytes,
+    }
+  }
+
+  /** Whether the disk would be full if the backlog grew by a quarter. */
+  get isDiskNearlyFull(): boolean {
+    const grownBytes = this.#backlogBytes / warningRatio
+    return this.#backlogBytes > 0 && !this.#fitsDisk(grownBytes, grownBytes - this.#backlogBytes)
+  }
+
+  isTopicFull(topic: Topic): boolean {
+    return this.backlogBytesOf(topic) >= this.#store.limits.retentionBytes / 4
+  }
+
+  /** Why a message for this topic is rejected now. */
+  refusalOf(topic: Topic): string | undefined {
+    return this.shortage ?? this.shortageOf(topic)
+  }
+
+  /** Whether the topic would have room if some topics had these backlogs, in bytes. */
+  wouldHaveRoom(topic: Topic, backlogs: ReadonlyMap<Topic, number>): boolean {
+    const { retentionBytes } = this.#store.limits
+    let [backlogBytes, total] = [this.#backlogBytes, this.#sharedBytes]
+    for (const [one, sizeBytes] of backlogs) {
+      backlogBytes += sizeBytes - this.backlogBytesOf(one)
+      total += this.#sharedPartOf(sizeBytes) - this.#sharedPartOf(this.backlogBytesOf(one))
+    }
+    const ownBytes = backlogs.get(topic) ?? this.backlogBytesOf(topic)
+    if (ownBytes >= retentionBytes / 4 || backlogBytes >= retentionBytes) return false
+    return capacityOf({ ...this.usage, total }, ownBytes) > 0 && this.#fitsDisk(backlogBytes)
+  }
+
   /** Why all topics currently reject messages; undefined if they accept them. */
   get shortage(): string | undefined {
     const { minFreeBytes, retentionBytes } = this.#store.limits
-    if (this.#freeBytes < minFreeBytes) {
+    if (this.#freeBytes < minFreeBytes && !this.#mayUseMinFree) {
       return `the disk of the queue has less than ${formatMebibytes(minFreeBytes)} free (--mq.min-free); free up disk space`
     }
-    if (this.#backlogBytes >= retentionBytes / 2) {
+    if (
+      this.#backlogBytes >= retentionBytes ||
+      this.#sharedBytes >= retentionBytes * (1 / 2 + reserveShare)
+    ) {
       return (
         `${formatMebibytes(retentionBytes / 2)} of messages are unfinished, which is half of ` +
-        '--mq.retention-size; find the lagging groups with `settee mq lag`'
+        '--mq.retention-size, and the reserve is used up too; find the lagging groups with `settee mq lag`'
       )
     }
     return this.#store.sizeBytes > 1.5 * retentionBytes + this.#store.limits.segmentBytes
@@ -82,7 +133,15 @@ export class RetentionManager {
   /** Why this one topic currently rejects messages. */
   shortageOf(topic: Topic): string | undefined {
     const limit = this.#store.limits.retentionBytes / 4
-    if (this.backlogBytesOf(topic) < limit) return undefined
+    const ownBytes = this.backlogBytesOf(topic)
+    if (ownBytes < limit) {
+      if (ownBytes === 0 || this.#sharedBytes < 2 * limit) return undefined
+      if (capacityOf(this.usage, ownBytes) > 0) return undefined
+      return (
+        `${formatMebibytes(2 * limit)} of messages are unfinished, which is half of --mq.retention-size, and ` +
+        `topic "${topic.name}" has ${formatMebibytes(ownBytes)} of them; find the lagging groups with \`settee mq lag\``
+      )
+    }
     return (
       `${formatMebibytes(limit)} of messages in topic "${topic.name}" are unfinished, which is a quarter of ` +
       '--mq.retention-size; let its consumers catch up, or unsubscribe a group that is no longer used'
@@ -91,11 +150,20 @@ export class RetentionManager {
 
   /** Counts every new message as backlog until the next measurement. */
   onStored(topic: Topic, sizeBytes: number): void {
-    this.#backlogs.set(topic, this.backlogBytesOf(topic) + sizeBytes)
-    this.#backlogBytes += sizeBytes
+    this.#setBacklog(topic, this.backlogBytesOf(topic) + sizeBytes)
     this.#freeBytes -= sizeBytes
     this.#unmeasuredBytes += sizeBytes
     if (this.#unmeasuredBytes >= this.#store.limits.retentionBytes * maxUnmeasuredShare) this.tick()
+  }
+
+  measureBacklog(topic: Topic): void {
+    this.#setBacklog(topic, backlogBytesOf(topic, this.#store.state.firstSegment))
+  }
+
+  measureBacklogs(): void {
+    this.#backlogs.clear()
+    this.#backlogBytes = this.#sharedBytes = 0
+    for (const topic of this.#store.state.topics.values()) this.measureBacklog(topic)
   }
 
   tick(): void {
@@ -105,13 +173,7 @@ export class RetentionManager {
         this.forget(problemKey)
     }
     this.#unmeasuredBytes = 0
-    this.#backlogs.clear()
-    this.#backlogBytes = 0
-    for (const topic of store.state.topics.values()) {
-      const sizeBytes = backlogBytesOf(topic, store.state.firstSegment)
-      this.#backlogs.set(topic, sizeBytes)
-      this.#backlogBytes += sizeBytes
-    }
+    this.measureBacklogs()
     this.run('the free space of the disk is unknown', () => this.#measureDisk())
     this.run('old messages cannot be removed', () => this.#removeOldSegments())
     this.run('no snapshot can be saved', async () => {
@@ -166,6 +228,34 @@ export class RetentionManager {
     this.#runningJobs.delete(problemKey)
   }
 
+  #setBacklog(topic: Topic, sizeBytes: number): void {
+    const previousBytes = this.backlogBytesOf(topic)
+    this.#backlogs.set(topic, sizeBytes)
+    this.#backlogBytes += sizeBytes - previousBytes
+    this.#sharedBytes += this.#sharedPartOf(sizeBytes) - this.#sharedPartOf(previousBytes)
+  }
+
+  #sharedPartOf(backlogBytes: number): number {
+    return Math.min(backlogBytes, this.#store.limits.retentionBytes / 4)
+  }
+
+  /** Whether `minFreeBytes` would be free once retention has removed all that it can. */
+  #fitsDisk(backlogBytes: number, addedBytes = 0): boolean {
+    const { limits, sizeBytes, state } = this.#store
+    const spareCount = (sizeBytes + addedBytes - 1.5 * backlogBytes) / limits.segmentBytes
+    const removableCount =
+      Math.max(Math.ceil(spareCount - 2), 0) + Number(this.#removedBefore < state.firstSegment)
+    return (
+      this.#freeBytes - addedBytes + removableCount * limits.segmentBytes >= limits.minFreeBytes
+    )
+  }
+
+  get #mayUseMinFree(): boolean {
+    const { minFreeBytes, segmentBytes } = this.#store.limits
+    if (this.#freeBytes < Math.max(minFreeBytes / 2, 2 * segmentBytes)) return false
+    return this.hasRetiredGroups && this.#fitsDisk(this.#backlogBytes)
+  }
+
   async #measureDisk(): Promise<void> {
     this.#freeBytes = await this.#readFreeBytes()
   }
@@ -178,8 +268,8 @@ export class RetentionManager {
     for (let remainingCount = state.segmentTimes.length - 1; !this.#isStopped; remainingCount--) {
       if (this.#removedBefore < state.firstSegment) {
         await removeDropped(store)
-        this.#removedBefore = state.firstSegment
-        await this.#measureDisk()
+        const { firstSegment } = state
+        await this.#measureDisk().finally(() => (this.#removedBefore = firstSegment))
       }
       if (remainingCount <= 0 || !this.#isFirstSegmentDue()) return
       await this.#dropFirstSegment()

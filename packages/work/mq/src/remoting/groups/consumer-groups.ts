@@ -74,7 +74,9 @@ export class ConsumerGroups implements PullContext {
     const { steadyMs } = this.broker.store
     if (++this.#tickCount % ticksPerCacheGeneration === 0) this.cache.age()
     this.committer.flushAll()
-    for (const { readers, announcement } of this.#members) {
+    for (const { readers, announcement, group } of this.#members) {
+      if (announcement?.isBroadcast === false)
+        this.broker.leftovers.onAnnounced(group, announcement.filters.keys())
       for (const reader of readers.values()) {
         const isIdle = steadyMs - reader.pulledMs >= idleMs
         if (isIdle && !announcement?.filters.has(reader.topic)) this.#leaveTopic(reader)
@@ -321,6 +323,7 @@ export class ConsumerGroups implements PullContext {
       { ...filter?.selection },
       false,
     )
+    broker.leftovers.onUse(subscription, 'remoting')
     if (start > subscription.cursor)
       broker.store.append('admitted', { id: subscription.id, cursor: start, work: [] })
     this.locks.save(subscription)
