@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { brokerOf } from '@settee/mq/internal/module'
+import { blankEnvelope } from '@settee/mq/internal/relay'
 import { until } from '@settee/test-support/until'
 import { readGroup, startGrpcApp } from '../../test/support/pubsub.ts'
 import { component, startEnvironment } from '../../test/support/runtime.ts'
@@ -19,7 +21,7 @@ const metadata = { retryDelay: '1ms' }
 const redis = (name: string, redisHost: string) => component(name, 'pubsub.redis', { redisHost })
 
 test('subscriptions', { concurrency: true }, async (t) => {
-  const { startRuntime, startHttpApp, url } = await startEnvironment(t)
+  const { startRuntime, startHttpApp, url, controlPlane } = await startEnvironment(t)
   async function start(
     name: string,
     list: readonly object[],
@@ -147,6 +149,32 @@ test('subscriptions', { concurrency: true }, async (t) => {
       await until(() => seen.length === 2)
       await settled('alpha', 'alpha')
       assert.deepEqual(seen, ['7', '7'])
+    },
+
+    async "a message with a remoting client's properties arrives, also as a dead letter"() {
+      const list = [
+        { pubsubname, topic: 'odd', route: '/odd', deadLetterTopic: 'odd-dead' },
+        { pubsubname, topic: 'odd-dead', route: '/dead' },
+      ]
+      const { seen } = await start('odd', list, (_, { path }) => ({
+        body: { status: path === '/odd' ? 'DROP' : 'SUCCESS' },
+      }))
+      await Promise.all(list.map(({ topic }) => settled(topic, 'odd')))
+      const properties = Array.from({ length: 3000 }, (_, i) => ({
+        name: `p${i}`,
+        value: i === 0 ? 'a\nb' : 'abc',
+      }))
+      const message = {
+        ...blankEnvelope,
+        topic: 'odd',
+        id: '1',
+        properties,
+        body: Buffer.from('7'),
+      }
+      const broker = brokerOf(controlPlane.context)
+      broker.appendNew(broker.openTopic('odd'), { message, checkAfterMs: 0 })
+      await until(() => seen.length === 2)
+      assert.deepEqual(seen, ['/odd odd 7', '/dead odd-dead 7'])
     },
 
     async 'an event that a stop has interrupted is handled later, and is no dead letter'() {
