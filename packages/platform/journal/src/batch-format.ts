@@ -58,7 +58,7 @@ export function encodeBatchHeader(
   view.setUint16(at + 2, Math.floor(header.firstIndex / two32))
   view.setUint32(at + 4, header.firstIndex >>> 0)
   view.setUint32(at + 8, header.length)
-  view.setUint32(at + checksumAt, crc32c(bytes, at, at + checksumAt, salt))
+  view.setUint32(at + checksumAt, crc32c(view, at, at + checksumAt, salt))
 }
 
 /** Returns undefined unless a batch of the segment with this salt starts at `at`. */
@@ -68,7 +68,7 @@ export function decodeBatchHeader(
   salt: number,
 ): BatchHeader | undefined {
   if (bytes[at] !== sectorMark) return undefined
-  if (view.getUint32(at + checksumAt) !== crc32c(bytes, at, at + checksumAt, salt)) return undefined
+  if (view.getUint32(at + checksumAt) !== crc32c(view, at, at + checksumAt, salt)) return undefined
   return {
     firstIndex: view.getUint16(at + 2) * two32 + view.getUint32(at + 4),
     length: view.getUint32(at + 8),
@@ -90,7 +90,7 @@ export function encodeRecord(
   const end = payloadAt + payload.length
   view.setUint32(at + 4, payload.length)
   bytes.set(payload, payloadAt)
-  view.setUint32(at, crc32c(bytes, at + 4, end, salt))
+  view.setUint32(at, crc32c(view, at + 4, end, salt))
   return end
 }
 
@@ -98,13 +98,13 @@ export function encodeRecord(
  * Returns the end offset of the record at `at`; undefined unless it is valid and ends by `limit`.
  */
 export function findRecordEnd(
-  { bytes, view }: ViewedBytes,
+  { view }: ViewedBytes,
   at: number,
   limit: number,
   salt: number,
 ): number | undefined {
   if (at + recordHeaderBytes > limit) return undefined
   const end = at + recordHeaderBytes + view.getUint32(at + 4)
-  if (end > limit || view.getUint32(at) !== crc32c(bytes, at + 4, end, salt)) return undefined
+  if (end > limit || view.getUint32(at) !== crc32c(view, at + 4, end, salt)) return undefined
   return end
 }
