@@ -172,6 +172,7 @@ export interface LogRecord<Kind extends RecordKind = RecordKind> {
   readonly content: Content<Kind>
 }
 
+export const recordHeaderBytes = 17
 const kinds = oneOf(Object.keys(fields) as RecordKind[])
 
 export function encodeRecord(writer: ByteWriter, { kind, at, steadyMs, content }: LogRecord): void {

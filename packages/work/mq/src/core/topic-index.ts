@@ -111,3 +111,10 @@ export function entryAt(page: Page, offset: number): Entry {
 export function queueAt(page: Page, offset: number): number {
   return readQueue(page.entries!, (offset - page.offset) * entryBytes, offset, page.queues)
 }
+
+/** The first offset of `queue` from `from` on, or else `end`. Both must lie on the page. */
+export function findInQueue(page: Page, queue: number, from: number, end: number): number {
+  let offset = from
+  while (offset < end && queueAt(page, offset) !== queue) offset++
+  return offset
+}

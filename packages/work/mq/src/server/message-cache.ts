@@ -2,49 +2,92 @@
  * Messages that a pull is likely to ask for soon: those that were just stored, and those that were
  * read ahead. A trip to the disk costs more than all other work for a small pull.
  */
+import { decodeMessage } from '../core/message-record.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Envelope } from '../protocol/message.ts'
 
-interface Cached {
-  readonly message: Envelope
-  readonly sizeBytes: number
-  /** Whether it was read ahead for one reader. A new message stays for all groups. */
-  readonly isForOne: boolean
-}
+/**
+ * A new message stays for all groups. A record was read ahead for one reader, and is decoded only
+ * when that reader takes it, so that the garbage collector does not have to move its fields.
+ */
+type Cached = Envelope | Uint8Array
+/** The messages of consecutive offsets. */
+type Block = (Cached | undefined)[]
 
 /** The cache holds two generations, and drops the older one when the newer is full. */
 const maxGenerationBytes = 8 * 2 ** 20
-/** The memory of a decoded message beyond the size of its record. */
+/** The memory of a message beyond the size of its record. */
 const overheadBytes = 512
+const blockLength = 64
+const emptyBlock: Block = Array.from({ length: blockLength }, () => undefined)
 
 export class MessageCache {
-  #newer = new Map<Topic, Map<number, Cached>>()
-  #older = new Map<Topic, Map<number, Cached>>()
-  #newerBytes = 0
+  #newer = new Generation()
+  #older = new Generation()
 
-  add(topic: Topic, offset: number, cached: Cached): void {
-    if (this.#newerBytes >= maxGenerationBytes) this.age()
-    let messages = this.#newer.get(topic)
-    if (messages === undefined) this.#newer.set(topic, (messages = new Map()))
-    messages.set(offset, cached)
-    this.#newerBytes += cached.sizeBytes + overheadBytes
+  add(topic: Topic, offset: number, cached: Cached, sizeBytes: number): void {
+    if (this.#newer.sizeBytes >= maxGenerationBytes) this.age()
+    this.#newer.open(topic, offset)[offset % blockLength] = cached
+    this.#newer.sizeBytes += sizeBytes + overheadBytes
   }
 
   take(topic: Topic, offset: number): Envelope | undefined {
-    const messages = this.#newer.get(topic)
-    const cached = messages?.get(offset)
-    if (cached === undefined) return this.#older.get(topic)?.get(offset)?.message
-    if (cached.isForOne) {
-      messages!.delete(offset)
-      this.#newerBytes -= cached.sizeBytes + overheadBytes
-    }
-    return cached.message
+    const cached = this.#newer.take(topic, offset) ?? this.#older.get(topic, offset)
+    return cached instanceof Uint8Array ? decodeMessage(cached) : cached
+  }
+
+  /** Returns a record that was read ahead, and leaves it in the cache. */
+  findRecord(topic: Topic, offset: number): Uint8Array | undefined {
+    const cached = this.#newer.get(topic, offset) ?? this.#older.get(topic, offset)
+    return cached instanceof Uint8Array ? cached : undefined
+  }
+
+  removeRecord(topic: Topic, offset: number): void {
+    this.#newer.take(topic, offset)
   }
 
   /** Drops the older generation. Call it now and then, so that an idle cache becomes empty. */
   age(): void {
     this.#older = this.#newer
-    this.#newer = new Map()
-    this.#newerBytes = 0
+    this.#newer = new Generation()
+  }
+}
+
+class Generation {
+  sizeBytes = 0
+  readonly #blocks = new Map<Topic, Map<number, Block>>()
+  /** Most calls are for the block of the previous one. */
+  #last: { topic: Topic; index: number; block: Block } | undefined
+
+  open(topic: Topic, offset: number): Block {
+    const found = this.#find(topic, offset)
+    if (found !== undefined) return found
+    const block = emptyBlock.slice()
+    const blocks = this.#blocks.get(topic) ?? new Map<number, Block>()
+    this.#blocks.set(topic, blocks.set(Math.floor(offset / blockLength), block))
+    this.sizeBytes += 8 * blockLength
+    return block
+  }
+
+  get(topic: Topic, offset: number): Cached | undefined {
+    return this.#find(topic, offset)?.[offset % blockLength]
+  }
+
+  take(topic: Topic, offset: number): Cached | undefined {
+    const block = this.#find(topic, offset)
+    const cached = block?.[offset % blockLength]
+    if (cached instanceof Uint8Array) {
+      block![offset % blockLength] = undefined
+      this.sizeBytes -= cached.length + overheadBytes
+    }
+    return cached
+  }
+
+  #find(topic: Topic, offset: number): Block | undefined {
+    const index = Math.floor(offset / blockLength)
+    if (this.#last?.index === index && this.#last.topic === topic) return this.#last.block
+    const block = this.#blocks.get(topic)?.get(index)
+    if (block !== undefined) this.#last = { topic, index, block }
+    return block
   }
 }

@@ -301,6 +301,13 @@ export class Store {
     return this.#read<'message'>(places)
   }
 
+  /** Like {@link read}, without decoding. Returns undefined for a record that cannot be read. */
+  async readRecords(places: readonly RecordPlace[]): Promise<(Uint8Array | undefined)[]> {
+    if (this.#durableIndex < this.#lastCopyIndex) await this.durable()
+    const records = await this.journal.read(places)
+    return records.map((one) => (one instanceof Uint8Array && !isFiller(one) ? one : undefined))
+  }
+
   /**
    * Saves a snapshot, or joins the one in progress. Rejects with SETTEE_JOURNAL_SNAPSHOT_FAILED.
    */

@@ -4,7 +4,7 @@
  */
 import type { Entry } from '../core/entry.ts'
 import type { Topic } from '../core/topic.ts'
-import { entryAt, queueAt, type Page } from '../core/topic-index.ts'
+import { entryAt, findInQueue, type Page } from '../core/topic-index.ts'
 import type { Envelope } from '../protocol/message.ts'
 import type { MessageCache } from './message-cache.ts'
 import { isLost, type Store } from './store.ts'
@@ -67,7 +67,8 @@ export async function readTopic(
   request: ReadRequest,
 ): Promise<ReadResult> {
   const { end } = topic
-  const scan = new Scan(store, topic, request, end)
+  const maxBytes = Math.min(request.maxBytes ?? Infinity, store.limits.maxReceiveBytes)
+  const scan = new Scan(store, topic, request, maxBytes)
   if (!store.isDurable) await store.durable()
   const { firstSegment } = store.state
   if (!scan.addLoaded(maxScannedPages)) await scan.load(maxScannedPages)
@@ -87,6 +88,26 @@ export async function readTopic(
     items.push({ offset: offsets[i]!, entry: entries[i]!, message })
   }
   return { items, next, end, isFromDisk }
+}
+
+/**
+ * Reads messages into a cache, and returns where the next read starts. It leaves out those that
+ * cannot be read, so that the read which needs them reports the error.
+ */
+export async function cacheTopic(
+  store: Store,
+  topic: Topic,
+  request: ReadRequest & { readonly cache: MessageCache; readonly maxBytes: number },
+): Promise<number> {
+  const scan = new Scan(store, topic, request, request.maxBytes)
+  if (!store.isDurable) await store.durable()
+  await scan.load(maxScannedPages)
+  const records = await store.readRecords(scan.entries)
+  for (let i = 0; i < records.length; i++) {
+    const record = records[i]
+    if (record !== undefined) request.cache.add(topic, scan.offsets[i]!, record, record.length)
+  }
+  return scan.next
 }
 
 /** Fills the gaps in `messages`, which has one place for each entry. */
@@ -116,13 +137,13 @@ class Scan {
   #remainingBytes: number
   #pageCount = 0
 
-  constructor(store: Store, topic: Topic, request: ReadRequest, end: number) {
+  constructor(store: Store, topic: Topic, request: ReadRequest, maxBytes: number) {
     this.#store = store
     this.#topic = topic
     this.#request = request
-    this.#end = end
+    this.#end = topic.end
     this.next = request.offset
-    this.#remainingBytes = Math.min(request.maxBytes ?? Infinity, store.limits.maxReceiveBytes)
+    this.#remainingBytes = maxBytes
   }
 
   /** Returns false if it has stopped at a page that is not in memory. */
@@ -151,11 +172,12 @@ class Scan {
 
   #add(page: Page): void {
     const { queue, accepts } = this.#request
-    const pageEnd = this.#topic.endOf(page)
+    const pageEnd = Math.min(this.#topic.endOf(page), this.#end)
     this.#pageCount++
     for (this.next = Math.max(this.next, page.offset); this.next < pageEnd; this.next++) {
       if (this.#isComplete) return
-      if (queue !== undefined && queueAt(page, this.next) !== queue) continue
+      if (queue !== undefined) this.next = findInQueue(page, queue, this.next, pageEnd)
+      if (this.next === pageEnd) return
       const entry = entryAt(page, this.next)
       if (entry.segment < this.#store.state.firstSegment) continue
       if (accepts !== undefined && !accepts(entry, this.next)) continue

@@ -58,7 +58,7 @@ export class ConsumerGroups implements PullContext {
     broker.pullers.onAppend = (topic, offset, sent, sizeBytes) => {
       if (sizeBytes > maxCachedBytes || !this.heldPulls.isFollowed(topic)) return
       const message = { ...sent, body: Buffer.from(sent.body) }
-      this.cache.add(topic, offset, { message, sizeBytes, isForOne: false })
+      this.cache.add(topic, offset, message, sizeBytes)
     }
   }
 

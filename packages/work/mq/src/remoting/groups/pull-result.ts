@@ -1,4 +1,5 @@
 /** A pull and its result, without the wire format. */
+import { decodeMessage, type MessageRecord } from '../../core/message-record.ts'
 import { decompress } from '../../protocol/compression.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
 import type { PullFilter } from './member.ts'
@@ -29,6 +30,27 @@ export interface PulledMessage {
   readonly storedAt: number
   /** The number of failed attempts. */
   readonly retryCount: number
+}
+
+/** A message of a backlog. It is decoded only if its record cannot be copied into the response. */
+export class PulledRecord implements PulledMessage {
+  readonly record: MessageRecord
+  readonly topicId: number
+  readonly offset: number
+  readonly queueOffset: number
+  readonly storedAt: number
+  readonly retryCount: number = 0
+
+  constructor(record: MessageRecord, topicId: number, offset: number, storedAt: number) {
+    this.record = record
+    this.topicId = topicId
+    this.offset = this.queueOffset = offset
+    this.storedAt = storedAt
+  }
+
+  get message(): Envelope {
+    return decodeMessage(this.record.bytes)
+  }
 }
 
 export interface PullResult {

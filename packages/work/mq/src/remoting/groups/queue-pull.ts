@@ -5,11 +5,13 @@
  * members of the group want becomes a retry task first. If that would break the order, or nobody
  * pulls the retry queue, the pull stops before the message until the queue has another owner.
  */
-import { messageOf } from '@settee/kit/internal'
+import { messageOf, type Task } from '@settee/kit/internal'
 import type { Entry } from '../../core/entry.ts'
+import { locateFields } from '../../core/message-record.ts'
 import { selects } from '../../core/selection.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
+import { entryAt, findInQueue } from '../../core/topic-index.ts'
 import { mqMessages } from '../../message-catalog.ts'
 import { release, type Outcome } from '../../protocol/engine.ts'
 import type { Envelope } from '../../protocol/message.ts'
@@ -20,7 +22,13 @@ import { firstOffsetOf, readTopic, type ReadItem } from '../../server/topic-read
 import { isOutdated, type Committer } from './committer.ts'
 import { mayHaveMessages, type HeldPulls, type Waiter } from './held-pulls.ts'
 import type { QueueReader } from './member.ts'
-import { toPlain, type PulledMessage, type PullRequest, type PullResult } from './pull-result.ts'
+import {
+  PulledRecord,
+  toPlain,
+  type PulledMessage,
+  type PullRequest,
+  type PullResult,
+} from './pull-result.ts'
 import type { QueueLocks } from './queue-locks.ts'
 import { readAhead } from './read-ahead.ts'
 import { isRetryTask, openTask, settleTask } from './tasks.ts'
@@ -77,7 +85,9 @@ export class QueuePull implements Waiter {
     const { member } = this.#reader.parent
     for (let isLast = this.#request.waitMs === 0; ; isLast = this.#isLate) {
       if (isLast || this.#mayHaveMessages) {
-        const isAtEnd = await this.#read()
+        const { readingAhead } = this.#reader.parent
+        if (readingAhead !== undefined && this.#next >= this.#reader.aheadEnd) await readingAhead
+        const isAtEnd = !this.#takeRecords() && (await this.#read())
         // A task must be on disk before the client can commit past its message.
         if (this.#subscription?.leases.size) await broker.store.durable()
         if (this.#isOver) break
@@ -125,12 +135,58 @@ export class QueuePull implements Waiter {
     return resultOf(this.#topic, status, this.#next, this.#messages)
   }
 
+  /**
+   * Fills the pull with records that were read ahead, if their index entries alone show that the
+   * client gets them. Otherwise it changes nothing and returns false.
+   */
+  #takeRecords(): boolean {
+    const { cache, broker } = this.#context
+    const { maxCount, maxBytes, filter } = this.#request
+    const topic = this.#topic
+    // The topic may have been removed and created again since the last read.
+    const aheadEnd = Math.min(this.#reader.aheadEnd, topic.end)
+    if (this.#next >= aheadEnd || filter.selection.filters !== undefined || this.#isOver)
+      return false
+    const taken: PulledRecord[] = []
+    let remainingBytes = Math.min(maxBytes, broker.store.limits.maxReceiveBytes)
+    let omittedEnd = this.#omittedEnd
+    let next = this.#next
+    while (taken.length < maxCount) {
+      const page = topic.pageOf(next)
+      if (next >= aheadEnd || page?.entries === undefined) return false
+      const end = Math.min(topic.endOf(page), aheadEnd)
+      next = findInQueue(page, this.queue, next, end)
+      if (next === end) continue
+      const { segment, tag, at, sizeBytes } = entryAt(page, next)
+      if (this.#isWorthReading(tag, next)) {
+        remainingBytes -= sizeBytes
+        if (remainingBytes < 0 && taken.length > 0) break
+        const isUsual =
+          segment >= broker.state.firstSegment && filter.mayMatch(tag) && !this.#taskAt(next)
+        const bytes = isUsual ? cache.findRecord(topic, next) : undefined
+        const record = bytes && locateFields(bytes)
+        if (record === undefined) return false
+        taken.push(new PulledRecord(record, topic.id, next, at))
+      } else omittedEnd = next + 1
+      next++
+    }
+    for (const { offset } of taken) cache.removeRecord(topic, offset)
+    this.#messages.push(...taken)
+    this.#next = next
+    this.#omittedEnd = omittedEnd
+    this.#isBacklog = true
+    this.#recordOmissions()
+    return true
+  }
+
+  #taskAt(offset: number): Task | undefined {
+    return this.#subscription?.leases.size ? this.#subscription.taskAt(offset) : undefined
+  }
+
   /** Returns whether it has looked at all messages. */
   async #read(): Promise<boolean> {
     const { store } = this.#context.broker
     const { maxCount, maxBytes } = this.#request
-    const { readingAhead } = this.#reader.parent
-    if (readingAhead !== undefined && this.#next >= this.#reader.aheadEnd) await readingAhead
     const { queue } = this
     const accepts = this.#accepts
     const policy = this.#subscription?.policy
@@ -171,7 +227,7 @@ export class QueuePull implements Waiter {
   #isWorthReading(tag: number, offset: number): boolean {
     const subscription = this.#subscription
     if (subscription === undefined) return this.#request.filter.mayMatch(tag)
-    const task = subscription.leases.size === 0 ? undefined : subscription.taskAt(offset)
+    const task = this.#taskAt(offset)
     if (task === undefined) return offset >= this.#reader.finishedEnd && subscription.takes(tag)
     return this.#reader.hasSought || (task.phase !== 'dead' && !isRetryTask(task))
   }

@@ -6,7 +6,7 @@ import type { Entry } from '../../core/entry.ts'
 import type { Topic } from '../../core/topic.ts'
 import type { MessageCache } from '../../server/message-cache.ts'
 import type { Store } from '../../server/store.ts'
-import { readTopic } from '../../server/topic-reader.ts'
+import { cacheTopic } from '../../server/topic-reader.ts'
 import type { PullFilter, QueueReader } from './member.ts'
 
 const limits = { maxCount: 1024, maxBytes: 768 * 1024 }
@@ -35,11 +35,7 @@ export function readAhead(
   const accepts = ({ order, chosenQueue, tag }: Entry, offset: number): boolean =>
     offset >= starts[topic.queues.select(order, chosenQueue, offset)]! && filter.mayMatch(tag)
   const read = async (offset: number): Promise<void> => {
-    const { items, next } = await readTopic(store, topic, { ...limits, offset, accepts })
-    for (const { offset: at, entry, message } of items) {
-      if (!(message instanceof Error))
-        cache.add(topic, at, { message, sizeBytes: entry.sizeBytes, isForOne: true })
-    }
+    const next = await cacheTopic(store, topic, { ...limits, offset, accepts, cache })
     parent.aheadLength = next - offset
     for (const one of parent.queues.values()) if (starts[one.queue]! < next) one.aheadEnd = next
   }

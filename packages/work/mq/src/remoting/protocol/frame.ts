@@ -10,7 +10,7 @@
  */
 import { wireError, type ByteReader, type ByteWriter } from '@settee/wire/internal'
 import { badOption } from '../../errors.ts'
-import { parseSendHeader } from './send-header.ts'
+import { parsePullHeader, parseSendHeader } from './java-headers.ts'
 
 /** The `extFields` of a header. Numbers are strings too. */
 export type Fields = Readonly<Record<string, string | undefined>>
@@ -100,7 +100,7 @@ function decodeJsonFrame(reader: ByteReader, headerBytes: number): Frame {
 function parseHeader(text: string): Record<string, unknown> {
   let header: unknown
   try {
-    header = parseSendHeader(text) ?? JSON.parse(text)
+    header = parseSendHeader(text) ?? parsePullHeader(text) ?? JSON.parse(text)
   } catch {
     throw badFrame('is not JSON')
   }

@@ -66,7 +66,7 @@ export function encodeProperty(name: string, value: string | number): string {
 
 /**
  * The properties with which remoting clients receive a message. No text of an envelope contains the
- * separator of items, because no protocol can send it.
+ * separator of items, because no protocol can send it. transcode.ts must write the same list.
  */
 export function encodeProperties(message: Envelope): string {
   const { tag, keys, orderKey, xid } = message
@@ -75,8 +75,7 @@ export function encodeProperties(message: Envelope): string {
   if (orderKey !== '') text += encodeProperty('__SHARDINGKEY', orderKey)
   if (xid !== '') text += encodeProperty(xidName, xid)
   for (const { name, value } of message.properties) {
-    if (!systemNameSet.has(name) || shardingKeyNames.includes(name))
-      text += encodeProperty(name, value)
+    if (isPassedOn(name)) text += encodeProperty(name, value)
   }
   // A client makes the topic of its reply from this.
   if (findRequester(message.properties) !== undefined)
@@ -88,6 +87,15 @@ export function encodeProperties(message: Envelope): string {
   }
   if (keys.length > 0) keyText ??= joinKeys(keys, text)
   return keyText === undefined ? text : text + encodeProperty('KEYS', keyText)
+}
+
+/** Whether {@link encodeProperties} passes a property on, and does nothing else because of it. */
+export function isOrdinaryProperty(name: string): boolean {
+  return isPassedOn(name) && name !== requesterName
+}
+
+function isPassedOn(name: string): boolean {
+  return !systemNameSet.has(name) || shardingKeyNames.includes(name)
 }
 
 /**

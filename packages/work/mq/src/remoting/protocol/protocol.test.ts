@@ -8,7 +8,7 @@ import { blankEnvelope, checkEnvelope } from '../../protocol/message.ts'
 import { decodeFrame, encodeFrame, type Frame } from './frame.ts'
 import { decodeHeartbeat } from './heartbeat.ts'
 import { decodeProperties } from './properties.ts'
-import { parseSendHeader } from './send-header.ts'
+import { parseSendHeader } from './java-headers.ts'
 import { isSigned } from './signature.ts'
 import { encodeStoredMessage, hostOf } from './stored-message.ts'
 

@@ -11,9 +11,7 @@ export interface Host {
   readonly port: number
 }
 
-export interface StoredMessage {
-  /** Its body must not be compressed. */
-  readonly message: Envelope
+export interface MessagePlace {
   /** The id of the message's topic and its offset there, which make its physical offset. */
   readonly topicId: number
   readonly offset: number
@@ -24,6 +22,11 @@ export interface StoredMessage {
   readonly storedAt: number
   readonly storeHost: Host
   readonly reconsumeTimes: number
+}
+
+export interface StoredMessage extends MessagePlace {
+  /** Its body must not be compressed. */
+  readonly message: Envelope
   /** Results of `encodeProperty`, the most important first. */
   readonly extraProperties: string
 }
@@ -46,33 +49,13 @@ export function hostOf(text: string): Host {
 let lastProducer = { name: '', host: loopback }
 
 export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): void {
-  const { message, topic, offset, storeHost } = stored
-  const { body } = message
+  const { message, topic } = stored
+  const { body, bornAt } = message
   if (message.producer !== lastProducer.name)
     lastProducer = { name: message.producer, host: hostOf(message.producer) }
   const bornHost = lastProducer.host
   const start = writer.length
-  writer.u32(0)
-  writer.u32(magic)
-  writer.u32(crc32(body) & 0x7fff_ffff)
-  writer.u32(stored.queueId)
-  writer.u32(flagOf(message))
-  writer.i64(stored.queueOffset)
-  writer.u32(physicalOffsetHigh(stored.topicId, offset))
-  writer.u32(offset >>> 0)
-  // The sysFlag: not compressed, no transaction, IPv4 hosts.
-  writer.u32(0)
-  writer.i64(message.bornAt)
-  writer.u32(bornHost.ip)
-  writer.u32(bornHost.port)
-  writer.i64(Math.floor(stored.storedAt))
-  writer.u32(storeHost.ip)
-  writer.u32(storeHost.port)
-  writer.u32(stored.reconsumeTimes)
-  // The offset of the half message.
-  writer.i64(0)
-  writer.u32(body.length)
-  writer.raw(body)
+  encodeFixedPart(writer, stored, { body, flag: flagOf(message), bornAt, bornHost })
   // Topic names are ASCII, and have at most 127 characters.
   writer.u8(topic.length)
   writer.utf8(topic)
@@ -81,6 +64,44 @@ export function encodeStoredMessage(writer: ByteWriter, stored: StoredMessage): 
   const properties = joinLists(encodeProperties(message), stored.extraProperties)
   writer.patchU16(propertiesStart, writer.utf8(properties))
   writer.patchU32(start, writer.length - start)
+}
+
+const fixedBytes = new Uint8Array(88)
+const fixed = new DataView(fixedBytes.buffer)
+
+/**
+ * Writes a message up to the end of its body. Three fields stay 0: the size, which the caller sets;
+ * the sysFlag (not compressed, no transaction, IPv4 hosts); and the offset of the half message.
+ */
+export function encodeFixedPart(
+  writer: ByteWriter,
+  place: MessagePlace,
+  sent: { body: Uint8Array; flag: number; bornAt: number; bornHost: Host },
+): void {
+  const { offset, storeHost } = place
+  const { body, bornHost } = sent
+  fixed.setUint32(4, magic)
+  fixed.setUint32(8, crc32(body) & 0x7fff_ffff)
+  fixed.setUint32(12, place.queueId)
+  fixed.setUint32(16, sent.flag)
+  setLong(20, place.queueOffset)
+  fixed.setUint32(28, physicalOffsetHigh(place.topicId, offset))
+  fixed.setUint32(32, offset)
+  setLong(40, sent.bornAt)
+  fixed.setUint32(48, bornHost.ip)
+  fixed.setUint32(52, bornHost.port)
+  setLong(56, place.storedAt)
+  fixed.setUint32(64, storeHost.ip)
+  fixed.setUint32(68, storeHost.port)
+  fixed.setUint32(72, place.reconsumeTimes)
+  fixed.setUint32(84, body.length)
+  writer.raw(fixedBytes)
+  writer.raw(body)
+}
+
+function setLong(at: number, value: number): void {
+  fixed.setInt32(at, Math.floor(value / 2 ** 32))
+  fixed.setUint32(at + 4, value)
 }
 
 const idBytes = Buffer.alloc(16)

@@ -11,7 +11,7 @@ import { firstOffsetOf, offsetAtTime } from '../../server/topic-reader.ts'
 import { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { Member, PullFilter } from '../groups/member.ts'
 import { findOriginal } from '../groups/original.ts'
-import type { PullRequest, PullResult } from '../groups/pull-result.ts'
+import { PulledRecord, type PullRequest, type PullResult } from '../groups/pull-result.ts'
 import { findLastMessage } from '../groups/queue-search.ts'
 import { RetryQueue } from '../groups/retry-queue.ts'
 import { brokerName, requestCodes, responseCodes } from '../protocol/codes.ts'
@@ -21,6 +21,7 @@ import type { SubscriptionData } from '../protocol/heartbeat.ts'
 import { encodeProperty } from '../protocol/properties.ts'
 import type { Send } from '../protocol/send.ts'
 import { encodeStoredMessage, formatOffsetId } from '../protocol/stored-message.ts'
+import { transcode } from '../protocol/transcode.ts'
 import { groupOfRetryTopic, parsePhysicalOffset, queueCountOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import { checkNodesForPull } from './earlier-nodes.ts'
@@ -364,10 +365,9 @@ function encodeMessages(
   { topic, queue: queueId }: PullRequest,
   { storeHost }: Client,
 ): void {
-  for (const { message, topicId, offset, queueOffset, storedAt, retryCount } of messages) {
-    const extraProperties = describeOrigin(message, topic)
-    encodeStoredMessage(writer, {
-      message,
+  for (const pulled of messages) {
+    const { topicId, offset, queueOffset, storedAt, retryCount: reconsumeTimes } = pulled
+    const place = {
       topicId,
       offset,
       topic,
@@ -375,8 +375,14 @@ function encodeMessages(
       queueOffset,
       storedAt,
       storeHost,
-      reconsumeTimes: retryCount,
-      extraProperties,
+      reconsumeTimes,
+    }
+    if (pulled instanceof PulledRecord && transcode(writer, pulled.record, place)) continue
+    const { message } = pulled
+    encodeStoredMessage(writer, {
+      ...place,
+      message,
+      extraProperties: describeOrigin(message, topic),
     })
   }
 }
