@@ -30,6 +30,8 @@ export interface TappedFrame {
   readonly requestId: number
   /** Undefined for heartbeats. */
   readonly message: Message | undefined
+  /** The whole frame, if its body is compressed. */
+  readonly compressed: Buffer | undefined
   /** Since the tap was opened, in ms. */
   readonly atMs: number
 }
@@ -139,23 +141,30 @@ function createSplitter(onFrame: (bytes: Buffer) => void): (chunk: Buffer) => vo
  */
 function readFrame(
   bytes: Buffer,
-): string | Pick<TappedFrame, 'frameType' | 'requestId' | 'message'> {
+): string | Pick<TappedFrame, 'frameType' | 'requestId' | 'message' | 'compressed'> {
   try {
     const header = createFrameHeader()
     const reader = new ByteReader(bytes)
-    decodeFrameHeader(reader, header)
+    const body = decodeFrameHeader(reader, header)
     const { frameType, requestId, version } = header
     const writer = new ByteWriter()
     let message: Message | undefined
     if (frameType === FrameType.HeartbeatRequest || frameType === FrameType.HeartbeatResponse) {
       encodeHeartbeat(writer, { version, frameType, requestId })
     } else {
-      message = decodeMessage(reader, version)
+      message = decodeMessage(body, version)
       encodeFrame(writer, { version, frameType, requestId, message } satisfies MessageFrame)
     }
     const again = Buffer.from(writer.bytes(0))
-    if (!again.equals(bytes)) return `Settee would write ${again.toString('hex')}`
-    return { frameType, requestId, message }
+    // Two compressors need not write the same bytes.
+    if (!header.compressor && !again.equals(bytes))
+      return `Settee would write ${again.toString('hex')}`
+    return {
+      frameType,
+      requestId,
+      message,
+      compressed: message && header.compressor ? bytes : undefined,
+    }
   } catch (error) {
     return messageOf(error)
   }

@@ -59,6 +59,22 @@
       <artifactId>jackson-datatype-jsr310</artifactId>
       <version>2.15.4</version>
     </dependency>
+    <!-- Of the compressors bzip2, lz4 and zstd, likewise. -->
+    <dependency>
+      <groupId>org.apache.ant</groupId>
+      <artifactId>ant</artifactId>
+      <version>1.10.12</version>
+    </dependency>
+    <dependency>
+      <groupId>org.lz4</groupId>
+      <artifactId>lz4-java</artifactId>
+      <version>1.8.0</version>
+    </dependency>
+    <dependency>
+      <groupId>com.github.luben</groupId>
+      <artifactId>zstd-jni</artifactId>
+      <version>1.5.5-11</version>
+    </dependency>
     <!-- Of the TCC fence, likewise. -->
     <dependency>
       <groupId>org.springframework</groupId>

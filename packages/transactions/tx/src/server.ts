@@ -473,6 +473,7 @@ class SeataTxServer implements TxServer {
         if (reason.code !== 'SETTEE_WIRE_CLOSED') this.#onBadPeer(reason)
       },
       onBadMessage: this.#onBadPeer,
+      awaitsRegistration: true,
     })
     if (this.#Forwarder === undefined) return client
     const origin = { ...connection.origin, entry: session.entry }

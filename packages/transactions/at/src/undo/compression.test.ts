@@ -6,13 +6,17 @@ import { packUndoLog, unpackUndoLog } from './compression.ts'
 
 const text = '{"name":"é😀 xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"}'
 
-/** The output of Seata's ZipUtil, GzipUtil and DeflaterUtil for {@link text} on Java 17. */
+/** The output of Seata's compressors for {@link text} on Java 17. */
 const java: Readonly<Record<string, string>> = {
   ZIP:
     'UEsDBBQACAgIAE4jdV0AAAAAAAAAAAAAAAADAAAAemlwq1bKS8xNVbJSOrzyw/wZDQoVxAOlWgBQSwcIYuQzjRcAAAA9' +
     'AAAA',
   GZIP: 'H4sIAAAAAAAA/6tWykvMTVWyUjq88sP8GQ0KFcQDpVoAYuQzjT0AAAA=',
   DEFLATER: 'eJyrVspLzE1VslI6vPLD/BkNChXEA6VaAFLNG7c=',
+  BZIP2:
+    'aDkxQVkmU1lTD+N0AAAHmfTQgAAQIgMASkAAAECAIAgAQAAgADFDTTAAUMmh+oho7GGMgItR0jkys/F3JFOFCQUw/jdA',
+  LZ4: 'BCJNGGBwcxwAAAD/AnsibmFtZSI6IsOp8J+YgCB4AQAUUHh4eCJ9AAAAAA==',
+  ZSTD: 'KLUv/SA9zQAAmHsibmFtZSI6IsOp8J+YgCB4In0BAENgCQ==',
 }
 
 const packed = (compressor: string, bytes: Uint8Array) => ({
@@ -75,8 +79,8 @@ describe('packed undo logs', () => {
     await assert.rejects(unpackUndoLog(packed('ZIP', bytes), 1000), isBad(/checksum/))
   })
 
-  test('a compressor that Node lacks is named with what to do', async () => {
-    for (const compressor of ['LZ4', 'BZIP2', 'SEVENZ', '__proto__', 'toString']) {
+  test('a compressor that Settee lacks is named with what to do', async () => {
+    for (const compressor of ['SEVENZ', '__proto__', 'toString']) {
       await assert.rejects(
         unpackUndoLog(packed(compressor, Buffer.from('x')), 1000),
         isBad(/compressor that Settee cannot read.*compress\.type=zip/),

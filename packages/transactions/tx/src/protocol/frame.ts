@@ -12,7 +12,9 @@
  * Heartbeats end behind the request id. Version 0 (clients up to 0.7.1) has no length field and is
  * not supported.
  */
-import { wireError, type ByteReader, type ByteWriter } from '@settee/wire/internal'
+import { createRequire } from 'node:module'
+import { ByteReader, wireError, type ByteWriter } from '@settee/wire/internal'
+import type * as Compressors from '../compressors/formats.ts'
 import { txError } from '../errors.ts'
 import { encodeMessage, type Message } from './message.ts'
 
@@ -39,6 +41,8 @@ export interface FrameHeader {
   requestId: number
   /** Undefined if the frame has no head map, as is usual. */
   headMap: ReadonlyMap<string, string | null> | undefined
+  /** Seata's code for the compression of the body; 0 or absent for none. */
+  compressor?: number
 }
 
 export interface HeartbeatFrame {
@@ -55,12 +59,17 @@ export interface MessageFrame {
     | typeof FrameType.Response
   readonly requestId: number
   readonly message: Message
+  /** Default 0, which is none. */
+  readonly compressor?: number
 }
 
 const headerBytes = 16
 const magic = 0xdada
 const seataCodec = 1
 const noCompressor = 0
+const compressorOffset = 11
+
+let compressors: typeof Compressors | undefined
 
 export function createFrameHeader(): FrameHeader {
   return { version: 0, frameType: FrameType.RequestSync, requestId: 0, headMap: undefined }
@@ -106,11 +115,17 @@ export function frameLength(
 }
 
 /**
- * Fills `header` and leaves `reader`, which spans one frame, at the body. When it throws
- * SETTEE_TX_BAD_MESSAGE, version and request id are filled and framing is intact.
- * @throws SETTEE_WIRE_BAD_FRAME, SETTEE_WIRE_TRUNCATED, SETTEE_TX_BAD_MESSAGE.
+ * Fills `header`, and returns a reader at the body. That is `reader`, which spans one frame, unless
+ * the body is compressed. When it throws SETTEE_TX_BAD_MESSAGE, version and request id are filled
+ * and framing is intact.
+ * @param maxInflatedBytes limits the frame after decompression.
+ * @throws SETTEE_WIRE_BAD_FRAME, _TRUNCATED, _FRAME_TOO_LARGE, SETTEE_TX_BAD_MESSAGE.
  */
-export function decodeFrameHeader(reader: ByteReader, header: FrameHeader): void {
+export function decodeFrameHeader(
+  reader: ByteReader,
+  header: FrameHeader,
+  maxInflatedBytes: number = defaultMaxFrameBytes,
+): ByteReader {
   const start = reader.offset
   const end = start + reader.remaining
   reader.skip(2)
@@ -120,6 +135,7 @@ export function decodeFrameHeader(reader: ByteReader, header: FrameHeader): void
   const frameType = reader.u8()
   const codec = reader.u8()
   const compressor = reader.u8()
+  if (compressor !== (header.compressor ?? noCompressor)) header.compressor = compressor
   header.requestId = reader.i32()
   header.headMap = undefined
   if (fullBytes !== end - start || headBytes < headerBytes || headBytes > fullBytes) {
@@ -134,7 +150,13 @@ export function decodeFrameHeader(reader: ByteReader, header: FrameHeader): void
     reader.enter(start + headBytes, end)
   }
   // A heartbeat has no body, so its serializer and compressor do not matter.
-  if (header.frameType < FrameType.HeartbeatRequest) checkBodyEncoding(codec, compressor)
+  if (header.frameType >= FrameType.HeartbeatRequest) return reader
+  checkSerializer(codec)
+  if (compressor === noCompressor) return reader
+  const maxBytes = maxInflatedBytes - headerBytes
+  return new ByteReader(
+    loadCompressors().decompressBody(compressor, reader.raw(reader.remaining), maxBytes),
+  )
 }
 
 /**
@@ -146,9 +168,25 @@ export function encodeFrame(writer: ByteWriter, frame: MessageFrame): void {
   const start = writer.length
   writeHeader(writer, frame)
   encodeMessage(writer, frame.message, frame.version)
+  if (frame.compressor) compressFrame(writer, start, frame.compressor)
   const length = writer.length - start
   if (length > defaultMaxFrameBytes) throw frameTooLargeError(length, defaultMaxFrameBytes)
   writer.patchU32(start + 3, length)
+}
+
+function compressFrame(writer: ByteWriter, start: number, compressor: number): void {
+  const body = loadCompressors().compressBody(compressor, writer.bytes(start + headerBytes))
+  if (body === undefined) return
+  writer.truncate(start + headerBytes)
+  writer.bytes(start)[compressorOffset] = compressor
+  writer.raw(body)
+}
+
+/** Loads synchronously, so that frames keep their order. */
+function loadCompressors(): typeof Compressors {
+  if (compressors !== undefined) return compressors
+  const require = createRequire(import.meta.url)
+  return (compressors = require('@settee/tx/internal/compressors') as typeof Compressors)
 }
 
 /** Writes a heartbeat, which is a header alone. */
@@ -172,17 +210,11 @@ function checkFrameType(frameType: number): FrameType {
   throw txError('SETTEE_TX_BAD_MESSAGE', `frame type ${frameType} is unknown`)
 }
 
-function checkBodyEncoding(codec: number, compressor: number): void {
+function checkSerializer(codec: number): void {
   if (codec !== seataCodec) {
     throw txError(
       'SETTEE_TX_BAD_MESSAGE',
       `serializer ${codec} is not supported; set transport.serialization=seata at the peer`,
-    )
-  }
-  if (compressor !== noCompressor) {
-    throw txError(
-      'SETTEE_TX_BAD_MESSAGE',
-      `compressor ${compressor} is not supported; set transport.compressor=none at the peer`,
     )
   }
 }

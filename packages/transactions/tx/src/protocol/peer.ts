@@ -88,7 +88,12 @@ export interface SeataPeerOptions extends IdleOptions {
    * Default 4096.
    */
   readonly maxOpenMerges?: number
+  /** Whether the peer is a client, which is not trusted before it has registered. */
+  readonly awaitsRegistration?: boolean
 }
+
+/** The size to which a compressed frame may expand before its sender has registered. */
+const maxAnonymousBytes = 256 * 1024
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
@@ -110,6 +115,8 @@ export class SeataPeer implements ConnectionHandler {
   }
   /** The frame version that the peer uses. Responses and requests are sent in this version. */
   #version = clientFrameVersion
+  /** That of the peer's last request. As in Seata, responses use it too. */
+  #compressor = 0
 
   /** @throws SETTEE_WIRE_BAD_OPTION or SETTEE_TX_BAD_OPTION for a number out of range. */
   constructor(options: SeataPeerOptions) {
@@ -132,6 +139,7 @@ export class SeataPeer implements ConnectionHandler {
       frameType: FrameType.Response,
       requestId: 0,
       message: noMessage,
+      compressor: 0,
     }
     this.#idleWatch = watchIdle(connection, {
       clock,
@@ -192,14 +200,15 @@ export class SeataPeer implements ConnectionHandler {
     header.frameType = FrameType.RequestSync as FrameType
     let message: Message
     try {
-      decodeFrameHeader(reader, header)
+      const isAnonymous = this.clientVersion === '' && this.#options.awaitsRegistration
+      const body = decodeFrameHeader(reader, header, isAnonymous ? maxAnonymousBytes : undefined)
       this.#version = replyVersion(header.version)
       if (header.frameType === FrameType.HeartbeatRequest) {
         return this.#sendHeartbeat(FrameType.HeartbeatResponse, header.requestId)
       }
       // A heartbeat response needs no handling: receiving it has already reset the idle timer.
       if (header.frameType === FrameType.HeartbeatResponse) return
-      message = decodeMessage(reader, header.version)
+      message = decodeMessage(body, header.version)
     } catch (error) {
       this.#onUnreadable(error)
       return
@@ -245,11 +254,13 @@ export class SeataPeer implements ConnectionHandler {
     frame.frameType = frameType
     frame.requestId = requestId
     frame.message = message
+    frame.compressor = frameType === FrameType.Response ? this.#compressor : 0
     return frame
   }
 
   #onRequest(message: Message): void {
-    const { frameType, requestId } = this.#header
+    const { frameType, requestId, compressor = 0 } = this.#header
+    this.#compressor = compressor
     if (message.type === MessageType.MergedWarp) this.#onMergedWarp(message, requestId)
     else if (isRequest(message)) this.#options.onRequest?.(message, requestId, frameType, this)
     else this.#onBadMessage(unexpectedMessageError(message, 'a request'))

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { after, describe, test } from 'node:test'
+import { gzipSync } from 'node:zlib'
 import { createSeededRandom, type Random } from '@settee/kit'
 import { ByteWriter } from '@settee/wire/internal'
 import {
@@ -146,7 +147,11 @@ const dropped: readonly { what: string; bytes: Buffer; message: RegExp }[] = [
     message: /frame type 9/,
   },
   { what: 'another serializer', bytes: patched(frameOf(begin), 10, 22), message: /serializer 22/ },
-  { what: 'a compressed body', bytes: patched(frameOf(begin), 11, 7), message: /compressor 7/ },
+  {
+    what: 'a body that is not compressed as its header says',
+    bytes: patched(frameOf(begin), 11, 7),
+    message: /compressor 7/,
+  },
   {
     what: 'a body that ends too early',
     bytes: patched(frameOf(begin), body + 6, 0x70),
@@ -183,6 +188,25 @@ describe('drops the message, reports the reason, and keeps the connection:', () 
       )
       assert.match(coordinator.accusations[0]!.message, message)
     })
+  }
+})
+
+test('a compressed frame may expand further once its client has registered', async () => {
+  const coordinator = await startCoordinator(cleanUps)
+  const gzipped = (paddingBytes: number): Buffer => {
+    const plain = Buffer.concat([patched(frameOf(begin), 11, 1), Buffer.alloc(paddingBytes)])
+    const frame = Buffer.concat([plain.subarray(0, body), gzipSync(plain.subarray(body))])
+    frame.writeUInt32BE(frame.length, 3)
+    return frame
+  }
+  for (const [frames, limit] of [
+    [[gzipped(2 ** 20)], /beyond 262128 bytes/],
+    [[frameOf(registration), gzipped(2 ** 20), gzipped(2 ** 23)], /beyond 8388592 bytes/],
+  ] as const) {
+    const socket = openSocket(coordinator).resume()
+    socket.write(Buffer.concat(frames))
+    await once(socket, 'close')
+    assert.match(coordinator.accusations.at(-1)!.message, limit)
   }
 })
 
