@@ -204,6 +204,7 @@ export class PushConsumer {
       if (this.#isMain(owned)) this.servedMs = Math.min(this.servedMs, this.#world.nowMs)
       offset = next
       if (status === 'moved') {
+        this.#world.check(this.#isMain(owned), 'an offset of the retry queue stays valid', this.#id)
         this.#world.count('moved pullers')
         this.#note(owned, `is moved to ${next}`)
         Object.assign(owned, { committed: next, isDropped: true })
