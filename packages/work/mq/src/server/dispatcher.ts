@@ -68,8 +68,8 @@ export class Dispatcher {
   readonly #lastResponseTimes = new WeakMap<Subscription, Map<string, number>>()
   /** Leases whose handlers have timed out, and since when, in queue time. */
   readonly #overdue = new WeakMap<Task, { readonly token: number; readonly sinceMs: number }>()
-  /** The tasks of each response that waits for a flush or a read. */
-  readonly #unsentTasks = new Set<readonly Task[]>()
+  /** The leases of each response that waits for a flush or a read. */
+  readonly #unsentLeases = new Set<readonly { readonly receipt: string }[]>()
   #receiveCount = 0
   #readingBytes = 0
 
@@ -256,12 +256,12 @@ export class Dispatcher {
   #expireLeases(subscription: Subscription): void {
     const store = this.#store
     const { id, leases } = subscription
-    let unsentTasks: Set<Task> | undefined
+    let unsent: Set<string> | undefined
     for (let task; (task = leases.takeExpired(store.steadyMs));) {
       const { offset } = task
-      unsentTasks ??= new Set([...this.#unsentTasks].flat())
+      unsent ??= new Set([...this.#unsentLeases].flat().map(({ receipt }) => receipt))
       // The consumer of a retry queue may still commit the message.
-      if (unsentTasks.has(task) || subscription.retries.places.has(offset))
+      if (unsent.has(subscription.receiptOf(task)) || subscription.retries.places.has(offset))
         store.append('settled', { ...release, id, offset })
       else if (this.#isolator.isLost(task) && this.#isolator.spares(subscription, task)) {
         const reason = mqMessages.format('mq.consumerLostWithOthers')
@@ -373,11 +373,11 @@ export class Dispatcher {
   ): Promise<Delivery[]> {
     const leasedTasks = tasks.map((task) => ({ ...task, receipt: subscription.receiptOf(task) }))
     let messages: (Envelope | Error)[]
-    this.#unsentTasks.add(tasks)
+    this.#unsentLeases.add(leasedTasks)
     try {
       messages = await this.#read(subscription, tasks)
     } finally {
-      this.#unsentTasks.delete(tasks)
+      this.#unsentLeases.delete(leasedTasks)
     }
     if (!this.#store.state.subscriptions.has(subscription.id)) return []
     const selection = selectionOf(request)
