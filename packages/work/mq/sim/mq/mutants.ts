@@ -21,7 +21,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this', { knownSeeds: [12] }],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined", { knownSeeds: [16] }],
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)', { knownSeeds: [764] }],
-  'remoting-pull-is-not-flushed': ['server/topic-reader', '!store.isDurable', 'false', { knownSeeds: [44] }],
+  'remoting-pull-is-not-flushed': ['server/topic-reader', 'if (!store.isDurable) await store.durable()\n  const { firstSegment } = store.state', 'const { firstSegment } = store.state', { knownSeeds: [44] }],
   'remoting-retry-offset-ends-with-lease': ['core/apply', "if (kind !== 'release') subscription.retries", 'subscription.retries', { knownSeeds: [224] }],
   'remoting-retry-offsets-miss-log': ['core/retry-places', 'if (places !== undefined)', 'if (places === null)'],
   'remoting-commit-covers-passed-retry': ['remoting/groups/retry-queue', 'if (!place.isReserved)', 'if (place === null)', { knownSeeds: [168] }],
