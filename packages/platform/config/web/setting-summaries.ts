@@ -35,7 +35,14 @@ const chineseSummaries = {
     '消费组未读取的消息超过此时长后可被清理，与 RocketMQ 相同；0 表示永不清理。',
   'setting.mq.min-free': '磁盘剩余空间低于此值时队列拒收消息；至少保留 64MiB。',
   'setting.mq.max-topics': '主题达到此数量后，只有较小的名称族还能新增；订阅数量上限为其两倍。',
-  'setting.mq.max-delayed': '延迟消息数量上限；每条都占用内存。',
+  'setting.mq.max-delayed': '延迟消息达到此数量后，占用最多的主题会被拒绝；每条都占用内存。',
+  'setting.mq.max-halves': '未决议的事务消息达到此数量后，占用最多的生产者会被拒绝。',
+  'setting.mq.max-checks': '事务消息回查达到此次数仍未决议则回滚；0 表示永不回滚。',
+  'setting.mq.max-pending': '一个消费组在一个主题中处理中、重试中、被阻塞的消息与死信的数量上限。',
+  'setting.mq.max-pending-total':
+    '处理中、重试中、被阻塞的消息与死信达到此总数后，占用最多的消费组不再收到消息。',
+  'setting.mq.expire-dead-letters': '死信经过此时间后被丢弃；0 表示永不丢弃。',
+  'setting.mq.max-waiting': '等待中的接收或拉取请求达到此数量后，占用最多的消费组会被拒绝。',
   'setting.mq.max-remembered':
     '除最近的 500,000 个之外，最近十分钟内记住的 ID 数量上限，每个约 25 字节。达到上限时拒绝新消息。',
   'setting.mq.database-scrub-rate':

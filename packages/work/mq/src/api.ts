@@ -10,6 +10,7 @@ import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { accountMethods } from './accounts/api.ts'
 import { leftoverMethods } from './admin/leftover-api.ts'
+import { halfMethods } from './half-api.ts'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
@@ -503,14 +504,5 @@ export const mqApi = defineContract('settee.Mq', {
     request: v.object({ name: text('Name of the quarantine, which is its time.') }),
     response: Quarantined,
   }),
-  endHalf: method({
-    http: 'POST /topics/:topic/halves/:id/end',
-    summary: 'Commit or roll back a half message manually.',
-    request: v.object({
-      ...topicFields,
-      id: text('Id of the message.'),
-      outcome: v.picklist(['commit', 'rollback']),
-    }),
-    response: v.object({ id: string, outcome: string }),
-  }),
+  ...halfMethods,
 })

@@ -6,6 +6,7 @@ import { accountCommands, importCommand } from './accounts/cli.ts'
 import type { mqApi } from './api.ts'
 import { completeRequests } from './cli/complete-requests.ts'
 import { pruneCommand } from './cli/leftovers.ts'
+import { halfCommands } from './cli/halves.ts'
 import { moveCommand, renderStore } from './cli/move.ts'
 import { renderDamagedFiles, renderLost } from './cli/render-damage.ts'
 import { renderDeadLetters, renderGroups, renderMessage } from './cli/render.ts'
@@ -116,6 +117,7 @@ export const cli: ModuleCli<Methods> = {
           : ''),
     },
     ...accountCommands,
+    ...halfCommands,
     prune: pruneCommand,
     dismiss: { render: ({ count }) => `Closed ${several(count, 'incident')}.` },
     store: { render: renderStore },

@@ -11,6 +11,7 @@ import type { Subscription } from './core/subscription.ts'
 import type { Topic } from './core/topic.ts'
 import type { QueueMonitor } from './admin/queue-monitor.ts'
 import type { Broker } from './server/broker.ts'
+import { SeriesSlots, type Measurable } from './series-slots.ts'
 
 const topicLabels = ['topic'] as const
 const groupLabels = ['topic', 'group'] as const
@@ -125,8 +126,7 @@ export const metrics = defineMetrics({
 
 /**
  * The maximum number of topics and groups that get metrics, because all modules of a process share
- * a limit of 10,000 series. A removed topic or group reports 0, and counts against this maximum
- * until the process restarts.
+ * a limit of 10,000 series. A removed topic or group reports 0 until another needs its series.
  */
 export const maxMeasured = { topics: 100, groups: 200 } as const
 
@@ -146,16 +146,10 @@ export function measureQueue(
 ): () => void {
   const { state, retention } = broker
   const node = { cluster: identity.namespace, node_type: 'broker', node_id: identity.name }
-  const measuredNames = { topics: new Set<string>(), groups: new Set<string>() }
+  const topicSlots = new SeriesSlots(meter, maxMeasured.topics)
+  const groupSlots = new SeriesSlots(meter, maxMeasured.groups)
   const halves = oncePerScrape(() => Map.groupBy(state.halves.values(), ({ topic }) => topic))
   let unmeasuredCount = 0
-
-  function tryAddSeries(kind: keyof typeof measuredNames, name: string): boolean {
-    if (measuredNames[kind].has(name)) return false
-    if (measuredNames[kind].size < maxMeasured[kind]) measuredNames[kind].add(name)
-    else unmeasuredCount++
-    return measuredNames[kind].has(name)
-  }
 
   function findTopic(name: string): TopicStatus | undefined {
     const topic = state.topics.get(name)
@@ -172,14 +166,23 @@ export function measureQueue(
   measureBroker(meter, node, broker)
   metrics.register(meter, { settee_mq_unmeasured: () => unmeasuredCount })
   return () => {
-    unmeasuredCount = 0
-    for (const [topic, { subscriptions }] of state.topics) {
-      if (tryAddSeries('topics', topic)) measureTopic(meter, node, topic, () => findTopic(topic))
-      for (const group of subscriptions.keys()) {
-        if (!tryAddSeries('groups', `${topic} ${group}`)) continue
-        measureGroup(meter, node, { topic, group }, () => findGroup(topic, group))
+    const [topics, groups] = [new Map<string, Measurable>(), new Map<string, Measurable>()]
+    const { limits, clock } = broker.store
+    const oldestAt = clock.now() - limits.retentionMs
+    for (const [topic, one] of state.topics) {
+      topics.set(topic, {
+        isRetired: one.heldBytes === 0 && (one.pageOf(one.end - 1)?.newestAt ?? 0) < oldestAt,
+        measure: (own) => measureTopic(own, node, topic, () => findTopic(topic)),
+      })
+      for (const [group, subscription] of one.subscriptions) {
+        groups.set(`${topic} ${group}`, {
+          isRetired: broker.leftovers.idle.idleMsOf(subscription) > limits.retentionMs,
+          measure: (own) =>
+            measureGroup(own, node, { topic, group }, () => findGroup(topic, group)),
+        })
       }
     }
+    unmeasuredCount = topicSlots.assign(topics) + groupSlots.assign(groups)
   }
 }
 

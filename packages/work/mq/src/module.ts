@@ -37,7 +37,7 @@ export const mq: Module = defineModule({
     metrics.register(ctx.meter, {
       settee_mq_is_in_database: () => Number(storage.choice.isDatabase),
     })
-    const server = createBoltServer(broker, ctx, config.host, config.port)
+    const server = createBoltServer(broker, ctx, config.host, config.port, config['max-clients'])
     ctx.access.onChange(() => broker.endReceives())
     const accounts = new AccountStore(ctx)
     const monitor = new QueueMonitor(broker)

@@ -3,7 +3,7 @@ import type { AppContext, Settings } from '@settee/boot/internal'
 import { defaultMaxDisplacedIds, hostSetting } from '@settee/kit/internal'
 import type { ConfigSchema } from '@settee/kit/internal'
 import * as v from 'valibot'
-import { defaultLimits, type QueueLimits } from './server/limits.ts'
+import { defaultLimits, defaultMaxClients, type QueueLimits } from './server/limits.ts'
 
 /** The smallest size at which retention can work. It is also the size of an in-memory queue. */
 const minRetentionBytes = 8 * defaultLimits.segmentBytes
@@ -84,7 +84,59 @@ export const settings = {
     default: defaultLimits.maxDelayed,
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
-    summary: 'Maximum number of delayed messages; each uses memory.',
+    summary:
+      'Number of delayed messages at which the topics with the most are refused; each uses memory.',
+  },
+  'max-halves': {
+    type: 'integer',
+    default: defaultLimits.maxHalves,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(500_000)),
+    summary: 'Number of undecided half messages at which the producers with the most are refused.',
+  },
+  'max-checks': {
+    type: 'integer',
+    default: 0,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(0), v.maxValue(1_000_000)),
+    summary:
+      'Number of checks after which an undecided half message is rolled back; 0 means never.',
+  },
+  'max-pending': {
+    type: 'integer',
+    default: defaultLimits.maxTasks,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(500_000)),
+    summary:
+      'Maximum number of leased, retrying, blocked and dead messages of one group in one topic.',
+  },
+  'max-pending-total': {
+    type: 'integer',
+    default: defaultLimits.maxTotalTasks,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(2_000_000)),
+    summary:
+      'Number of leased, retrying, blocked and dead messages at which the groups with the most get no more.',
+  },
+  'expire-dead-letters': {
+    type: 'durationMs',
+    default: 0,
+    isDynamic: true,
+    summary: 'Time after which a dead letter is discarded; 0 means never.',
+  },
+  'max-waiting': {
+    type: 'integer',
+    default: defaultLimits.maxReceives,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(1_000_000)),
+    summary:
+      'Number of waiting receives, or of waiting pulls, at which the groups with the most are refused.',
+  },
+  'max-clients': {
+    type: 'integer',
+    default: defaultMaxClients,
+    schema: v.pipe(v.number(), v.minValue(1), v.maxValue(1_000_000)),
+    summary: 'Number of connected processes at which the addresses with the most are refused.',
   },
   'max-remembered': {
     type: 'integer',
@@ -153,6 +205,12 @@ export function limitsOf(
     maxTopics: config['max-topics'],
     maxSubscriptions: 2 * config['max-topics'],
     maxDelayed: config['max-delayed'],
+    maxHalves: config['max-halves'],
+    maxChecks: config['max-checks'],
+    maxTasks: config['max-pending'],
+    maxTotalTasks: config['max-pending-total'],
+    deadLetterExpiryMs: config['expire-dead-letters'],
+    maxReceives: config['max-waiting'],
     maxDisplacedIds: config['max-remembered'],
   }
 }

@@ -59,6 +59,14 @@ export const queueMessages = defineMessages(
       '{topic} 的消费组 {group} 最多有 {count} 条消息已过期；确认后请执行 settee mq dismiss',
     'incident.evicted':
       '闲置的 {topic}（消费组 {group}）已被删除，含 {count} 条消息；确认后请执行 settee mq dismiss',
+    'incident.manyFailures':
+      '{group} 在 {topic} 有 {count} 条重试和死信，达到 {limit} 条即停滞；请重新投递或丢弃死信，或调高 --mq.max-pending',
+    'incident.manyIds':
+      '队列记住了最近十分钟的 {count} 个 id，达到 {limit} 个即拒收消息；请降低发送速率，或调高 --mq.max-remembered',
+    'incident.givenUp':
+      '{topic} 的 {count} 条事务消息达到 --mq.max-checks 后被回滚，id 见日志；确认后请执行 settee mq dismiss',
+    'incident.deadExpired':
+      '{group} 在 {topic} 的 {count} 条死信已过期并被丢弃；确认后请执行 settee mq dismiss',
     'incident.limitNear':
       '{setting} 的用量为 {total}，上限为 {limit}；{owner} 占用 {owned}，将最先被拒绝；请清理（“{remedy}”）或调高上限',
     'incident.limitReached':
@@ -117,6 +125,7 @@ export const queueMessages = defineMessages(
     'change.prune': '清理了 {family} 的闲置消费组和主题',
     'change.dismiss': '关闭了消息释放的事件',
     'change.remove': '删除了主题 {topic}',
+    'change.endHalves': '批量决议了 {topic} 的未提交消息：{outcome}',
     'change.endHalf': '决议了 {topic} 的未提交消息 {id}：{outcome}',
   },
   translateCatalog(mqMessages, {

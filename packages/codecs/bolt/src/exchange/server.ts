@@ -83,6 +83,7 @@ export interface ExchangeListenerOptions<ExchangeMap extends Exchanges = Exchang
     connection: Connection,
     caller: Caller | undefined,
   ) => Visit<ExchangeMap>
+  readonly maxConnections?: number
 }
 
 interface ServerState extends ExchangeListenerOptions {
@@ -116,6 +117,7 @@ export function createExchangeListener<ExchangeMap extends Exchanges>(
     admission,
     maxFrameBytes: protocol.maxFrameBytes,
     hasGreeting: true,
+    maxConnections: options.maxConnections ?? 10_000,
   }
   return new Listener({ name, host, port, ...limits, frameLength, accept })
 }

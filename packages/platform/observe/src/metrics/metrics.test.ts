@@ -164,3 +164,12 @@ test('a name cannot be used for two types of metric', () => {
   metrics.gauge('open', { summary: 'Open.' }, () => 1)
   assert.throws(() => metrics.histogram('open', { summary: 'Open.' }), /"open" is already a gauge/)
 })
+
+test('a removed series frees its place, also after another was refused', () => {
+  const meter = createMetrics({ maxSeries: 2 })
+  const [first, second] = ['a', 'b'].map((group) => ({ summary: 'Lag.', labels: { group } }))
+  for (const options of [first!, second!]) meter.gauge('lag', options, () => 1)
+  meter.remove!('lag', first!)
+  meter.gauge('lag', second!, () => 2)
+  assert.deepEqual(meter.text().match(/^lag.*/gm), ['lag{group="b"} 2'])
+})

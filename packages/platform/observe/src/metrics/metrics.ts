@@ -49,6 +49,7 @@ export interface MetricsOptions {
 export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metrics {
   const families = new Map<string, MetricFamily>()
   let seriesCount = 0
+  let refusedCount = 0
 
   function bind<SeriesType extends Series>(
     type: MetricType,
@@ -77,7 +78,13 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
     // have stopped.
     if (existingSeries !== undefined && !(newSeries instanceof ReadValue))
       return existingSeries as SeriesType
-    if (existingSeries === undefined && seriesCount++ >= maxSeries) return newSeries
+    if (existingSeries === undefined) {
+      if (seriesCount >= maxSeries) {
+        refusedCount++
+        return newSeries
+      }
+      seriesCount++
+    }
     family.series.set(key, { labels: { ...labels }, state: newSeries })
     families.set(name, family)
     return newSeries
@@ -91,6 +98,9 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
       const type = name.endsWith('_total') ? 'counter' : 'gauge'
       bind(type, name, options, () => new ReadValue(read))
     },
+    remove(name, { labels = {} }) {
+      if (families.get(name)?.series.delete(formatLabels(labels))) seriesCount--
+    },
     text: () => formatMetrics(metrics.read()).text,
     read: () =>
       Array.from(families.values(), ({ series, ...family }) => ({
@@ -99,7 +109,7 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
       })),
   }
   table.register(metrics, {
-    settee_observe_refused_series: () => Math.max(0, seriesCount - maxSeries),
+    settee_observe_refused_series: () => refusedCount,
   })
   return metrics
 }

@@ -19,6 +19,7 @@ import { Search } from './search.ts'
 import { timelineOf } from './timeline.ts'
 import { subscriptionHandlers } from './subscriptions.ts'
 import type { QueueMonitor } from './queue-monitor.ts'
+import { halfHandlers } from './half-handlers.ts'
 
 type Handlers = Omit<
   AdminHandlers<typeof mqApi.methods>,
@@ -37,6 +38,7 @@ export function createHandlers(
   const handlers = {
     ...topicHandlers(broker, monitor),
     ...messageHandlers(broker),
+    ...halfHandlers(broker),
     ...topicActions(broker),
     ...queueHandlers(broker, cluster),
     ...groupActions(broker),
@@ -177,7 +179,7 @@ function messageHandlers(
   }
 }
 
-function topicActions(broker: Broker): Pick<Handlers, 'send' | 'remove' | 'endHalf'> {
+function topicActions(broker: Broker): Pick<Handlers, 'send' | 'remove'> {
   return {
     async send({ body, keys = [], ...request }, { by, describe }) {
       const { topic, id = `01${randomBytes(16).toString('hex').toUpperCase()}` } = request
@@ -203,12 +205,6 @@ function topicActions(broker: Broker): Pick<Handlers, 'send' | 'remove' | 'endHa
       await broker.admin.removeTopic(topic)
       describe({ message: `removed topic "${topic}"` })
       return { topic }
-    },
-    async endHalf({ topic, id, outcome }, { describe }) {
-      await broker.endHalf(topic, id, outcome === 'commit')
-      const verb = outcome === 'commit' ? 'committed' : 'rolled back'
-      describe({ message: `${verb} the transactional message ${id} of topic "${topic}"` })
-      return { id, outcome }
     },
   }
 }

@@ -33,10 +33,15 @@ export async function offsetOf(store: Store, topic: Topic, position: string): Pr
   return offsetAtTime(store, topic, parseTime(position, store.clock.now()))
 }
 
+/** Reads an age or a time with its zone. Returns NaN for any other text. */
+export function readTime(text: string, now: number): number {
+  if (isDuration(text)) return now - parseDuration('the time', text)
+  return /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN
+}
+
 function parseTime(position: string, now: number): number {
   if (position === 'start') return 0
-  if (isDuration(position)) return now - parseDuration('the time', position)
-  const at = /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(position) ? Date.parse(position) : NaN
+  const at = readTime(position, now)
   if (!Number.isNaN(at)) return at
   throw badOption(
     `${JSON.stringify(position)} is not a valid position in a topic; use 10m for ten minutes ago, ` +

@@ -10,6 +10,7 @@ import type { Topic } from '../core/topic.ts'
 import { entryAt } from '../core/topic-index.ts'
 import type { Broker } from '../server/broker.ts'
 import { describeRemedy, leftoverIncidents } from './leftover-incidents.ts'
+import { findFailureWarning, limitIncidents } from './limit-incidents.ts'
 
 type QueueIncident = Omit<Incident, 'module'>
 
@@ -127,6 +128,7 @@ export class QueueMonitor {
       ...this.#topicIncidents(),
       ...leftoverIncidents(this.#broker),
       ...groupIncidents,
+      ...limitIncidents(this.#broker.store),
     ].map((incident) => ({
       ...incident,
       since: this.#incidentStartTimes.get(incident.id) ?? incident.since,
@@ -191,7 +193,7 @@ export class QueueMonitor {
       const count = halves.length
       const message =
         `no producer has committed or rolled back ${several(count, 'transactional message')} of topic "${topic}"; ` +
-        'start a producer, or decide manually with `settee mq end-half`'
+        'start a producer, or list them with `settee mq halves` and decide with `settee mq end-half` or `end-halves`'
       yield this.#incident('undecided', { topic, count }, message, halves[0]!.checkAtMs)
     }
   }
@@ -213,8 +215,11 @@ export class QueueMonitor {
     if (this.#isJammed(subscription)) {
       const message =
         `group "${group}" receives no new messages of topic "${topic}", because ${leases.size} messages have failed ` +
-        'or are blocked by a failed message; fix the cause, then redrive or discard the dead letters'
+        'or are blocked by a failed message; fix the cause, then redrive or discard the dead letters, or raise --mq.max-pending'
       yield this.#incident('jammed', { topic, group, count: leases.size }, message)
+    } else {
+      const warning = findFailureWarning(this.#broker.store, subscription)
+      if (warning) yield this.#incident('manyFailures', warning.values, warning.message)
     }
     const { policy } = subscription
     if ((this.#targetTimeouts.get(policy) ?? 0) >= maxTargetTimeouts && leases.open.size > 0) {

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers'
 import { readInstant, usageError, type Fields } from '@settee/boot/internal/cli'
 import { decodeText, messageOf } from '@settee/kit/internal'
 
-/** Reads `from` and `to` as local times, as they are printed. The body `-` is read from stdin. */
+/** Reads times as local times, as they are printed. The body `-` is read from stdin. */
 export async function completeRequests(requests: readonly Fields[]): Promise<readonly Fields[]> {
   const [first] = requests as [Fields]
   // Otherwise the words of an unquoted body would be taken for further topics.
@@ -13,7 +13,7 @@ export async function completeRequests(requests: readonly Fields[]): Promise<rea
   }
   const complete = async ([name, value]: [string, unknown]) => {
     if (name === 'body' && value === '-') return [name, await readBody()]
-    return [name, name === 'from' || name === 'to' ? readInstant(value) : value]
+    return [name, ['from', 'to', 'before'].includes(name) ? readInstant(value) : value]
   }
   return Promise.all(
     requests.map(async (one) =>

@@ -11,10 +11,11 @@ import { removeSuffix, reuseKeyOf } from './message-id.ts'
 import { exportKeyOf } from './position.ts'
 import { fromChanges, resizeProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
-import { endOf, nameOf, type QueueState } from './state.ts'
+import { endOf, nameOf, type Half, type QueueState } from './state.ts'
 import { progressOf, Subscription } from './subscription.ts'
 import { isLossReason } from './suspects.ts'
 import { Topic } from './topic.ts'
+import { producerGroupOf } from './queue-id.ts'
 
 type Effect<Kind extends RecordKind> = (
   state: QueueState,
@@ -76,7 +77,10 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const sentId = removeSuffix(id)
     if (sentId !== id) state.recent.set(reuseKeyOf(topic.id, sentId), 1)
     if (checkAfterMs > 0) {
-      state.halves.set(name, { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs })
+      const half: Half = { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs }
+      const group = producerGroupOf(message)
+      if (group !== undefined) half.group = group
+      state.halves.set(name, half)
       topic.heldBytes += weightOf(entry)
     } else if (deliverAt > at) {
       state.recent.set(name, -1 - state.delayed.add(topic.id, id, entry))

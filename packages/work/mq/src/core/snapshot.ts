@@ -113,6 +113,12 @@ const groupFilters = list(struct({ id: uint, stored: storedFilters }))
 /** Follows the attributes if a group has used its retry queue. Releases up to 0.3.0 ignore it. */
 const retryQueues = list(struct({ id: uint, end: uint, stored: storedPlaces }))
 
+/**
+ * Follows the retry queues if a half message has a producer group: that of each, or an empty text.
+ * Releases up to 0.3.0 ignore it.
+ */
+const halfGroups = list(text)
+
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
@@ -143,7 +149,9 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   const retried = [...state.subscriptions.values()].flatMap(({ id, retries: { end, places } }) =>
     end === 0 ? [] : [{ id, end, stored: { format: 1 as const, places: [...places.values()] } }],
   )
-  const lastCount = attributes.length + retried.length
+  const groups = Array.from(state.halves.values(), ({ group = '' }) => group)
+  const groupCount = groups.filter((group) => group !== '').length
+  const lastCount = groupCount + attributes.length + retried.length
   const laterCount = state.positions.size + committed.length + filtered.length + lastCount
   if (topics.length + laterCount > 0) appendix.write(writer, { format: 1, topics })
   const hasTaskAhead = state.subscriptions
@@ -154,7 +162,8 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   if (committed.length + filtered.length + lastCount > 0) progresses.write(writer, committed)
   if (filtered.length + lastCount > 0) groupFilters.write(writer, filtered)
   if (lastCount > 0) storedAttributes.write(writer, attributes)
-  if (retried.length > 0) retryQueues.write(writer, retried)
+  if (retried.length + groupCount > 0) retryQueues.write(writer, retried)
+  if (groupCount > 0) halfGroups.write(writer, groups)
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -185,6 +194,7 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   if (reader.remaining > 0)
     storedAttributes.read(reader).forEach((one) => state.applyAttribute(one))
   restoreRetryQueues(reader, state)
+  restoreHalfGroups(reader, state)
 }
 
 function restoreRetryQueues(reader: ByteReader, state: QueueState): void {
@@ -193,6 +203,12 @@ function restoreRetryQueues(reader: ByteReader, state: QueueState): void {
     retries.end = end
     retries.add(stored.places)
   }
+}
+
+function restoreHalfGroups(reader: ByteReader, { halves }: QueueState): void {
+  const groups = reader.remaining > 0 ? halfGroups.read(reader) : []
+  for (const [i, half] of [...halves.values()].entries())
+    if (groups[i]) halves.setGroup(half, groups[i])
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

@@ -3,21 +3,17 @@ import { InternalRecentIds } from '@settee/kit/internal'
 import type { Envelope } from '../protocol/message.ts'
 import { Attributes, heldFromName, wholeQueue, type Attribute } from './attributes.ts'
 import { DelayTable } from './delay-table.ts'
-import type { Entry } from './entry.ts'
+import { Halves } from './halves.ts'
 import { History } from './history.ts'
 import type { StoredPosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import type { Topic } from './topic.ts'
 import type { Page } from './topic-index.ts'
 
-/** A transactional message of a RocketMQ client, held until its producer commits or rolls back. */
-export interface Half {
-  readonly topic: Topic
-  readonly id: string
-  entry: Entry
-  /** When to start asking its producers for the outcome, in queue time. */
-  readonly checkAtMs: number
-}
+export type { Half } from './halves.ts'
+
+/** Remoting clients see a topic's id modulo this. No two topics have the same remainder. */
+export const topicIdRange: number = 2 ** 23
 
 export class QueueState {
   readonly topics = new Map<string, Topic>()
@@ -25,7 +21,7 @@ export class QueueState {
   readonly subscriptions = new Map<number, Subscription>()
   readonly delayed = new DelayTable()
   /** By {@link nameOf}. */
-  readonly halves = new Map<string, Half>()
+  readonly halves: Halves = new Halves()
   /**
    * Recently used message names and outcomes. A message name maps to the message's offset, or to
    * `-1 - row` if the message was delayed. An outcome key (see {@link endOf}) maps to 1 if the
@@ -80,6 +76,13 @@ export class QueueState {
     if (subscription === undefined || name !== heldFromName) return
     subscription.heldFrom = Number(value)
     this.revivalCount++
+  }
+
+  /** Finds a topic by its id modulo {@link topicIdRange}. */
+  topicByShortId(shortId: number): Topic | undefined {
+    for (let id = shortId; id <= this.lastId; id += topicIdRange)
+      if (this.topicsById.has(id)) return this.topicsById.get(id)
+    return undefined
   }
 
   subscriptionOf(topic: string, group: string): Subscription | undefined {

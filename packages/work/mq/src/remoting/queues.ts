@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { chosenQueueOf, flagHeader, defaultQueueCount, orderOf } from '../core/queue-id.ts'
 import { queueHeader, queueOrderKeys } from '../core/queue-id.ts'
-import type { QueueState } from '../core/state.ts'
+import { topicIdRange, type QueueState } from '../core/state.ts'
 import type { QueueLayout } from '../core/queue-layout.ts'
 import { isValid, type Envelope, type Property } from '../protocol/message.ts'
 
@@ -71,17 +71,23 @@ export function flagOf({ trace }: Envelope): number {
 
 /** The upper 32 bits of a physical offset. The lower 32 bits are `offset >>> 0`. */
 export function physicalOffsetHigh(topicId: number, offset: number): number {
-  return topicId * 256 + Math.floor(offset / 2 ** 32)
+  return (topicId % topicIdRange) * 256 + (Math.floor(offset / 2 ** 32) % 256)
 }
 
-/** @param decimal a physical offset as a client sends it. */
+/**
+ * Both parts wrap around, so the state supplies their upper bits.
+ * @param decimal a physical offset as a client sends it.
+ */
 export function parsePhysicalOffset(
   decimal: string,
+  state: QueueState,
 ): { topicId: number; offset: number } | undefined {
   if (!/^\d{1,19}$/.test(decimal)) return undefined
   const packed = BigInt(decimal)
-  return {
-    topicId: Number(packed >> offsetBits),
-    offset: Number(packed & ((1n << offsetBits) - 1n)),
-  }
+  const topic = state.topicByShortId(Number(packed >> offsetBits))
+  if (topic === undefined) return undefined
+  const range = 1n << offsetBits
+  const low = packed % range
+  const wrapCount = (BigInt(Math.max(topic.end - 1, 0)) - low) / range
+  return { topicId: topic.id, offset: Number(low + wrapCount * range) }
 }

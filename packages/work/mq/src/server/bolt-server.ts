@@ -11,6 +11,8 @@ import { protocol, type exchanges } from '../protocol/frames.ts'
 import { checkEnvelope, type Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
 import { importKeyOf, importMessages } from './importer.ts'
+import { defaultMaxClients } from './limits.ts'
+import { countClients } from './live-count.ts'
 import { TopicAccess } from './topic-access.ts'
 import { listTopics } from './topic-list.ts'
 
@@ -25,7 +27,9 @@ export function createBoltServer(
   ctx: ExchangeServerContext,
   host: string,
   port: number,
+  maxClients: number = defaultMaxClients,
 ): Listener {
+  const clients = countClients(broker.store, 'mq', maxClients)
   return createExchangeListener({
     protocol,
     ctx,
@@ -33,13 +37,14 @@ export function createBoltServer(
     host,
     port,
     danger: 'read and send all messages',
-    welcome: (client, connection, caller) =>
-      new ClientSession(
-        broker,
-        client,
-        connection,
-        new TopicAccess(ctx.access ?? openAccess, broker.state, caller),
-      ),
+    maxConnections: 2 * maxClients,
+    welcome(client, connection, caller) {
+      const ip = connection.socket.remoteAddress ?? ''
+      clients.add(ip)
+      connection.socket.once('close', () => clients.remove(ip))
+      const access = new TopicAccess(ctx.access ?? openAccess, broker.state, caller)
+      return new ClientSession(broker, client, connection, access)
+    },
   })
 }
 

@@ -8,12 +8,12 @@ import { parseFilter } from '../core/filter/parse.ts'
 import { selectionOf, selects } from '../core/selection.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
-import { mqError } from '../errors.ts'
 import { maxReceiveCount } from '../protocol/engine.ts'
 import type { BroadcastBatch, BroadcastPosition, BroadcastRequest } from '../protocol/broadcast.ts'
 import type { DispatchLoop } from './dispatch-loop.ts'
 import { stopping, type Store } from './store.ts'
 import { readTopic, type ReadResult } from './topic-reader.ts'
+import { countWaiting, type LiveCount } from './live-count.ts'
 
 interface Host {
   readonly store: Store
@@ -33,12 +33,13 @@ export class BroadcastReader {
   /** In queue time. */
   readonly #lastRequestMs = new WeakMap<Topic, number>()
   #readingCount = 0
-  #waitingCount = 0
+  readonly #waiting: LiveCount
 
   constructor(broker: Host, loop: DispatchLoop) {
     this.#broker = broker
     this.#store = broker.store
     this.#loop = loop
+    this.#waiting = countWaiting(broker.store, 'broadcast consumers')
   }
 
   /** Whether a broadcast consumer of the topic is running. */
@@ -70,7 +71,7 @@ export class BroadcastReader {
       const offset = await this.#findByTime(topic, position.previousAt)
       return { ...emptyBatch, position: await this.#positionAt(topic, offset), isReset: true }
     }
-    if (position.offset === topic.end) await this.#waitForMessage(topic, waitMs, signal)
+    if (position.offset === topic.end) await this.#waitForMessage(topic, request, signal)
     if (position.offset === topic.end || signal.aborted) return { ...emptyBatch, position }
     return this.#readFrom(topic, request)
   }
@@ -105,15 +106,15 @@ export class BroadcastReader {
     }
   }
 
-  async #waitForMessage(topic: Topic, waitMs: number, signal: AbortSignal): Promise<void> {
+  async #waitForMessage(
+    topic: Topic,
+    { group, waitMs }: BroadcastRequest,
+    signal: AbortSignal,
+  ): Promise<void> {
     if (signal.aborted) return
-    if (this.#waitingCount >= this.#store.limits.maxReceives) {
-      const limit = `the limit of ${this.#waitingCount} waiting broadcast consumers`
-      throw mqError('SETTEE_MQ_BUSY', `${limit} is reached`)
-    }
     const { promise, resolve } = Promise.withResolvers<unknown>()
-    this.#waitingCount++
-    void this.#loop.waitForMessage(topic, waitMs).then(() => resolve(this.#waitingCount--))
+    this.#waiting.add(group)
+    void this.#loop.waitForMessage(topic, waitMs).then(() => resolve(this.#waiting.remove(group)))
     signal.addEventListener('abort', resolve)
     await promise
     signal.removeEventListener('abort', resolve)

@@ -9,7 +9,7 @@ import { parseFilter } from '../core/filter/parse.ts'
 import { siteGroupPrefix } from '../core/position.ts'
 import type { Content } from '../core/records.ts'
 import { describeSelection, isSameSelection, selectionOf } from '../core/selection.ts'
-import { endOf, nameOf, type QueueState } from '../core/state.ts'
+import { endOf, nameOf, topicIdRange, type QueueState } from '../core/state.ts'
 import { checkPolicy, checkRange, defaultPolicy, leaseLost } from '../core/subscription.ts'
 import type { Policy, Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -24,6 +24,7 @@ import { BrokerAdmin } from './broker-admin.ts'
 import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
 import { DispatchLoop } from './dispatch-loop.ts'
 import type { Dispatcher, Receiver } from './dispatcher.ts'
+import { Expiries } from './expiries.ts'
 import { Exporter } from './exporter.ts'
 import { Leftovers } from './leftovers/leftovers.ts'
 import { admitSubscription, admitTopic } from './leftovers/name-limits.ts'
@@ -52,6 +53,7 @@ export class Broker {
   readonly retention: RetentionManager
   readonly leftovers: Leftovers
   readonly admin: BrokerAdmin
+  readonly expiries: Expiries
   readonly exporter: Exporter
   readonly pullers: Pullers
   readonly broadcasts: BroadcastReader
@@ -78,10 +80,12 @@ export class Broker {
       this.leftovers.tick()
       this.newGroups.review()
       this.#forwarder.forwardAll()
+      this.expiries.tick()
     })
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
     this.pullers = new Pullers(this, this.#loop, (topic) => this.#forwarder.onReceive(topic))
+    this.expiries = new Expiries(this, log)
     this.exporter = new Exporter(this, this.#loop)
     this.broadcasts = new BroadcastReader(this, this.#loop)
   }
@@ -281,6 +285,11 @@ export class Broker {
     if (!topics.has(name)) {
       checkText('topic', name)
       admitTopic(this, name, isForProducer)
+      // Use up the ids that remoting clients would confuse with that of an older topic.
+      while (this.state.topicByShortId((this.state.lastId + 1) % topicIdRange)) {
+        this.store.append('topicAdded', { name: `%SKIPPED%${this.state.lastId}` })
+        this.store.append('topicRemoved', { topicId: this.state.lastId })
+      }
       this.store.append('topicAdded', { name })
     }
     return topics.get(name)!

@@ -1,5 +1,7 @@
 /** Checks whether the queue has capacity for another message, topic or subscription. */
 import { defaultMaxDisplacedIds, describeIdShortage } from '@settee/kit/internal'
+import { ownerOfHalf } from '../core/halves.ts'
+import { producerGroupOf } from '../core/queue-id.ts'
 import type { Content } from '../core/records.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -7,6 +9,8 @@ import { badOption, mqError } from '../errors.ts'
 import { latestTime } from '../protocol/message.ts'
 import type { Store } from './store.ts'
 import type { RetentionManager } from './retention-manager.ts'
+import { delayedLimitOf, halfLimitOf } from './message-limits.ts'
+import { checkShare } from './shares.ts'
 
 export function isBusy({ unflushedBytes, limits }: Store): boolean {
   return unflushedBytes >= limits.maxUnflushedBytes
@@ -29,11 +33,13 @@ export function checkCapacity(
   if (checkAfterMs !== 0) {
     checkRange('checkAfterMs', checkAfterMs, 1, latestTime)
     if (message.deliverAt > 0) throw badOption('a half message cannot be delayed', 'type')
-    checkCount(halves.size, limits.maxHalves, 'half messages')
+    if (halves.size >= limits.maxHalves) {
+      const owner = ownerOfHalf({ topic, group: producerGroupOf(message) })
+      checkShare(halfLimitOf(store), owner, () => halves.counts.of(owner))
+    }
   }
-  if (message.deliverAt > 0) {
-    checkCount(delayed.size, limits.maxDelayed, 'delayed messages (--mq.max-delayed)')
-  }
+  if (delayed.size >= limits.maxDelayed && message.deliverAt > Math.floor(store.clock.now()))
+    checkShare(delayedLimitOf(store), topic.name, () => topic.delayedCount)
   const shortage = retention.shortage ?? retention.shortageOf(topic)
   if (shortage !== undefined) throw mqError('SETTEE_MQ_FULL', shortage)
   const idShortage = describeIdShortage(

@@ -79,7 +79,7 @@ it('tasks are limited per group and in total, but each group keeps its share', a
     await fixture.take({ group: 'b' }),
     await fixture.take({ group: 'c' }),
   ]
-  assert.deepEqual(taken.map(idsOf), ['abcde', 'abc', 'ab'])
+  assert.deepEqual(taken.map(idsOf), ['abcde', 'abcd', 'abc'])
   const { lastIndex } = fixture.broker.store.journal.stats()
   const asked = fixture.ask()
   assert.deepEqual(

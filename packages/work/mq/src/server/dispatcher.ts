@@ -11,7 +11,6 @@ import { selectionOf, selects, type Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import { isLossReason } from '../core/suspects.ts'
 import { mqMessages } from '../message-catalog.ts'
-import { mqError } from '../errors.ts'
 import { maxReasonLength, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
@@ -20,6 +19,7 @@ import { Isolator } from './isolator.ts'
 import { isLost, type Store } from './store.ts'
 import { TagRollouts } from './tag-rollouts.ts'
 import type { RetentionManager } from './retention-manager.ts'
+import { countWaiting, type LiveCount } from './live-count.ts'
 
 /** The consumer that makes a receive. */
 export interface Receiver {
@@ -70,7 +70,7 @@ export class Dispatcher {
   readonly #overdue = new WeakMap<Task, { readonly token: number; readonly sinceMs: number }>()
   /** The leases of each response that waits for a flush or a read. */
   readonly #unsentLeases = new Set<readonly { readonly receipt: string }[]>()
-  #receiveCount = 0
+  readonly #waiting: LiveCount
   #readingBytes = 0
 
   constructor(
@@ -82,6 +82,7 @@ export class Dispatcher {
     this.#store = store
     this.#retention = retention
     this.#wake = wake
+    this.#waiting = countWaiting(store, 'receives')
     this.#isolator = new Isolator(store)
     this.rollouts = new TagRollouts(store, log, (one) => this.runningOf(one))
   }
@@ -137,13 +138,8 @@ export class Dispatcher {
     receiver: Receiver,
     signal: AbortSignal,
   ): Promise<readonly Delivery[]> {
-    if (this.#receiveCount >= this.#store.limits.maxReceives) {
-      throw mqError(
-        'SETTEE_MQ_BUSY',
-        `the limit of ${this.#receiveCount} waiting receives is reached`,
-      )
-    }
     if (signal.aborted) return Promise.resolve([])
+    this.#waiting.add(subscription.group)
     const { promise, resolve, reject } = Promise.withResolvers<readonly Delivery[]>()
     const giveUp = (): void => {
       this.#remove(subscription, receive)
@@ -160,7 +156,6 @@ export class Dispatcher {
       timer: undefined,
     }
     this.#receives.set(subscription, (this.#receives.get(subscription) ?? new Set()).add(receive))
-    this.#receiveCount++
     this.#wake(subscription)
     return promise
   }
@@ -287,7 +282,7 @@ export class Dispatcher {
     const receives = this.#receives.get(subscription)!
     receives.delete(receive)
     if (receives.size === 0) this.#receives.delete(subscription)
-    this.#receiveCount--
+    this.#waiting.remove(subscription.group)
     if (receive.timer === undefined) return
     receive.timer.cancel()
     receive.signal.removeEventListener('abort', receive.giveUp)

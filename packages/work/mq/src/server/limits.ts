@@ -21,17 +21,21 @@ export interface QueueLimits {
   readonly maxSubscriptions: number
   readonly maxDelayed: number
   readonly maxHalves: number
+  /** The number of checks after which a half message is rolled back. Default: 0, for no limit. */
+  readonly maxChecks?: number
+  /** The age at which a dead letter is discarded. Default: 0, for never. */
+  readonly deadLetterExpiryMs?: number
   /**
    * The maximum number of messages per subscription that are leased, waiting for a retry, blocked
    * by their order key, or dead letters.
    */
   readonly maxTasks: number
   /**
-   * The maximum number of tasks of all subscriptions together. Even when it is reached, each
+   * The limit of tasks that all subscriptions share; see shares.ts. Even without a share, each
    * subscription may still have up to `maxTotalTasks / maxSubscriptions` tasks.
    */
   readonly maxTotalTasks: number
-  /** The maximum number of receives that wait concurrently. */
+  /** The limit of waiting receives, and separately those of pulls and of broadcast reads. */
   readonly maxReceives: number
   /** How many ids are remembered to detect duplicate sends, whatever their age. */
   readonly recentIdCount: number
@@ -67,6 +71,8 @@ export interface QueueLimits {
 }
 
 const mebibyte = 2 ** 20
+
+export const defaultMaxClients = 10_000
 
 export const defaultLimits: QueueLimits = {
   retentionMs: 72 * 3_600_000,

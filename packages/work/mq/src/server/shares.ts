@@ -49,10 +49,13 @@ export function checkShare(shared: SharedLimit, owner: string, countOwned: () =>
   if (shared.total < shared.limit) return
   const owned = countOwned()
   if (capacityOf(shared, owned) > 0) return
-  throw mqError(
-    'SETTEE_MQ_FULL',
+  throw mqError('SETTEE_MQ_FULL', describeRefusal(shared, owner, owned))
+}
+
+export function describeRefusal(shared: SharedLimit, owner: string, owned: number): string {
+  return (
     `the queue has reached its limit of ${shared.limit} ${shared.unit} (${shared.setting}), and ` +
-      `${shared.describeOwner(owner)} has ${owned}; ${shared.describeRemedy(owner)}, or raise the limit`,
+    `${shared.describeOwner(owner)} has ${owned}; ${shared.describeRemedy(owner)}, or raise the limit`
   )
 }
 

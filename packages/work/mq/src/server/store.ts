@@ -26,6 +26,8 @@ import { entryAt, type Page } from '../core/topic-index.ts'
 import { mqError } from '../errors.ts'
 import type { Envelope } from '../protocol/message.ts'
 import type { QueueLimits } from './limits.ts'
+import type { LiveCount } from './live-count.ts'
+import { capacityOf } from './shares.ts'
 
 export interface StoreOptions {
   readonly journal: RetainingJournal
@@ -59,6 +61,8 @@ export class Store {
   readonly limits: QueueLimits
   readonly clock: Clock
   readonly findStall: StoreOptions['findStall']
+  /** The limits on waiting requests and on clients, by unit. */
+  readonly liveCounts: Map<string, LiveCount> = new Map()
   readonly #onFailed: StoreOptions['onFailed']
   readonly #writer = new ByteWriter()
   readonly #waiters = new Queue<Waiter>()
@@ -221,7 +225,8 @@ export class Store {
     const allowedCount = Math.min(count, limits.maxTasks - leases.size)
     const guaranteedCount = Math.ceil(limits.maxTotalTasks / limits.maxSubscriptions) - leases.size
     if (allowedCount <= guaranteedCount) return allowedCount
-    return Math.min(allowedCount, Math.max(guaranteedCount, limits.maxTotalTasks - state.taskCount))
+    const share = capacityOf({ limit: limits.maxTotalTasks, total: state.taskCount }, leases.size)
+    return Math.min(allowedCount, Math.max(guaranteedCount, share))
   }
 
   /** @deprecated Use {@link taskCapacityFor}. */

@@ -4,12 +4,13 @@
  */
 import type { Topic } from '../../core/topic.ts'
 import { queueAt } from '../../core/topic-index.ts'
-import { mqError } from '../../errors.ts'
 import type { Broker } from '../../server/broker.ts'
+import { countWaiting, type LiveCount } from '../../server/live-count.ts'
 
 /** A pull that waits for a message. */
 export interface Waiter {
   readonly queue: number
+  readonly group: string
   /** Whether it must look at its state again, although its queue has no new message. */
   isDue(): boolean
 }
@@ -50,16 +51,16 @@ export function mayHaveMessages(topic: Topic, queue: number, from: number): bool
 export class HeldPulls {
   readonly #broker: Broker
   readonly #topics = new Map<Topic, TopicWaiters>()
-  #count = 0
+  readonly #waiting: LiveCount
 
   constructor(broker: Broker) {
     this.#broker = broker
+    this.#waiting = countWaiting(broker.store, 'pulls')
   }
 
   /** Resolves after a later message of the queue, or when the waiter is due. Throws SETTEE_MQ_BUSY. */
   hold(topic: Topic, waiter: Waiter): Promise<void> {
-    if (this.#count >= this.#broker.store.limits.maxReceives)
-      throw mqError('SETTEE_MQ_BUSY', `the limit of ${this.#count} waiting pulls is reached`)
+    this.#waiting.add(waiter.group)
     let waiters = this.#topics.get(topic)
     if (waiters === undefined) {
       waiters = { resolvers: new Map(), checkedEnd: topic.end, isScheduled: false }
@@ -67,7 +68,6 @@ export class HeldPulls {
     }
     const { promise, resolve } = Promise.withResolvers<void>()
     waiters.resolvers.set(waiter, resolve)
-    this.#count++
     return promise
   }
 
@@ -109,6 +109,6 @@ export class HeldPulls {
   #wake({ resolvers }: TopicWaiters, waiter: Waiter): void {
     resolvers.get(waiter)!()
     resolvers.delete(waiter)
-    this.#count--
+    this.#waiting.remove(waiter.group)
   }
 }

@@ -6,7 +6,7 @@
 import { toCommit } from '../../core/queue-progress.ts'
 import { progressOf, type Subscription } from '../../core/subscription.ts'
 import type { Broker } from '../../server/broker.ts'
-import { checkCount } from '../../server/capacity.ts'
+import { checkShare } from '../../server/shares.ts'
 
 interface Lock {
   readonly clientId: string
@@ -49,7 +49,7 @@ export class QueueLocks {
     const { steadyMs, limits } = this.#broker.store
     const key = keyOf(group, topic)
     if (!this.#locks.has(key)) {
-      checkCount(this.#locks.size, 2 * limits.maxSubscriptions, 'topics with locked queues')
+      this.#checkShare(group, 2 * limits.maxSubscriptions)
       this.#locks.set(key, [])
     }
     this.#locks.get(key)![queue] = { clientId, untilMs: steadyMs + lockMs }
@@ -88,6 +88,23 @@ export class QueueLocks {
       const [group, topic] = key.split(' ') as [string, string]
       this.save(this.#broker.state.subscriptionOf(topic, group))
     }
+  }
+
+  #checkShare(group: string, limit: number): void {
+    const shared = {
+      limit,
+      total: this.#locks.size,
+      unit: 'topics with locked queues',
+      setting: '--mq.max-topics',
+      describeOwner: () => `group "${group}"`,
+      describeRemedy: () => 'stop the consumers that it does not need',
+    }
+    const prefix = keyOf(group, '')
+    checkShare(
+      shared,
+      group,
+      () => [...this.#locks.keys()].filter((key) => key.startsWith(prefix)).length,
+    )
   }
 
   /** It runs at first use, because on a follower the store opens long after this object is made. */

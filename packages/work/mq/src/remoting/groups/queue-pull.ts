@@ -76,6 +76,10 @@ export class QueuePull implements Waiter {
     this.#next = request.offset
   }
 
+  get group(): string {
+    return this.#reader.parent.member.group
+  }
+
   isDue(): boolean {
     return this.#isStalled || this.#isOver || this.#isLate
   }

@@ -38,7 +38,7 @@ export async function sendBack(
     ? openTask(store, subscription, offset, entry)
     : undefined
   if (task === undefined) {
-    const problem = `group "${group}" has ${subscription.leases.size} retries and dead letters`
+    const problem = `group "${group}" has ${subscription.leases.size} retries and dead letters; redrive or discard some, or raise --mq.max-pending and --mq.max-pending-total`
     throw mqError('SETTEE_MQ_FULL', `${where} cannot be retried, because ${problem}`)
   }
   if (task.phase === 'blocked')

@@ -185,7 +185,7 @@ function readDeliverAt(system: SentMessage['system']): number {
  * A negative number is read as 0.
  * @throws SETTEE_MQ_BAD_OPTION.
  */
-export function readNumber(system: SentMessage['system'], name: string): number | undefined {
+function readNumber(system: SentMessage['system'], name: string): number | undefined {
   const text = system.get(name)
   if (!text) return undefined
   if (/^[+-]?\d{1,19}$/.test(text)) return Math.max(Number(text), 0)

@@ -21,7 +21,11 @@ export interface RequestApi {
 /** Keeps a producer's name and a transaction id within the 300 characters that they share. */
 const maxNamedGroupLength = 120
 
+let lastSerial = 0
+
 export class Client {
+  /** Identifies the connection, without keeping it in memory after it has closed. */
+  readonly serial: string = String(++lastSerial)
   readonly connection: Connection
   /** `ip:port` of the client, also if a follower has forwarded the connection. */
   readonly address: string

@@ -252,7 +252,7 @@ export class ConsumerApi implements RequestApi {
   async #sendBack({ fields }: Frame, client: Client): Promise<Command> {
     this.#checkNodes()
     const member = this.#members.of(client, readText(fields, 'group'))
-    const place = parsePhysicalOffset(readText(fields, 'offset'))
+    const place = parsePhysicalOffset(readText(fields, 'offset'), this.#context.broker.state)
     const topic = place && this.#context.broker.state.topicsById.get(place.topicId)
     if (place === undefined || topic === undefined)
       throw mqError('SETTEE_MQ_NOT_FOUND', 'the offset of the message names no topic')

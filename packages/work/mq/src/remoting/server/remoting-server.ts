@@ -8,6 +8,7 @@ import { badOption } from '../../errors.ts'
 import { maxSilenceMs } from '../../rocketmq/server/clients.ts'
 import type { Broker } from '../../server/broker.ts'
 import { tickMs } from '../../server/dispatch-loop.ts'
+import { countClients, type LiveCount } from '../../server/live-count.ts'
 import { createWrongProtocolLog } from '../../server/wrong-protocol.ts'
 import { requestCodes, responseCodes } from '../protocol/codes.ts'
 import { decodeFrame, frameFlags, frameLength, maxFrameBytes } from '../protocol/frame.ts'
@@ -43,6 +44,7 @@ export class RemotingServer {
   readonly #router: SocketRouter
   readonly #authenticator: Authenticator
   readonly #counts: Counts
+  readonly #clientCount: LiveCount
   readonly #refusalLog: RefusalLog
   readonly #table = new ClientTable()
   readonly #apis: readonly RequestApi[]
@@ -66,6 +68,7 @@ export class RemotingServer {
       )
     }
     this.#logWrongProtocol = createWrongProtocolLog(ctx, 'remoting')
+    this.#clientCount = countClients(broker.store, 'remoting', config['max-clients'])
     this.#refusalLog = new RefusalLog(ctx)
     this.#router = new SocketRouter(ctx.clock, maxSilenceMs)
     this.#listener = new Listener({
@@ -74,7 +77,7 @@ export class RemotingServer {
       port,
       allowRemote,
       admission,
-      maxConnections: config['max-clients'],
+      maxConnections: 2 * config['max-clients'],
       maxFrameBytes,
       hasGreeting: !this.#authenticator.isOpen,
       frameLength,
@@ -155,11 +158,20 @@ export class RemotingServer {
     const closing = new AbortController()
     setMaxListeners(maxPendingRequests, closing.signal)
     const client = new Client(connection, this.#router.originOf(connection.socket), closing.signal)
+    const ip = client.origin.remoteAddress
+    const problem = this.#clientCount.findRefusal(ip)
+    if (problem !== undefined) {
+      if (this.#mayLog('clients')) this.#ctx.log.warn(`refused a connection: ${problem}`)
+      connection.socket.destroy()
+      return { onFrame() {}, onClose() {} }
+    }
+    this.#clientCount.add(ip)
     this.#activeMs.set(client, this.#ctx.clock.monotonic())
     return {
       onFrame: (reader) => this.#onFrame(decodeFrame(reader), client),
       onClose: (reason) => {
         this.#activeMs.delete(client)
+        this.#clientCount.remove(ip)
         this.#table.remove(client)
         closing.abort()
         this.#reportClose(client, reason)

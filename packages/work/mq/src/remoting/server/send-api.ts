@@ -10,13 +10,7 @@ import { parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { findRequester, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
-import {
-  checkSent,
-  decodeSend,
-  maxShortListLength,
-  readNumber,
-  toEnvelope,
-} from '../protocol/send.ts'
+import { checkSent, decodeSend, maxShortListLength, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
 import { formatOffsetId } from '../protocol/stored-message.ts'
 import { groupOfRetryTopic, noOffset, placeMessage, queueCountOf, queueOf } from '../queues.ts'
@@ -141,7 +135,9 @@ export class SendApi implements RequestApi {
       if (send.isBatch) throw badOption('a batch cannot contain a half message', 'type')
       if (group === '') throw badOption('a half message needs a producer group', 'group')
       checkText('client', group)
-      const immunitySeconds = readNumber(system, 'CHECK_IMMUNITY_TIME_IN_SECONDS') ?? 0
+      // As in RocketMQ, a value that is not a number is ignored.
+      const immunity = system.get('CHECK_IMMUNITY_TIME_IN_SECONDS') ?? ''
+      const immunitySeconds = /^\d{1,19}$/.test(immunity) ? Number(immunity) : 0
       checkAfterMs = Math.max(immunitySeconds * 1000 || this.#context.config['check-after'], 1)
       const trace = [{ name: producerGroupHeader, value: group }, ...message.trace]
       message = { ...message, trace }
@@ -216,7 +212,7 @@ export class SendApi implements RequestApi {
     const name = nameOf(topic, message.id)
     broker.appendMessage(topic, name, message, checkAfterMs)
     const isHalf = checkAfterMs > 0
-    if (isHalf) this.#transactions.onHalf(name, message, client)
+    if (isHalf) this.#transactions.onHalf(name, client)
     const location = isHalf ? 0 : broker.state.recent.find(name)!
     return { topic, message, send, isHalf, location }
   }

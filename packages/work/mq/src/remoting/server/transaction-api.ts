@@ -1,9 +1,9 @@
 /** Ends half messages, and asks the members of a producer group about those that stay open. */
 import { ByteWriter } from '@settee/wire/internal'
-import { producerGroupOf } from '../../core/queue-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption, mqError } from '../../errors.ts'
 import { checkText, type Envelope } from '../../protocol/message.ts'
+import { HalfChecker, type CheckProgress } from '../../server/half-checker.ts'
 import { brokerName, requestCodes, responseCodes, sysFlags } from '../protocol/codes.ts'
 import { readInteger, readText, type Command, type Frame } from '../protocol/frame.ts'
 import { encodeProperty, senderIdOf } from '../protocol/properties.ts'
@@ -12,45 +12,39 @@ import { noOffset, parsePhysicalOffset, queueOf } from '../queues.ts'
 import type { Client, RequestApi } from './client.ts'
 import type { ServerContext } from './server-context.ts'
 
-/** The progress of the checks of one half message. It is not persisted. */
-interface CheckProgress {
-  /** Undefined for a message of a gRPC producer, which its own listener checks. */
-  readonly group: string | undefined
-  readonly sender: Client | undefined
-  count: number
-  /** In queue time. */
-  nextMs: number
-}
-
 export class TransactionApi implements RequestApi {
   readonly #context: ServerContext
-  readonly #progress = new WeakMap<Half, CheckProgress>()
-  /** When to try again to read a message that could not be read, in queue time. */
-  readonly #retryMs = new WeakMap<Half, number>()
-  #isChecking = false
-  #isStopped = false
+  readonly #checker: HalfChecker<Client>
 
   readonly handlers = { [requestCodes.endTransaction]: this.#end.bind(this) }
 
   constructor(context: ServerContext) {
     this.#context = context
+    this.#checker = new HalfChecker(context.broker, {
+      everyMs: context.config['check-every'],
+      createChooser: () => this.#createChooser(),
+      send(client, half, message, count) {
+        const isSent =
+          !client.connection.isCongested && client.notify(createCheck(half, message, count, client))
+        if (isSent) context.counts.transactionChecks++
+        return isSent
+      },
+      onError: (error) => context.ctx.log.error(error),
+    })
   }
 
   /** Notes the sender of the half message with this name. */
-  onHalf(name: string, message: Envelope, sender: Client): void {
+  onHalf(name: string, sender: Client): void {
     const half = this.#context.broker.state.halves.get(name)
-    if (half === undefined) return
-    this.#progress.set(half, { group: producerGroupOf(message), sender, count: 0, nextMs: 0 })
+    if (half !== undefined) this.#checker.onSent(half, sender.serial)
   }
 
   tick(): void {
-    if (this.#isChecking) return
-    this.#isChecking = true
-    void this.#checkDueHalves().finally(() => (this.#isChecking = false))
+    this.#checker.tick()
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.#checker.stop()
   }
 
   /** Only clients from 5.0 on name the topic, so it is taken from the physical offset. */
@@ -59,89 +53,50 @@ export class TransactionApi implements RequestApi {
     const outcome = readInteger(fields, 'commitOrRollback')
     const id = fields.transactionId || readText(fields, 'msgId')
     checkText('id', id)
-    const { topicId = 0 } = parsePhysicalOffset(readText(fields, 'commitLogOffset')) ?? {}
+    const { topicId = 0 } =
+      parsePhysicalOffset(readText(fields, 'commitLogOffset'), broker.state) ?? {}
     const topic = broker.state.topicsById.get(topicId)
     if (topic === undefined) throw mqError('SETTEE_MQ_NOT_FOUND', `there is no half message ${id}`)
     const half = broker.state.halves.get(nameOf(topic, id))
     // The sender may end its half message even if its right has been withdrawn since.
-    if (half === undefined || this.#progress.get(half)?.sender !== client)
-      client.access.require('send', topic.name)
+    if (this.#checker.senderOf(half) !== client.serial) client.access.require('send', topic.name)
+    if (fields.producerGroup && half?.group !== undefined && fields.producerGroup !== half.group)
+      throw mqError('SETTEE_MQ_REFUSED', `half message ${id} belongs to another producer group`)
+    this.#checker.onAnswer(half, client)
     if (outcome === sysFlags.commit || outcome === sysFlags.rollback)
       await broker.endHalf(topic.name, id, outcome === sysFlags.commit)
     else if (outcome !== 0) throw badOption(`commitOrRollback must be 0, 8 or 12, not ${outcome}`)
     return { code: responseCodes.SUCCESS }
   }
 
-  /** The number of checks per message is not limited. One body is in memory at a time. */
-  async #checkDueHalves(): Promise<void> {
-    const { broker, ctx, config } = this.#context
-    const nowMs = broker.store.steadyMs
-    const dueHalves = broker.state.halves
-      .values()
-      .filter((half) => Math.max(half.checkAtMs, this.#progress.get(half)?.nextMs ?? 0) <= nowMs)
-      .filter((half) => (this.#retryMs.get(half) ?? 0) <= nowMs)
-      .toArray()
-    let failure: unknown
-    for (const half of dueHalves) {
-      if (this.#isStopped) return
-      try {
-        await this.#check(half)
-      } catch (error) {
-        failure = error
-        this.#retryMs.set(half, nowMs + config['check-every'])
-      }
-    }
-    if (failure !== undefined && !this.#isStopped) ctx.log.error(failure)
-  }
-
-  async #check(half: Half): Promise<void> {
-    const { broker, config, counts } = this.#context
-    let progress = this.#progress.get(half)
-    if (progress !== undefined && this.#chooseProducer(half, progress) === undefined) return
-    const message = await this.#read(half)
-    if (message === undefined) return
-    if (progress === undefined) {
-      const group = producerGroupOf(message)
-      progress = { group, sender: undefined, count: 0, nextMs: group === undefined ? Infinity : 0 }
-      this.#progress.set(half, progress)
-    }
-    const client = this.#chooseProducer(half, progress)
-    if (!client?.notify(createCheck(half, message, progress, client))) return
-    counts.transactionChecks++
-    progress.count++
-    progress.nextMs = broker.store.steadyMs + config['check-every']
-  }
-
-  /** Returns undefined if the message has ended meanwhile. */
-  async #read(half: Half): Promise<Envelope | undefined> {
-    const { state, store } = this.#context.broker
-    const isOpen = (): boolean => state.halves.get(nameOf(half.topic, half.id)) === half
-    await store.durable()
-    if (!isOpen()) return undefined
-    const [content] = await store.read([half.entry])
-    if (!isOpen()) return undefined
-    if (content instanceof Error) throw content
-    return content!.message
-  }
-
   /**
    * Any other producer would drop the check silently. The first check goes to the sender, and later
    * ones to the members in turn.
    */
-  #chooseProducer({ topic }: Half, { group, sender, count }: CheckProgress): Client | undefined {
-    const members = [...this.#context.clients.producersOf(group ?? '')].filter(
-      (one) =>
-        !one.connection.isCongested && (one === sender || !one.access.check('send', topic.name)),
-    )
-    const first = sender === undefined ? 0 : Math.max(members.indexOf(sender), 0)
-    return members[(first + count) % members.length]
+  #createChooser(): (half: Half, progress: CheckProgress) => Client | undefined {
+    const cache = new Map<string, { members: Client[]; first: number }>()
+    return ({ topic, group = '' }, { sender, turn }) => {
+      const producers = this.#context.clients.producersOf(group)
+      if (producers.size === 0) return undefined
+      const key = `${topic.id} ${sender} ${group}`
+      if (!cache.has(key)) {
+        const members = [...producers].filter(
+          ({ connection, serial, access }) =>
+            !connection.isCongested && (serial === sender || !access.check('send', topic.name)),
+        )
+        const first = members.findIndex(({ serial }) => serial === sender)
+        cache.set(key, { members, first: Math.max(first, 0) })
+      }
+      const { members, first } = cache.get(key)!
+      return members[(first + turn) % members.length]
+    }
   }
 }
 
 function createCheck(
-  { topic, id, entry }: Half,
+  { topic, id, entry, group = '' }: Half,
   message: Envelope,
-  { group = '', count }: CheckProgress,
+  count: number,
   { storeHost }: Client,
 ): Command {
   const writer = new ByteWriter()
@@ -158,7 +113,7 @@ function createCheck(
     extraProperties:
       encodeProperty('TRAN_MSG', 'true') +
       encodeProperty('PGROUP', group) +
-      encodeProperty('TRANSACTION_CHECK_TIMES', count + 1),
+      encodeProperty('TRANSACTION_CHECK_TIMES', count),
   })
   const offsetMsgId = formatOffsetId(storeHost, topic.id, noOffset)
   const fields = {

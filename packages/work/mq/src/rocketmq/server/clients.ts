@@ -14,6 +14,7 @@ import { admitAccount, admitAddress } from '../../accounts/grants.ts'
 import type { Subscription } from '../../core/subscription.ts'
 import { checkText } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
+import { countClients, type LiveCount } from '../../server/live-count.ts'
 import { TopicAccess, type Grant } from '../../server/topic-access.ts'
 import { accessKeyOf, isSigned, type Credentials } from '../protocol/signature.ts'
 import { refusal } from './status-codes.ts'
@@ -22,6 +23,8 @@ import type { RocketMqConfig } from './settings.ts'
 export interface Client {
   readonly id: string
   readonly idHash: number
+  /** The address of its first connection. */
+  readonly ip: string
   access: TopicAccess
   /** In queue time. */
   seenMs: number
@@ -63,6 +66,7 @@ export const maxSilenceMs = 120_000
 export class Clients {
   readonly all = new Map<string, Client>()
   readonly #connections = new Map<GrpcConnection, ConnectionState>()
+  readonly #count: LiveCount
   readonly #broker: Broker
   readonly #ctx: Pick<AppContext, 'admission' | 'access' | 'modules'>
   readonly #config: RocketMqConfig
@@ -79,6 +83,7 @@ export class Clients {
     this.#accounts = accountsOf(ctx)
     this.#broker = broker
     this.#config = config
+    this.#count = countClients(broker.store, 'rocketmq', config['max-clients'])
     this.#credentials = credentials
   }
 
@@ -139,7 +144,7 @@ export class Clients {
     const ownId = String(metadata['x-mq-client-id'] ?? '')
     if (ownId === '') throw refusal('CLIENT_ID_REQUIRED', 'the header x-mq-client-id is missing')
     const id = sessionIdOf(ownId, authentication)
-    const client = this.all.get(id) ?? this.#add(id, authentication.caller)
+    const client = this.all.get(id) ?? this.#add(id, connection.ip, authentication.caller)
     if (client.access.caller?.name !== authentication.caller?.name)
       throw refusal('FORBIDDEN', 'another service is connected with this client id')
     const { caller, grant } = authentication
@@ -156,7 +161,9 @@ export class Clients {
     for (const client of this.all.values()) {
       if (client.seenMs > oldestMs) continue
       this.leave(client)
-      if (client.telemetry === undefined) this.all.delete(client.id)
+      if (client.telemetry !== undefined) continue
+      this.all.delete(client.id)
+      this.#count.remove(client.ip)
     }
     for (const { clients } of this.#connections.values()) {
       for (const client of clients) if (this.all.get(client.id) !== client) clients.delete(client)
@@ -168,17 +175,15 @@ export class Clients {
     client.isConsuming = false
   }
 
-  #add(id: string, caller: Caller | undefined): Client {
+  #add(id: string, ip: string, caller: Caller | undefined): Client {
     checkText('client', id)
-    if (this.all.size >= this.#config['max-clients']) {
-      throw refusal(
-        'TOO_MANY_REQUESTS',
-        `the limit of ${this.all.size} clients is reached (--rocketmq.max-clients)`,
-      )
-    }
+    const problem = this.#count.findRefusal(ip)
+    if (problem !== undefined) throw refusal('TOO_MANY_REQUESTS', problem)
+    this.#count.add(ip)
     const client: Client = {
       id,
       idHash: hash53(id),
+      ip,
       access: new TopicAccess(this.#ctx.access, this.#broker.state, caller),
       seenMs: 0,
       isConsuming: false,

@@ -12,6 +12,7 @@ import { badOption } from '../../errors.ts'
 import { maxBodyBytes } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
 import { tickMs } from '../../server/dispatch-loop.ts'
+import { defaultMaxClients } from '../../server/limits.ts'
 import { createRemotingDetector } from '../../server/wrong-protocol.ts'
 import { codes } from '../protocol/codes.ts'
 import { calls, pathOf } from '../protocol/messages.ts'
@@ -83,7 +84,8 @@ export async function startRocketMqServer(
   }
   // The Java, Go, C# and C++ clients use TLS by default, and accept any certificate.
   const tls = ctx.admission.scheme === 'https' ? undefined : createCertificate('settee')
-  const limits = { maxMessageBytes, maxConcurrentCalls }
+  const maxConnections = 2 * Math.max(config['max-clients'], defaultMaxClients)
+  const limits = { maxMessageBytes, maxConcurrentCalls, maxConnections }
   const server = new GrpcServer({
     name: 'rocketmq',
     methods,
@@ -99,7 +101,7 @@ export async function startRocketMqServer(
   const tick = (): void => {
     timer = clock.after(tickMs, tick)
     clients.sweep()
-    producerApi.checkBack()
+    producerApi.checker.tick()
   }
   let timer = clock.after(tickMs, tick)
   return {
@@ -110,6 +112,7 @@ export async function startRocketMqServer(
     },
     async stop() {
       timer.cancel()
+      producerApi.checker.stop()
       await server.drain(drainLimitMs)
       await server.stop()
     },

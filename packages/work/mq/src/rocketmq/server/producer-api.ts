@@ -4,12 +4,12 @@
 import { randomBytes } from 'node:crypto'
 import { RecentIds } from '@settee/kit/internal'
 import { addSuffix, reuseKeyOf } from '../../core/message-id.ts'
-import { producerGroupOf } from '../../core/queue-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'
 import { parseRecallHandle, type Broker } from '../../server/broker.ts'
 import { digestContent, readRepeatable } from '../../server/duplicates.ts'
+import { HalfChecker, type CheckProgress } from '../../server/half-checker.ts'
 import { digestOf, toEnvelope, toMessage } from '../protocol/mapping.ts'
 import { calls, type RequestOf, type ResponseDraft } from '../protocol/messages.ts'
 import { isReservedProperty } from '../protocol/reserved.ts'
@@ -23,14 +23,6 @@ interface SendRequest {
   readonly checkAfterMs: number
 }
 
-/** The progress of the checks of one half message. It is not persisted. */
-interface CheckProgress {
-  readonly sender: string
-  readonly count: number
-  /** In queue time. */
-  readonly nextMs: number
-}
-
 /**
  * How many message ids are remembered together with their sender. A short history is enough,
  * because ids can collide only if they are generated within the same second.
@@ -38,22 +30,26 @@ interface CheckProgress {
 const maxRememberedSenders = 200_000
 /** Matches `NAME@HOST/RANDOM/`, the producer id that engine/connection.ts creates, in a session id. */
 const setteeProducerPattern = /\/[\da-f]{8}\/(?:#|$)/
-const noChecksYet: CheckProgress = { sender: '', count: 0, nextMs: 0 }
 
 export class ProducerApi {
+  readonly checker: HalfChecker<Client>
   readonly #broker: Broker
   readonly #clients: Clients
   readonly #config: RocketMqConfig
   readonly #toStatus: ErrorToStatus
   readonly #senders = new RecentIds(maxRememberedSenders)
-  readonly #checks = new WeakMap<Half, CheckProgress>()
-  readonly #clientsBeingChecked = new Set<Client>()
 
   constructor(broker: Broker, clients: Clients, config: RocketMqConfig, toStatus: ErrorToStatus) {
     this.#broker = broker
     this.#clients = clients
     this.#config = config
     this.#toStatus = toStatus
+    this.checker = new HalfChecker(broker, {
+      everyMs: config['check-every'],
+      createChooser: () => this.#createChooser(),
+      send: sendCheck,
+      onError: (error) => void toStatus(error, 'the check of a half message'),
+    })
   }
 
   async send(
@@ -92,75 +88,32 @@ export class ProducerApi {
       ? halves.get(nameOf(topics.get(topic.name)!, transactionId))
       : undefined
     // The sender may end its half message even if its right has been withdrawn since.
-    if (half === undefined || this.#checks.get(half)?.sender !== client.id)
-      client.access.require('send', topic.name)
+    if (this.checker.senderOf(half) !== client.id) client.access.require('send', topic.name)
+    this.checker.onAnswer(half, client)
     if (resolution !== 'UNSPECIFIED')
       await this.#broker.endHalf(topic.name, transactionId, resolution === 'COMMIT')
     return { status: ok }
   }
 
   /**
-   * Sends a transaction check for each half message that is due. The number of checks per message
-   * is not limited. While the sender is connected, the check goes to the sender, because another
-   * application may not know the transaction. Otherwise the checks go to the topic's producers in
-   * turn.
+   * While the sender is connected, the check goes to the sender, because another application may
+   * not know the transaction. Otherwise the checks go to the topic's producers in turn.
    */
-  checkBack(): void {
-    const { state, store } = this.#broker
-    const nowMs = store.steadyMs
-    const progressOf = (half: Half): CheckProgress => this.#checks.get(half) ?? noChecksYet
-    const dueHalves = state.halves
-      .values()
-      .filter((half) => Math.max(half.checkAtMs, progressOf(half).nextMs) <= nowMs)
-    const checks: { client: Client; half: Half }[] = []
-    for (const [topic, halves] of Map.groupBy(dueHalves, (half) => half.topic.name)) {
-      const producers = [...this.#clients.all.values()].filter(
-        (one) => one.telemetry && one.topics.has(topic) && !one.access.check('send', topic),
-      )
-      for (const half of halves) {
-        const { sender, count } = progressOf(half)
-        const senderClient = this.#clients.all.get(sender)
-        const client = senderClient?.telemetry ? senderClient : producers[count % producers.length]
-        if (client === undefined) continue
-        this.#checks.set(half, {
-          sender,
-          count: count + 1,
-          nextMs: nowMs + this.#config['check-every'],
-        })
-        if (!this.#clientsBeingChecked.has(client)) checks.push({ client, half })
-      }
+  #createChooser(): (half: Half, progress: CheckProgress) => Client | undefined {
+    const { all } = this.#clients
+    const producersByTopic = new Map<string, Client[]>()
+    return ({ topic: { name }, group }, { sender, turn }) => {
+      // Only a member of that group of remoting producers knows the transaction.
+      if (group !== undefined) return undefined
+      if (all.get(sender)?.telemetry) return all.get(sender)
+      const producers =
+        producersByTopic.get(name) ??
+        [...all.values()].filter(
+          (one) => one.telemetry && one.topics.has(name) && !one.access.check('send', name),
+        )
+      producersByTopic.set(name, producers)
+      return producers[turn % producers.length]
     }
-    for (const [client, clientChecks] of Map.groupBy(checks, (one) => one.client))
-      void this.#sendChecks(client, clientChecks)
-  }
-
-  /**
-   * Sends the checks one at a time, so that the server holds only one message body in memory for a
-   * producer that has stopped reading.
-   */
-  async #sendChecks(client: Client, checks: readonly { readonly half: Half }[]): Promise<void> {
-    this.#clientsBeingChecked.add(client)
-    for (const { half } of checks) {
-      if (client.telemetry === undefined) break
-      await this.#sendCheck(half, client).catch((error: unknown) =>
-        this.#toStatus(error, `the check of ${half.id}`),
-      )
-    }
-    this.#clientsBeingChecked.delete(client)
-  }
-
-  async #sendCheck(half: Half, client: Client): Promise<void> {
-    const { state, store } = this.#broker
-    await store.durable()
-    if (!state.halves.has(nameOf(half.topic, half.id))) return
-    const stored = (await store.read([half.entry]))[0]!
-    if (stored instanceof Error) throw stored
-    // Only a member of that group of remoting producers knows the transaction.
-    if (producerGroupOf(stored.message) !== undefined) return
-    const bodyDigest = digestOf(stored.message.body)
-    const message = toMessage(stored.message, '', { messageType: 'TRANSACTION', bodyDigest })
-    const recoverOrphanedTransaction = { message, transactionId: half.id }
-    await client.telemetry?.send(calls.Telemetry.response.encode({ recoverOrphanedTransaction }))
   }
 
   #toSendRequest(
@@ -231,10 +184,19 @@ export class ProducerApi {
       const half = this.#broker.state.halves.get(
         nameOf(this.#broker.topicOf(message.topic), messageId),
       )
-      if (half !== undefined) this.#checks.set(half, { ...noChecksYet, sender: client.id })
+      if (half !== undefined) this.checker.onSent(half, client.id)
       return { status: ok, messageId, transactionId: messageId }
     } catch (error) {
       return { status: this.#toStatus(error, client.id), messageId }
     }
   }
+}
+
+async function sendCheck({ telemetry }: Client, half: Half, stored: Envelope): Promise<boolean> {
+  if (telemetry === undefined) return false
+  const bodyDigest = digestOf(stored.body)
+  const message = toMessage(stored, '', { messageType: 'TRANSACTION', bodyDigest })
+  const recoverOrphanedTransaction = { message, transactionId: half.id }
+  await telemetry.send(calls.Telemetry.response.encode({ recoverOrphanedTransaction }))
+  return true
 }

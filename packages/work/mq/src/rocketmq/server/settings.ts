@@ -42,7 +42,7 @@ export const settings = {
   'max-clients': {
     type: 'integer',
     default: 10_000,
-    summary: 'Maximum number of connected producers and consumers.',
+    summary: 'Number of connected clients at which the addresses with the most are refused.',
   },
 } as const satisfies ConfigSchema
 

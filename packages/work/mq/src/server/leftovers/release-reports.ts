@@ -7,7 +7,14 @@ import { wholeQueue, type Attribute } from '../../core/attributes.ts'
 import type { Store } from '../store.ts'
 
 export interface ReleaseReport {
-  readonly kind: 'released' | 'releasedFailures' | 'returned' | 'expired' | 'evicted'
+  readonly kind:
+    | 'released'
+    | 'releasedFailures'
+    | 'returned'
+    | 'expired'
+    | 'evicted'
+    | 'givenUp'
+    | 'deadExpired'
   /** Both are `*` in the report that sums up those beyond the limit. */
   readonly topic: string
   readonly group: string
@@ -70,6 +77,8 @@ export function describeReport({ kind, topic, group, count }: ReleaseReport): st
     releasedFailures: `was retired and has lost its retries and dead letters (${count}), because they alone would have stopped producers`,
     returned: `is in use again after its release, and may miss up to ${messages}; it receives those that retention has not deleted`,
     expired: `had up to ${messages} older than --mq.expire-unfinished, which retention may now delete`,
+    givenUp: `had ${several(count, 'half message')} still undecided after --mq.max-checks, which the queue rolled back; the log has the ids`,
+    deadExpired: `had ${several(count, 'dead letter')} older than --mq.expire-dead-letters, which the queue discarded`,
     evicted: `was unused for longer than --mq.retention, and was removed with ${messages} to stay within --mq.max-topics`,
   }
   return `${subject} ${texts[kind]}`

@@ -1,0 +1,68 @@
+/** Lists half messages, and ends them for an operator. */
+import type { ApiHandlers } from '@settee/boot/internal'
+import { several } from '@settee/kit/internal'
+import type { Half } from '../core/state.ts'
+import { badOption } from '../errors.ts'
+import type { halfMethods } from '../half-api.ts'
+import type { Broker } from '../server/broker.ts'
+import { readTime } from './messages.ts'
+
+type Selection = Partial<Record<'topic' | 'group' | 'before', string | undefined>>
+
+const verbs = { commit: 'committed', rollback: 'rolled back' }
+const maxEndedPerFlush = 2000
+
+export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
+  const { halves } = broker.state
+  return {
+    halves({ limit, ...selection }) {
+      const selected = select(broker, selection)
+      const items = selected
+        .slice(0, limit)
+        .map(([, { topic, group = '', id, entry }]) => ({
+          topic: topic.name,
+          group,
+          id,
+          at: entry.at,
+        }))
+      return { count: selected.length, items }
+    },
+    async endHalf({ topic, id, outcome }, { describe }) {
+      await broker.endHalf(topic, id, outcome === 'commit')
+      describe({ message: `${verbs[outcome]} the transactional message ${id} of topic "${topic}"` })
+      return { id, outcome }
+    },
+    async endHalves({ topic, group, before, outcome, dryRun }, { describe }) {
+      const selected = select(broker, { topic, group, before })
+      if (dryRun) return { count: selected.length }
+      let count = 0
+      while (selected.length > 0) {
+        // A producer's own decision, made during the last flush, stays.
+        const open = selected
+          .splice(0, maxEndedPerFlush)
+          .filter(([name, half]) => halves.get(name) === half)
+        await Promise.all(open.map(([, { id }]) => broker.endHalf(topic, id, outcome === 'commit')))
+        count += open.length
+      }
+      const messages = several(count, 'transactional message')
+      describe({ message: `${verbs[outcome]} ${messages} of topic "${topic}"` })
+      return { count }
+    },
+  }
+}
+
+function select(broker: Broker, { topic: name, group, before }: Selection): [string, Half][] {
+  const topic = name === undefined ? undefined : broker.topicOf(name)
+  const latestAt = before === undefined ? Infinity : readTime(before, broker.store.clock.now())
+  if (Number.isNaN(latestAt))
+    throw badOption(
+      'before must be an age such as 1h, or a time such as 2027-01-04T08:00+08:00',
+      'before',
+    )
+  return [...broker.state.halves].filter(
+    ([, half]) =>
+      half.entry.at <= latestAt &&
+      (topic === undefined || half.topic === topic) &&
+      (group === undefined || half.group === group),
+  )
+}
