@@ -1,30 +1,11 @@
-/** The queue's translations that the overview page needs. The others are in `page-messages.ts`. */
+/** The queue's incidents, changes and timelines. The texts of its pages are in `page-messages.ts`. */
 import { defineMessages, translateCatalog } from '@settee/console/internal/messages'
 import { mqMessages } from '../src/message-catalog.ts'
+import { cardTexts } from './card-texts.ts'
 
 export const queueMessages = defineMessages(
-  {
-    nav: 'Messages',
-    late: 'Group {group} is {duration} behind in topic {topic}',
-    groups: 'Groups',
-    lag: 'Lag',
-    deadCount: 'Dead letters',
-    'health.dead': '1 dead letter | {count} dead letters',
-    'health.unserved': 'No consumer',
-    'health.behind': 'Behind',
-    'health.fine': 'Up to date',
-  },
-  {
-    nav: '消息',
-    late: '{group} 消费 {topic} 已滞后 {duration}',
-    groups: '消费组',
-    lag: '堆积',
-    deadCount: '死信',
-    'health.dead': '{count} 条死信',
-    'health.unserved': '无消费者',
-    'health.behind': '消费滞后',
-    'health.fine': '正常',
-  },
+  cardTexts.en,
+  cardTexts.zh,
   {
     'incident.dead':
       '{group} 有 {count} 条来自 {topic} 的死信（主要原因：{reason}）；请排除原因后执行 settee mq redrive {topic} {group}',

@@ -1,4 +1,5 @@
 /** The queue's card on the overview page, with the least healthy groups. */
+import { defineMessages } from '@settee/console/internal/messages'
 import {
   Card,
   Counts,
@@ -13,7 +14,9 @@ import type { ReactNode } from 'react'
 import type { GroupView } from '../src/api.ts'
 import { toWrittenTopic } from '../src/protocol/topic-name.ts'
 import { groupLink, mq } from './api.ts'
-import { queueMessages } from './messages.ts'
+import { cardTexts } from './card-texts.ts'
+
+export const cardMessages = defineMessages(cardTexts.en, cardTexts.zh)
 
 const maxRowsOnCard = 4
 /** A group is up to date while its oldest unfinished message is younger than this. */
@@ -33,7 +36,7 @@ export const delays = {
 }
 
 export function QueueCard(): ReactNode {
-  const { t } = useMessages(queueMessages)
+  const { t } = useMessages(cardMessages)
   const query = useAnswer(mq, 'lag')
   const sum = (name: 'lag' | 'deadCount') =>
     query.data!.reduce((total, one) => total + one[name], 0)
@@ -90,7 +93,7 @@ export function worstFirst(groups: readonly GroupView[]): readonly GroupView[] {
 }
 
 export function GroupLabel({ group }: { readonly group: GroupView }): ReactNode {
-  const { t } = useMessages(queueMessages)
+  const { t } = useMessages(cardMessages)
   const health = healthOf(group)
   const key = health === 'idle' ? 'unserved' : health
   return <Label tone={tones[health]}>{t(`health.${key}`, { count: group.deadCount })}</Label>

@@ -1,13 +1,20 @@
 /** The queue's section of the console: group lag, message history and dead letters. */
 import { InboxOutlined } from '@ant-design/icons'
-import { latePage, type Section } from '@settee/console/internal/web'
+import { lateMessages, latePage, type Section } from '@settee/console/internal/web'
 import { mq } from './api.ts'
-import { delays, QueueCard } from './queue-card.tsx'
-import { queueMessages } from './messages.ts'
+import { cardMessages, delays, QueueCard } from './queue-card.tsx'
+import { cardTexts } from './card-texts.ts'
 
 export const section: Section = {
   api: mq,
-  messages: queueMessages,
+  // The overview formats `delays` before the late messages have arrived.
+  messages: Object.assign(
+    lateMessages(
+      { en: cardTexts.en.nav, zh: cardTexts.zh.nav },
+      async () => (await import('./messages.ts')).queueMessages,
+    ),
+    cardMessages,
+  ),
   icon: <InboxOutlined />,
   group: 'work',
   order: 22,

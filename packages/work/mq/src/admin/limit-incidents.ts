@@ -5,6 +5,7 @@ import type { Subscription } from '../core/subscription.ts'
 import { delayedLimitOf, halfLimitOf, taskLimitOf } from '../server/message-limits.ts'
 import { shareIncidents, warningRatio } from '../server/shares.ts'
 import type { Store } from '../server/store.ts'
+import { countTransfers, transferLimitOf } from '../server/transfer-limit.ts'
 
 export function* limitIncidents(store: Store): Generator<Omit<Incident, 'module'>> {
   const { halves, topics, subscriptions, recent } = store.state
@@ -20,6 +21,7 @@ export function* limitIncidents(store: Store): Generator<Omit<Incident, 'module'
     () => subscriptions.values().map((one) => [`${one.topic.name} ${one.group}`, one.leases.size]),
     now,
   )
+  yield* shareIncidents(transferLimitOf(store), () => countTransfers(store).entries(), now)
   for (const { shared, tally } of store.liveCounts.values())
     yield* shareIncidents(shared, () => tally.entries(), now)
   const count = recent.countDisplaced(store.steadyMs)

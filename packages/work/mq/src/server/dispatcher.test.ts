@@ -78,8 +78,10 @@ it('tasks are limited per group and in total, but each group keeps its share', a
     await fixture.take(),
     await fixture.take({ group: 'b' }),
     await fixture.take({ group: 'c' }),
+    await fixture.take({ group: 'd' }),
+    await fixture.take({ group: 'e' }),
   ]
-  assert.deepEqual(taken.map(idsOf), ['abcde', 'abcd', 'abc'])
+  assert.deepEqual(taken.map(idsOf), ['abcde', 'abcd', 'abc', 'ab', 'ab'])
   const { lastIndex } = fixture.broker.store.journal.stats()
   const asked = fixture.ask()
   assert.deepEqual(

@@ -8,7 +8,9 @@ import { checkImported } from '../protocol/lenient-message.ts'
 import { checkText, type Envelope } from '../protocol/message.ts'
 import type { ImportRequest, TransferItem } from '../protocol/transfer.ts'
 import type { Broker } from './broker.ts'
-import { checkCount } from './capacity.ts'
+import { familyOf } from './leftovers/name-limits.ts'
+import { checkShare } from './shares.ts'
+import { countTransfers, transferLimitOf } from './transfer-limit.ts'
 
 type Host = Pick<Broker, 'store' | 'state' | 'openTopic' | 'appendNew'>
 
@@ -31,8 +33,10 @@ export async function importMessages(broker: Host, request: ImportRequest): Prom
   const repeats = await findRepeats(broker, topic, request)
   const advance = (serial: number, { next, mark }: Omit<Position, 'serial'>) => {
     checkRange('the length of a mark', mark.length, 1, 64)
-    if (!positions.has(key))
-      checkCount(positions.size, 2 * store.limits.maxSubscriptions, 'transfers between sites')
+    if (!positions.has(key)) {
+      const family = familyOf(topic.name)
+      checkShare(transferLimitOf(store), family, () => countTransfers(store).of(family))
+    }
     return { format: 1, key, topic: topic.name, serial, next, mark }
   }
   const other = findOtherName(positions, key, request) ?? findRestored(positions, key, request)
