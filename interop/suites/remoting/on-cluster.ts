@@ -35,7 +35,7 @@ export async function runTestSet(report: Report): Promise<void> {
   )
 }
 
-async function startCluster(stack: AsyncDisposableStack) {
+export async function startCluster(stack: AsyncDisposableStack) {
   const database = stack.adopt(await startPostgres(), (one) => one.stop())
   const nodes: NodeProcess[] = []
   const addresses: string[] = []

@@ -50,6 +50,11 @@ export class BrokerAdmin {
     await this.#broker.store.durable()
   }
 
+  /** Serves the waiting receives of groups that may no longer be paused. */
+  wake(subscriptions: Iterable<Subscription>): void {
+    for (const subscription of subscriptions) this.#loop.wake(subscription)
+  }
+
   /** Creates a subscription, or changes the given fields of its policy. */
   async subscribe(
     topic: string,

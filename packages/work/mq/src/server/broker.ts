@@ -6,6 +6,7 @@
 import type { Logger, Task } from '@settee/kit/internal'
 import { weightOf } from '../core/entry.ts'
 import { parseFilter } from '../core/filter/parse.ts'
+import { checkWritable, groupOptionsOf } from '../core/operator-options.ts'
 import { siteGroupPrefix } from '../core/position.ts'
 import type { Content } from '../core/records.ts'
 import { describeSelection, isSameSelection, selectionOf } from '../core/selection.ts'
@@ -28,6 +29,7 @@ import { Expiries } from './expiries.ts'
 import { Exporter } from './exporter.ts'
 import { Leftovers } from './leftovers/leftovers.ts'
 import { admitSubscription, admitTopic } from './leftovers/name-limits.ts'
+import { restoreOffsets } from './kept-offsets.ts'
 import { NewGroups } from './new-groups.ts'
 import { Pullers } from './pullers.ts'
 import { isIdTaken, refuseOtherContent } from './duplicates.ts'
@@ -243,10 +245,12 @@ export class Broker {
     return this.#dispatcher.consumersOf(subscription)
   }
 
-  /**
-   * Returns any running consumer of the subscription. A consumer that is between two receives also
-   * counts as running.
-   */
+  /** Like {@link consumersOf}, but includes consumers that are between two receives. */
+  runningOf(subscription: Subscription): Set<string> {
+    return this.#dispatcher.runningOf(subscription)
+  }
+
+  /** Returns any running consumer of the subscription. */
   findRunning(subscription: Subscription): string | undefined {
     return this.#dispatcher.runningOf(subscription).values().next().value
   }
@@ -308,6 +312,7 @@ export class Broker {
 
   /** Like {@link appendMessage}, but also if the id is known. */
   appendNew(topic: Topic, content: Content<'message'>): void {
+    checkWritable(this.state, topic.name)
     if (this.retention.refusalOf(topic) !== undefined) this.leftovers.makeRoom(topic)
     checkCapacity(this.store, this.retention, topic, content)
     const { end } = topic
@@ -363,13 +368,15 @@ export class Broker {
   ): Subscription {
     const { store, state } = this
     const previousPolicy = state.subscriptionOf(topic, group)?.policy
-    const policy = { ...(previousPolicy ?? defaultPolicy), ...change }
+    const base = previousPolicy ?? { ...defaultPolicy, ...groupOptionsOf(state, group)?.policy }
+    const policy = { ...base, ...change }
     if (change.tags !== undefined && change.filters === undefined) delete policy.filters
     checkText('group', group)
     checkPolicy(policy)
     if (previousPolicy === undefined) admitSubscription(this, group)
     store.append('subscribed', { topicId: this.openTopic(topic).id, group, policy, startsAtEnd })
     const subscription = state.subscriptionOf(topic, group)!
+    if (previousPolicy === undefined) restoreOffsets(store, subscription)
     // Whoever waits for the group's dead letters now also needs the right on this topic.
     if (previousPolicy === undefined && this.#isProtected(topic, group))
       this.#dispatcher.dismiss((one) => one.topic.name === deadLetterTopicOf(group))

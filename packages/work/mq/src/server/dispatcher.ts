@@ -7,6 +7,7 @@
  * across crashes, and a receipt survives a restart.
  */
 import { messageOf, type Logger, type Task, type Timer, type Work } from '@settee/kit/internal'
+import { findPause } from '../core/operator-options.ts'
 import { selectionOf, selects, type Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
 import { isLossReason } from '../core/suspects.ts'
@@ -176,6 +177,7 @@ export class Dispatcher {
     // A lease would use up an attempt, although no consumer can get its message.
     if (store.findStall?.() !== undefined) return
     this.#expireLeases(subscription)
+    if (findPause(store.state, subscription.topic.name, subscription.group) !== undefined) return
     // Advance the cursor without waiting for a receive. A pending tag removal is stored only when
     // the cursor reaches it, and would be lost in a restart before then.
     for (

@@ -9,6 +9,7 @@ import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
 import { badOption } from '../../errors.ts'
 import type { Broker } from '../../server/broker.ts'
+import { hasKeptOffsets } from '../../server/kept-offsets.ts'
 import { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf } from '../../server/topic-reader.ts'
 import { defaultDelayLevels, parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
@@ -60,6 +61,10 @@ export class ConsumerGroups implements PullContext {
       const message = { ...sent, body: Buffer.from(sent.body) }
       this.cache.add(topic, offset, message, sizeBytes)
     }
+  }
+
+  get members(): ReadonlySet<Member> {
+    return this.#members
   }
 
   readonly warn = (key: string, message: string): void => {
@@ -266,7 +271,12 @@ export class ConsumerGroups implements PullContext {
     member.client.access.requireSubscription(topicName, member.group)
     const topic = this.broker.openTopic(topicName)
     if (!member.hasLeft) this.#members.add(member)
-    return { reader: member.readerOf(topicName), topic }
+    const { group, announcement } = member
+    const reader = member.readerOf(topicName)
+    const lacksGroup = !topic.subscriptions.has(group) && !announcement?.isBroadcast
+    if (lacksGroup && hasKeptOffsets(this.broker.state, topic, group))
+      this.#create(reader, announcement?.filters.get(topicName), 0)
+    return { reader, topic }
   }
 
   #isRetryTopic(member: Member, topic: string): boolean {
@@ -364,6 +374,7 @@ export class ConsumerGroups implements PullContext {
         this.broker.store.append('admitted', { id, cursor, work: [], commit })
     }
     reader.moveCount = moveCount
+    reader.finishedEnd = Math.min(reader.finishedEnd, subscription.finishedEndOf(reader.queue))
     reader.onMoved()
   }
 }

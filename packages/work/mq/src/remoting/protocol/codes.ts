@@ -35,6 +35,29 @@ export const requestCodes = {
   recall: 370,
 } as const
 
+/** The requests of `mqadmin`. */
+export const adminCodes = {
+  queryMessages: 12,
+  brokerStatus: 28,
+  viewMessage: 33,
+  putSetting: 100,
+  getSetting: 101,
+  deleteSetting: 102,
+  updateGroup: 200,
+  topicStatus: 202,
+  connections: 203,
+  listTopics: 206,
+  deleteGroup: 207,
+  progress: 208,
+  deleteTopic: 215,
+  deleteRoute: 216,
+  resetOffsets: 222,
+  groupsOfTopic: 300,
+  /** Passed on to the client. */
+  consumerStatus: 307,
+  topicConfig: 351,
+} as const
+
 /** The codes 10, 11 and 12 are absent, because clients treat a send with these codes as stored. */
 export const responseCodes = {
   SUCCESS: 0,
@@ -54,6 +77,7 @@ export const responseCodes = {
   SUBSCRIPTION_NOT_LATEST: 25,
   SUBSCRIPTION_GROUP_NOT_EXIST: 26,
   INVALID_PARAMETER: 29,
+  CONSUMER_NOT_ONLINE: 206,
   ILLEGAL_OPERATION: 604,
 } as const
 

@@ -99,6 +99,7 @@ export class Authenticator {
     const isGuess =
       name === undefined &&
       admitted !== undefined &&
+      !this.#isSignedWith(this.#secret, request) &&
       (key === this.#config['access-key'] || this.#accounts.find(key)?.stored.isAdmin)
     client.findOperator = () => {
       if (isGuess) this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)

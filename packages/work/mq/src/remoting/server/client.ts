@@ -1,4 +1,5 @@
 /** The connection of a remoting client, as the handlers of requests see it. */
+import type { Clock } from '@settee/kit/internal'
 import type { Connection, Origin } from '@settee/wire/internal'
 import type { TopicAccess } from '../../server/topic-access.ts'
 import { encodeFrame, frameFlags, type Command, type Frame } from '../protocol/frame.ts'
@@ -30,7 +31,7 @@ export class Client {
   /** `ip:port` of the client, also if a follower has forwarded the connection. */
   readonly address: string
   readonly origin: Origin
-  /** The address that the client has reached. */
+  /** The address in offset ids, which clients dial: the advertised one, or the one it has reached. */
   readonly storeHost: Host
   /** Aborts when the connection has closed. */
   readonly signal: AbortSignal
@@ -49,16 +50,21 @@ export class Client {
   isBinary = false
   /** The language of its last request, such as `JAVA` or `GO`. */
   language = ''
+  /** The release of its last request; see {@link Frame.version}. */
+  version = 0
   /** Requests whose handlers have not finished. */
   pendingCount = 0
   #lastOpaque = 0
+  /** The requests to it that wait for a response, by `opaque`. */
+  readonly #questions = new Map<number, (response: Command) => void>()
   #lastProducer = { group: '', name: '' }
 
-  constructor(connection: Connection, origin: Origin, signal: AbortSignal) {
+  constructor(connection: Connection, origin: Origin, signal: AbortSignal, advertised = '') {
     this.connection = connection
     this.origin = origin
     this.address = `${origin.remoteAddress.replace(/^::ffff:/, '')}:${origin.remotePort}`
-    this.storeHost = hostOf(origin.entry)
+    const host = hostOf(advertised.replace(/^localhost:/, '127.0.0.1:'))
+    this.storeHost = host.port > 0 ? host : hostOf(origin.entry)
     this.signal = signal
   }
 
@@ -78,16 +84,37 @@ export class Client {
     return this.#lastProducer.name
   }
 
-  /** Sends a one-way request. Returns false if the connection is closed or overloaded. */
-  notify(command: Command): boolean {
+  /** Sends a request, one-way by default. Returns false if the connection is closed or overloaded. */
+  notify(command: Command, flag: number = frameFlags.oneWay): boolean {
     const opaque = (this.#lastOpaque = (this.#lastOpaque + 1) | 0)
-    const frame = { command, opaque, flag: frameFlags.oneWay, isBinary: this.isBinary }
+    const frame = { command, opaque, flag, isBinary: this.isBinary }
     try {
       this.connection.send(encodeFrame, frame, true)
       return true
     } catch {
       return false
     }
+  }
+
+  /** Resolves with its response, or with undefined if none arrives in time. */
+  async ask(command: Command, clock: Clock, timeoutMs: number): Promise<Command | undefined> {
+    if (!this.notify(command, 0)) return undefined
+    const opaque = this.#lastOpaque
+    const { promise, resolve } = Promise.withResolvers<Command | undefined>()
+    const giveUp = (): void => resolve(undefined)
+    const timer = clock.after(timeoutMs, giveUp)
+    this.signal.addEventListener('abort', giveUp)
+    this.#questions.set(opaque, resolve)
+    const response = await promise
+    timer.cancel()
+    this.signal.removeEventListener('abort', giveUp)
+    this.#questions.delete(opaque)
+    return response
+  }
+
+  /** The Go client also responds to some one-way requests. */
+  onResponse({ opaque, code, remark, body }: Frame): void {
+    this.#questions.get(opaque)?.({ code, remark, body: Buffer.from(body) })
   }
 
   /** Does nothing if the request is one-way or the connection has closed. */

@@ -8,6 +8,7 @@ import { badOption, mqError } from '../../errors.ts'
 import { maxReceiveCount } from '../../protocol/engine.ts'
 import { checkText, type Envelope } from '../../protocol/message.ts'
 import { firstOffsetOf, offsetAtTime } from '../../server/topic-reader.ts'
+import { checkPull } from '../admin/group-changes.ts'
 import { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { Member, PullFilter } from '../groups/member.ts'
 import { findOriginal } from '../groups/original.ts'
@@ -85,6 +86,10 @@ export class ConsumerApi implements RequestApi {
     this.#members = new Members(this.#groups, clients)
   }
 
+  get groups(): ConsumerGroups {
+    return this.#groups
+  }
+
   tick(): void {
     this.#groups.tick()
   }
@@ -160,7 +165,12 @@ export class ConsumerApi implements RequestApi {
       filter,
       followsSeek: this.#members.takeSeek(client, topic, queue) && !member.announcement?.isPush,
     }
-    return toPullResponse(await this.#groups.pull(member, request), request, client)
+    const { state } = this.#context.broker
+    checkPull(state, member, topic)
+    const result = await this.#groups.pull(member, request)
+    // The group may have been paused while the pull waited.
+    checkPull(state, member, topic)
+    return toPullResponse(result, request, client)
   }
 
   #checkNodes(): void {
@@ -388,7 +398,7 @@ function encodeMessages(
 }
 
 /** A retry and a forwarded dead letter name the topic to which they were sent. */
-function describeOrigin(message: Envelope, pulledTopic: string): string {
+export function describeOrigin(message: Envelope, pulledTopic: string): string {
   const origin = message.topic === pulledTopic ? message.originTopic : message.topic
   if (origin === '') return ''
   return (

@@ -5,7 +5,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { isSetteeError } from '@settee/kit/internal'
 import { isValid } from '../../protocol/message.ts'
-import { requestCodes } from '../protocol/codes.ts'
+import { adminCodes, requestCodes } from '../protocol/codes.ts'
 import { frameFlags, type Frame } from '../protocol/frame.ts'
 import type { Client } from './client.ts'
 import { describeError } from './refusals.ts'
@@ -16,7 +16,7 @@ const maxLines = 5
 
 /** Such as `check filter`. */
 const requestNames = new Map<number, string>(
-  Object.entries(requestCodes).map(([name, code]) => [
+  Object.entries({ ...requestCodes, ...adminCodes }).map(([name, code]) => [
     code,
     name.replaceAll(/[A-Z]/g, ' $&').toLowerCase(),
   ]),

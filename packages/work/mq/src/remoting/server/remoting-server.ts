@@ -40,6 +40,7 @@ const nameServerCodes: ReadonlySet<number> = new Set([requestCodes.route, reques
 export class RemotingServer {
   readonly #broker: Broker
   readonly #ctx: AppContext
+  readonly #advertised: string
   readonly #listener: Listener
   readonly #router: SocketRouter
   readonly #authenticator: Authenticator
@@ -61,6 +62,7 @@ export class RemotingServer {
     const { allowRemote, admission } = ctx
     this.#broker = broker
     this.#ctx = ctx
+    this.#advertised = config.advertise
     this.#authenticator = new Authenticator(ctx, config, broker.state)
     if (allowRemote && !isLoopback(host) && this.#authenticator.isOpen) {
       throw badOption(
@@ -157,7 +159,8 @@ export class RemotingServer {
   #accept(connection: Connection): ConnectionHandler {
     const closing = new AbortController()
     setMaxListeners(maxPendingRequests, closing.signal)
-    const client = new Client(connection, this.#router.originOf(connection.socket), closing.signal)
+    const origin = this.#router.originOf(connection.socket)
+    const client = new Client(connection, origin, closing.signal, this.#advertised)
     const ip = client.origin.remoteAddress
     const problem = this.#clientCount.findRefusal(ip)
     if (problem !== undefined) {
@@ -180,11 +183,11 @@ export class RemotingServer {
   }
 
   #onFrame(request: Frame, client: Client): void {
-    // All requests to clients are one-way, but the Go client answers some.
-    if ((request.flag & frameFlags.response) !== 0) return
+    if ((request.flag & frameFlags.response) !== 0) return client.onResponse(request)
     this.#counts.requests++
     client.isBinary = request.isBinary
     client.language = request.language
+    client.version = request.version
     try {
       const response = this.#handle(request, client)
       if (response instanceof Promise) void this.#respondLater(request, client, response)

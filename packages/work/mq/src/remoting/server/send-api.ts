@@ -1,5 +1,6 @@
 /** Stores the messages of producers, in the order in which each connection has sent them. */
 import { removeSuffix, sentIdOf } from '../../core/message-id.ts'
+import { topicOptionsOf } from '../../core/operator-options.ts'
 import { producerGroupHeader } from '../../core/queue-id.ts'
 import { nameOf } from '../../core/state.ts'
 import type { Topic } from '../../core/topic.ts'
@@ -149,6 +150,7 @@ export class SendApi implements RequestApi {
   }
 
   #isOrdered(topic: string): boolean {
+    if (topicOptionsOf(this.#context.broker.state, topic).isOrdered) return true
     const setting = this.#context.config['ordered-topics']
     if (setting === '') return false
     if (setting !== this.#orderedTopics.setting)

@@ -3,6 +3,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { RecentIds } from '@settee/kit/internal'
+import { topicOptionsOf } from '../../core/operator-options.ts'
 import { addSuffix, reuseKeyOf } from '../../core/message-id.ts'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
@@ -10,7 +11,7 @@ import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol
 import { parseRecallHandle, type Broker } from '../../server/broker.ts'
 import { digestContent, readRepeatable } from '../../server/duplicates.ts'
 import { HalfChecker, type CheckProgress } from '../../server/half-checker.ts'
-import { digestOf, toEnvelope, toMessage } from '../protocol/mapping.ts'
+import { digestOf, toEnvelope, toMessage, typeOf } from '../protocol/mapping.ts'
 import { calls, type RequestOf, type ResponseDraft } from '../protocol/messages.ts'
 import { isReservedProperty } from '../protocol/reserved.ts'
 import type { Client, Clients } from './clients.ts'
@@ -60,6 +61,17 @@ export class ProducerApi {
     // Validate the whole batch first: a rejected message in the middle would leave a gap in the
     // order.
     for (const { message } of requests) client.access.require('send', message.topic)
+    for (const { message, checkAfterMs } of requests) {
+      const { messageType } = topicOptionsOf(this.#broker.state, message.topic)
+      if (
+        messageType !== '' &&
+        messageType !== (checkAfterMs > 0 ? 'TRANSACTION' : typeOf(message))
+      )
+        throw refusal(
+          'MESSAGE_PROPERTY_CONFLICT_WITH_TYPE',
+          `topic "${message.topic}" takes only ${messageType} messages`,
+        )
+    }
     if (requests.length > 1) for (const { message } of requests) checkEnvelope(message)
     const entries = await Promise.all(requests.map((request) => this.#store(request, client)))
     return { status: summarize(entries), entries }

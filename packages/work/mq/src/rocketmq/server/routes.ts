@@ -1,5 +1,6 @@
 /** What a RocketMQ client needs at startup: the route of a topic, and its settings. */
 import type { Decoded, Draft } from '@settee/protobuf/internal/schema'
+import { groupOptionsOf } from '../../core/operator-options.ts'
 import { parseFilter } from '../../core/filter/parse.ts'
 import { defaultPolicy } from '../../core/subscription.ts'
 import { checkText, maxBodyBytes } from '../../protocol/message.ts'
@@ -62,7 +63,10 @@ export function settingsFor(
     maxAttempts,
     minBackoffMs: initial,
     maxBackoffMs: max,
-  } = existingSubscription?.policy ?? defaultPolicy
+  } = existingSubscription?.policy ?? {
+    ...defaultPolicy,
+    ...groupOptionsOf(state, group.name)?.policy,
+  }
   return {
     clientType,
     metric,

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { config } from '@settee/config/internal/module'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import { connectRemoting } from '../../../test/support/remoting-fixture.ts'
+import { accountsOf } from '../../accounts/account-store.ts'
+import { createAccountHandlers } from '../../accounts/handlers.ts'
+import { brokerOf, mq } from '../../module.ts'
+import { rocketmq } from '../../rocketmq/module.ts'
+import { remoting } from '../module.ts'
+import { decodeJsonBody } from '../protocol/frame.ts'
+import { adminCodes } from '../protocol/codes.ts'
+
+test('bodies need the right to consume, and figures a right to their topic and group', async (t) => {
+  const argv = ['--remoting.enabled', '--mq.min-free=0']
+  const plane = await startControlPlane(t, [config, mq, rocketmq, remoting], { argv })
+  const { context: ctx } = plane
+  const connect = (accessKey: string) =>
+    connectRemoting(plane.addressOf('remoting'), { accessKey, secretKey: 'hush' })
+  const rest = { secretKey: 'hush', topics: [], groups: [], address: '', isAdmin: false }
+  const accounts = ['SUB', 'PUB', 'DENY'].map((right) => ({
+    ...rest,
+    accessKey: right,
+    defaultTopic: right,
+    defaultGroup: right,
+  }))
+  const { importAccounts } = createAccountHandlers(ctx, accountsOf(ctx), brokerOf(ctx))
+  await importAccounts({ accounts, globalAddresses: [] }, { describe() {} })
+  await brokerOf(ctx).admin.subscribe('orders', 'billing', {})
+  const sent = await (await connect('PUB')).send('a', { KEYS: 'k' })
+  const offset = BigInt(`0x${sent.fields.msgId!.slice(16)}`).toString()
+  const fields = { topic: 'orders', consumerGroup: 'billing', key: 'k', offset }
+  const names = ['viewMessage', 'queryMessages', 'topicStatus', 'progress', 'connections'] as const
+  for (const [key, codes, topicList] of [
+    ['SUB', [0, 0, 0, 0, 206], ['orders', '%RETRY%billing']],
+    ['PUB', [16, 16, 0, 16, 16], ['orders']],
+    ['DENY', [16, 16, 16, 16, 16], []],
+  ] as const) {
+    const client = await connect(key)
+    const responses = await Promise.all(names.map((name) => client.call(adminCodes[name], fields)))
+    assert.deepEqual(
+      responses.map(({ code }) => code),
+      codes,
+    )
+    assert.deepEqual(decodeJsonBody(await client.call(adminCodes.listTopics)), { topicList })
+  }
+})
