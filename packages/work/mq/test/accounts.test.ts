@@ -15,6 +15,7 @@ import { createAccountHandlers } from '../src/accounts/handlers.ts'
 import { brokerOf, mq } from '../src/module.ts'
 import { remoting } from '../src/remoting/module.ts'
 import { requestCodes } from '../src/remoting/protocol/codes.ts'
+import { signatureOf } from '../src/remoting/protocol/signature.ts'
 import { rocketmq } from '../src/rocketmq/module.ts'
 import { sign } from '../src/rocketmq/protocol/signature.ts'
 import { RemotingConsumer } from './support/remoting-consumer.ts'
@@ -103,6 +104,10 @@ test('each account has its own rights', async (t) => {
   assert.equal(await grpc.code('ReceiveMessage', pushReceive), 'FORBIDDEN')
   brokerOf(server.app.context).openTopic('RMQ_SYS_TRACE_TOPIC')
   assert.equal((await client.send('trace', {}, { b: 'RMQ_SYS_TRACE_TOPIC' })).code, 0)
+  const query = { topic: 'orders', queueId: '0', AccessKey: reader.accessKey }
+  const Signature = signatureOf(new Secret(reader.secretKey), query, Buffer.alloc(0))
+  const withUnsignedFlag = { ...query, Signature, _UNIQUE_KEY_QUERY: true }
+  assert.equal((await client.call(requestCodes.lastOffset, withUnsignedFlag)).code, 0)
   const stranger = (await server.connect()).client
   assert.equal((await stranger.call(requestCodes.route, { topic: 'orders' })).code, 0)
 })

@@ -6,6 +6,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { Secret } from '@settee/kit/internal'
 import type { Fields } from './frame.ts'
 
+const uniqueKeyFlag = '_UNIQUE_KEY_QUERY'
+
 export function signatureOf(secret: Secret, fields: Fields, body: Uint8Array): string {
   let values = ''
   for (const name of Object.keys(fields).toSorted()) {
@@ -18,6 +20,9 @@ export function isSigned(secret: Secret, fields: Fields, body: Uint8Array): bool
   const actual = Buffer.from(fields.Signature ?? '')
   const expected = Buffer.from(signatureOf(secret, fields, body))
   if (actual.length === expected.length && timingSafeEqual(actual, expected)) return true
+  // Java up to 4.9.3 does not sign the flag of a query by id.
+  if (fields[uniqueKeyFlag] !== undefined)
+    return isSigned(secret, { ...fields, [uniqueKeyFlag]: undefined }, body)
   // The Go client sends its security token without signing it.
   if (fields.SecurityToken === undefined) return false
   return isSigned(secret, { ...fields, SecurityToken: undefined }, body)

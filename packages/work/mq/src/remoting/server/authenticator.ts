@@ -96,15 +96,17 @@ export class Authenticator {
   #identifyOperator(request: Frame, client: Client, { key, admitted }: Session): void {
     const name = isServiceToken(key) ? undefined : this.#findOperator(request, key)
     // A trusted address is admitted with any signature, but must not guess secrets without limit.
-    const isGuess =
-      name === undefined &&
-      admitted !== undefined &&
-      !this.#isSignedWith(this.#secret, request) &&
-      (key === this.#config['access-key'] || this.#accounts.find(key)?.stored.isAdmin)
+    const isGuess = name === undefined && admitted !== undefined && this.#mayBeGuess(request, key)
     client.findOperator = () => {
       if (isGuess) this.#ctx.admission.countFailure('remoting', client.origin.remoteAddress)
       return name
     }
+  }
+
+  #mayBeGuess(request: Frame, key: string): boolean {
+    const isTokenKey = key === this.#config['access-key'] && !this.#ctx.token.isEmpty
+    if (!isTokenKey && !this.#accounts.find(key)?.stored.isAdmin) return false
+    return !this.#isSignedWith(this.#secret, request) && !this.#verifyAccount(request, key)
   }
 
   /** An admin account, or as on the HTTP API the shared token, or anyone if there are no credentials. */
