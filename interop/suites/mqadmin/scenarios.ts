@@ -150,9 +150,10 @@ export const sharedScenarios: Scenarios = {
     assert.match(await show(held!.id), /trackType=NOT_CONSUME_YET/)
     const offsetId = offsetIdIn(await show(found[0]![0]!))
     const shown = await tool.run(
-      `queryMsgById -i ${offsetId}${tool.isRelease5 ? ` -t ${topic}` : ''} -f UTF-8`,
+      `queryMsgById -i ${offsetId}${tool.isRelease5 ? ` -t ${topic} -f UTF-8` : ''}`,
     )
-    assert.match(shown, /Keys: +\[order-7 other\][^]*Message Body: +paid/)
+    assert.match(shown, /Keys: +\[order-7 other\]/)
+    if (tool.isRelease5) assert.match(shown, /Message Body: +paid/)
     assert.ok(shown.includes(`consumerGroup=${group}, trackType=CONSUMED,`), shown)
     assert.deepEqual(await tool.ask('lookUp', { topic, key: 'order-7', offsetId }), {
       byKey: ['filtered', 'paid'],

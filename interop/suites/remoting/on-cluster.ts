@@ -35,7 +35,7 @@ export async function runTestSet(report: Report): Promise<void> {
   )
 }
 
-export async function startCluster(stack: AsyncDisposableStack) {
+export async function startCluster(stack: AsyncDisposableStack, ...flags: string[]) {
   const database = stack.adopt(await startPostgres(), (one) => one.stop())
   const nodes: NodeProcess[] = []
   const addresses: string[] = []
@@ -52,6 +52,7 @@ export async function startCluster(stack: AsyncDisposableStack) {
       '--remoting.enabled',
       `--remoting.port=${port}`,
       `--remoting.secret=${secret}`,
+      ...flags,
     ])
     await node.start()
     nodes.push(node)

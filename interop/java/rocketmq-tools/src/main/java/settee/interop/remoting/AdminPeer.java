@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Map;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
@@ -23,7 +25,11 @@ public final class AdminPeer {
     control.serve();
   }
 
-  private static synchronized Object runCommand(JsonNode request) {
+  private static synchronized Object runCommand(JsonNode request) throws Exception {
+    forgetCommands();
+    Files.writeString(
+        Path.of(System.getProperty("rocketmq.home.dir"), "conf", "tools.yml"),
+        "accessKey: " + request.get("accessKey") + "\nsecretKey: " + request.get("secret"));
     var words = new ArrayList<String>();
     request.get("words").forEach(word -> words.add(word.asText()));
     var output = new ByteArrayOutputStream();
@@ -33,7 +39,7 @@ public final class AdminPeer {
     System.setOut(capture);
     System.setErr(capture);
     try {
-      Commands.run(words.toArray(String[]::new), signerOf(request));
+      MQAdminStartup.main(words.toArray(String[]::new));
     } finally {
       System.setOut(out);
       System.setErr(err);
@@ -67,18 +73,11 @@ public final class AdminPeer {
         new SessionCredentials(request.get("accessKey").asText(), request.get("secret").asText()));
   }
 
-  private static final class Commands {
-    /** A command may keep its stopped client, so each run gets new commands, as in a new process. */
-    static void run(String[] words, RPCHook signer) {
-      try {
-        for (var field : MQAdminStartup.class.getDeclaredFields()) {
-          field.setAccessible(true);
-          if (field.get(null) instanceof ArrayList<?> commands) commands.clear();
-        }
-      } catch (IllegalAccessException error) {
-        throw new IllegalStateException(error);
-      }
-      MQAdminStartup.main0(words, signer);
+  /** A command may keep its stopped client, so each run gets new commands, as in a new process. */
+  private static void forgetCommands() throws IllegalAccessException {
+    for (var field : MQAdminStartup.class.getDeclaredFields()) {
+      field.setAccessible(true);
+      if (field.get(null) instanceof ArrayList<?> commands) commands.clear();
     }
   }
 }
