@@ -90,7 +90,7 @@ applications: {}
 # Where pods have IPv6 addresses, set SETTEE_HOST to '::'.
 env: {}
 # The ports of listeners that env turns on, such as { nacos: 8848, nacos-grpc: 9848 }.
-# With { remoting: 9876 }, RocketMQ's clients are routed to the Service.
+# With { remoting: 9876 }, RocketMQ's clients are routed to the Service, which also gets 9874.
 extraPorts: {}
 extraVolumes: []
 extraVolumeMounts: []

@@ -10,6 +10,8 @@
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- The folder in src with the classes that depend on the release. -->
+    <api>current</api>
   </properties>
 
   <profiles>
@@ -17,6 +19,17 @@
     <profile>
       <id>4.9.8</id>
       <properties><rocketmq>4.9.8</rocketmq></properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-acl</artifactId>
+          <version>${rocketmq}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>4.4.0</id>
+      <properties><rocketmq>4.4.0</rocketmq><api>old</api></properties>
       <dependencies>
         <dependency>
           <groupId>org.apache.rocketmq</groupId>
@@ -54,6 +67,7 @@
         <configuration>
           <compileSourceRoots>
             <root>${project.basedir}/src/main/java</root>
+            <root>${project.basedir}/src/${api}/java</root>
             <root>${project.basedir}/../shared/src/main/java</root>
           </compileSourceRoots>
           <includes>

@@ -141,6 +141,7 @@ export const consumerScenarios: readonly Scenario[] = [
   },
   {
     name: 'a namespace separates topics with the same name',
+    feature: 'namespaces',
     async play(fixture) {
       for (const namespace of ['east', 'west']) {
         await fixture.server.addTopic(`${namespace}%${fixture.topic}`)

@@ -52,13 +52,21 @@ export const filterScenarios: readonly Scenario[] = [
     play: (fixture) => expectSelections(fixture, Object.entries(selections).slice(1)),
   },
   {
-    name: 'an SQL92 filter applies to a pull consumer and to broadcast',
+    name: 'an SQL92 filter applies to a pull consumer',
     feature: 'Java API',
     async play(fixture) {
       await sendOrders(fixture)
       const sql = "region = 'west' OR TAGS = 'last'"
       const puller = await fixture.startPullConsumer({ sql, group: `${fixture.group}-pull` })
       assert.deepEqual(bodiesOf(await puller.waitForBodies(['last'])), ['b', 'last'])
+    },
+  },
+  {
+    name: 'an SQL92 filter applies to broadcast',
+    feature: 'orderly broadcast',
+    async play(fixture) {
+      await sendOrders(fixture)
+      const sql = "region = 'west' OR TAGS = 'last'"
       assert.equal(await select(fixture, { sql, isBroadcast: true }), 'b')
     },
   },

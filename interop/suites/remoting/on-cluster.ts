@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { freePort } from '@settee/databases/free-port'
 import { startPostgres } from '@settee/databases/postgres'
 import type { Report } from '@settee/interop/report'
+import type { TestSetOptions } from '@settee/interop/suite'
 import { sleep } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import type { ReplicaView } from '../../../packages/work/mq/src/api.ts'
@@ -10,7 +11,8 @@ import { secret } from '../mq/queue.ts'
 import { createNodeProcess, type NodeProcess } from '../registry/node-process.ts'
 import { bodiesOf, numbered, scenarioLimitMs, type Producer } from './clients.ts'
 import { Fixture } from './fixture.ts'
-import { newestJava, startPeer } from './peers.ts'
+import { startPeer } from './peers.ts'
+import { choosePeers } from './play.ts'
 import { SetteeServer } from './settee.ts'
 
 const laneCount = 4
@@ -18,21 +20,36 @@ const laneCount = 4
 const messagesPerLane = 150
 const retryPauseMs = 200
 
-export function build(): void {
-  newestJava.build()
+export function build(options: TestSetOptions): void {
+  for (const peer of choosePeers(options)) peer.build()
 }
 
-export async function runTestSet(report: Report): Promise<void> {
-  await report.group(`Settee, ${newestJava.name}`).check(
-    'after the leader is killed, nothing confirmed is lost or out of order',
-    async () => {
-      await using stack = new AsyncDisposableStack()
-      const { server, leader } = await startCluster(stack)
-      const program = await startPeer(stack, newestJava, 'cluster')
-      return await killLeader(stack.use(new Fixture(program, server)), leader)
-    },
-    2 * scenarioLimitMs,
-  )
+export async function runTestSet(report: Report, options: TestSetOptions): Promise<void> {
+  for (const peer of choosePeers(options)) {
+    await report.group(`Settee, ${peer.name}`).check(
+      'after the leader is killed, nothing confirmed is lost or out of order',
+      async () => {
+        await using stack = new AsyncDisposableStack()
+        const { server, leader } = await startCluster(stack)
+        const program = await startPeer(stack, peer, 'cluster')
+        await useFollower(stack.use(new Fixture(program, server)))
+        return await killLeader(stack.use(new Fixture(program, server)), leader)
+      },
+      2 * scenarioLimitMs,
+    )
+  }
+}
+
+/** Clients choose any node from a list, so these get only a follower. The body is compressed. */
+async function useFollower(fixture: Fixture<SetteeServer>): Promise<void> {
+  const address = fixture.server.address.split(';').at(-1)!
+  const body = 'forwarded'.repeat(1000)
+  const producer = await fixture.startProducer({ address })
+  await producer.send({ body })
+  const consumer = await fixture.startPushConsumer({ address })
+  await consumer.waitForBodies([body])
+  await fixture.waitForLag(0)
+  await Promise.all([producer.close(), consumer.close()])
 }
 
 export async function startCluster(stack: AsyncDisposableStack, ...flags: string[]) {
@@ -40,7 +57,7 @@ export async function startCluster(stack: AsyncDisposableStack, ...flags: string
   const nodes: NodeProcess[] = []
   const addresses: string[] = []
   while (nodes.length < 3) {
-    const port = await freePort()
+    const port = await freePort(-2)
     const node = await createNodeProcess(stack, [
       `--journal=${database.url}`,
       '--cluster.accept-risks=unflushed,asynchronous',

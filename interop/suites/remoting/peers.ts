@@ -12,7 +12,13 @@ import {
 } from '@settee/interop/java'
 
 /** What only some clients can do. */
-export type Feature = 'timers' | 'Java 5 API' | 'codecs' | 'Java API'
+export type Feature =
+  | 'timers'
+  | 'Java 5 API'
+  | 'codecs'
+  | 'Java API'
+  | 'namespaces'
+  | 'orderly broadcast'
 
 export interface Peer {
   readonly name: string
@@ -28,6 +34,11 @@ export const target = join(import.meta.dirname, '../../target/remoting')
 export const javaMainClass = 'settee.interop.remoting.RemotingPeer'
 const javaVersion = '5.5.0'
 
+/** The Netty of 4.4.0 is older than Java's modules. */
+const openedPackages = ['java.nio', 'sun.nio.ch', 'java.lang'].map(
+  (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
+)
+
 const goProgram = join(target, 'go-peer')
 
 export function buildJavaClient(version = javaVersion): JavaBuild {
@@ -36,7 +47,7 @@ export function buildJavaClient(version = javaVersion): JavaBuild {
 
 function defineJavaPeer(version: string, features: Feature[], headerFormat: string): Peer {
   return {
-    name: `Java ${version[0]}`,
+    name: `Java ${version === javaVersion ? version[0] : version.slice(0, 3)}`,
     version,
     features,
     build: () => buildJavaClient(version),
@@ -44,7 +55,7 @@ function defineJavaPeer(version: string, features: Feature[], headerFormat: stri
       startJava({
         build: buildJavaClient(version),
         mainClass: javaMainClass,
-        jvmArguments: ['-Xmx512m', '-Dfile.encoding=UTF-8', ...unverifiedStart],
+        jvmArguments: ['-Xmx512m', '-Dfile.encoding=UTF-8', ...unverifiedStart, ...openedPackages],
         properties: {
           'user.home': home,
           'rocketmq.serialize.type': headerFormat,
@@ -61,18 +72,20 @@ function defineJavaPeer(version: string, features: Feature[], headerFormat: stri
 
 export const newestJava = defineJavaPeer(
   javaVersion,
-  ['timers', 'Java 5 API', 'codecs', 'Java API'],
+  ['timers', 'Java 5 API', 'codecs', 'Java API', 'namespaces', 'orderly broadcast'],
   'JSON',
 )
 
 export const peers: readonly Peer[] = [
   newestJava,
   // The other clients send JSON headers, so this one covers the binary format.
-  defineJavaPeer('4.9.8', ['codecs', 'Java API'], 'ROCKETMQ'),
+  defineJavaPeer('4.9.8', ['codecs', 'Java API', 'namespaces', 'orderly broadcast'], 'ROCKETMQ'),
+  // It uses the VIP channel by default. Its orderly broadcast consumer never pulls.
+  defineJavaPeer('4.4.0', ['Java API'], 'JSON'),
   {
     name: 'Go',
     version: 'v2.1.3-0.20251226070945-2173d070fd1b',
-    features: ['timers'],
+    features: ['timers', 'namespaces'],
     build: () =>
       execFileSync('go', ['build', '-buildvcs=false', '-o', goProgram, '.'], {
         cwd: join(import.meta.dirname, 'go'),

@@ -27,7 +27,7 @@ export class SingleNode extends SetteeServer {
   /** The node ends with `stack`. */
   static async start(stack: AsyncDisposableStack): Promise<SingleNode> {
     const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-remoting-')))
-    const port = await freePort()
+    const port = await freePort(-2)
     const queue = stack.use(
       await startQueue(
         path,

@@ -199,7 +199,7 @@ async function brokerSettings(
     enablePropertyFilter: true,
     brokerIP2: host,
     bindAddress: host,
-    listenPort: await freePort(),
+    listenPort: await freePort(-2),
     haListenPort: await freePort(),
     storePathRootDir: join(home, brokerName),
     flushDiskType: 'SYNC_FLUSH',

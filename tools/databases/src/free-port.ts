@@ -12,12 +12,17 @@ const portAttempts = 100
 /** The ports that were already returned; their servers may not be listening yet. */
 const given = new Set<number>()
 
-/** A port that is free, and that no outgoing connection takes while its server is restarted. */
-export async function freePort(): Promise<number> {
+/**
+ * A port that is free, and that no outgoing connection takes while its server is restarted.
+ * @param secondOffset also reserves the port at this distance.
+ */
+export async function freePort(secondOffset = 0): Promise<number> {
   for (let attempts = 0; attempts < portAttempts; attempts++) {
     const port = randomInt(lowestPort, highestPort)
     if (given.has(port) || !(await isFree(port))) continue
-    given.add(port)
+    const second = port + secondOffset
+    if (second !== port && (given.has(second) || !(await isFree(second)))) continue
+    given.add(port).add(second)
     return port
   }
   throw new Error(`no port from ${lowestPort} to ${highestPort} is free on ${host}`)

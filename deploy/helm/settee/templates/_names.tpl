@@ -72,7 +72,17 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* The ports for applications, by the name of the listener. */}}
 {{- define "settee.clientPorts" -}}
 {{- $ports := dict "observe" 4318 "http" 7091 "config" 7093 "job" 7094 "mq" 7095 "state" 7096 "partition" 7098 "tx" 8091 "registry" 9600 }}
-{{- merge $ports .Values.extraPorts | toJson }}
+{{- merge $ports (include "settee.extraPorts" . | fromJson) | toJson }}
+{{- end }}
+
+{{/* extraPorts, and the port of RocketMQ's VIP channel unless it is turned off or listed. */}}
+{{- define "settee.extraPorts" -}}
+{{- $ports := deepCopy .Values.extraPorts }}
+{{- if and $ports.remoting (ne (dig "SETTEE_REMOTING_VIP_CHANNEL" true .Values.env | toString) "false") }}
+{{- $vip := sub $ports.remoting 2 }}
+{{- if not (has (toString $vip) (values $ports | toStrings)) }}{{ $ports = merge $ports (dict "remoting-vip" $vip) }}{{ end }}
+{{- end }}
+{{- toJson $ports }}
 {{- end }}
 
 {{/* The ports between nodes. */}}

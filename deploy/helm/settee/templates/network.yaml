@@ -26,7 +26,7 @@ spec:
   ports:
     - { name: http, port: 7091, appProtocol: https }
     - { name: observe, port: 4318, appProtocol: https }
-    {{- range $listener, $port := .Values.extraPorts }}
+    {{- range $listener, $port := include "settee.extraPorts" . | fromJson }}
     - { name: {{ $listener }}, port: {{ $port }} }
     {{- end }}
 {{- if .Values.networkPolicy.enabled }}

@@ -44,6 +44,9 @@ export interface ListenerOptions extends ConnectionLimits {
   readonly route?: (socket: Socket, serve: (socket: Socket) => void) => void
 }
 
+/** Each function releases an optional port of this process, if it is the wanted one. */
+export const optionalPorts: Set<(wantedPort: number) => void> = new Set()
+
 export class Listener {
   readonly #options: ListenerOptions
   readonly #connectionOptions: ConnectionOptions
@@ -112,6 +115,11 @@ export class Listener {
     this.#server.on('error', () => {})
   }
 
+  /** Admits and serves a connection that another port has accepted. */
+  adopt(socket: Socket): void {
+    this.#server.emit('connection', socket)
+  }
+
   /** Stops accepting, sends the backlogs and closes all connections. */
   async stop(): Promise<void> {
     // Wait for a start in progress. Its failure is reported to the caller of `start`.
@@ -162,6 +170,7 @@ export async function listen(
   admission?: Admission,
 ): Promise<void> {
   admission?.guard(server, name, host)
+  for (const release of optionalPorts) release(port)
   await new Promise<void>((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => {
       const options = { cause: error, details: { listener: name, host, port } }

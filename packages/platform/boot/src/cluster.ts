@@ -13,6 +13,7 @@ import type { Socket } from 'node:net'
 import type { JournalGroup } from '@settee/journal/internal'
 import type { Secret, Service } from '@settee/kit/internal'
 import type { Origin } from '@settee/wire/internal'
+import type { SecondPort } from '@settee/wire/internal/second-port'
 import type { ListenerInfo } from './api.ts'
 
 /** One process of a cluster, from its start to its stop. */
@@ -95,6 +96,8 @@ export interface LeaderPort {
   readonly name: string
   readonly host: string
   readonly port: number
+  /** A further port that leads to the same listener, if it is free. */
+  readonly secondPort?: SecondPort | undefined
 }
 
 /**

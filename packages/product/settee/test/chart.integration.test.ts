@@ -85,7 +85,8 @@ for (const [release, all] of releases) {
 
     const { ports } = findManifest(all, 'StatefulSet', release).spec.template.spec.containers[0]
     for (const { name, containerPort } of ports) {
-      if (!/raft|grpc/.test(name)) assert.equal(config[`${name}.port`], containerPort, name)
+      if (name === 'remoting-vip') assert.equal(config['remoting.port'], containerPort + 2)
+      else if (!/raft|grpc/.test(name)) assert.equal(config[`${name}.port`], containerPort, name)
     }
     const [betweenNodes, ...others] = findManifest(all, 'NetworkPolicy', release).spec.ingress.map(
       (rule: Manifest) => rule.ports.map(({ port }: Manifest) => port),
@@ -113,6 +114,9 @@ test('passwords and variables keep every character', () => {
   const expected = { zone: awkwardText, 'state.max-size': 200_000_000, 'nacos.enabled': true }
   assert.partialDeepStrictEqual(configOf(postgres, 'postgres'), expected)
   assert.equal(configOf(postgres, 'postgres')['remoting.advertise'], 'postgres.test.svc:9876')
+  assert.partialDeepStrictEqual(findManifest(postgres, 'Service', 'postgres').spec.ports, [
+    { name: 'remoting-vip', port: 9874 },
+  ])
   assert.match(journalOf(raft, 'raft'), /^raft:\/\/(raft-(\d)=raft-\2\.raft-nodes\S+?:7097,?){5}$/)
 })
 

@@ -2,6 +2,7 @@
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import type { AppContext, LeaderPort } from '@settee/boot/internal'
 import { assertMayBind, formatAddress, listen } from '@settee/wire/internal'
+import { openSecondPort } from '@settee/wire/internal/second-port'
 
 const maxConnections = 50_000
 
@@ -12,6 +13,7 @@ export class Port {
   readonly #config: LeaderPort
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
+  #closeSecondPort: (() => void) | undefined
 
   constructor(ctx: AppContext, config: LeaderPort, accept: (socket: Socket) => Promise<void>) {
     this.#ctx = ctx
@@ -49,14 +51,18 @@ export class Port {
   }
 
   async start(): Promise<void> {
-    const { name, host, port } = this.#config
+    const { name, host, port, secondPort } = this.#config
     assertMayBind(name, host, this.#ctx.allowRemote)
     await listen(this.#server, name, host, port, this.#ctx.admission)
     this.port = (this.#server.address() as AddressInfo).port
     this.#server.on('error', () => {})
+    if (secondPort === undefined) return
+    const adopt = (socket: Socket): void => void this.#server.emit('connection', socket)
+    this.#closeSecondPort = await openSecondPort({ host, port: this.port }, secondPort, adopt)
   }
 
   stop(): void {
+    this.#closeSecondPort?.()
     this.#server.close()
     for (const socket of this.#sockets) socket.destroy()
   }

@@ -8,6 +8,7 @@ import { brokerOf, queueListenersOf } from '../module.ts'
 import { createRemotingDetector } from '../server/wrong-protocol.ts'
 import type { RemotingServer } from './server/remoting-server.ts'
 import { settings } from './server/settings.ts'
+import { vipPortOf } from './server/vip-port.ts'
 
 /** List this module after `mq` and `rocketmq`. */
 export const remoting: Module = defineModule({
@@ -33,7 +34,14 @@ export const remoting: Module = defineModule({
     }
     return {
       ...httpHook,
-      leaderPorts: [{ name: 'remoting', host: config.host, port: config.port }],
+      leaderPorts: [
+        {
+          name: 'remoting',
+          host: config.host,
+          port: config.port,
+          secondPort: vipPortOf(ctx, config),
+        },
+      ],
       start: () => queueListenersOf(ctx).add(listener),
       stop: () => listener.stop(),
       get listeners() {

@@ -30,6 +30,7 @@ import { describeConflict } from './member-conflicts.ts'
 import { Members } from './members.ts'
 import { refusal } from './refusals.ts'
 import type { ServerContext } from './server-context.ts'
+import { VipChannels } from './vip-channels.ts'
 
 const pullFlags = { commit: 1, wait: 2, hasFilter: 4 } as const
 const pullCodes = {
@@ -64,6 +65,7 @@ export class ConsumerApi implements RequestApi {
   readonly #context: ServerContext
   readonly #groups: ConsumerGroups
   readonly #members: Members
+  readonly #vipChannels: VipChannels
 
   readonly handlers = {
     [requestCodes.pull]: this.#pull.bind(this),
@@ -83,6 +85,7 @@ export class ConsumerApi implements RequestApi {
     const { broker, ctx, clients, config } = context
     this.#context = context
     this.#groups = new ConsumerGroups(broker, (text) => ctx.log.warn(text), config['delay-levels'])
+    this.#vipChannels = new VipChannels(clients)
     this.#members = new Members(this.#groups, clients)
   }
 
@@ -151,6 +154,7 @@ export class ConsumerApi implements RequestApi {
         code: responseCodes.SUBSCRIPTION_NOT_LATEST,
         remark: 'the heartbeat has an older filter',
       }
+    this.#vipChannels.onPull(client, member.group, topic, queue)
     const waitMs =
       (flags & pullFlags.wait) === 0 ? 0 : readInteger(fields, 'suspendTimeoutMillis', 0)
     const request: PullRequest = {
@@ -199,14 +203,18 @@ export class ConsumerApi implements RequestApi {
   }
 
   async #readOffset({ fields }: Frame, client: Client): Promise<Command> {
-    const member = this.#members.of(client, readText(fields, 'consumerGroup'))
+    const group = readText(fields, 'consumerGroup')
+    checkText('group', group)
     const { topic, queue } = readQueue(this.#context, fields)
     if (fields.setZeroIfNotFound === 'false' && groupOfRetryTopic(topic) === undefined) {
-      client.access.requireSubscription(topic, member.group)
-      if (!this.#context.broker.state.subscriptionOf(topic, member.group)) return noOffset
+      client.access.requireSubscription(topic, group)
+      if (!this.#context.broker.state.subscriptionOf(topic, group)) return noOffset
     }
-    const offset = await this.#groups.readOffset(member, topic, queue).catch((error: unknown) => {
-      this.#groups.distrustPosition(member, topic, queue)
+    const readers = this.#vipChannels.findReaders(client, group, topic)
+    const members = readers.map((reader) => this.#members.of(reader, group))
+    const answers = members.map((member) => this.#groups.readOffset(member, topic, queue))
+    const [offset] = await Promise.all(answers).catch((error: unknown) => {
+      for (const member of members) this.#groups.distrustPosition(member, topic, queue)
       throw error
     })
     return offset === undefined ? noOffset : offsetResponse(offset)
@@ -214,8 +222,13 @@ export class ConsumerApi implements RequestApi {
 
   async #writeOffset({ fields, flag }: Frame, client: Client): Promise<Command> {
     this.#checkNodes()
-    const member = this.#members.of(client, readText(fields, 'consumerGroup'))
+    const group = readText(fields, 'consumerGroup')
+    checkText('group', group)
     const { topic, queue } = readQueue(this.#context, fields)
+    const member = this.#members.of(
+      this.#vipChannels.findCommitter(client, group, topic, queue),
+      group,
+    )
     const offset = readInteger(fields, 'commitOffset')
     if (groupOfRetryTopic(topic) === undefined && !this.#context.broker.state.topics.has(topic)) {
       client.access.requireSubscription(topic, member.group)
@@ -279,14 +292,13 @@ export class ConsumerApi implements RequestApi {
     const group = readText(fields, 'consumerGroup')
     checkText('group', group)
     client.access.requireGroup(group)
-    if (!client.consumers.has(group))
+    const askers = this.#vipChannels.findAskers(client, group)
+    if (askers.length === 0)
       return { code: responseCodes.SYSTEM_ERROR, remark: 'no heartbeat names this group' }
-    const conflict = describeConflict(client, group, this.#context.clients)
+    const conflict = describeConflict(askers.at(-1)!, group, this.#context.clients)
     if (conflict !== undefined) this.#groups.warn('conflict', conflict)
-    return {
-      ...success,
-      body: encodeJsonBody({ consumerIdList: this.#members.listIds(client, group) }),
-    }
+    const ids = new Set(askers.flatMap((asker) => this.#members.listIds(asker, group)))
+    return { ...success, body: encodeJsonBody({ consumerIdList: [...ids].toSorted() }) }
   }
 
   async #lock(request: Frame, client: Client): Promise<Command> {

@@ -4,6 +4,7 @@ import type { AppContext } from '@settee/boot/internal'
 import type { SetteeError, Timer } from '@settee/kit/internal'
 import { isLoopback, Listener, wireError } from '@settee/wire/internal'
 import type { Connection, ConnectionHandler } from '@settee/wire/internal'
+import { openSecondPort, type SecondPort } from '@settee/wire/internal/second-port'
 import { badOption } from '../../errors.ts'
 import { maxSilenceMs } from '../../rocketmq/server/clients.ts'
 import type { Broker } from '../../server/broker.ts'
@@ -22,6 +23,7 @@ import { describeError, refusal } from './refusals.ts'
 import { createRequestApis } from './request-apis.ts'
 import type { RemotingConfig } from './settings.ts'
 import { SocketRouter } from './socket-router.ts'
+import { vipPortOf } from './vip-port.ts'
 
 /** The limit of unanswered requests per connection. It equals the Java client's own limit. */
 const maxPendingRequests = 65_535
@@ -54,6 +56,8 @@ export class RemotingServer {
   readonly #activeMs = new Map<Client, number>()
   readonly #nextLogMs = new Map<string, number>()
   readonly #logWrongProtocol: ReturnType<typeof createWrongProtocolLog>
+  readonly #vipPort: SecondPort | undefined
+  #closeVipPort: (() => void) | undefined
   #timer: Timer | undefined
 
   /** @throws SETTEE_MQ_BAD_OPTION if other machines could use the port without authentication. */
@@ -72,6 +76,7 @@ export class RemotingServer {
     this.#logWrongProtocol = createWrongProtocolLog(ctx, 'remoting')
     this.#clientCount = countClients(broker.store, 'remoting', config['max-clients'])
     this.#refusalLog = new RefusalLog(ctx)
+    this.#vipPort = vipPortOf(ctx, config)
     this.#router = new SocketRouter(ctx.clock, maxSilenceMs)
     this.#listener = new Listener({
       name: 'remoting',
@@ -111,6 +116,11 @@ export class RemotingServer {
       throw error
     }
     this.#timer = this.#ctx.clock.after(tickMs, () => this.#tick())
+    if (this.#vipPort === undefined) return
+    const { ip: host, port } = this.#listener
+    this.#closeVipPort = await openSecondPort({ host, port }, this.#vipPort, (socket) =>
+      this.#listener.adopt(socket),
+    )
   }
 
   async stop(): Promise<void> {
@@ -123,6 +133,7 @@ export class RemotingServer {
     await Promise.race([limit.promise, this.#broker.store.durable().catch(() => {})])
     timer.cancel()
     await new Promise(setImmediate)
+    this.#closeVipPort?.()
     this.#router.stop()
     await this.#listener.stop()
   }

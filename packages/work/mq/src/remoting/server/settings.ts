@@ -22,6 +22,11 @@ export const settings = {
     default: 9876,
     summary: 'Port of both name server and broker (with or without TLS).',
   },
+  'vip-channel': {
+    type: 'boolean',
+    default: true,
+    summary: 'Whether to listen also on the port minus 2, which Java clients up to 4.4.0 dial.',
+  },
   advertise: {
     type: 'string',
     default: '',

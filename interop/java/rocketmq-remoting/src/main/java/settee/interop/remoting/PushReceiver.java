@@ -15,7 +15,6 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyContext;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
-import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
 
@@ -54,14 +53,7 @@ final class PushReceiver implements Receiver {
 
   /** Returns a consumer with its subscriptions, but without a listener. */
   static DefaultMQPushConsumer create(JsonNode request) throws Exception {
-    var consumer =
-        new DefaultMQPushConsumer(
-            request.path("namespace").textValue(),
-            request.get("group").asText(),
-            RemotingPeer.signerOf(request),
-            new AllocateMessageQueueAveragely(),
-            request.path("isTraced").asBoolean(),
-            null);
+    var consumer = Release.createPushConsumer(request);
     RemotingPeer.configure(consumer, request);
     consumer.setConsumeFromWhere(Receiver.startOf(request));
     if (consumer.getConsumeFromWhere() == ConsumeFromWhere.CONSUME_FROM_TIMESTAMP) {

@@ -38,8 +38,7 @@ public final class RemotingPeer {
     client.setNamesrvAddr(request.get("address").asText());
     client.setInstanceName(request.get("name").asText());
     client.setUseTLS(request.path("isTls").asBoolean());
-    client.setMqClientApiTimeout(TIMEOUT_MS);
-    if (request.has("namespace")) client.setNamespace(request.get("namespace").asText());
+    Release.configure(client, request);
     if (!request.has("intervalMs")) return;
     int intervalMs = request.get("intervalMs").asInt();
     client.setPollNameServerInterval(intervalMs);

@@ -12,7 +12,6 @@ import org.apache.rocketmq.client.producer.SendCallback;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.TransactionListener;
 import org.apache.rocketmq.client.producer.TransactionMQProducer;
-import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 
@@ -26,17 +25,7 @@ final class Sender implements AutoCloseable, TransactionListener {
 
   Sender(JsonNode request) throws Exception {
     isUndecided = request.path("isUndecided").asBoolean();
-    // The setter differs between the releases, but both read this property in the constructor.
-    synchronized (Sender.class) {
-      System.setProperty(MixAll.MESSAGE_COMPRESS_TYPE, request.path("compression").asText("ZLIB"));
-      producer =
-          new TransactionMQProducer(
-              request.path("namespace").textValue(),
-              request.get("group").asText(),
-              RemotingPeer.signerOf(request),
-              request.path("isTraced").asBoolean(),
-              null);
-    }
+    producer = Release.createProducer(request);
     RemotingPeer.configure(producer, request);
     producer.setSendMsgTimeout(RemotingPeer.TIMEOUT_MS);
     producer.setTransactionListener(this);

@@ -66,7 +66,7 @@ final class Traffic {
     int batchSize = request.get("batchSize").asInt();
     consumer.setPullBatchSize(batchSize);
     consumer.setConsumeMessageBatchMaxSize(batchSize);
-    consumer.setAwaitTerminationMillisWhenShutdown(RemotingPeer.TIMEOUT_MS);
+    Release.awaitListenersAtShutdown(consumer);
     consumer.registerMessageListener(
         (MessageListenerConcurrently)
             (messages, context) -> {
