@@ -3,7 +3,7 @@
  * properties share with those of the application.
  */
 import { removeSuffix, sentIdOf } from '../../core/message-id.ts'
-import { isPlacementHeader, keysHeader } from '../../core/queue-id.ts'
+import { isPlacementHeader, keysHeader, producerGroupHeader } from '../../core/queue-id.ts'
 import { isTraceProperty, xidName } from '../../rocketmq/protocol/mapping.ts'
 import { maxListBytes } from '../../protocol/lenient-message.ts'
 import { isValid, type Envelope, type Property } from '../../protocol/message.ts'
@@ -83,6 +83,8 @@ export function encodeProperties(message: Envelope): string {
   let keyText: string | undefined
   for (const { name, value } of message.trace) {
     if (name === keysHeader) keyText = value
+    // A consumer's message has a transaction id only with this.
+    else if (name === producerGroupHeader) text += encodeProperty('TRAN_MSG', 'true')
     else if (!isPlacementHeader(name)) text += encodeProperty(name, value)
   }
   if (keys.length > 0) keyText ??= joinKeys(keys, text)
@@ -118,6 +120,15 @@ function joinKeys(keys: readonly string[], otherText: string): string {
   return bytes.length <= freeBytes
     ? text
     : bytes.toString('utf8', 0, bytes.lastIndexOf(' ', freeBytes))
+}
+
+/**
+ * A committed message that a consumer sends on still has TRAN_MSG, but nobody would end it. A client
+ * adds MAX_OFFSET to what it receives, and PGROUP to what it sends in a transaction.
+ */
+export function isHalfMessage(system: DecodedProperties['system']): boolean {
+  if (system.get('TRAN_MSG')?.toLowerCase() !== 'true') return false
+  return system.has('PGROUP') || !system.has('MAX_OFFSET')
 }
 
 /** The id of the client that has sent a request message. The reply names it too. */

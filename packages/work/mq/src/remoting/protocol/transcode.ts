@@ -35,7 +35,7 @@ class TextCache<Value> {
   }
 }
 
-type Treatment = 'copy' | 'omit' | 'special'
+type Treatment = 'copy' | 'omit' | 'special' | 'transaction'
 
 const maxCachedTexts = 32
 /** The texts of a record up to this size reach no limit of the list of properties. */
@@ -48,12 +48,14 @@ const names = {
   xid: Buffer.from(xidName),
   keys: Buffer.from('KEYS'),
 }
+const transactionItem = Buffer.from('TRAN_MSG\u0001true')
 const hosts = new TextCache(hostOf)
 const propertyNames = new TextCache<Treatment>((name) =>
   isOrdinaryProperty(name) ? 'copy' : 'special',
 )
 const traceNames = new TextCache<Treatment>((name) => {
-  if (name === queueHeader || name === producerGroupHeader) return 'omit'
+  if (name === queueHeader) return 'omit'
+  if (name === producerGroupHeader) return 'transaction'
   return isPlacementHeader(name) ? 'special' : 'copy'
 })
 
@@ -119,6 +121,8 @@ function copyList(
     if (treatment === 'special') return -1
     if (treatment === 'copy')
       end = copyText(bytes, valueAt, copyText(bytes, at, end, nameEnd), itemEnd)
+    else if (treatment === 'transaction')
+      end = copyBytes(transactionItem, 0, transactionItem.length, end, itemEnd)
     at = endOfText(bytes, valueAt)
   }
   return end

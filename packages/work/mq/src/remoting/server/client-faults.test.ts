@@ -138,3 +138,20 @@ it('a consumer gets a sharding key as it was sent, also if it cannot be the orde
   for (const [id, { DELAY: _, ...properties }] of Object.entries(sent))
     assert.partialDeepStrictEqual(received.find(({ body }) => body === id)?.properties, properties)
 })
+
+it('a committed message is marked as transactional, but only a new transaction holds it again', async (t) => {
+  const f = await start(t)
+  const half = await f.producer.send('a', { TRAN_MSG: true, PGROUP: 'shop' })
+  await f.producer.call(requestCodes.endTransaction, endOf(half, 8))
+  const ann = await f.join('ann')
+  const { properties } = (await ann.take(0)).messages[0]!
+  assert.equal(properties.TRAN_MSG, 'true')
+  const received = { ...properties, MAX_OFFSET: 1 }
+  await f.producer.send('held', { ...received, PGROUP: 'shop' }, { e: 1 })
+  await f.producer.send('sent on', received, { e: 1 })
+  const { messages } = await ann.take(1)
+  assert.deepEqual(
+    messages.map((one) => [one.body, one.properties.TRAN_MSG]),
+    [['sent on', undefined]],
+  )
+})

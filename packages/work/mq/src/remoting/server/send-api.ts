@@ -9,7 +9,7 @@ import { checkText, type Envelope } from '../../protocol/message.ts'
 import { requestCodes, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { maxFrameBytes, readText, type Command, type Frame } from '../protocol/frame.ts'
-import { findRequester, shardingKeyNames } from '../protocol/properties.ts'
+import { findRequester, isHalfMessage, shardingKeyNames } from '../protocol/properties.ts'
 import { decodeRecallHandle, encodeRecallHandle } from '../protocol/recall-handle.ts'
 import { checkSent, decodeSend, maxShortListLength, toEnvelope } from '../protocol/send.ts'
 import type { Send, SentMessage } from '../protocol/send.ts'
@@ -131,7 +131,7 @@ export class SendApi implements RequestApi {
     })
     message = keepShardingKey(message, item)
     let checkAfterMs = 0
-    if (system.get('TRAN_MSG')?.toLowerCase() === 'true') {
+    if (isHalfMessage(system)) {
       const group = system.get('PGROUP') || send.producerGroup
       if (send.isBatch) throw badOption('a batch cannot contain a half message', 'type')
       if (group === '') throw badOption('a half message needs a producer group', 'group')

@@ -111,9 +111,7 @@ function createCheck(
     storeHost,
     reconsumeTimes: 0,
     extraProperties:
-      encodeProperty('TRAN_MSG', 'true') +
-      encodeProperty('PGROUP', group) +
-      encodeProperty('TRANSACTION_CHECK_TIMES', count),
+      encodeProperty('PGROUP', group) + encodeProperty('TRANSACTION_CHECK_TIMES', count),
   })
   const offsetMsgId = formatOffsetId(storeHost, topic.id, noOffset)
   const fields = {
