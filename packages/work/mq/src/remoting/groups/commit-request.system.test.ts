@@ -93,6 +93,28 @@ it('a client that reconnects during a replay goes on where it was', async (t) =>
   assert.deepEqual([await again.commit(0, 2), (await again.pull(0, 2)).ids], [0, 'c'])
 })
 
+it('a script can set a group back, but not forward, while a replay is unfinished', async (t) => {
+  const { f, ann } = await start(t)
+  await f.broker().admin.seek('orders', 'billing', 'replayed', 2)
+  assert.equal((await ann.take(0)).ids, 'c')
+  await ann.leave()
+  const script = await f.join('script', { kind: 'lite' })
+  assert.deepEqual([await script.commit(0, 1), await script.commit(0, 3)], [0, 1])
+  assert.equal((await (await f.join('bob')).take(0)).ids, 'bc')
+})
+
+it('a consumer may repeat a commit that has covered messages with other tags', async (t) => {
+  const f = await startGroupFixture(t)
+  await f.send('a', 0, { TAGS: 'paid' })
+  await f.send('x', 0, { TAGS: 'other' })
+  const ann = await f.join('ann', { tags: 'paid' })
+  const { next } = await ann.take(0)
+  assert.equal(await ann.commit(0, 1), 0)
+  await f.send('b', 0, { TAGS: 'paid' })
+  assert.equal((await ann.pull(0, next)).ids, 'b')
+  assert.deepEqual([await ann.commit(0, 1), f.group().lag, f.logLines], [0, 1, []])
+})
+
 it('a connector without heartbeats keeps its tags, and goes back to its checkpoint', async (t) => {
   const f = await startGroupFixture(t)
   await f.send('ab', 0, { TAGS: 'paid' })

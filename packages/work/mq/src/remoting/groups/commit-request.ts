@@ -27,7 +27,8 @@ export async function applyCommit(
   const { queue, hasPulled } = reader
   const differs = (from: number, to: number): Promise<boolean> =>
     hasMessageBetween(broker.store, subscription.topic, reader, { from, to })
-  const reached = Math.max(reader.extend(offset), reader.skipFinished(offset))
+  const repeated = goesOn(reader, offset) ? reader.committedEnd : 0
+  const reached = Math.max(reader.extend(offset), reader.skipFinished(offset), repeated)
   const finishedEnd = subscription.finishedEndOf(queue)
   const isUsual = goesOn(reader, offset) && reached >= (subscription.progress?.offsets[queue] ?? 0)
   const isPeriodic = terms.isOneWay && (goesOn(reader, offset) || reader.repeatsAnswer(offset))

@@ -33,9 +33,7 @@ export class Committer {
    * @param isReset whether a lower offset moves the group back.
    */
   add(subscription: Subscription, reader: QueueReader, offset: number, isReset = false): boolean {
-    if (offset < 0 || offset > subscription.topic.end || isOutdated(subscription, reader))
-      return false
-    if (reader.wasMoved && offset > reader.next && !reader.hasSought) return false
+    if (!isReachable(subscription, reader, offset, isReset)) return false
     const commits = this.#pending.get(subscription) ?? new Map<QueueReader, PendingCommit>()
     const previous = commits.get(reader)
     // The commits of a push consumer can overtake each other. A pull consumer means a lower one.
@@ -47,8 +45,10 @@ export class Committer {
       previous?.isRewind === true
     // The commit from before the seek may be repeated first.
     if (offset !== reader.lastCommit && offset <= reader.next) reader.mayRewind = false
+    if (isRewind || offset < reader.lastCommit) reader.committedEnd = 0
     reader.lastCommit = offset
     const extended = reader.extend(offset)
+    reader.committedEnd = Math.max(extended, reader.committedEnd)
     const { moveCount } = subscription
     const floor = isRewind || previous?.moveCount !== moveCount ? 0 : previous.offset
     commits.set(reader, { offset: Math.max(extended, floor), isRewind, moveCount })
@@ -223,4 +223,18 @@ export function isOutdated(subscription: Subscription, reader: QueueReader): boo
   const isReplaying = subscription.finishedEndOf(reader.queue) < replayedEnd
   reader.moveCount ??= isReplaying ? -1 : subscription.moveCount
   return reader.moveCount !== subscription.moveCount || movedQueues[reader.queue] === true
+}
+
+function isReachable(
+  subscription: Subscription,
+  reader: QueueReader,
+  offset: number,
+  isReset: boolean,
+): boolean {
+  if (offset < 0 || offset > subscription.topic.end) return false
+  if (!isOutdated(subscription, reader))
+    return !reader.wasMoved || offset <= reader.next || reader.hasSought
+  // A new connection may set a queue back during a replay, because that skips none of its messages.
+  const isOnlyNew = reader.moveCount === -1 && !progressOf(subscription).movedQueues[reader.queue]
+  return isReset && isOnlyNew && offset < subscription.finishedEndOf(reader.queue)
 }

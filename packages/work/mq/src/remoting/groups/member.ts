@@ -141,6 +141,8 @@ export class QueueReader {
   mayRewind = false
   /** Its last commit, or the offset that it was last told. */
   lastCommit = -1
+  /** How far its commits have reached since it last went back; see {@link extend}. */
+  committedEnd = 0
   /** The offsets after the last delivered and the last omitted message of consecutive pulls. */
   deliveredEnd = 0
   omittedEnd = 0
@@ -224,6 +226,7 @@ export class QueueReader {
     this.wasMoved = true
     this.hasSought = this.mayRewind = false
     this.lastOffset = this.next = this.lastCommit = -1
+    this.committedEnd = 0
     this.filtered.clear()
   }
 
