@@ -43,6 +43,8 @@ export interface RemotingRocketMq {
   addTopic(name: string): Promise<unknown>
   /** The number of messages above the offsets that the group has committed. */
   lagOf(topic: string, group: string): Promise<number>
+  /** Shuts the broker down, and starts it again from its files. */
+  restartBroker(): Promise<unknown>
 }
 
 const smallJvm = ['-Xmx1g', ...unverifiedStart]
@@ -132,6 +134,7 @@ export async function startRemotingRocketMq(
     address: namesrvAddr,
     pid,
     addTopic: (name) => run('topic', name, 'MIXED'),
+    restartBroker: () => run('shutdown').then(() => run('mqbroker', '-c', file)),
     lagOf: async (topic, group) => Number((await run('lag', topic, group))['lag']),
   }
 }

@@ -7,6 +7,7 @@ import java.util.Scanner;
 import java.util.Set;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
+import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.BrokerStartup;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.common.TopicConfig;
@@ -20,6 +21,7 @@ import org.apache.rocketmq.tools.command.MQAdminStartup;
 /** The programs of RocketMQ in one JVM, each started by a request; it ends with its input. */
 public final class RocketMqServer {
   private static DefaultMQAdminExt admin;
+  private static BrokerController lastBroker;
 
   public static void main(String[] arguments) {
     var answers = System.out;
@@ -44,7 +46,8 @@ public final class RocketMqServer {
   private static void run(String op, String[] words) throws Exception {
     switch (op) {
       case "mqnamesrv" -> NamesrvStartup.main(words);
-      case "mqbroker" -> BrokerStartup.main(words);
+      case "mqbroker" -> lastBroker = BrokerStartup.start(BrokerStartup.createBrokerController(words));
+      case "shutdown" -> lastBroker.shutdown();
       case "mqproxy" -> ProxyStartup.main(words);
       case "mqadmin" -> MQAdminStartup.main0(words, null);
       case "await" -> {
