@@ -38,15 +38,15 @@ export class SeriesSlots {
     return [...current.keys()].filter((name) => !this.#removers.has(name)).length
   }
 
-  #add(name: string, measurable: Measurable): void {
+  #add(owner: string, measurable: Measurable): void {
     const meter = this.#meter
     const removers: (() => void)[] = []
-    this.#removers.set(name, removers)
+    this.#removers.set(owner, removers)
     measurable.measure({
       ...meter,
-      gauge(metric, options, read) {
-        meter.gauge(metric, options, read)
-        removers.push(() => meter.remove!(metric, options))
+      gauge(name, options, read) {
+        meter.gauge(name, options, read)
+        removers.push(() => meter.remove!(name, options))
       },
     })
   }

@@ -17,14 +17,12 @@ export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
   return {
     halves({ limit, ...selection }) {
       const selected = select(broker, selection)
-      const items = selected
-        .slice(0, limit)
-        .map(([, { topic, group = '', id, entry }]) => ({
-          topic: topic.name,
-          group,
-          id,
-          at: entry.at,
-        }))
+      const items = selected.slice(0, limit).map(([, { topic, group = '', id, entry }]) => ({
+        topic: topic.name,
+        group,
+        id,
+        at: entry.at,
+      }))
       return { count: selected.length, items }
     },
     async endHalf({ topic, id, outcome }, { describe }) {

@@ -2,9 +2,7 @@
  * A `message` or `copy` record whose fields are located, but not decoded. It follows the layout of
  * `envelope`. Each position is that of a field's length: two bytes for a text, and one for a list.
  */
-import { ByteReader } from '@settee/wire/internal'
-import type { Envelope } from '../protocol/message.ts'
-import { decodeRecord, recordHeaderBytes, type Content } from './records.ts'
+import { recordHeaderBytes } from './records.ts'
 
 export interface MessageRecord {
   readonly bytes: Uint8Array
@@ -58,10 +56,6 @@ export function locateFields(bytes: Uint8Array): MessageRecord | undefined {
     bodyStart,
     bodyEnd,
   }
-}
-
-export function decodeMessage(bytes: Uint8Array): Envelope {
-  return (decodeRecord(new ByteReader(bytes)).content as Content<'message'>).message
 }
 
 export function endOfText(bytes: Uint8Array, at: number): number {

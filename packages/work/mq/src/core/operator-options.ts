@@ -22,7 +22,7 @@ export interface GroupOptions {
   readonly policy: Partial<Policy>
 }
 
-export const permBits = { write: 2, read: 4 } as const
+const permBits = { write: 2, read: 4 } as const
 export const defaultTopicOptions: TopicOptions = { perm: 6, isOrdered: false, messageType: '' }
 /** The attribute of a topic. @format */
 export const topicOptionsName = 'options'

@@ -2,7 +2,8 @@
  * Messages that a pull is likely to ask for soon: those that were just stored, and those that were
  * read ahead. A trip to the disk costs more than all other work for a small pull.
  */
-import { decodeMessage } from '../core/message-record.ts'
+import { ByteReader } from '@settee/wire/internal'
+import { decodeRecord, type Content } from '../core/records.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Envelope } from '../protocol/message.ts'
 
@@ -90,4 +91,9 @@ class Generation {
     if (block !== undefined) this.#last = { topic, index, block }
     return block
   }
+}
+
+/** @param bytes a `message` or `copy` record. */
+export function decodeMessage(bytes: Uint8Array): Envelope {
+  return (decodeRecord(new ByteReader(bytes)).content as Content<'message'>).message
 }

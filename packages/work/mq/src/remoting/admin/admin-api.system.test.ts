@@ -158,7 +158,7 @@ test('the order and the message type of a topic apply to its sends', async (t) =
     (await caller.send('b')).code,
     (await caller.send('c', { messageGroup: 'k' })).code,
   ]
-  await grpc.close()
+  grpc.close()
   assert.deepEqual(codes, ['MESSAGE_PROPERTY_CONFLICT_WITH_TYPE', 'OK'])
 })
 

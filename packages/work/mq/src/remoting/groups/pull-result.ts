@@ -1,7 +1,8 @@
 /** A pull and its result, without the wire format. */
-import { decodeMessage, type MessageRecord } from '../../core/message-record.ts'
+import type { MessageRecord } from '../../core/message-record.ts'
 import { decompress } from '../../protocol/compression.ts'
 import { maxBodyBytes, type Envelope } from '../../protocol/message.ts'
+import { decodeMessage } from '../../server/message-cache.ts'
 import type { PullFilter } from './member.ts'
 
 export interface PullRequest {

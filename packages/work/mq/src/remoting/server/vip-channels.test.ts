@@ -59,8 +59,8 @@ test('consumers at one address share a group over their VIP channels', async (t)
 })
 
 test('a new group that asks over the VIP channel chooses its start', async (t) => {
-  const { join, connect } = await start(t)
-  const producer = await connect()
+  const { join, connectVip } = await start(t)
+  const producer = await connectVip()
   for (const id of 'abc') await producer.send(id)
   const { main, vip } = await join('one', { from: 'CONSUME_FROM_TIMESTAMP' })
   assert.equal(await vip.readOffset(0), 'code 22')
