@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
 import type { Report } from '@settee/interop/report'
 import type { TestSetOptions } from '@settee/interop/suite'
 import { createControlPlane } from '@settee/server'
@@ -22,7 +23,7 @@ export async function build(options: TestSetOptions): Promise<void> {
 export async function runTestSet(report: Report, options: TestSetOptions): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const file = join(createTemporaryFolder(stack), 'plain_acl.yml')
-  const argv = ['--remoting.enabled', '--data=']
+  const argv = ['--remoting.enabled', `--remoting.port=${await freePort(-2)}`, '--data=']
   const plane = await startControlPlane(stack, createControlPlane(), { argv })
   await playScenarios(report, options, new SetteeServer(plane.addressOf('remoting'), plane.url), [
     { name: 'imported accounts keep their keys and rights', play: (one) => play(one, file) },

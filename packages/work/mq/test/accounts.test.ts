@@ -6,6 +6,7 @@ import { test, type TestContext } from 'node:test'
 import { http } from '@settee/boot'
 import { ask } from '@settee/boot/internal/testing'
 import { config } from '@settee/config/internal/module'
+import { freePort } from '@settee/databases/free-port'
 import { GrpcClient } from '@settee/grpc'
 import { Secret } from '@settee/kit'
 import { startControlPlane } from '@settee/test-support/control-plane'
@@ -82,6 +83,19 @@ async function start(t: TestContext, env: Record<string, string> = {}, ...flags:
     },
   }
 }
+
+test("a VIP channel does not get the rights of a group's consumers", async (t) => {
+  const port = await freePort(-2)
+  const server = await start(t, {}, `--remoting.port=${port}`)
+  const mailer = accountOf('mailer', { topics: only('mails', 'SUB'), defaultGroup: 'SUB' })
+  await server.import({ accounts: [writer, reader, mailer] })
+  await new RemotingConsumer((await server.connect(reader)).client, 'one').announce()
+  for (const keys of [reader, writer, mailer]) {
+    const vip = new RemotingConsumer(await connectRemoting(`127.0.0.1:${port - 2}`, keys), 'one')
+    const answers = [await vip.members(), await vip.readOffset(0), await vip.commit(0, 0)]
+    assert.deepEqual(answers, keys === reader ? [['one'], 0, 0] : [undefined, 'code 16', 16])
+  }
+})
 
 test('each account has its own rights', async (t) => {
   const server = await start(t, { SETTEE_ROCKETMQ_SECRET: 'shared' })
