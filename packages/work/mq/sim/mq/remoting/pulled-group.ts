@@ -29,8 +29,6 @@ export class PulledGroup {
   /** When the commit of each handled retry was confirmed, by offset and attempt. */
   readonly #committedRetries = new Map<string, number>()
   /** By queue. */
-  readonly #highestCommits = new Map<number, number>()
-  readonly #resets = new Map<number, number>()
   readonly #locks = new Map<number, { readonly id: string; readonly untilMs: number }>()
   readonly #confirmed = new Map<number, number>()
 
@@ -111,12 +109,6 @@ export class PulledGroup {
     if (!this.#committedRetries.has(key)) this.#committedRetries.set(key, this.#world.nowMs)
   }
 
-  /** Without a heartbeat, a lower commit for a group without consumers is taken for a script's. */
-  onScriptCommit(queue: number, offset: number): void {
-    if (offset < (this.#highestCommits.get(queue) ?? 0))
-      this.#resets.set(queue, Math.min(this.#resets.get(queue) ?? offset, offset))
-  }
-
   onSendBack(offset: number): void {
     this.#sendBackCounts.set(offset, (this.#sendBackCounts.get(offset) ?? 0) + 1)
     this.#note(offset, 'is sent back')
@@ -135,15 +127,12 @@ export class PulledGroup {
 
   /** Returns the callback for the response. */
   onCommit(queue: number, offset: number): () => void {
-    this.#highestCommits.set(queue, Math.max(this.#highestCommits.get(queue) ?? 0, offset))
     return () => this.#confirmed.set(queue, Math.max(this.#confirmed.get(queue) ?? 0, offset))
   }
 
   checkCommits(subscription: Subscription): void {
     for (const [queue, confirmed] of this.isReplayed ? [] : this.#confirmed) {
-      const isKept =
-        subscription.finishedEndOf(queue) >=
-        Math.min(confirmed, this.#resets.get(queue) ?? Infinity)
+      const isKept = subscription.finishedEndOf(queue) >= confirmed
       this.#world.check(isKept, 'a confirmed commit is kept', `queue ${queue} of ${this.name}`)
     }
   }

@@ -161,8 +161,6 @@ export class PushConsumer {
     const answer = await this.#callQueue(owned, async ({ groups }, member) => {
       const subscription = groups.broker.subscriptionOf(this.#group.topic.name, member.group)
       this.#group.checkCommits(subscription)
-      if (this.#isMain(owned) && !member.announcement && !groups.broker.findRunning(subscription))
-        this.#group.onScriptCommit(queue, committed)
       await groups.commit(member, topic, queue, committed)
     })
     if (answer === undefined) return

@@ -5,9 +5,10 @@
  */
 import type { Subscription } from '../../core/subscription.ts'
 import type { Broker } from '../../server/broker.ts'
-import type { QueueReader } from './member.ts'
+import type { Member, QueueReader } from './member.ts'
 import type { PullContext } from './queue-pull.ts'
 import { findLastMessage, hasMessageBetween } from './queue-search.ts'
+import type { Reconnects } from './reconnects.ts'
 
 export interface CommitTerms {
   /** Clients send their periodic commits one-way. */
@@ -18,7 +19,7 @@ export interface CommitTerms {
 
 /** Returns the reason if the commit does not count. Does not wait for the disk. */
 export async function applyCommit(
-  { broker, committer }: PullContext,
+  { broker, committer, reconnects }: PullContext & { readonly reconnects: Reconnects },
   subscription: Subscription,
   reader: QueueReader,
   offset: number,
@@ -35,6 +36,13 @@ export async function applyCommit(
   const isReset =
     terms.followsSearch ||
     (!isUsual && !isPeriodic && setsOffsets(broker, subscription, reader, terms))
+  reader.postponedReset = undefined
+  const isInDoubt = isReset && isAnonymous(reader, terms) && offset < finishedEnd
+  if (isInDoubt && reconnects.isExpected(subscription.group)) {
+    reader.postponedReset = { subscription, offset, finishedEnd, moveCount: subscription.moveCount }
+    if (!(await differs(offset, finishedEnd))) return undefined
+    return 'a push consumer may be reconnecting; the reset of a script counts at its first heartbeat or its shutdown'
+  }
   const mayRewind = isReset && reader.skipFinished(offset) === offset
   if (terms.followsSearch) reader.wasMoved = false
   if (!committer.add(subscription, reader, offset, mayRewind)) {
@@ -50,6 +58,26 @@ export async function applyCommit(
   if (!(await differs(reached, Math.min(finishedEnd, subscription.finishedEndOf(queue)))))
     return undefined
   return 'the group has finished later messages, as is usual after a rebalance; to repeat them, use `settee mq replay`'
+}
+
+/** Call this for a heartbeat or a shutdown. A reset is void if its queue has moved meanwhile. */
+export function settleResets({ committer }: PullContext, member: Member): void {
+  const isScript = !(member.announcement?.isPush ?? member.pullsAsPush)
+  for (const reader of member.readers.values().flatMap(({ queues }) => queues.values())) {
+    if (reader.postponedReset === undefined) continue
+    const { subscription, offset, finishedEnd, moveCount } = reader.postponedReset
+    reader.postponedReset = undefined
+    const isCurrent =
+      subscription.moveCount === moveCount &&
+      subscription.finishedEndOf(reader.queue) === finishedEnd
+    if (isScript && isCurrent && committer.add(subscription, reader, offset, true))
+      committer.flushInBackground(subscription)
+  }
+}
+
+/** Whether both a script and a push consumer that has reconnected can send this commit. */
+function isAnonymous({ parent, hasPulled }: QueueReader, terms: CommitTerms): boolean {
+  return terms.isOneWay && !terms.followsSearch && !hasPulled && !parent.member.announcement
 }
 
 function goesOn({ hasPulled, lastCommit }: QueueReader, offset: number): boolean {
@@ -83,8 +111,9 @@ function setsOffsets(
   { parent, hasPulled }: QueueReader,
   { isOneWay }: CommitTerms,
 ): boolean {
-  const { announcement } = parent.member
+  const { announcement, pullsAsPush } = parent.member
   if (announcement !== undefined) return !announcement.isPush || (!isOneWay && !hasPulled)
+  if (isOneWay && pullsAsPush) return false
   // Before its first heartbeat, a script looks like a consumer that has reconnected.
   return !isOneWay || hasPulled || broker.findRunning(subscription) === undefined
 }

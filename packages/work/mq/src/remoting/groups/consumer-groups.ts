@@ -14,7 +14,7 @@ import { MessageCache } from '../../server/message-cache.ts'
 import { firstOffsetOf } from '../../server/topic-reader.ts'
 import { defaultDelayLevels, parseDelayLevels, type DelayLevels } from '../protocol/delay-levels.ts'
 import { groupOfRetryTopic } from '../queues.ts'
-import { applyCommit, type CommitTerms } from './commit-request.ts'
+import { applyCommit, settleResets, type CommitTerms } from './commit-request.ts'
 import { Committer, isOutdated } from './committer.ts'
 import { HeldPulls } from './held-pulls.ts'
 import type { Announcement, Member, PullFilter, QueueReader, TopicReader } from './member.ts'
@@ -38,13 +38,13 @@ export class ConsumerGroups implements PullContext {
   readonly committer: Committer
   readonly heldPulls: HeldPulls
   readonly locks: QueueLocks
+  readonly reconnects: Reconnects
   readonly cache = new MessageCache()
   readonly #log: (message: string) => void
   readonly #delayLevels: DelayLevels
   readonly #members = new Set<Member>()
   /** By group. */
   readonly #retryQueues = new Map<string, RetryQueue>()
-  readonly #reconnects = new Reconnects()
   readonly #nextWarningMs = new Map<string, number>()
   #tickCount = 0
 
@@ -53,6 +53,7 @@ export class ConsumerGroups implements PullContext {
     this.committer = new Committer(broker)
     this.heldPulls = new HeldPulls(broker)
     this.locks = new QueueLocks(broker)
+    this.reconnects = new Reconnects(broker)
     this.#log = log
     this.#delayLevels = parseDelayLevels(delayLevels)
     broker.pullers.onPublish(this.heldPulls.onPublish)
@@ -88,7 +89,7 @@ export class ConsumerGroups implements PullContext {
       }
     }
     this.heldPulls.review()
-    this.#reconnects.review(steadyMs)
+    this.reconnects.review(steadyMs)
     this.locks.review()
     for (const retryQueue of this.#retryQueues.values()) retryQueue.review()
   }
@@ -103,7 +104,9 @@ export class ConsumerGroups implements PullContext {
   announce(member: Member, announcement: Announcement): void {
     const previous = member.announcement
     member.announcement = announcement
-    if (previous === undefined) this.#reconnects.onJoin(member)
+    member.hasUnregistered = false
+    if (previous === undefined) this.reconnects.onJoin(member)
+    settleResets(this, member)
     this.#members.add(member)
     if (announcement.isPush) {
       const { filters, isBroadcast } = announcement
@@ -126,11 +129,17 @@ export class ConsumerGroups implements PullContext {
     }
   }
 
+  /** Call this when a client shuts a consumer down, also one that has sent no heartbeat. */
+  unregister(member: Member): void {
+    member.hasUnregistered = true
+    settleResets(this, member)
+  }
+
   /** Its locks stay, because the client may still be handling messages. */
   leave(member: Member): void {
     member.hasLeft = true
     this.#members.delete(member)
-    this.#reconnects.onLeave(member, this.broker.store.steadyMs)
+    this.reconnects.onLeave(member, this.broker.store.steadyMs)
     const retryQueue = this.#retryQueues.get(member.group)
     retryQueue?.leave(member)
     if (retryQueue?.readers.size === 0) this.#retryQueues.delete(member.group)

@@ -50,6 +50,10 @@ export class Member implements Puller {
   readonly readers = new Map<string, TopicReader>()
   readonly starts = new StartOffsets()
   hasLeft = false
+  /** Whether it has shut down, and not just lost its connection. */
+  hasUnregistered = false
+  /** Whether a pull had a commit or lacked a filter. That shows a push consumer before its heartbeat. */
+  pullsAsPush = false
 
   constructor(client: MemberClient, group: string) {
     this.client = client
@@ -110,8 +114,8 @@ export class TopicReader {
   }
 }
 
-/** The offset that a reader was told, and the state of its subscription at that time. */
-interface Answer {
+/** An offset that a reader was told or has sent, and the state of its subscription at that time. */
+interface Position {
   readonly offset: number
   readonly finishedEnd: number
   readonly moveCount: number
@@ -139,6 +143,8 @@ export class QueueReader {
   hasSought = false
   /** Whether its next lower commit moves the group back. */
   mayRewind = false
+  /** Its last commit, if that counts only once the client has turned out to be a script. */
+  postponedReset: (Position & { readonly subscription: Subscription }) | undefined
   /** Its last commit, or the offset that it was last told. */
   lastCommit = -1
   /** How far its commits have reached since it last went back; see {@link extend}. */
@@ -151,8 +157,8 @@ export class QueueReader {
   /** The uncommitted messages that its SQL filter has left out. */
   readonly filtered = new Set<number>()
   /** The last answer until the next pull, and the same without that limit. */
-  #answer: Answer | undefined
-  #lastAnswer: Answer | undefined
+  #answer: Position | undefined
+  #lastAnswer: Position | undefined
 
   constructor(parent: TopicReader, queue: number) {
     this.parent = parent
@@ -189,7 +195,7 @@ export class QueueReader {
   }
 
   /** Records the answer to its question for the committed offset. */
-  onAnswer(answer: Answer): void {
+  onAnswer(answer: Position): void {
     this.#answer = this.#lastAnswer = answer
     this.lastCommit = answer.offset
   }

@@ -2,6 +2,7 @@
  * Lets a client that reconnects go on where it was. Otherwise it would have to follow a running
  * replay once more, and its commits would not cover the redriven messages that it holds.
  */
+import type { Broker } from '../../server/broker.ts'
 import type { Member } from './member.ts'
 
 /** Clients send a heartbeat every 30 s. */
@@ -14,9 +15,22 @@ export class Reconnects {
   /** When members have left, in queue time, oldest first. */
   readonly #departed = new Map<Member, number>()
   readonly #keys = new WeakMap<Member, string>()
+  readonly #broker: Broker
+  /** By group, when a push consumer may last have lost its connection, oldest first. */
+  #interruptions: Map<string, number> | undefined
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** Whether a push consumer may be about to return, with offsets that the group has passed. */
+  isExpected(group: string): boolean {
+    return this.#openInterruptions().has(group)
+  }
 
   /** Call this for a member's first heartbeat, which names its client. */
   onJoin(member: Member): void {
+    this.#openInterruptions()
     const key = `${member.group} ${member.client.id}`
     for (const { topic, queues } of this.#members.get(key)?.readers.values() ?? []) {
       for (const previous of queues.values())
@@ -28,6 +42,10 @@ export class Reconnects {
 
   onLeave(member: Member, nowMs: number): void {
     if (this.#keys.has(member)) this.#departed.set(member, nowMs)
+    if (member.hasUnregistered || !member.announcement?.isPush) return
+    const interruptions = this.#openInterruptions()
+    interruptions.delete(member.group)
+    interruptions.set(member.group, nowMs)
   }
 
   /** Call this every second. */
@@ -38,5 +56,22 @@ export class Reconnects {
       if (this.#members.get(key) === member) this.#members.delete(key)
       this.#departed.delete(member)
     }
+    const interruptions = this.#openInterruptions()
+    const { maxSubscriptions } = this.#broker.store.limits
+    for (const [group, lostMs] of interruptions) {
+      if (nowMs - lostMs < keepMs && interruptions.size <= maxSubscriptions) break
+      interruptions.delete(group)
+    }
+  }
+
+  /** A restart interrupts all groups. On a follower, the store opens long after this object is made. */
+  #openInterruptions(): Map<string, number> {
+    const { state, steadyMs } = this.#broker.store
+    return (this.#interruptions ??= new Map(
+      state.subscriptions
+        .values()
+        .filter(({ progress }) => progress !== undefined)
+        .map(({ group }) => [group, steadyMs]),
+    ))
   }
 }

@@ -17,6 +17,8 @@ export class ClientTable implements RequestApi {
   admitConsumer: (client: Client, consumer: ConsumerData) => void = () => {}
   /** Called after a client has joined or left a consumer group, or has changed its subscriptions. */
   onGroupChange: (group: string, client: Client) => void = () => {}
+  /** Called when a client shuts a consumer down, before that leaves its group. */
+  onUnregister: (group: string, client: Client) => void = () => {}
   readonly #consumers = new Map<string, Set<Client>>()
   readonly #producers = new Map<string, Set<Client>>()
   readonly #byReplyId = new Map<string, Set<Client>>()
@@ -26,7 +28,10 @@ export class ClientTable implements RequestApi {
       this.#onHeartbeat(request, client),
     [requestCodes.leave]: ({ fields }: Frame, client: Client): Command => {
       if (fields.producerGroup) this.#removeProducer(client, fields.producerGroup)
-      if (fields.consumerGroup) this.#removeConsumer(client, fields.consumerGroup)
+      if (fields.consumerGroup) {
+        this.onUnregister(fields.consumerGroup, client)
+        this.#removeConsumer(client, fields.consumerGroup)
+      }
       return success
     },
   }

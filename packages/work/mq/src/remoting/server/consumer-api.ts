@@ -141,6 +141,7 @@ export class ConsumerApi implements RequestApi {
     const member = this.#members.of(client, readText(fields, 'consumerGroup'))
     const { topic, queue } = readQueue(this.#context, fields)
     const flags = readInteger(fields, 'sysFlag', 0)
+    member.pullsAsPush ||= (flags & pullFlags.commit) !== 0 || (flags & pullFlags.hasFilter) === 0
     const filter = this.#filterOf(member, client, fields, (flags & pullFlags.hasFilter) !== 0)
     // This is usual after a reconnect. The client tries again, and sends a heartbeat meanwhile.
     if (filter === undefined)

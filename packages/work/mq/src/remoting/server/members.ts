@@ -32,6 +32,10 @@ export class Members {
     this.#groups = groups
     this.#clients = clients
     clients.onGroupChange = (group, client) => this.#onGroupChange(group, client)
+    clients.onUnregister = (group, client) => {
+      const member = this.#members.get(client)?.get(group)
+      if (member !== undefined) groups.unregister(member)
+    }
   }
 
   /** @throws SETTEE_MQ_BAD_OPTION, _FULL. */
