@@ -247,6 +247,12 @@ export class ConsumerGroups implements PullContext {
     reader.pulledMs = this.broker.store.steadyMs
     member.starts.close(request.topic, request.queue)
     if (subscription === undefined) {
+      if (queueReader.hasObsoleteOffset) {
+        queueReader.moveCount = undefined
+        queueReader.onMoved()
+        const first = firstOffsetOf(topic)
+        if (offset > first && !followsSeek) return resultOf(topic, 'moved', first)
+      }
       if (isOutside) return resultOf(topic, 'moved', offset < 0 ? firstOffsetOf(topic) : topic.end)
       this.broker.broadcasts.noteReader(topic)
     } else if (isOutside || isOutdated(subscription, queueReader)) {
@@ -282,6 +288,11 @@ export class ConsumerGroups implements PullContext {
     if (!member.hasLeft) this.#members.add(member)
     const { group, announcement } = member
     const reader = member.readerOf(topicName)
+    if ((reader.topicId ?? topic.id) !== topic.id) {
+      this.#leaveTopic(reader)
+      reader.onTopicReplaced()
+    }
+    reader.topicId = topic.id
     const lacksGroup = !topic.subscriptions.has(group) && !announcement?.isBroadcast
     if (lacksGroup && hasKeptOffsets(this.broker.state, topic, group))
       this.#create(reader, announcement?.filters.get(topicName), 0)

@@ -88,6 +88,8 @@ export class Member implements Puller {
 export class TopicReader {
   readonly member: Member
   readonly topic: string
+  /** The topic to which its offsets belong. A topic that is created again has another id. */
+  topicId: number | undefined
   /** The queues that it has used. */
   readonly queues = new Map<number, QueueReader>()
   /** The subscription that it has joined, with the filter and the policy of that moment. */
@@ -105,6 +107,18 @@ export class TopicReader {
   constructor(member: Member, topic: string) {
     this.member = member
     this.topic = topic
+  }
+
+  /** Forgets the offsets of a deleted topic. The client still has them, so its next ones are in doubt. */
+  onTopicReplaced(): void {
+    const used = [...this.queues.values()].filter((one) => one.next > 0 || one.hasObsoleteOffset)
+    this.queues.clear()
+    this.choosesStart = false
+    for (const { queue } of used) {
+      const reader = this.queueOf(queue)
+      reader.moveCount = -1
+      reader.hasObsoleteOffset = true
+    }
   }
 
   queueOf(queue: number): QueueReader {
@@ -130,6 +144,8 @@ export class QueueReader {
   readonly queue: number
   /** The subscription's `moveCount` when this reader last was at its position; -1 if in doubt. */
   moveCount: number | undefined
+  /** Whether the client may still be at an offset of a deleted topic with the same name. */
+  hasObsoleteOffset = false
   /** Whether it has followed a replay or a skip, and so may still hold commits from before. */
   wasMoved = false
   /** Where its last pull began, and where the next one is expected. */
@@ -180,6 +196,7 @@ export class QueueReader {
     if (this.moveCount !== undefined && this.moveCount >= 0) return
     this.moveCount = previous.moveCount
     this.wasMoved = previous.wasMoved
+    this.hasObsoleteOffset = previous.hasObsoleteOffset
   }
 
   /** A client commits every offset that it has read, also if it only watches the group. */
@@ -230,6 +247,7 @@ export class QueueReader {
   /** Forgets its earlier requests, after an operator has moved the group. */
   onMoved(): void {
     this.wasMoved = true
+    this.hasObsoleteOffset = false
     this.hasSought = this.mayRewind = false
     this.lastOffset = this.next = this.lastCommit = -1
     this.committedEnd = 0

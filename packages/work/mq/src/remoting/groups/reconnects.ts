@@ -32,9 +32,13 @@ export class Reconnects {
   onJoin(member: Member): void {
     this.#openInterruptions()
     const key = `${member.group} ${member.client.id}`
-    for (const { topic, queues } of this.#members.get(key)?.readers.values() ?? []) {
+    for (const { topic, topicId, queues } of this.#members.get(key)?.readers.values() ?? []) {
+      const reader = member.readerOf(topic)
+      reader.topicId ??= topicId
+      if (reader.topicId !== topicId) continue
       for (const previous of queues.values())
-        if (previous.next >= 0) member.readerOf(topic).queueOf(previous.queue).resume(previous)
+        if (previous.next >= 0 || previous.hasObsoleteOffset)
+          reader.queueOf(previous.queue).resume(previous)
     }
     this.#members.set(key, member)
     this.#keys.set(member, key)
