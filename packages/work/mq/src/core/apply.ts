@@ -11,6 +11,7 @@ import { removeSuffix, reuseKeyOf } from './message-id.ts'
 import { exportKeyOf } from './position.ts'
 import { fromChanges, resizeProgress, type Commit } from './queue-progress.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
+import { isUnplacedDelivery } from './retry-places.ts'
 import { endOf, nameOf, type Half, type QueueState } from './state.ts'
 import { progressOf, Subscription } from './subscription.ts'
 import { isLossReason } from './suspects.ts'
@@ -154,7 +155,7 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     effects.admitted(state, { id, cursor, work, commit }, at, place)
   },
   leased(state, terms, at) {
-    const { id, leases, totals, retries } = state.subscriptions.get(terms.id)!
+    const { id, group, leases, totals, retries } = state.subscriptions.get(terms.id)!
     const step: Step = { kind: 'delivered', at, note: terms.consumer }
     for (const offset of terms.offsets) {
       const task = leases.open.get(offset)!
@@ -165,6 +166,9 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
       retries.remove(offset)
     }
     if (terms.places !== undefined) retries.add(terms.places)
+    else if (isUnplacedDelivery(terms.consumer, terms.dueMs - state.steadyMs))
+      for (const one of state.subscriptions.values())
+        if (one.group === group) one.retries.places.clear()
   },
   settled(state, outcome, at) {
     const { id, offset, kind, reason } = outcome

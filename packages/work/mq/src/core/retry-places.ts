@@ -7,6 +7,7 @@
  */
 import { flag, formatVersion, list, struct, uint, type Field } from '@settee/kit/internal/fields'
 import type { ByteReader } from '@settee/wire/internal'
+import { isPullerName } from './puller-name.ts'
 
 export interface RetryPlace {
   /** The offset in the message's topic. */
@@ -37,6 +38,15 @@ export function withPlaces<Value extends object>(
       return { ...value, places: storedPlaces.read(reader).places }
     },
   }
+}
+
+/**
+ * Whether a lease without a place is a retry that release 0.3.0 has delivered; every other one of a
+ * puller lasts only seconds. That release may have reused the offset of a place, so a commit no longer
+ * shows that the client has received the retry there.
+ */
+export function isUnplacedDelivery(consumer: string, leaseMs: number): boolean {
+  return leaseMs > 3_600_000 && isPullerName(consumer)
 }
 
 /** The places of one subscription. All topics of a group share one sequence of offsets. */

@@ -5,6 +5,7 @@
  * A puller owns whole queues, and a lease could take a message out of one. So a group has consumers
  * of only one kind at a time, and the other kind is refused until they have left.
  */
+import { isPullerName } from '../core/puller-name.ts'
 import type { Filterable } from '../core/filter/match.ts'
 import type { Selection } from '../core/selection.ts'
 import type { Subscription } from '../core/subscription.ts'
@@ -15,7 +16,7 @@ import type { DispatchLoop } from './dispatch-loop.ts'
 import type { Demand } from './tag-rollouts.ts'
 
 export interface Puller {
-  /** It ends in {@link pullerSuffix}. */
+  /** It ends in `pullerSuffix`. */
   readonly name: string
 }
 
@@ -23,13 +24,6 @@ export interface Puller {
 interface Host {
   readonly leftovers: { onUse(subscription: Subscription, kind: 'remoting'): void }
   checkNewFilter(filter: string): void
-}
-
-/** Tasks keep the name of their last consumer, and this suffix decides their delivery. @format */
-export const pullerSuffix = ' (remoting)'
-
-export function isPullerName(consumer: string): boolean {
-  return consumer.endsWith(pullerSuffix)
 }
 
 export class Pullers {

@@ -1,7 +1,7 @@
 /** The requests that describe consumer groups, whichever protocol their consumers use. */
 import type { Selection } from '../../core/selection.ts'
 import type { Subscription } from '../../core/subscription.ts'
-import { isPullerName } from '../../server/pullers.ts'
+import { isPullerName } from '../../core/puller-name.ts'
 import { RetryQueue } from '../groups/retry-queue.ts'
 import { isRetryTask } from '../groups/tasks.ts'
 import { responseCodes } from '../protocol/codes.ts'

@@ -2,7 +2,8 @@
 import { hash53, type Task } from '@settee/kit/internal'
 import type { Selection } from '../../core/selection.ts'
 import type { Policy, Subscription } from '../../core/subscription.ts'
-import { pullerSuffix, type Puller } from '../../server/pullers.ts'
+import { pullerSuffix } from '../../core/puller-name.ts'
+import type { Puller } from '../../server/pullers.ts'
 import { retryTopicOf } from '../queues.ts'
 import { StartOffsets } from './start-offsets.ts'
 

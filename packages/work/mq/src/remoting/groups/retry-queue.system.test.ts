@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { startGroupFixture } from '../../../test/support/remoting-group.ts'
+import { release } from '../../protocol/engine.ts'
 import { requestCodes } from '../protocol/codes.ts'
 
 const topic = '%RETRY%billing'
@@ -122,4 +123,15 @@ it('a send-back needs a stored message, and a level beyond the last counts as th
     )
   assert.equal(await ann.sendBack(messages[0]!, 99), 0)
   assert.equal(f.group().taskAt(0)!.dueMs - f.broker().store.steadyMs, 7_200_000)
+})
+
+it('a commit of offsets that release 0.3.0 has assigned finishes no other retry', async (t) => {
+  const { f, ann } = await start(t)
+  // Ann has missed the response. A leader of 0.3.0 then gives her b at offset 0, where a was.
+  const { store } = f.broker()
+  const { id, leases } = f.group()
+  const { consumer, dueMs } = leases.open.get(1)!
+  for (const offset of [0, 1]) store.append('settled', { id, offset, ...release })
+  store.append('leased', { id, offsets: [1], consumer, dueMs, graceMs: 15_000 })
+  assert.equal((await ann.pull(0, 1, { topic, commit: 1 })).ids, 'a')
 })

@@ -14,7 +14,7 @@ import { toCommit } from '../../core/queue-progress.ts'
 import type { RetryPlace } from '../../core/retry-places.ts'
 import { progressOf, type Subscription } from '../../core/subscription.ts'
 import { maxLeaseOrDelayMs, maxReasonLength, type Outcome } from '../../protocol/engine.ts'
-import { isPullerName } from '../../server/pullers.ts'
+import { isPullerName } from '../../core/puller-name.ts'
 import type { Store } from '../../server/store.ts'
 import type { Member } from './member.ts'
 

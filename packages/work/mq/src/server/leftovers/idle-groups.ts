@@ -8,7 +8,7 @@
 import { heldFromName, wholeQueue, type Attribute } from '../../core/attributes.ts'
 import { siteGroupPrefix } from '../../core/position.ts'
 import type { Subscription } from '../../core/subscription.ts'
-import { isPullerName } from '../pullers.ts'
+import { isPullerName } from '../../core/puller-name.ts'
 import type { Store } from '../store.ts'
 
 export type ConsumerKind = 'remoting' | 'other'
