@@ -48,6 +48,8 @@ const chineseSummaries = {
   'setting.mq.database-scrub-rate':
     '主节点检查数据库中的消息是否损坏的速度（字节/秒）；0 表示关闭。',
   'setting.mq.scrub-rate': '每个节点检查文件是否损坏的速度（字节/秒）；0 表示关闭。',
+  'setting.remoting.lenient-create-topic':
+    '主题无法采用所请求的设置时，应用的 createTopic 是否仍然成功，并在日志中记录警告。',
   'setting.remoting.ordered-topics':
     '这些主题的队列顺序对 TypeScript 和 gRPC 消费者同样有效；用逗号分隔，名称可以以 * 结尾。',
   'setting.registry.hold': '节点失联后，其上的提供者改到其他节点注册的时限。',

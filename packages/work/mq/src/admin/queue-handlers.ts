@@ -3,7 +3,7 @@ import type { AdminHandlers, AppContext } from '@settee/boot/internal'
 import { several } from '@settee/kit/internal'
 import type { mqApi } from '../api.ts'
 import type { Broker } from '../server/broker.ts'
-import { setQueueCount } from '../server/topic-queues.ts'
+import { pinQueueCount, setQueueCount } from '../server/topic-queues.ts'
 
 export function queueHandlers(
   broker: Broker,
@@ -13,6 +13,8 @@ export function queueHandlers(
     async setQueues({ topic, count }, { describe }) {
       const previousCount = broker.state.topics.get(topic)?.queues.count ?? null
       await setQueueCount(broker, cluster?.peers, topic, count)
+      pinQueueCount(broker.store, topic)
+      await broker.store.durable()
       const queues = several(count, 'queue')
       describe(
         previousCount === null

@@ -26,6 +26,8 @@ const permBits = { write: 2, read: 4 } as const
 export const defaultTopicOptions: TopicOptions = { perm: 6, isOrdered: false, messageType: '' }
 /** The attribute of a topic. @format */
 export const topicOptionsName = 'options'
+/** The attribute of a topic whose number of queues an operator has chosen. @format */
+export const pinnedCountName = 'queues-pinned'
 /** With a group's name, an attribute of the queue. @format */
 export const groupOptionsPrefix = 'options of '
 

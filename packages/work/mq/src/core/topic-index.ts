@@ -62,9 +62,13 @@ export class TopicIndex {
     return page
   }
 
-  /** Only a topic that has never had a message can shrink. */
+  /** Whether it has never had a message. */
+  get isUnused(): boolean {
+    return this.end + this.heldBytes === 0
+  }
+
   mayResize(queueCount: number): boolean {
-    return queueCount >= this.queues.count || this.end + this.heldBytes === 0
+    return queueCount >= this.queues.count || this.isUnused
   }
 
   pageOf(offset: number): Page | undefined {

@@ -1,5 +1,6 @@
 /** Sets the number of queues of a topic. The rules are in core/queue-layout.ts. */
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
+import { pinnedCountName } from '../core/operator-options.ts'
 import { defaultQueueCount, maxQueueCount } from '../core/queue-id.ts'
 import { KeyFilterBuilder } from '../core/queue-layout.ts'
 import { checkRange } from '../core/subscription.ts'
@@ -28,6 +29,12 @@ export async function setQueueCount(
   const topic = broker.openTopic(name)
   if (count !== current) await resize(store, topic, count)
   await store.durable()
+}
+
+/** Keeps senders from changing an operator's number, as they may until the first message. */
+export function pinQueueCount(store: Store, name: string): void {
+  const topic = store.state.topics.get(name)
+  if (topic?.isUnused) store.setAttribute(topic.id, pinnedCountName, 'true')
 }
 
 /** Sends go on while it reads the index. It does not wait between the last page and the record. */

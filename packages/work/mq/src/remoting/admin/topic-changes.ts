@@ -1,24 +1,26 @@
 /** Creates, changes and deletes topics. */
 import { describeEarlierNode } from '@settee/boot/internal/earlier-nodes'
-import { several } from '@settee/kit/internal'
+import { isSetteeError, several } from '@settee/kit/internal'
 import {
   defaultTopicOptions,
+  pinnedCountName,
   topicOptionsName,
   topicOptionsOf,
 } from '../../core/operator-options.ts'
 import type { TopicOptions } from '../../core/operator-options.ts'
-import { maxQueueCount } from '../../core/queue-id.ts'
+import { defaultQueueCount, maxQueueCount } from '../../core/queue-id.ts'
+import type { QueueState } from '../../core/state.ts'
 import { checkRange } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
 import { deadLetterTopicOf } from '../../protocol/message.ts'
 import type { Store } from '../../server/store.ts'
-import { setQueueCount } from '../../server/topic-queues.ts'
+import { pinQueueCount, setQueueCount } from '../../server/topic-queues.ts'
 import { isRetryTask } from '../groups/tasks.ts'
 import { adminCodes, brokerName, responseCodes, templateTopic } from '../protocol/codes.ts'
 import { readInteger, type Command, type Fields, type Frame } from '../protocol/frame.ts'
 import { groupOfRetryTopic, queueCountOf } from '../queues.ts'
 import type { Client } from '../server/client.ts'
-import { requireOperator } from '../server/operator-access.ts'
+import { findOperator, requireOperator } from '../server/operator-access.ts'
 import { refusal } from '../server/refusals.ts'
 import { removeSubscriptions } from './group-changes.ts'
 import { readName, recordChange, subscriptionsOf, success } from './requests.ts'
@@ -29,40 +31,145 @@ const impliedAttributes = new Set(['', '+queue.type=SimpleCQ', '+cleanup.policy=
 const recordsPerFlush = 4096
 /** How many entries of the change log may lie between the two requests of `deleteTopic`. */
 const maxChangesBetween = 100
+/** The errors that concern what was asked for, and not the state of the queue. */
+const refusalCodes = new Set(['SETTEE_MQ_REFUSED', 'SETTEE_MQ_BAD_OPTION'])
+/** Bounds the memory that limits the rate of warnings. */
+const maxWarnedTopics = 4096
+const lenientFlag = '--remoting.lenient-create-topic'
 
+interface TopicRequest {
+  readonly topic: string
+  readonly count: number
+  readonly options: TopicOptions
+}
+
+/** Serves `mqadmin updateTopic` and a client's `createTopic`, which are the same request. */
 export async function updateTopic(
   context: AdminContext,
   { fields }: Frame,
   client: Client,
 ): Promise<Command> {
-  const { broker, ctx } = context
+  const { broker, config } = context
   const { state, store } = broker
   const topic = readName(fields, 'topic')
-  const describeNow = (): string =>
-    describe(queueCountOf(state, topic), topicOptionsOf(state, topic))
+  const isSender = mayCreate(client, topic)
+  // Looking for an operator counts a wrong key as a failed login, even in a trusted network.
+  if (isSender && repeatsSettings(state, topic, fields)) return store.durable().then(() => success)
+  const operator = isSender ? findOperator(client) : requireOperator(client)
+  const mayBeApplication = isSender && (operator === undefined || sharesOperatorKeys(context))
+  const isLenient = config['lenient-create-topic'] && mayBeApplication
+  const by = operator ?? `${client.access.caller?.name ?? 'a remoting client'} at ${client.address}`
+  try {
+    const { count, options } = readRequest(state, topic, fields)
+    const isResize = count !== queueCountOf(state, topic) && areDefault(options)
+    const isOperator = operator !== undefined && !(isLenient && isResize)
+    const exists = isVirtual(topic) || state.topics.has(topic)
+    if (!exists || describe(count, options) !== describeCurrent(state, topic))
+      await changeTopic(context, { topic, count, options }, by, isOperator)
+    // A topic with an attribute is never removed as a leftover, so an application must add none.
+    if (isOperator && (!mayBeApplication || count !== defaultQueueCount))
+      pinQueueCount(store, topic)
+  } catch (error) {
+    if (!isLenient || !isSetteeError(error) || !refusalCodes.has(error.code)) throw error
+    if (!isVirtual(topic)) broker.openTopic(topic)
+    context.groups.warn(
+      `createTopic ${(state.topics.get(topic)?.id ?? 0) % maxWarnedTopics}`,
+      `topic "${topic}" keeps ${describeCurrent(state, topic)}, although ${by} has asked for other ` +
+        `settings and got a success (${lenientFlag}); correct its createTopic, or run \`settee mq set-queues\``,
+    )
+  }
+  await store.durable()
+  return success
+}
+
+function readRequest(state: QueueState, topic: string, fields: Fields): TopicRequest {
   const count = readInteger(fields, 'writeQueueNums', queueCountOf(state, topic))
-  const options = readOptions(fields, count, topicOptionsOf(state, topic))
-  const after = describe(count, options)
-  const isVirtual = topic === templateTopic || groupOfRetryTopic(topic) !== undefined
-  const isNew = !isVirtual && !state.topics.has(topic)
-  const isSame = !isNew && after === describeNow()
-  const isForSender = (isNew || isSame) && mayCreate(client, topic)
-  const sender = `${client.access.caller?.name ?? 'a remoting client'} at ${client.address}`
-  const by = isForSender ? sender : requireOperator(client)
-  if (isSame) return store.durable().then(() => success)
-  if (isVirtual) throw unsupportedOption(`changes of "${topic}"`, `it always has ${describeNow()}`)
-  const isDefault = after === describe(count, defaultTopicOptions)
-  const problem = isDefault ? undefined : describeEarlierNode(ctx.cluster?.peers, 4)
-  if (problem !== undefined) throw unsupportedOption('these options yet', problem)
-  const request = { topic, count, ...options }
-  return recordChange(context, { by, method: 'updateTopic', request }, async () => {
-    const before = state.topics.has(topic) ? describeNow() : ''
+  return { topic, count, options: readOptions(fields, count, topicOptionsOf(state, topic)) }
+}
+
+/** Whether the request is valid, and asks for what a topic in use already has. */
+function repeatsSettings(state: QueueState, topic: string, fields: Fields): boolean {
+  if (state.topics.get(topic)?.isUnused !== false) return false
+  try {
+    const { count, options } = readRequest(state, topic, fields)
+    return describe(count, options) === describeCurrent(state, topic)
+  } catch {
+    return false
+  }
+}
+
+async function changeTopic(
+  context: AdminContext,
+  request: TopicRequest,
+  by: string,
+  isOperator: boolean,
+): Promise<void> {
+  const { broker, ctx } = context
+  const { state, store } = broker
+  const { topic, count, options } = request
+  checkChange(context, request, isOperator)
+  const change = { by, method: 'updateTopic', request: { topic, count, ...options } }
+  await recordChange(context, change, async () => {
+    // The first message may have arrived while the change log was written.
+    checkChange(context, request, isOperator)
+    const before = state.topics.has(topic) ? describeCurrent(state, topic) : ''
     await setQueueCount(broker, ctx.cluster?.peers, topic, count)
-    const value = isDefault ? '' : JSON.stringify(options)
-    store.setAttribute(broker.topicOf(topic).id, topicOptionsName, value)
+    const value = areDefault(options) ? '' : JSON.stringify(options)
+    if (isOperator || value !== '')
+      store.setAttribute(broker.topicOf(topic).id, topicOptionsName, value)
     broker.admin.wake(broker.topicOf(topic).subscriptions.values())
+    const after = describe(count, options)
     return { message: `${before ? 'changed' : 'created'} topic "${topic}"`, before, after }
   })
+}
+
+function checkChange(
+  { broker: { state }, ctx }: AdminContext,
+  { topic: name, count, options }: TopicRequest,
+  isOperator: boolean,
+): void {
+  const current = describeCurrent(state, name)
+  if (isVirtual(name)) throw unsupportedOption(`changes of "${name}"`, `it always has ${current}`)
+  const topic = state.topics.get(name)
+  if (topic !== undefined && describe(count, options) === current) return
+  const advice = `ask for its current settings, or have an operator set ${lenientFlag}, which ignores this request`
+  if (topic?.mayResize(count) === false)
+    throw refusal(
+      isOperator ? 'SYSTEM_ERROR' : 'NO_PERMISSION',
+      `topic "${name}" has ${current}, and has had messages, so it cannot shrink to ${count}; ${advice}`,
+    )
+  if (topic !== undefined && !isOperator && !(areDefault(options) && isUndecided(state, topic)))
+    throw refusal(
+      'NO_PERMISSION',
+      `topic "${name}" has ${current}, and only an operator may change that, with \`settee mq set-queues\` ` +
+        `or mqadmin and an operator's keys; ${advice}`,
+    )
+  const problem = describeEarlierNode(ctx.cluster?.peers, 4)
+  if (problem !== undefined && (count !== queueCountOf(state, name) || !areDefault(options)))
+    throw unsupportedOption('these settings yet', `${problem}, or set ${lenientFlag}`)
+}
+
+/** A consumer may have created the topic just before its producer asks for a number of queues. */
+function isUndecided({ attributes }: QueueState, topic: Topic): boolean {
+  const names = [topicOptionsName, pinnedCountName]
+  return topic.isUnused && names.every((name) => attributes.get(topic.id, name) === undefined)
+}
+
+function isVirtual(topic: string): boolean {
+  return topic === templateTopic || groupOfRetryTopic(topic) !== undefined
+}
+
+/** Without a secret of their own, applications have the same keys as `mqadmin`. */
+function sharesOperatorKeys({ config: { secret }, ctx }: AdminContext): boolean {
+  return secret.isEmpty || ctx.token.matches(secret.reveal())
+}
+
+function areDefault(options: TopicOptions): boolean {
+  return describe(1, options) === describe(1, defaultTopicOptions)
+}
+
+function describeCurrent(state: QueueState, topic: string): string {
+  return describe(queueCountOf(state, topic), topicOptionsOf(state, topic))
 }
 
 /** An imported account must be an admin, as in RocketMQ. Other clients need the right to send. */

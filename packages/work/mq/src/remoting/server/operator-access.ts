@@ -9,12 +9,18 @@ import { refusal } from './refusals.ts'
  * @throws a refusal with code 16.
  */
 export function requireOperator(client: Client): string {
-  const name = client.findOperator?.()
-  if (name !== undefined) return `${name} at ${client.address}`
+  const name = findOperator(client)
+  if (name !== undefined) return name
   throw refusal(
     'NO_PERMISSION',
     'only an operator may do this; use an imported admin account or, unless the login is enabled, --token as the secret key',
   )
+}
+
+/** Like {@link requireOperator}, but returns undefined for any other client. */
+export function findOperator(client: Client): string | undefined {
+  const name = client.findOperator?.()
+  return name === undefined ? undefined : `${name} at ${client.address}`
 }
 
 /** With the login, the shared token does not open the admin API. */

@@ -50,6 +50,13 @@ export const settings = {
     summary:
       'Topics whose queues also keep their order for TypeScript and gRPC consumers, separated by commas; a name may end in *.',
   },
+  'lenient-create-topic': {
+    type: 'boolean',
+    default: false,
+    isDynamic: true,
+    summary:
+      "Whether an application's createTopic succeeds, with a warning in the log, if the topic cannot get its settings.",
+  },
   'sharding-keys': {
     type: 'boolean',
     default: true,
