@@ -18,7 +18,7 @@ export const mutants: readonly PlantedBug[] = defineBugs(['mq'], {
   'remoting-late-commit-rewinds': ['remoting/groups/committer', 'commit.isRewind && isValid()', 'isValid()', { knownSeeds: [16] }],
   'remoting-commit-undoes-replay': ['remoting/groups/committer', 'reader.moveCount ??= isReplaying ? -1 : subscription.moveCount', 'if (reader.queue >= 0) return false'],
   'remoting-offsets-miss-snapshot': ['core/snapshot', 'state.subscriptions.get(id)!.progress = progress', 'void [id, progress]', { knownSeeds: [16] }],
-  'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks !== undefined) this', 'if (locks === null) this', { knownSeeds: [12] }],
+  'remoting-locks-are-forgotten': ['remoting/groups/queue-locks', 'if (locks?.some(Boolean)) this', 'if (locks === null) this', { knownSeeds: [12] }],
   'remoting-added-tag-is-passed': ['remoting/groups/queue-pull', "if (demand === 'current') return release", "if (demand === 'current') return undefined", { knownSeeds: [16] }],
   'remoting-send-back-is-not-flushed': ['remoting/groups/consumer-groups', 'this.#delayLevels)\n    await this.broker.store.durable()', 'this.#delayLevels)', { knownSeeds: [764] }],
   'remoting-pull-is-not-flushed': ['server/topic-reader', 'if (!store.isDurable) await store.durable()\n  const { firstSegment } = store.state', 'const { firstSegment } = store.state', { knownSeeds: [44] }],

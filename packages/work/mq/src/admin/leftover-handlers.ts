@@ -19,12 +19,12 @@ export function leftoverHandlers(
         !one.group.startsWith(siteGroupPrefix)
       const topics = [...state.topics.values()].filter(
         (one) =>
-          ownerOf(one) === family &&
+          ownerOf(one).family === family &&
           isQuiet(broker, one, idleMs) &&
           one.subscriptions.values().every(isIdle),
       )
       const subscriptions = [...state.subscriptions.values()].filter(
-        (one) => (ownerOf(one) === family && isIdle(one)) || topics.includes(one.topic),
+        (one) => (ownerOf(one).family === family && isIdle(one)) || topics.includes(one.topic),
       )
       const groups = subscriptions.map(({ topic, group, lag, leases }) => ({
         topic: topic.name,

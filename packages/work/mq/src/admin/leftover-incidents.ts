@@ -3,7 +3,7 @@ import type { Incident } from '@settee/boot/internal'
 import type { Subscription } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
 import type { Broker } from '../server/broker.ts'
-import { countLimitOf, ownerOf } from '../server/leftovers/name-limits.ts'
+import { countLimitOf, listCounted, ownerOf } from '../server/leftovers/name-limits.ts'
 import { describeReport } from '../server/leftovers/release-reports.ts'
 import { shareIncidents, warningRatio } from '../server/shares.ts'
 
@@ -12,17 +12,22 @@ type QueueIncident = Omit<Incident, 'module'>
 const page = '/topics'
 
 export function* leftoverIncidents(broker: Broker): Generator<QueueIncident> {
-  const { store, state, leftovers } = broker
+  const { store, leftovers } = broker
   for (const { since, kind, ...values } of leftovers.reports.list()) {
     const message = `${describeReport({ kind, ...values })}; close this incident with \`settee mq dismiss\``
     yield { id: `mq:${kind}:${values.topic}/${values.group}`, kind, message, values, since, page }
   }
   for (const unit of ['topics', 'subscriptions'] as const) {
+    const counted = listCounted(broker, unit)
     const countByOwner = (): Iterable<[string, number]> =>
-      Map.groupBy<string, Topic | Subscription>(state[unit].values(), ownerOf)
+      Map.groupBy(counted, (one) => ownerOf(one).family)
         .entries()
         .map(([owner, { length }]) => [owner, length])
-    yield* shareIncidents(countLimitOf(store, unit), countByOwner, store.clock.now())
+    yield* shareIncidents(
+      countLimitOf(store, unit, counted.length),
+      countByOwner,
+      store.clock.now(),
+    )
   }
   if (broker.retention.shortage === undefined) yield* spaceIncidents(broker)
 }

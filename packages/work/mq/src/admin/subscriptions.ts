@@ -70,7 +70,7 @@ export function subscriptionHandlers(
       const newGroups = Object.keys(values.groups).filter(
         (one) => !state.subscriptionOf(topic, one),
       )
-      if (!hasRoomForGroups(store, newGroups)) {
+      if (!hasRoomForGroups(broker, newGroups)) {
         throw refusalError(`the queue would exceed its limit of ${maxSubscriptions} subscriptions`)
       }
       const changes = plans.flatMap((plan) => plan.changes)

@@ -35,21 +35,27 @@ export function backlogBytesOf(topic: Topic, firstSegment: number, omitted?: Omi
   return sum
 }
 
-/** The first offset that is kept for a group without a task, in one queue or in all. */
-function firstHeldOf({ subscriptions, end }: Topic, omitted?: Omitted, queue?: number): number {
+/** The first offset that is kept for a group without a task. */
+function firstHeldOf({ subscriptions, end }: Topic, omitted?: Omitted): number {
   let first = end
-  for (const one of subscriptions.values()) {
-    const finishedEnd = queue === undefined ? one.cursor : one.finishedEndOf(queue)
-    if (!omitted?.unread.has(one)) first = Math.min(first, Math.max(finishedEnd, one.heldFrom))
-  }
+  for (const one of subscriptions.values())
+    if (!omitted?.unread.has(one)) first = Math.min(first, Math.max(one.cursor, one.heldFrom))
   return first
 }
 
 /** By queue, the offset before which every group has finished the messages that have no task. */
-function finishedEndsOf(topic: Topic, omitted?: Omitted): number[] {
-  return Array.from({ length: topic.queues.count }, (_, queue) =>
-    firstHeldOf(topic, omitted, queue),
-  )
+function finishedEndsOf({ queues, subscriptions, end }: Topic, omitted?: Omitted): number[] {
+  const ends: number[] = []
+  while (ends.length < queues.count) ends.push(end)
+  let highest = end
+  for (const one of subscriptions.values()) {
+    // Most groups are ahead of an earlier one in all queues.
+    if (Math.max(one.cursor, one.heldFrom) >= highest || omitted?.unread.has(one)) continue
+    for (let queue = 0; queue < ends.length; queue++)
+      ends[queue] = Math.min(ends[queue]!, Math.max(one.finishedEndOf(queue), one.heldFrom))
+    highest = Math.max(...ends)
+  }
+  return ends
 }
 
 /** Call this for a page in memory that a queue commits ahead of the cursor. */
@@ -89,8 +95,9 @@ function taskBytesBefore(topic: Topic, cursor: number, omitted?: Omitted): numbe
   const { pageLength } = topic
   const offsets = new Set<number>()
   const pages = new Set<number>()
+  const hasTasks = (one: Subscription): boolean => one.leases.size > 0 && !omitted?.tasks.has(one)
   let sum = 0
-  for (const { leases } of topic.subscriptions.values().filter((one) => !omitted?.tasks.has(one))) {
+  for (const { leases } of topic.subscriptions.values().filter(hasTasks)) {
     for (const { offset, sizeBytes } of [...leases.open.values(), ...leases.dead.values()]) {
       if (offset >= cursor || offsets.has(offset)) continue
       offsets.add(offset)

@@ -84,6 +84,7 @@ export class Broker {
       this.#forwarder.forwardAll()
       this.expiries.tick()
     })
+    this.#loop.listAwake = (topic) => this.leftovers.listAwake(topic)
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
     this.pullers = new Pullers(this, this.#loop, (topic) => this.#forwarder.onReceive(topic))
@@ -121,7 +122,7 @@ export class Broker {
    */
   async send(message: Envelope, checkAfterMs = 0): Promise<Stored> {
     checkEnvelope(message)
-    const topic = this.openTopic(message.topic, true)
+    const topic = this.openTopic(message.topic)
     const name = nameOf(topic, message.id, message.originTopic)
     const isNew = this.appendMessage(topic, name, message, checkAfterMs)
     const location = this.state.recent.find(name) ?? 0
@@ -284,11 +285,11 @@ export class Broker {
   }
 
   /** Returns a topic, and creates it if needed. Throws SETTEE_MQ_BAD_OPTION, _FULL. */
-  openTopic(name: string, isForProducer = false): Topic {
+  openTopic(name: string): Topic {
     const { topics } = this.state
     if (!topics.has(name)) {
       checkText('topic', name)
-      admitTopic(this, name, isForProducer)
+      admitTopic(this, name)
       // Use up the ids that remoting clients would confuse with that of an older topic.
       while (this.state.topicByShortId((this.state.lastId + 1) % topicIdRange)) {
         this.store.append('topicAdded', { name: `%SKIPPED%${this.state.lastId}` })
@@ -313,8 +314,7 @@ export class Broker {
   /** Like {@link appendMessage}, but also if the id is known. */
   appendNew(topic: Topic, content: Content<'message'>): void {
     checkWritable(this.state, topic.name)
-    if (this.retention.refusalOf(topic) !== undefined) this.leftovers.makeRoom(topic)
-    checkCapacity(this.store, this.retention, topic, content)
+    checkCapacity(this, topic, content)
     const { end } = topic
     const sizeBytes = weightOf(this.store.append('message', content))
     if (topic.end > end) this.pullers.onAppend?.(topic, end, content.message, sizeBytes)

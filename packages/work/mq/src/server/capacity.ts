@@ -12,14 +12,19 @@ import type { RetentionManager } from './retention-manager.ts'
 import { delayedLimitOf, halfLimitOf } from './message-limits.ts'
 import { checkShare } from './shares.ts'
 
+interface Host {
+  readonly store: Store
+  readonly retention: RetentionManager
+  readonly leftovers: { makeRoom(topic: Topic): void }
+}
+
 export function isBusy({ unflushedBytes, limits }: Store): boolean {
   return unflushedBytes >= limits.maxUnflushedBytes
 }
 
 /** @throws SETTEE_MQ_BAD_OPTION, _FULL, _BUSY. */
 export function checkCapacity(
-  store: Store,
-  retention: RetentionManager,
+  { store, retention, leftovers }: Host,
   topic: Topic,
   { message, checkAfterMs }: Content<'message'>,
 ): void {
@@ -40,8 +45,12 @@ export function checkCapacity(
   }
   if (delayed.size >= limits.maxDelayed && message.deliverAt > Math.floor(store.clock.now()))
     checkShare(delayedLimitOf(store), topic.name, () => topic.delayedCount)
-  const shortage = retention.shortage ?? retention.shortageOf(topic)
-  if (shortage !== undefined) throw mqError('SETTEE_MQ_FULL', shortage)
+  if (retention.refusalOf(topic) !== undefined) {
+    // A dead letter has no producer, and can stay where it is.
+    if (message.originTopic === '') leftovers.makeRoom(topic)
+    const shortage = retention.refusalOf(topic)
+    if (shortage !== undefined) throw mqError('SETTEE_MQ_FULL', shortage)
+  }
   const idShortage = describeIdShortage(
     store.state.recent.countDisplaced(store.steadyMs),
     limits.maxDisplacedIds ?? defaultMaxDisplacedIds,

@@ -16,6 +16,7 @@ const deadLetterPrefix = deadLetterTopicOf('')
 interface ForwarderHost {
   readonly store: Store
   readonly retention: RetentionManager
+  readonly leftovers: { mayRelease(subscription: Subscription): boolean }
   openTopic(name: string): Topic
   appendMessage(topic: Topic, name: string, message: Envelope, checkAfterMs: number): boolean
 }
@@ -70,9 +71,10 @@ export class DeadLetterForwarder {
     if (this.#isProtected(topic.name, group) && !this.#requested.has(subscription)) return false
     const { subscriptions, topics } = this.#broker.store.state
     if (!subscriptions.has(id) || topic.name.startsWith(deadLetterPrefix)) return false
-    // Retention would not keep them for a released group.
+    // Retention would not keep them once such a group is released.
+    const { leftovers } = this.#broker
     const readers = topics.get(deadLetterTopicOf(group))?.subscriptions.values()
-    return readers?.some(({ heldFrom }) => heldFrom !== Infinity) ?? false
+    return readers?.some((one) => one.heldFrom !== Infinity && !leftovers.mayRelease(one)) ?? false
   }
 
   async #forwardDead(subscription: Subscription): Promise<void> {

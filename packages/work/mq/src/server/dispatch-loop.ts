@@ -21,6 +21,8 @@ export class DispatchLoop {
   isRunning = false
   /** Called when a topic has a new message, or is about to get one. */
   onPublish: ((topic: Topic) => void) | undefined
+  /** The subscriptions that a new message wakes. The others are checked every second. */
+  listAwake = (topic: Topic): Iterable<Subscription> => topic.subscriptions.values()
   readonly #store: Store
   readonly #retention: RetentionManager
   readonly #onTick: () => void
@@ -70,13 +72,12 @@ export class DispatchLoop {
     return promise
   }
 
-  /** Schedules a dispatch for all subscriptions of a topic. */
+  /** Schedules a dispatch for the subscriptions of a topic. */
   wakeTopic(topic: Topic): void {
     this.onPublish?.(topic)
     const waiters = this.#messageWaiters.get(topic)
     if (waiters !== undefined) for (const end of waiters) end()
-    for (const subscription of topic.subscriptions.values())
-      this.#wokenSubscriptions.add(subscription)
+    for (const subscription of this.listAwake(topic)) this.#wokenSubscriptions.add(subscription)
     this.#scheduleDispatch()
   }
 

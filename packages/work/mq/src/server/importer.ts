@@ -8,7 +8,7 @@ import { checkImported } from '../protocol/lenient-message.ts'
 import { checkText, type Envelope } from '../protocol/message.ts'
 import type { ImportRequest, TransferItem } from '../protocol/transfer.ts'
 import type { Broker } from './broker.ts'
-import { familyOf } from './leftovers/name-limits.ts'
+import { familyOf } from './leftovers/name-families.ts'
 import { checkShare } from './shares.ts'
 import { countTransfers, transferLimitOf } from './transfer-limit.ts'
 

@@ -1,6 +1,6 @@
 /** The limit on the positions of transfers between sites, which families of topics share. */
 import { Tally } from '../core/tally.ts'
-import { familyOf } from './leftovers/name-limits.ts'
+import { familyOf } from './leftovers/name-families.ts'
 import type { SharedLimit } from './shares.ts'
 import type { Store } from './store.ts'
 

@@ -94,6 +94,7 @@ export class BrokerFixture {
       findStall: () => this.stall,
       onFailed: (error) => this.failures.push(error),
     })
+    this.broker.leftovers.idle.isListening = true
     await this.broker.start()
     await this.idle()
   }

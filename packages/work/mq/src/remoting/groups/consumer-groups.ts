@@ -223,6 +223,7 @@ export class ConsumerGroups implements PullContext {
     const filter = reader.filter ?? member.announcement?.filters.get(topicName)
     const subscription = topic.subscriptions.get(member.group) ?? this.#create(reader, filter, 0)
     this.broker.pullers.refuseIfLeased(subscription)
+    this.broker.leftovers.onAnnounced(member.group, [topicName])
     return applyCommit(this, subscription, queueReader, offset, terms)
   }
 

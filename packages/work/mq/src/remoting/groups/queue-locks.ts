@@ -116,7 +116,7 @@ export class QueueLocks {
       const locks = progress?.lockHolders.map((clientId) =>
         clientId === '' ? undefined : { clientId, untilMs },
       )
-      if (locks !== undefined) this.#locks.set(keyOf(group, topic.name), locks)
+      if (locks?.some(Boolean)) this.#locks.set(keyOf(group, topic.name), locks)
     }
   }
 }

@@ -13,6 +13,8 @@ const noClients: ReadonlySet<Client> = new Set()
 const success: Command = { code: responseCodes.SUCCESS }
 
 export class ClientTable implements RequestApi {
+  /** Called for each consumer of each heartbeat, also if it is then refused. */
+  onConsumer: (consumer: ConsumerData) => void = () => {}
   /** Throws to keep a consumer out of its group. It is called for each consumer of each heartbeat. */
   admitConsumer: (client: Client, consumer: ConsumerData) => void = () => {}
   /** Called after a client has joined or left a consumer group, or has changed its subscriptions. */
@@ -85,6 +87,7 @@ export class ClientTable implements RequestApi {
     for (const group of producerGroups) this.addProducer(client, group)
     const errors: unknown[] = []
     for (const consumer of consumers) {
+      this.onConsumer(consumer)
       try {
         this.#addConsumer(client, consumer)
       } catch (error) {

@@ -17,6 +17,7 @@ import type { Command, Frame } from '../protocol/frame.ts'
 import { Authenticator } from './authenticator.ts'
 import { ClientTable } from './client-table.ts'
 import { Client, type Handler, type RequestApi } from './client.ts'
+import { noteHeartbeat, noteRefusal } from './consumer-signs.ts'
 import { Counts } from './counts.ts'
 import { RefusalLog } from './refusal-log.ts'
 import { describeError, refusal } from './refusals.ts'
@@ -93,6 +94,7 @@ export class RemotingServer {
     })
     const counts = (this.#counts = new Counts(ctx.meter, () => this.connectionCount))
     const context = { broker, ctx, config, clients: this.#table, counts }
+    this.#table.onConsumer = (consumer) => noteHeartbeat(broker, consumer)
     this.#apis = [this.#table, ...createRequestApis(context)]
     for (const { handlers } of this.#apis) {
       for (const [code, handler] of Object.entries(handlers))
@@ -115,6 +117,7 @@ export class RemotingServer {
       for (const api of this.#apis) api.stop?.()
       throw error
     }
+    this.#broker.leftovers.idle.isListening = true
     this.#timer = this.#ctx.clock.after(tickMs, () => this.#tick())
     if (this.#vipPort === undefined) return
     const { ip: host, port } = this.#listener
@@ -125,6 +128,7 @@ export class RemotingServer {
 
   async stop(): Promise<void> {
     this.#timer?.cancel()
+    this.#broker.leftovers.idle.isListening = false
     for (const api of this.#apis) api.stop?.()
     // Answer the sends that are being flushed, so that their producers need not repeat them. The
     // wait is limited, because the flush of a node that has lost the lead never ends.
@@ -232,6 +236,7 @@ export class RemotingServer {
   #refuse(request: Frame, client: Client, error: unknown): void {
     const { name, remark } = describeError(error)
     this.#counts.countRefusal(name)
+    noteRefusal(this.#broker, request)
     // The Go client up to 2.1.2 takes any response to a send-back for a success, and commits past
     // the message. After a timeout it keeps the message.
     if (request.code !== requestCodes.sendBack || request.language !== 'GO')

@@ -106,7 +106,7 @@ export class SendApi implements RequestApi {
       return this.#storeInOrder(batch, client)
     }
     const incoming = this.#prepare(send, send.items[0]!, client)
-    const topic = broker.openTopic(send.topic, true)
+    const topic = broker.openTopic(send.topic)
     if (broker.isBusy || this.#waiting.has(client) || !this.#ids.isUnused(topic, incoming.message))
       return this.#storeInOrder([incoming], client)
     return this.#confirm([this.#append(topic, incoming, client)], client)
@@ -189,14 +189,14 @@ export class SendApi implements RequestApi {
     try {
       for (const incoming of messages) {
         let { message } = incoming
-        let topic = broker.openTopic(message.topic, true)
+        let topic = broker.openTopic(message.topic)
         let candidates: Envelope[] | undefined
         for (;;) {
           if (broker.isBusy) await broker.store.durable()
           else if (candidates === undefined && !this.#ids.isUnused(topic, message))
             candidates = await this.#ids.readCandidates(topic, incoming)
           else break
-          topic = broker.openTopic(message.topic, true)
+          topic = broker.openTopic(message.topic)
         }
         if (candidates !== undefined) message = this.#ids.choose(topic, incoming, candidates)
         appended.push(this.#append(topic, { ...incoming, message }, client))

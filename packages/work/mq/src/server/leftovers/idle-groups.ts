@@ -28,9 +28,14 @@ const maxLateSaveMs = 60_000
 const maxAttributesPerRecord = 200
 
 export class IdleGroups {
+  /** Whether remoting consumers can connect. */
+  isListening = false
   readonly #store: Store
   readonly #marks = new WeakMap<Subscription, IdleMark>()
   #nowMs = 0
+  #listenedMs = 0
+  /** When the listener was last off for longer than a start takes. */
+  #closedMs = 0
   /** In queue time. */
   #tickedMs: number | undefined
   #savedMs = 0
@@ -48,7 +53,8 @@ export class IdleGroups {
   /** Whether it is a remoting group that has had no consumer for longer than the retention time. */
   isRetired(subscription: Subscription): boolean {
     const { retentionMs } = this.#store.limits
-    return this.idleMsOf(subscription) > retentionMs && this.#isRemoting(subscription)
+    const idleMs = Math.min(this.idleMsOf(subscription), this.#nowMs - this.#closedMs)
+    return idleMs > retentionMs && this.#isRemoting(subscription)
   }
 
   /** Ends the idle time. Throws if the log rejects the record. */
@@ -66,6 +72,9 @@ export class IdleGroups {
     if (this.#tickedMs === undefined) this.#restore()
     this.#nowMs += Math.min(steadyMs - (this.#tickedMs ?? steadyMs), maxStepMs)
     this.#tickedMs = steadyMs
+    if (this.isListening) this.#listenedMs = this.#nowMs
+    if (this.#nowMs - this.#listenedMs > Math.min(limits.reconnectMs, limits.retentionMs))
+      this.#closedMs = this.#nowMs
     for (const one of idle) {
       const { delivered } = one.totals
       if (this.#marks.get(one)?.delivered === delivered) continue
@@ -85,9 +94,8 @@ export class IdleGroups {
 
   #save(idle: readonly Subscription[], periodMs: number): void {
     const { state, steadyMs } = this.#store
-    const changes: Attribute[] = [
-      { id: wholeQueue, name: names.clock, value: `${this.#nowMs} ${steadyMs} ${periodMs}` },
-    ]
+    const value = [this.#nowMs, steadyMs, periodMs, this.#closedMs].join(' ')
+    const changes: Attribute[] = [{ id: wholeQueue, name: names.clock, value }]
     for (const one of idle) {
       const { sinceMs, delivered } = this.#marks.get(one)!
       if (state.attributes.get(one.id, names.mark) === undefined)
@@ -104,9 +112,13 @@ export class IdleGroups {
     const { attributes, subscriptions, steadyMs } = store.state
     const read = (id: number, name: string): number[] =>
       attributes.get(id, name)?.split(' ').map(Number) ?? []
-    const [nowMs = 0, savedMs = 0, periodMs = Infinity] = read(wholeQueue, names.clock)
+    const [nowMs = 0, savedMs = 0, periodMs = Infinity, closedMs = 0] = read(
+      wholeQueue,
+      names.clock,
+    )
     const isOutdated = steadyMs > savedMs + periodMs + maxLateSaveMs
-    this.#nowMs = nowMs
+    this.#nowMs = this.#listenedMs = nowMs
+    this.#closedMs = closedMs
     this.#savedMs = savedMs
     for (const one of subscriptions.values()) {
       const { id, totals } = one
@@ -123,9 +135,15 @@ export class IdleGroups {
   }
 }
 
-/** For data of release 0.3.0: it has offsets, and its last lease, if any, was a remoting retry. */
-function wasLastPulled({ progress, leases: { lastToken, open, dead } }: Subscription): boolean {
+/**
+ * For data of release 0.3.0: it has offsets, and its last lease, if any, was a remoting retry. If
+ * that task has ended, the cursor tells: only other consumers and skips move it past all offsets.
+ */
+function wasLastPulled({ progress, cursor, leases }: Subscription): boolean {
+  const { lastToken, open, dead } = leases
   if (progress === undefined) return false
+  if (lastToken === 0) return true
   const last = [...open.values(), ...dead.values()].find(({ token }) => token === lastToken)
-  return lastToken === 0 || isPullerName(last?.consumer ?? '')
+  if (last !== undefined) return isPullerName(last.consumer)
+  return cursor <= Math.max(...progress.offsets) && progress.movedQueues.includes(false)
 }

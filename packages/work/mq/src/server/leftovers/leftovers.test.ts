@@ -3,15 +3,12 @@ import { it } from 'node:test'
 import { full, idsOf, segmentBytes, startBroker } from '../../../test/support/broker-fixture.ts'
 import type { BrokerFixture } from '../../../test/support/broker-fixture.ts'
 import { messageWith } from '../../../test/support/core/state.ts'
+import { join, visit } from '../../../test/support/pulling-consumer.ts'
 import { leftoverHandlers } from '../../admin/leftover-handlers.ts'
 import { leftoverIncidents } from '../../admin/leftover-incidents.ts'
-import { ConsumerGroups } from '../../remoting/groups/consumer-groups.ts'
-import { Member, PullFilter } from '../../remoting/groups/member.ts'
 import type { QueueLimits } from '../limits.ts'
-import { familyOf } from './name-limits.ts'
+import { familyOf, patternOf } from './name-families.ts'
 
-const filter = new PullFilter({ tags: [] })
-const access = { requireGroup() {}, requireSubscription() {} }
 const call = { describe() {} } as never
 /** A topic is full with this many messages of {@link send}. */
 const fullCount = 21
@@ -27,35 +24,6 @@ const incidentsOf = ({ broker }: BrokerFixture) => [...leftoverIncidents(broker)
 async function send({ broker }: BrokerFixture, count: number, topic = 'orders'): Promise<void> {
   for (let i = 0; i < count; i++)
     await broker.send(messageWith(`m${lastId++}`, { topic, body: Buffer.alloc(3050) }))
-}
-
-async function join({ broker }: BrokerFixture, group = 'billing', topic = 'orders') {
-  const groups = new ConsumerGroups(broker, () => {})
-  const member = new Member({ id: 'ann', address: '', access }, group)
-  const filters = new Map([[topic, filter]])
-  groups.announce(member, { isBroadcast: false, isPush: true, startsAtTime: false, filters })
-  await groups.readOffset(member, topic, 0)
-  const terms = { topic, maxCount: 99, maxBytes: Infinity, waitMs: 0, followsSeek: false, filter }
-  return {
-    leave: () => groups.leave(member),
-    fail: (offset: number) =>
-      groups.sendBack(member, topic, { offset, delayLevel: -1, maxRetries: 0 }),
-    async drain(): Promise<number[]> {
-      const offsets = []
-      for (let queue = 0; queue < 8; queue++) {
-        const offset = (await groups.readOffset(member, topic, queue))!
-        const pull = await groups.pull(member, { ...terms, queue, offset, commitOffset: undefined })
-        offsets.push(...pull.messages.map((one) => one.offset))
-        await groups.commit(member, topic, queue, pull.next)
-      }
-      return offsets.toSorted((one, other) => one - other)
-    },
-  }
-}
-
-async function visit(f: BrokerFixture, group?: string, topic?: string): Promise<void> {
-  const consumer = await join(f, group, topic)
-  consumer.leave()
 }
 
 /** Removes all attributes, as a snapshot of release 0.3.0 does. */
@@ -115,6 +83,12 @@ const keptGroups: Record<string, (f: BrokerFixture) => Promise<unknown>> = {
     f.jumpMs = 1e10
     await f.restart()
     await f.pass(2000)
+  },
+  async 'the remoting listener was off'(f) {
+    f.broker.leftovers.idle.isListening = false
+    await f.pass(2 * retiredMs)
+    await f.restart()
+    await f.pass(5000)
   },
   async 'the database was down'(f) {
     await f.pass(2000)
@@ -180,8 +154,12 @@ it('a returning group keeps its dead letters, gets what is stored, and stops no 
 
 it('dead letters of a retired group go only if they alone stop producers', async () => {
   const f = await start()
+  const other = await join(f, 'audit')
   const consumer = await join(f)
   await send(f, fullCount)
+  await other.fail(0)
+  await other.drain()
+  other.leave()
   for (let offset = 0; offset < fullCount; offset++) await consumer.fail(offset)
   await consumer.drain()
   consumer.leave()
@@ -275,37 +253,109 @@ it('a group for each pod stops only its own family, until an operator prunes it'
 it('a released group makes room for a new one, and many reports are summed up', async () => {
   const f = await start({ maxSubscriptions: 60 })
   for (let i = 0; i < 60; i++) await visit(f, `cache-${i}`)
-  await f.pass(retiredMs)
   await assert.rejects(f.subscribe('cache-60'), full)
+  await f.pass(retiredMs)
   await send(f, fullCount + 1)
   await f.subscribe('cache-60')
   assert.deepEqual(reportsOf(f).slice(50), ['released * 210', 'evicted * 22'])
 })
 
-it('a topic for each day displaces only old topics that no live or other group needs', async () => {
+it('a topic for each day stops only itself, and no topic starts at offset 0 again', async () => {
   const f = await start({ maxTopics: 4 })
-  await f.subscribe('billing', 'day-0')
-  await join(f, 'mail', 'day-1')
-  await visit(f, 'test', 'day-2')
-  for (let i = 0; i < 4; i++) await send(f, 1, `day-${i}`)
-  await assert.rejects(send(f, 1, 'day-4'), full)
+  for (const topic of ['TP_monthly', 'TP_1', 'TP_2', 'TP_3']) await send(f, 1, topic)
   await f.pass(retiredMs)
-  for (const topic of ['day-4', 'day-5', 'orders']) await send(f, 1, topic)
-  await assert.rejects(send(f, 1, 'day-6'), full)
-  assert.deepEqual(
-    [...f.broker.state.topics.keys()],
-    ['day-0', 'day-1', 'day-4', 'day-5', 'orders'],
-  )
-  assert.deepEqual(reportsOf(f), ['evicted test 1', 'evicted * 1'])
+  await assert.rejects(send(f, 1, 'TP_4'), full)
+  for (const topic of ['TP_pay', 'orders', 'TP_monthly']) await send(f, 1, topic)
+  assert.deepEqual([f.broker.topicOf('TP_monthly').end, f.broker.state.topics.size], [2, 6])
 })
 
-it('dead letters are not forwarded to a topic whose only group is released', async () => {
+it('the names of pods have one pattern, also without a digit', () => {
+  const uuids = ['fa3b81c2-abcd-4e01-beef-0123456789ab', 'abcdefab12344e01a0c10123456789ab']
+  const pods = ['5d8f7c9b6-xkq2p', 'bcdfbcdfb-xkqzp', 'xkqzp', '3', '10_0_3_17', '10%2E0%2E3%2E7']
+  for (const part of [...pods, ...uuids, '3f4e1c9ab2d0']) {
+    for (const pattern of ['cache-0', '0-cache', 'GID_cache-0-consumer'])
+      assert.equal(patternOf(pattern.replace('0', part)), pattern)
+  }
+  for (const uuid of uuids) assert.equal(patternOf(`cache${uuid}`), 'cache0')
+})
+
+it('groups of former pods keep their messages, and stop new pods only at six times the limit', async () => {
+  const f = await start({ maxSubscriptions: 10 })
+  await f.send('a')
+  for (let pod = 0; pod < 60; pod++) {
+    await visit(f, `GID_10_0_3_${pod}`)
+    if (pod % 10 === 9) await f.pass(retiredMs)
+    if (pod === 49) assert.deepEqual(incidentsOf(f), [])
+  }
+  await f.restart()
+  await assert.rejects(visit(f, 'GID_10_0_4_1'), full)
+  await visit(f, 'GID_pay')
+  assert.deepEqual([reportsOf(f), incidentsOf(f)[0]!.kind], [[], 'limitReached'])
+  assert.deepEqual(await (await join(f, 'GID_10_0_3_0')).drain(), [0])
+})
+
+it('random names of one family leave half of the reserve to other families', async () => {
+  const f = await start({ maxSubscriptions: 4 })
+  for (const letter of 'abcdef') await f.subscribe(`cache-${letter}`)
+  await assert.rejects(f.subscribe('cache-g'), full)
+  await f.subscribe()
+})
+
+it('a send wakes no idle group of a crowded topic, but at once one that returns', async () => {
+  const f = await start()
+  for (let i = 0; i < 20; i++) await f.subscribe(`cache-${i}`)
+  await f.pass(2000)
+  assert.deepEqual([...f.broker.leftovers.listAwake(f.broker.topicOf('orders'))], [])
+  const received = f.ask({ group: 'cache-7' })
+  await f.idle()
+  await f.send('a')
+  assert.equal(idsOf(await f.peek(received)), 'a')
+})
+
+it('refused sends measure the backlog once in a second', async (t) => {
+  const f = await start()
+  await visit(f, 'test')
+  await f.subscribe()
+  await send(f, fullCount)
+  await f.pass(retiredMs)
+  await assert.rejects(send(f, 1), full)
+  const { mock } = t.mock.method(f.broker.retention, 'measureBacklog')
+  await assert.rejects(send(f, 1), full)
+  assert.equal(mock.callCount(), 0)
+})
+
+it('a remoting group of 0.3.0 is released although it has once failed a message', async () => {
+  const f = await start()
+  const consumer = await join(f)
+  await f.send('ab')
+  await consumer.fail(1)
+  await consumer.drain()
+  await f.broker.admin.endDead('orders', 'billing', 'discarded')
+  await restartWithOldData(f)
+  await f.pass(f.limits.reconnectMs + retiredMs)
+  await send(f, fullCount + 1)
+  assert.deepEqual(reportsOf(f), [`released billing ${fullCount}`])
+})
+
+it('neither an invalid message nor a dead letter releases a group', async () => {
+  const f = await start()
+  await visit(f)
+  await send(f, fullCount)
+  await f.pass(retiredMs)
+  await assert.rejects(f.send('a', { delayMs: 9 }, 9), { code: 'SETTEE_MQ_BAD_OPTION' })
+  await assert.rejects(f.send('b', { originTopic: 'offers' }), full)
+  assert.deepEqual(reportsOf(f), [])
+})
+
+it('dead letters are not forwarded to a topic whose only group is retired', async () => {
   const f = await start()
   await visit(f, 'repair', '%DLQ%billing')
   await f.pass(retiredMs)
-  await send(f, fullCount + 1, '%DLQ%billing')
   await f.send('a')
   await f.settle(await f.take(), 'dead')
+  await f.pass(2000)
+  await send(f, fullCount + 1, '%DLQ%billing')
+  Object.assign(f.limits, { keepsRetiredGroups: true })
   await f.pass(2000)
   assert.equal(f.group.leases.dead.size, 1)
 })

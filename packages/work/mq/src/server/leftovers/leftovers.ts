@@ -9,7 +9,7 @@
 import type { Logger } from '@settee/kit/internal'
 import { heldFromName } from '../../core/attributes.ts'
 import { siteGroupPrefix } from '../../core/position.ts'
-import type { Subscription } from '../../core/subscription.ts'
+import type { SubscribedTopic, Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
 import type { RetentionManager } from '../retention-manager.ts'
 import type { Store } from '../store.ts'
@@ -27,7 +27,8 @@ interface Host {
 const maxExpiryPeriodMs = 60_000
 /** A plan measures all topics, and on a full disk all topics ask for one. */
 const maxFailedPlansPerTick = 16
-const announcedForMs = 1500
+/** A topic with up to this many groups wakes them all. */
+const maxAlwaysAwake = 16
 
 export class Leftovers {
   readonly idle: IdleGroups
@@ -35,11 +36,12 @@ export class Leftovers {
   readonly #broker: Host
   /** The topics for which no release was found since the last tick. */
   readonly #refusedTopics = new Set<Topic>()
-  /** The groups that a heartbeat has named lately, even if their consumer cannot join. */
-  readonly #announcedMs = new WeakMap<Subscription, number>()
+  /** The last tick in which each group counts as used, even if its consumer cannot join. */
+  readonly #announcedUntil = new WeakMap<Subscription, number>()
+  readonly #awake = new Map<SubscribedTopic, { version: number; groups: Set<Subscription> }>()
+  #tickCount = 0
   #expiredMs = 0
   #failedPlanCount = 0
-  #startedMs = Infinity
 
   constructor(broker: Host, log: Logger) {
     this.#broker = broker
@@ -49,25 +51,30 @@ export class Leftovers {
 
   /** Call this when a consumer joins, or an operator moves the group. */
   onUse(subscription: Subscription, kind?: ConsumerKind): void {
+    this.#awake.get(subscription.topic)?.groups.add(subscription)
     this.idle.reset(subscription, kind)
     if (subscription.heldFrom === Infinity)
       this.#holdFrom(subscription, subscription.topic.end, 'returned', unreadCountOf(subscription))
   }
 
-  /** Call this every second for each connected remoting consumer. */
-  onAnnounced(group: string, topics: Iterable<string>): void {
-    const { state, steadyMs } = this.#broker.store
-    for (const topic of topics) {
+  /** Call this for any sign of a remoting consumer. Without topics, it counts for all. */
+  onAnnounced(group: string, topics?: Iterable<string>): void {
+    const { state } = this.#broker.store
+    for (const topic of topics ?? state.topics.keys()) {
       const subscription = state.subscriptionOf(topic, group)
-      if (subscription !== undefined) this.#announcedMs.set(subscription, steadyMs)
+      if (subscription !== undefined) this.#announcedUntil.set(subscription, this.#tickCount + 1)
     }
   }
 
-  /** Whether unused topics may be removed. After a start, broadcast consumers must return first. */
-  get mayEvict(): boolean {
-    const { limits, steadyMs } = this.#broker.store
-    const waitMs = Math.min(limits.retentionMs, 2 * limits.reconnectMs)
-    return limits.keepsRetiredGroups !== true && steadyMs - this.#startedMs > waitMs
+  /** The groups that may have a consumer. Those of former pods must not slow down each send. */
+  listAwake(topic: Topic): Iterable<Subscription> {
+    const { subscriptions, version } = topic
+    if (subscriptions.size <= maxAlwaysAwake) return subscriptions.values()
+    if (this.#awake.get(topic)?.version !== version) {
+      const groups = new Set(subscriptions.values().filter((one) => this.idle.idleMsOf(one) === 0))
+      this.#awake.set(topic, { version, groups })
+    }
+    return this.#awake.get(topic)!.groups
   }
 
   /** Whether the settings allow the release of this group now. */
@@ -81,9 +88,10 @@ export class Leftovers {
     const { store, retention } = this.#broker
     this.#refusedTopics.clear()
     this.#failedPlanCount = 0
-    this.#startedMs = Math.min(this.#startedMs, store.steadyMs)
+    this.#awake.clear()
     if (store.findStall?.() !== undefined) return
     retention.run('idle groups cannot be recorded', async () => {
+      this.#tickCount++
       const idle: Subscription[] = []
       for (const one of store.state.subscriptions.values()) {
         if (one.heldFrom <= one.cursor) store.setAttribute(one.id, heldFromName, '')
@@ -131,8 +139,7 @@ export class Leftovers {
   }
 
   #isInUse(subscription: Subscription): boolean {
-    const { steadyMs } = this.#broker.store
-    if (steadyMs - (this.#announcedMs.get(subscription) ?? -Infinity) < announcedForMs) return true
+    if ((this.#announcedUntil.get(subscription) ?? -1) >= this.#tickCount) return true
     return this.#broker.findRunning(subscription) !== undefined
   }
 

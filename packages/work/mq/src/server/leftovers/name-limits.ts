@@ -1,13 +1,17 @@
 /**
  * The limits on the numbers of topics and subscriptions. They are shared among families of names,
- * such as all groups `cache-POD`. The client cannot be the owner: RocketMQ's consumers state no
- * application, their addresses change with every pod, and release 0.3.0 stored no creator.
+ * such as all groups `cache-POD`.
+ *
+ * Only an operator removes a topic. Its offsets would start at 0 again, so that a consumer which
+ * keeps its own would skip messages.
  */
 import type { Subscription } from '../../core/subscription.ts'
 import type { Topic } from '../../core/topic.ts'
-import { capacityOf, checkShare, type SharedLimit } from '../shares.ts'
+import { mqError } from '../../errors.ts'
+import { capacityOf, describeRefusal, type SharedLimit } from '../shares.ts'
 import type { Store } from '../store.ts'
 import type { Leftovers } from './leftovers.ts'
+import { familyOf, patternOf } from './name-families.ts'
 
 interface Host {
   readonly store: Store
@@ -20,21 +24,36 @@ export type Counted = 'topics' | 'subscriptions'
 
 /** A limit this small is meant exactly, and has no reserve. */
 const maxExactLimit = 2
+/** Dormant groups do not count toward the limit, up to this multiple of it. */
+const dormantFactor = 5
+const maxEvictedAtOnce = 16
 
-/** The part of a name before its first word with a digit, or else before its last word. */
-export function familyOf(name: string): string {
-  const words = name.replace(/^%DLQ%/, '').split(/(?=[-_|%])/)
-  const index = words.findIndex((word) => /\d/.test(word.replace(/^%2E/, '')))
-  if (index !== 0) return words.slice(0, index).join('') || words[0]!
-  return /^[\da-f]{8,}$|^\d/i.test(words[0]!) ? '0' : words[0]!.replace(/\d.*/, '')
+interface Owner {
+  readonly family: string
+  readonly pattern: string
 }
 
-export function countLimitOf({ state, limits }: Store, unit: Counted): SharedLimit {
+/** Leaves out dormant groups: those without a consumer for the retention time, as of former pods. */
+export function listCounted({ store, leftovers }: Host, unit: Counted): (Topic | Subscription)[] {
+  const { state, limits } = store
+  if (unit === 'topics' || limits.maxSubscriptions <= maxExactLimit)
+    return [...state[unit].values()]
+  let freeCount = dormantFactor * limits.maxSubscriptions
+  return [...state.subscriptions.values()].filter(
+    (one) => leftovers.idle.idleMsOf(one) <= limits.retentionMs || --freeCount < 0,
+  )
+}
+
+export function countLimitOf(
+  { limits }: Store,
+  unit: Counted,
+  total: number,
+): Required<SharedLimit> {
   const limit = unit === 'topics' ? limits.maxTopics : limits.maxSubscriptions
   return {
     limit,
     reserve: limit > maxExactLimit ? limit : 0,
-    total: state[unit].size,
+    total,
     unit,
     setting: '--mq.max-topics',
     describeOwner: (family) => `the family of ${unit === 'topics' ? unit : 'groups'} "${family}"`,
@@ -43,11 +62,15 @@ export function countLimitOf({ state, limits }: Store, unit: Counted): SharedLim
   }
 }
 
-const families = new WeakMap<Topic | Subscription, string>()
+const owners = new WeakMap<Topic | Subscription, Owner>()
 
-export function ownerOf(one: Topic | Subscription): string {
-  if (!families.has(one)) families.set(one, familyOf('group' in one ? one.group : one.name))
-  return families.get(one)!
+export function ownerOf(one: Topic | Subscription): Owner {
+  if (!owners.has(one)) owners.set(one, guessOwner('group' in one ? one.group : one.name))
+  return owners.get(one)!
+}
+
+function guessOwner(name: string): Owner {
+  return { family: familyOf(name), pattern: patternOf(name) }
 }
 
 /** Whether a topic has had no message for `idleMs`, and nothing but its groups depends on it. */
@@ -57,74 +80,59 @@ export function isQuiet({ store, broadcasts }: Host, topic: Topic, idleMs: numbe
   return store.clock.now() - (topic.pageOf(topic.end - 1)?.newestAt ?? 0) >= idleMs
 }
 
-/**
- * At the limit, a family's oldest topics make room, if their messages are past the retention time
- * and nobody has configured them. Only a producer displaces a topic that has retired groups.
- * @throws SETTEE_MQ_FULL.
- */
-export function admitTopic(broker: Host, name: string, isForProducer: boolean): void {
-  const { store, leftovers } = broker
-  const { state, limits } = store
-  const isUnused = (topic: Topic): boolean =>
-    topic.end > 0 &&
-    topic.queues.isDefault &&
-    !state.attributes.values.has(topic.id) &&
-    leftovers.mayEvict &&
-    isQuiet(broker, topic, limits.retentionMs) &&
-    topic.subscriptions.values().every((one) => isForProducer && isRemovable(broker, one))
-  for (const topic of chooseEvicted(countLimitOf(store, 'topics'), name, state.topics, isUnused)) {
-    const count = topic.subscriptions.size > 0 ? 0 : topic.end - topic.finishedCount
-    if (count > 0) leftovers.reports.add({ kind: 'evicted', topic: topic.name, group: '*', count })
-    for (const one of topic.subscriptions.values()) evict(broker, one)
-    store.append('topicRemoved', { topicId: topic.id })
-  }
+/** @throws SETTEE_MQ_FULL. */
+export function admitTopic(broker: Host, name: string): void {
+  const { state, limits } = broker.store
+  if (state.topics.size < limits.maxTopics) return
+  const refusal = findRefusal(broker, 'topics', [name])
+  if (refusal !== undefined) throw mqError('SETTEE_MQ_FULL', refusal)
 }
 
 /**
- * At the limit, a family's oldest groups make room, if they are retired, and released or expired.
+ * At the limit, a new group replaces those of its pattern for which no message is kept any more.
  * @throws SETTEE_MQ_FULL.
  */
 export function admitSubscription(broker: Host, group: string): void {
-  const { store, leftovers } = broker
-  const isUnused = (one: Subscription): boolean =>
-    (one.heldFrom === Infinity ||
-      leftovers.idle.idleMsOf(one) > (store.limits.expiryMs || Infinity)) &&
-    isRemovable(broker, one)
-  const shared = countLimitOf(store, 'subscriptions')
-  for (const one of chooseEvicted(shared, group, store.state.subscriptions, isUnused))
-    evict(broker, one)
+  const { state, limits } = broker.store
+  const excess = state.subscriptions.size + 1 - limits.maxSubscriptions
+  if (excess <= 0) return
+  const pattern = patternOf(group)
+  const replaced = state.subscriptions
+    .values()
+    .filter(
+      (one) => ownerOf(one).pattern === pattern && one.group !== group && isRemovable(broker, one),
+    )
+  for (const one of replaced.take(Math.min(excess, maxEvictedAtOnce))) evict(broker, one)
+  const refusal = findRefusal(broker, 'subscriptions', [group])
+  if (refusal !== undefined) throw mqError('SETTEE_MQ_FULL', refusal)
 }
 
 /** Whether all these groups can be added, one after the other. */
-export function hasRoomForGroups(store: Store, groups: readonly string[]): boolean {
-  const shared = countLimitOf(store, 'subscriptions')
-  const owners = Array.from(store.state.subscriptions.values(), ownerOf)
-  return groups.map(familyOf).every((family) => {
-    const owned = owners.filter((one) => one === family).length
-    return capacityOf({ ...shared, total: owners.push(family) - 1 }, owned) > 0
-  })
+export function hasRoomForGroups(broker: Host, groups: readonly string[]): boolean {
+  return findRefusal(broker, 'subscriptions', groups) === undefined
 }
 
-/** Returns as few as make room for `name`, or else throws. */
-function chooseEvicted<Item extends Topic | Subscription>(
-  shared: SharedLimit,
-  name: string,
-  all: ReadonlyMap<unknown, Item>,
-  isUnused: (item: Item) => boolean,
-): Item[] {
-  if (shared.total < shared.limit) return []
-  const family = familyOf(name)
-  const owned = [...all.values()].filter((one) => ownerOf(one) === family)
-  let count = 0
-  const hasRoom = (): boolean =>
-    capacityOf({ ...shared, total: shared.total - count }, owned.length - count) > 0
-  while (count <= owned.length && !hasRoom()) count++
-  const evicted = owned.values().filter(isUnused).take(count).toArray()
-  if (evicted.length < count) checkShare(shared, family, () => owned.length)
-  return evicted
+/**
+ * A family can span applications, as `GID` does, so its other patterns go on when it is refused.
+ * They get only half of the reserve, because random names may each have a pattern of their own.
+ */
+function findRefusal(broker: Host, unit: Counted, names: readonly string[]): string | undefined {
+  const all = listCounted(broker, unit).map(ownerOf)
+  for (const owner of names.map(guessOwner)) {
+    const shared = countLimitOf(broker.store, unit, all.length)
+    const family = all.filter((one) => one.family === owner.family)
+    const alike = family.filter((one) => one.pattern === owner.pattern)
+    const half = { ...shared, reserve: shared.reserve / 2 }
+    if (capacityOf(shared, family.length) === 0 && capacityOf(half, alike.length) === 0)
+      return describeRefusal(shared, owner.family, family.length)
+    all.push(owner)
+  }
+  return undefined
 }
 
-function isRemovable({ leftovers }: Host, subscription: Subscription): boolean {
+function isRemovable({ leftovers, store }: Host, subscription: Subscription): boolean {
+  const isExpired = leftovers.idle.idleMsOf(subscription) > (store.limits.expiryMs || Infinity)
+  if (subscription.heldFrom !== Infinity && !isExpired) return false
   return subscription.leases.size === 0 && leftovers.mayRelease(subscription)
 }
 

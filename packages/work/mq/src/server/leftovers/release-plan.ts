@@ -9,6 +9,9 @@ export interface ReleaseStep {
   readonly isTasks: boolean
 }
 
+/** Each check measures the backlog again. */
+const maxSinglyChecked = 64
+
 /**
  * Returns no steps if even all of them would not be enough, as when a live group is as far behind.
  * @param retired in the order in which they should be released.
@@ -45,6 +48,12 @@ export function planRelease(
   for (const topic of new Set(steps.map(({ subscription }) => subscription.topic))) {
     const others = steps.filter(({ subscription }) => subscription.topic !== topic)
     if (suffice(others)) steps = others
+  }
+  // Then spare single groups, and their tasks first. Ending tasks also skips unread messages.
+  for (const step of steps.length <= maxSinglyChecked ? steps.toReversed() : []) {
+    const others = steps.filter((one) => one !== step)
+    const isBound = others.some((one) => one.isTasks && one.subscription === step.subscription)
+    if (!isBound && suffice(others)) steps = others
   }
   return steps
 }
