@@ -264,6 +264,7 @@ function drawLimits(chance: Chance): QueueLimits {
     maxTotalTasks: chance.pick([16, 1000]),
     maxSubscriptions: 10,
     // The model expects every message, and its retention times are shorter than a reconnect.
+    // Releases are simulated in ./releases.
     keepsRetiredGroups: true,
     recentIdCount: 512,
     maxUnflushedBytes: chance.pick([600, 100_000]),
