@@ -94,7 +94,14 @@ export class Client {
 
   #trace(side: Side, name: RequestName, fields: Fields, response?: Frame): void {
     const result = response && [response.code, response.fields, response.remark]
-    console.log(side, this.id, name, formatValue(fields), formatValue(result ?? 'one-way'))
+    console.log(
+      Math.round(performance.now()),
+      side,
+      this.id,
+      name,
+      formatValue(fields),
+      formatValue(result ?? 'one-way'),
+    )
   }
 
   /** For a request that must succeed. */

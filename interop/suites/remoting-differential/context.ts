@@ -10,6 +10,8 @@ export interface SeedContext {
   readonly servers: Servers
   readonly comparison: Comparison
   readonly topics: Topics
+  /** Sends the heartbeats that are due. A step with hundreds of requests must call it. */
+  keepAlive(): Promise<void>
 }
 
 /** A step chooses among what exists when it runs. */

@@ -217,6 +217,7 @@ export class Group {
     for (const [consumer, assignment] of this.#assignments) {
       const finished: Pair<Received>[] = []
       for (const message of assignment.held) {
+        await this.#context.keepAlive()
         const handling = itemAt(pattern, count++)
         if (handling === 'keep' && assignment.queue !== this.failures.retryQueue) {
           if (this.#subscription.kind === 'concurrent') continue
@@ -361,6 +362,12 @@ export class Group {
     )
     this.#resets.set(topic, [...this.#context.topics.queues])
     this.failures.onReset(topic, time.rocketMq)
+    // The application of a pull consumer commits the new position. An older one would undo the reset.
+    for (const [, assignment] of kind === 'pull' ? this.#assignments : []) {
+      const { queue } = assignment
+      const passed = queue.log.filter(({ rocketMq }) => rocketMq.storedAt < time.rocketMq)
+      if (queue.place.topic === topic) assignment.consumed = queue.offsetsOf(passed.length)
+    }
     await this.pull()
     await this.commit()
   }

@@ -98,6 +98,7 @@ export class SeedRun {
       servers,
       comparison,
       topics: this.#topics,
+      keepAlive: () => this.#keepAlive(),
     }
     this.#barrier = barrier
     this.#producer = new Producer(this.#context)
@@ -168,7 +169,7 @@ export class SeedRun {
     this.#heartbeatMs = performance.now()
   }
 
-  /** What the timers of clients do. It runs between steps, and changes no result. */
+  /** What the timers of clients do. It changes no result. */
   async #keepAlive(): Promise<void> {
     if (performance.now() < this.#heartbeatMs + heartbeatEveryMs) return
     this.#heartbeatMs = performance.now()
