@@ -4,7 +4,7 @@ import { method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
 import { toStoredTopic } from './protocol/topic-name.ts'
 
-const { text, dryRun } = requestFields
+const { text, flag, dryRun } = requestFields
 const [number, string] = [v.number(), v.string()]
 const topic = v.pipe(text('Name of the topic.'), v.transform(toStoredTopic))
 const group = v.optional(text('Only the messages of this producer group.', 300))
@@ -14,17 +14,27 @@ const outcome = v.picklist(['commit', 'rollback'])
 export const halfMethods = {
   halves: method({
     http: 'GET /halves',
+    role: 'operator',
     summary: 'List undecided half messages, oldest first.',
     request: v.object({
       topic: v.optional(topic),
       group,
       before: v.optional(before),
+      keys: flag('Read the messages, and show their keys.'),
       limit: countUpTo(50_000, 20),
     }),
     response: v.object({
       count: number,
-      /** `group` is empty for a gRPC producer. */
-      items: v.array(v.object({ topic: string, group: string, id: string, at: number })),
+      /** `group` is empty for a gRPC producer. `keys` is null if the message cannot be read. */
+      items: v.array(
+        v.object({
+          topic: string,
+          group: string,
+          id: string,
+          at: number,
+          keys: v.nullish(v.array(string)),
+        }),
+      ),
     }),
   }),
   endHalf: method({

@@ -15,14 +15,15 @@ const maxEndedPerFlush = 2000
 export function halfHandlers(broker: Broker): ApiHandlers<typeof halfMethods> {
   const { halves } = broker.state
   return {
-    halves({ limit, ...selection }) {
+    async halves({ limit, keys, ...selection }) {
       const selected = select(broker, selection)
-      const items = selected.slice(0, limit).map(([, { topic, group = '', id, entry }]) => ({
-        topic: topic.name,
-        group,
-        id,
-        at: entry.at,
-      }))
+      if (keys) await broker.store.durable()
+      const items = []
+      for (const [, half] of selected.slice(0, limit)) {
+        const { topic, group = '', id, entry } = half
+        const item = { topic: topic.name, group, id, at: entry.at }
+        items.push(keys ? { ...item, keys: await readKeys(broker, half) } : item)
+      }
       return { count: selected.length, items }
     },
     async endHalf({ topic, id, outcome }, { describe }) {
@@ -63,4 +64,9 @@ function select(broker: Broker, { topic: name, group, before }: Selection): [str
       (topic === undefined || half.topic === topic) &&
       (group === undefined || half.group === group),
   )
+}
+
+async function readKeys({ store }: Broker, { entry }: Half): Promise<string[] | null> {
+  const [content] = await store.read([entry])
+  return content === undefined || content instanceof Error ? null : [...content.message.keys]
 }

@@ -1,30 +1,39 @@
 /** `settee mq halves` and `settee mq end-halves`. */
+import type { Shown } from '@settee/boot/internal/api'
 import { formatInstant, renderTable, type ModuleCli } from '@settee/boot/internal/cli'
-import { several } from '@settee/kit/internal'
+import { several, type ResponseOf } from '@settee/kit/internal'
 import type { halfMethods } from '../half-api.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
 import { completeRequests } from './complete-requests.ts'
 
 export const halfCommands: NonNullable<ModuleCli<typeof halfMethods>['methods']> = {
-  halves: {
-    completeRequests,
-    render: ({ count, items }) =>
-      renderTable(items, {
-        columns: {
-          topic: (one) => toWrittenTopic(one.topic),
-          'producer group': (one) => one.group,
-          id: (one) => one.id,
-          sent: (one) => formatInstant(one.at),
-        },
-        empty: 'No half messages.',
-      }) +
-      (count > items.length
-        ? `\nShowing ${items.length} of ${count}; raise --limit for more.`
-        : ''),
-  },
+  halves: { completeRequests, render: renderHalves },
   endHalves: {
     completeRequests,
     render: ({ count }, { outcome, dryRun }) =>
       `${dryRun ? 'Would end' : 'Ended'} ${several(count, 'half message')} with a ${String(outcome)}.`,
   },
+}
+
+export function renderHalves({
+  count,
+  items,
+}: Shown<ResponseOf<typeof halfMethods.halves>>): string {
+  const table = renderTable(items, {
+    columns: {
+      topic: (one) => toWrittenTopic(one.topic),
+      'producer group': (one) => one.group,
+      id: (one) => one.id,
+      sent: (one) => formatInstant(one.at),
+      ...(items[0]?.keys !== undefined && {
+        keys: (one: (typeof items)[number]) => one.keys?.join() ?? '(unreadable)',
+      }),
+    },
+    // The other commands take these values. The ids of one Java process differ only at their end.
+    uncut: ['topic', 'producer group', 'id', 'sent', 'keys'],
+    empty: 'No half messages.',
+  })
+  return count > items.length
+    ? `${table}\nShowing ${items.length} of ${count}; raise --limit for more.`
+    : table
 }

@@ -4,6 +4,11 @@ import { several } from '@settee/kit/internal'
 import type { mqApi } from '../api.ts'
 import { toWrittenTopic } from '../protocol/topic-name.ts'
 
+const hints = [
+  'FAMILY is a name without its changing end, such as cache for cache-42.',
+  'To include what was used more recently, lower --idle-ms: 3600000 is an hour.',
+]
+
 export const pruneCommand: MethodCommand<typeof mqApi.methods.prune> = {
   render: ({ groups, topics }, { dryRun }) =>
     [
@@ -13,9 +18,11 @@ export const pruneCommand: MethodCommand<typeof mqApi.methods.prune> = {
           group: (one) => one.group,
           unfinished: (one) => one.count,
         },
+        uncut: ['topic', 'group'],
         empty: 'No unused groups.',
       }),
       ...topics.map((topic) => `Unused topic: ${toWrittenTopic(topic)}`),
       `${dryRun ? 'Would remove' : 'Removed'} ${several(groups.length, 'subscription')} and ${several(topics.length, 'topic')}.`,
+      ...(groups.length + topics.length === 0 ? hints : []),
     ].join('\n'),
 }
